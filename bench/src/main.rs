@@ -1,5 +1,5 @@
-//! Programs that measure the `ottla` binary over sockets. Each starts its own broker and prints a table. README.md describes the
-//! programs.
+//! Programs that measure the `ottla` binary over sockets. Each starts its own broker and prints a table. README.md
+//! describes the programs.
 #![allow(
     clippy::disallowed_methods,
     clippy::disallowed_types,
@@ -33,7 +33,8 @@ use servers::measured_server;
 /// Measures the ottla binary.
 #[derive(Parser)]
 struct Arguments {
-    /// The ottla binary. The default is the one in the directory of this program, which `cargo build --release` creates.
+    /// The ottla binary. The default is the one in the directory of this program, which `cargo build --release`
+    /// creates.
     #[arg(long, global = true)]
     ottla: Option<PathBuf>,
     /// The directory for the broker's data, which is removed at the end. Its filesystem affects the figures.
@@ -89,8 +90,8 @@ enum Program {
         /// The number of times that each number of producers is measured on each server.
         #[arg(long, default_value_t = 1)]
         rounds: usize,
-        /// The directory of an unpacked Apache Kafka. It is started with log.flush.interval.messages=1 and measured in the same
-        /// run.
+        /// The directory of an unpacked Apache Kafka. It is started with log.flush.interval.messages=1 and measured in
+        /// the same run.
         #[arg(long, value_name = "DIST")]
         with_kafka: Option<PathBuf>,
     },
@@ -171,15 +172,15 @@ enum Program {
         /// The numbers of idle partitions whose memory and descriptors are measured.
         #[arg(long, value_delimiter = ',', default_value = "10000,100000")]
         partitions: Vec<usize>,
-        /// The maximum number of partitions for Kafka. It maps two files of each into memory, and Linux allows 65,530 maps by
-        /// default.
+        /// The maximum number of partitions for Kafka. It maps two files of each into memory, and Linux allows 65,530
+        /// maps by default.
         #[arg(long, default_value_t = 10_000)]
         kafka_partitions_max: usize,
         /// The numbers of consumers to measure at the end of one log, where each receives every new record.
         #[arg(long, value_delimiter = ',', default_value = "1000")]
         consumers: Vec<usize>,
-        /// The sizes in GB to which a log grows, ascending. Produce and fetch requests are measured at each size. The disk must
-        /// have this much space.
+        /// The sizes in GB to which a log grows, ascending. Produce and fetch requests are measured at each size. The
+        /// disk must have this much space.
         #[arg(long, value_delimiter = ',', default_value = "1,10")]
         sizes: Vec<u64>,
         /// The directory of an unpacked Apache Kafka, which is started and measured in the same run.
@@ -203,7 +204,8 @@ enum Program {
         /// The size of the values in bytes.
         #[arg(long, default_value_t = 100)]
         value_bytes: usize,
-        /// The directory of an unpacked Apache Kafka, which is measured afterwards. It gets the heap in `KAFKA_HEAP_OPTS`.
+        /// The directory of an unpacked Apache Kafka, which is measured afterwards. It gets the heap in
+        /// `KAFKA_HEAP_OPTS`.
         #[arg(long, value_name = "DIST")]
         with_kafka: Option<PathBuf>,
     },
@@ -255,7 +257,8 @@ enum Program {
         #[arg(long, value_name = "DIST")]
         with_kafka: Option<PathBuf>,
     },
-    /// Measures how long other clients wait while connections never finish their TLS handshake, or come and go by the thousand.
+    /// Measures how long other clients wait while connections never finish their TLS handshake, or come and go by the
+    /// thousand.
     Strangers {
         /// The number of connections that stay open and send a byte every ten seconds.
         #[arg(long, default_value_t = 2_000)]
@@ -350,8 +353,8 @@ fn main() -> Result<()> {
     outputs.keep(&report)
 }
 
-/// Returns the path of the `ottla` binary in the directory of this program. A binary elsewhere might be older than the code to
-/// measure.
+/// Returns the path of the `ottla` binary in the directory of this program. A binary elsewhere might be older than the
+/// code to measure.
 fn sibling() -> Result<PathBuf> {
     Ok(std::env::current_exe()?.with_file_name("ottla"))
 }

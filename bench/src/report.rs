@@ -19,8 +19,8 @@ pub struct Report {
     plot: Option<ChartColumns>,
 }
 
-/// The names of the columns from which a report's chart is drawn: those that decide which bars are compared (`group`), the one
-/// with the bars' names, and the one with their values.
+/// The names of the columns from which a report's chart is drawn: those that decide which bars are compared (`group`),
+/// the one with the bars' names, and the one with their values.
 #[derive(Clone, Copy)]
 struct ChartColumns {
     group: &'static [&'static str],
@@ -34,8 +34,8 @@ impl Report {
         Report { name, columns, rows: Vec::new(), plot: None }
     }
 
-    /// Adds a chart of the values in the column `figure`. Each row becomes a bar with the name in column `bar`; rows with equal
-    /// cells in the columns `group` are compared.
+    /// Adds a chart of the values in the column `figure`. Each row becomes a bar with the name in column `bar`; rows
+    /// with equal cells in the columns `group` are compared.
     pub fn plotted(self, group: &'static [&'static str], bar: &'static str, figure: &'static str) -> Report {
         Report { plot: Some(ChartColumns { group, bar, figure }), ..self }
     }
@@ -100,8 +100,8 @@ pub struct ReportOutputs {
 }
 
 impl ReportOutputs {
-    /// Writes the results so far to the JSON file and the chart that the user has requested. Programs call this function after
-    /// each case, so that an interrupted program leaves its results.
+    /// Writes the results so far to the JSON file and the chart that the user has requested. Programs call this
+    /// function after each case, so that an interrupted program leaves its results.
     pub fn keep(&self, report: &Report) -> Result<()> {
         if let Some(path) = &self.save {
             std::fs::write(path, format!("{}\n", report.json(&self.conditions)))?;
@@ -121,7 +121,8 @@ impl ReportOutputs {
     }
 }
 
-/// Returns a cell of the table as text. A missing value becomes a hyphen, and an object the list of its names and values.
+/// Returns a cell of the table as text. A missing value becomes a hyphen, and an object the list of its names and
+/// values.
 fn text(cell: &Value) -> String {
     match cell {
         Value::Null => "-".to_owned(),

@@ -1,4 +1,5 @@
-//! The measured servers: Ottla, Apache Kafka and the floor. These modules start them and read their CPU time and memory.
+//! The measured servers: Ottla, Apache Kafka and the floor. These modules start them and read their CPU time and
+//! memory.
 
 pub mod apache_kafka;
 pub mod broker_process;

@@ -36,8 +36,8 @@ pub fn java() -> Command {
 impl Kafka {
     /// Formats a data directory and starts Kafka on it.
     ///
-    /// Like a single node of Ottla, it has no eligible leader replicas (KIP-966). With them, Kafka writes `min.insync.replicas` into the metadata as a config
-    /// of all brokers, and every description of a topic shows it.
+    /// Like a single node of Ottla, it has no eligible leader replicas (KIP-966). With them, Kafka writes
+    /// `min.insync.replicas` into the metadata as a config of all brokers, and every description of a topic shows it.
     pub fn start() -> Kafka {
         Kafka::start_with("")
     }
@@ -66,7 +66,8 @@ impl Kafka {
         kafkas
     }
 
-    /// Starts a node that serves clients at `port`. `own` are its own lines of settings, and `options` those of the tool that formats.
+    /// Starts a node that serves clients at `port`. `own` are its own lines of settings, and `options` those of the
+    /// tool that formats.
     fn launch(port: u16, own: &str, options: &[&str]) -> Kafka {
         let (mut format, mut serve) = (java(), java());
         let home = tempfile::Builder::new().prefix("ottla-conformance-").tempdir().unwrap();

@@ -1,6 +1,6 @@
 //! Compares decisions: Apache Kafka's authorizer and a broker of Ottla get the same sets of ACLs and the same 2,000
-//! generated questions. Kafka's class runs alone, because a broker only decides for clients that have proved their names. Its program is
-//! `AuthorizerOracle.java`.
+//! generated questions. Kafka's class runs alone, because a broker only decides for clients that have proved their
+//! names. Its program is `AuthorizerOracle.java`.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;

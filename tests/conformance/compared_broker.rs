@@ -1,5 +1,5 @@
-//! One of the two brokers whose responses are compared, Kafka or Ottla, with the values from its responses that later requests
-//! need.
+//! One of the two brokers whose responses are compared, Kafka or Ottla, with the values from its responses that later
+//! requests need.
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, VecDeque};
@@ -20,19 +20,20 @@ use uuid::Uuid;
 
 use crate::round_trip::{SentRequest, call};
 
-/// The name of a topic whose config the tests change at the end of other changes. When the broker shows the new value, it has
-/// applied all earlier changes.
+/// The name of a topic whose config the tests change at the end of other changes. When the broker shows the new value,
+/// it has applied all earlier changes.
 const MARKER: &str = "marker";
 const MARKED: &str = "flush.messages";
 const UNKNOWN_MEMBER_ID: i16 = 25;
 
-/// One of the two brokers whose responses are compared: its address, its data directory, and values from its responses that later
-/// requests need, such as topic ids.
+/// One of the two brokers whose responses are compared: its address, its data directory, and values from its responses
+/// that later requests need, such as topic ids.
 pub struct ComparedBroker {
     address: String,
     data_dir: String,
     ids: RefCell<BTreeMap<String, Uuid>>,
-    /// The id of the fetch session that a test request has opened last on this broker, for the next requests of the session.
+    /// The id of the fetch session that a test request has opened last on this broker, for the next requests of the
+    /// session.
     pub session: Cell<i32>,
     /// The groups and member ids from JoinGroup responses, without duplicates.
     members: RefCell<Vec<(String, StrBytes)>>,
@@ -88,7 +89,8 @@ impl ComparedBroker {
         self.broker_epochs.borrow().get(&broker).copied().unwrap_or(-1)
     }
 
-    /// Stores the id that the broker gave to a new member of `group`, so that later requests and comparisons can use its number.
+    /// Stores the id that the broker gave to a new member of `group`, so that later requests and comparisons can use
+    /// its number.
     fn joined(&self, group: &str, member: &StrBytes) {
         let mut members = self.members.borrow_mut();
         if !member.is_empty() && members.iter().all(|(_, known)| known != member) {
@@ -96,22 +98,22 @@ impl ComparedBroker {
         }
     }
 
-    /// Returns the id that the broker gave to a member of `group`. The members of a group are numbered from 0 in the order in
-    /// which they got their ids.
+    /// Returns the id that the broker gave to a member of `group`. The members of a group are numbered from 0 in the
+    /// order in which they got their ids.
     pub fn member(&self, group: &str, number: usize) -> StrBytes {
         let members = self.members.borrow();
         let found = members.iter().filter(|(of, _)| of == group).nth(number);
         found.unwrap_or_else(|| panic!("{}: {group} has no member {number}", self.address)).1.clone()
     }
 
-    /// Returns the number that replaces a random member id in comparisons. Numbers count from 0 over all groups in the order in
-    /// which the broker assigned the ids; `None` stands for an unknown id.
+    /// Returns the number that replaces a random member id in comparisons. Numbers count from 0 over all groups in the
+    /// order in which the broker assigned the ids; `None` stands for an unknown id.
     pub fn number(&self, member: &StrBytes) -> Option<usize> {
         self.members.borrow().iter().position(|(_, id)| id == member)
     }
 
-    /// Returns `text`, a response of the broker, with each random member id replaced by its number, so that the responses of both
-    /// brokers can be equal.
+    /// Returns `text`, a response of the broker, with each random member id replaced by its number, so that the
+    /// responses of both brokers can be equal.
     pub fn without_members(&self, text: &str) -> String {
         let members = self.members.borrow();
         members.iter().zip(0..).fold(text.to_owned(), |text, ((_, id), n)| text.replace(&**id, &format!("member {n}")))
@@ -163,8 +165,8 @@ impl ComparedBroker {
         self.metadata(&[]).cluster_id.expect("a cluster has an id").to_string()
     }
 
-    /// Returns the id of `topic`, as it was when the test first looked it up. So a test can use the id of a topic that is
-    /// deleted.
+    /// Returns the id of `topic`, as it was when the test first looked it up. So a test can use the id of a topic that
+    /// is deleted.
     pub fn id(&self, topic: &str) -> Uuid {
         if let Some(id) = self.ids.borrow().get(topic) {
             return *id;
@@ -174,8 +176,8 @@ impl ComparedBroker {
         id
     }
 
-    /// Waits until the broker's group coordinator is ready. Returns the FindCoordinator request that it has sent meanwhile, so
-    /// that the test can compare the responses to this request too.
+    /// Waits until the broker's group coordinator is ready. Returns the FindCoordinator request that it has sent
+    /// meanwhile, so that the test can compare the responses to this request too.
     pub fn await_coordinator(&self) -> RequestKind {
         let find = FindCoordinatorRequest::default().with_coordinator_keys(vec![StrBytes::from_static_str("any")]);
         let find = RequestKind::FindCoordinator(find);
@@ -215,9 +217,9 @@ impl ComparedBroker {
         }
     }
 
-    /// Waits until the broker has applied all earlier changes of topics and configs. Kafka's controller responds before its
-    /// broker knows of a change. The broker applies changes one after the other, so when it shows the second mark it has finished
-    /// the first one and everything before.
+    /// Waits until the broker has applied all earlier changes of topics and configs. Kafka's controller responds before
+    /// its broker knows of a change. The broker applies changes one after the other, so when it shows the second mark
+    /// it has finished the first one and everything before.
     pub fn settle(&self) {
         self.mark();
         self.mark();

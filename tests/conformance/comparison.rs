@@ -1,12 +1,12 @@
-//! Compares the responses of Kafka and Ottla to equal requests, and collects the differences that `differences.txt` does not
-//! list.
+//! Compares the responses of Kafka and Ottla to equal requests, and collects the differences that `differences.txt`
+//! does not list.
 
 use std::fmt::Write as _;
 
 use crate::differences::{ListedDifference, listed};
 
-/// The result of comparing Kafka and Ottla: the numbers of compared responses and of differences, and the differences that
-/// `differences.txt` does not list.
+/// The result of comparing Kafka and Ottla: the numbers of compared responses and of differences, and the differences
+/// that `differences.txt` does not list.
 pub struct Comparison {
     area: &'static str,
     cases: usize,
@@ -18,8 +18,8 @@ pub struct Comparison {
 }
 
 impl Comparison {
-    /// Creates an empty result for one part of the comparison, `requests` or `tools`. The names of all its cases begin with the
-    /// word `area`.
+    /// Creates an empty result for one part of the comparison, `requests` or `tools`. The names of all its cases begin
+    /// with the word `area`.
     pub fn new(area: &'static str) -> Comparison {
         let filter = std::env::var("OTTLA_CASES").ok();
         Comparison {
@@ -33,21 +33,21 @@ impl Comparison {
         }
     }
 
-    /// Returns whether the test compares the responses to the request with the name `case`: the variable `OTTLA_CASES` must be
-    /// part of the name or be missing.
+    /// Returns whether the test compares the responses to the request with the name `case`: the variable `OTTLA_CASES`
+    /// must be part of the name or be missing.
     pub fn wants(&self, case: &str) -> bool {
         self.filter.as_ref().is_none_or(|filter| case.contains(filter))
     }
 
-    /// Returns whether the test sends the list of requests whose names begin with `start`. It skips the list if the variable
-    /// `OTTLA_CASES` contains a colon and names another one.
+    /// Returns whether the test sends the list of requests whose names begin with `start`. It skips the list if the
+    /// variable `OTTLA_CASES` contains a colon and names another one.
     pub fn wants_list(&self, start: &str) -> bool {
         let others = |filter: &String| filter.contains(':') && !filter.starts_with(start);
         !self.filter.as_ref().is_some_and(others)
     }
 
-    /// Compares the responses of Kafka and Ottla to the request with the name `case`. A difference makes the test fail at the
-    /// end, unless `differences.txt` lists it.
+    /// Compares the responses of Kafka and Ottla to the request with the name `case`. A difference makes the test fail
+    /// at the end, unless `differences.txt` lists it.
     pub fn judge(&mut self, case: &str, kafka: &str, ottla: &str) {
         self.cases += 1;
         if kafka == ottla {
@@ -65,8 +65,8 @@ impl Comparison {
         }
     }
 
-    /// Prints the numbers of compared responses and of differences. Fails if a difference isn't listed in `differences.txt`, or
-    /// if a listed difference no longer exists.
+    /// Prints the numbers of compared responses and of differences. Fails if a difference isn't listed in
+    /// `differences.txt`, or if a listed difference no longer exists.
     pub fn finish(self) {
         eprintln!(
             "{}: {} compared, {} differ, {} of them not listed",
@@ -108,8 +108,8 @@ fn diff(kafka: &str, ottla: &str) -> String {
     text
 }
 
-/// Returns the numbers of lines to skip in Kafka's and in Ottla's text, so that both continue with an equal line. Without such a
-/// line these are the lengths of the texts.
+/// Returns the numbers of lines to skip in Kafka's and in Ottla's text, so that both continue with an equal line.
+/// Without such a line these are the lengths of the texts.
 fn resync(kafka: &[&str], ottla: &[&str]) -> (usize, usize) {
     let (kafka_len, ottla_len) = (kafka.len(), ottla.len());
     for total in 1..kafka_len + ottla_len {

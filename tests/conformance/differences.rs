@@ -1,7 +1,7 @@
 //! The intended differences between Kafka and Ottla, which `differences.txt` lists.
 //!
-//! The file consists of paragraphs. Lines that begin with `* ` contain the names of cases; a `*` at the end of a name stands for
-//! any text. The other lines of a paragraph give the reason. Lines that begin with `#` are comments.
+//! The file consists of paragraphs. Lines that begin with `* ` contain the names of cases; a `*` at the end of a name
+//! stands for any text. The other lines of a paragraph give the reason. Lines that begin with `#` are comments.
 
 use std::cell::Cell;
 
@@ -12,7 +12,8 @@ pub struct ListedDifference {
     met: Cell<bool>,
 }
 
-/// Returns the entries of `differences.txt`, the list of intended differences from Kafka, whose names begin with `area`.
+/// Returns the entries of `differences.txt`, the list of intended differences from Kafka, whose names begin with
+/// `area`.
 pub fn listed(area: &str) -> Vec<ListedDifference> {
     parse(include_str!("differences.txt")).into_iter().filter(|listed| listed.name.starts_with(area)).collect()
 }
@@ -33,8 +34,8 @@ fn paragraph(lines: &[&str]) -> Vec<ListedDifference> {
 }
 
 impl ListedDifference {
-    /// Returns whether this entry of `differences.txt` allows the brokers to differ in `case`. If so, the entry remembers that a
-    /// difference needed it.
+    /// Returns whether this entry of `differences.txt` allows the brokers to differ in `case`. If so, the entry
+    /// remembers that a difference needed it.
     pub fn covers(&self, case: &str) -> bool {
         let covers = match self.name.strip_suffix('*') {
             Some(start) => case.starts_with(start),
@@ -44,7 +45,8 @@ impl ListedDifference {
         covers
     }
 
-    /// Returns a message if no difference needed this entry of `differences.txt`, so that it can be removed; `None` otherwise.
+    /// Returns a message if no difference needed this entry of `differences.txt`, so that it can be removed; `None`
+    /// otherwise.
     pub fn stale(&self) -> Option<String> {
         (!self.met.get()).then(|| format!("{} no longer differs ({})", self.name, self.reason))
     }

@@ -1,7 +1,7 @@
 //! Comparison with Apache Kafka 4.3.1. Both brokers run side by side with the same settings and get the same requests:
 //! from Kafka's command-line tools ([`tools`]), and made by hand ([`requests`]). Ids, addresses and times are replaced
-//! ([`normalization`]). After that the responses must be equal, or differ in a way that `differences.txt` lists with its
-//! reason. A listed difference that no longer exists fails the test too.
+//! ([`normalization`]). After that the responses must be equal, or differ in a way that `differences.txt` lists with
+//! its reason. A listed difference that no longer exists fails the test too.
 //!
 //! [`authorizer`] compares what clients may do. [`web_consoles`] sends the requests of web consoles to Ottla alone.
 //! [`sequences`] compares the results of random sequences of transactions, groups and compactions.

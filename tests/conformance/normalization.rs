@@ -1,7 +1,8 @@
-//! Replaces values in responses and output that two brokers cannot have in common: ids, addresses, times, directories and speeds.
+//! Replaces values in responses and output that two brokers cannot have in common: ids, addresses, times, directories
+//! and speeds.
 
-/// Texts to replace in the responses of one broker because the other cannot have them, such as its address, each with its
-/// replacement.
+/// Texts to replace in the responses of one broker because the other cannot have them, such as its address, each with
+/// its replacement.
 pub struct Replacements(pub Vec<(String, &'static str)>);
 
 impl Replacements {
@@ -27,8 +28,8 @@ fn replace_whole(text: &str, word: &str, stands: &str) -> String {
     replaced
 }
 
-/// The names of the number fields in responses that may differ between Kafka and Ottla if they are positive. Zero and negative
-/// values are compared.
+/// The names of the number fields in responses that may differ between Kafka and Ottla if they are positive. Zero and
+/// negative values are compared.
 const NUMBERS: [&str; 10] = [
     "session_id: ",
     "log_append_time_ms: ",
@@ -42,14 +43,15 @@ const NUMBERS: [&str; 10] = [
     "usable_bytes: ",
 ];
 
-/// Replaces the values in a response that may differ between Kafka and Ottla, such as ids and times. `text` has one field per
-/// line.
+/// Replaces the values in a response that may differ between Kafka and Ottla, such as ids and times. `text` has one
+/// field per line.
 pub fn response(text: &str) -> String {
     let lines = text.lines().filter(|line| line.trim() != "unknown_tagged_fields: {},");
     lines.map(|line| ids(&bounds(&numbers(line)))).collect::<Vec<_>>().join("\n")
 }
 
-/// Replaces the two limits for timestamps in an error message by their difference, because they depend on the current time.
+/// Replaces the two limits for timestamps in an error message by their difference, because they depend on the current
+/// time.
 fn bounds(line: &str) -> String {
     const BEFORE: &str = "The timestamp should be within [";
     let apart = |bounds: &str| {
@@ -90,15 +92,16 @@ fn ids(line: &str) -> String {
     found.map_or_else(|| line.to_owned(), |at| format!("{}some id{}", &line[..at], &line[at + LEN..]))
 }
 
-/// Replaces the values in the output of a command-line tool that may differ between Kafka and Ottla, such as ids and times, and
-/// removes stack traces.
+/// Replaces the values in the output of a command-line tool that may differ between Kafka and Ottla, such as ids and
+/// times, and removes stack traces.
 pub fn tool(text: &str) -> String {
     // The stack trace of an exception depends on which of the tool's requests got its response first.
     let lines = text.lines().filter(|line| !line.starts_with("\tat ") && !line.starts_with("\t... "));
     lines.map(|line| figures(&duration(&times(&tool_id(line.trim_end()))))).collect::<Vec<_>>().join("\n")
 }
 
-/// Replaces each word of a tool's output by `#` that is a number or an id, and the blanks between two words by one space.
+/// Replaces each word of a tool's output by `#` that is a number or an id, and the blanks between two words by one
+/// space.
 pub fn shape(text: &str) -> String {
     let is_value =
         |word: &str| word.len() == 22 || word.contains(|letter: char| letter.is_ascii_digit() || letter == '#');
@@ -111,7 +114,8 @@ pub fn shape(text: &str) -> String {
     text.lines().map(line).collect::<Vec<_>>().join("\n")
 }
 
-/// Replaces the id of a topic or a directory in a tool's output by the text `some id`. The id follows one of the labels.
+/// Replaces the id of a topic or a directory in a tool's output by the text `some id`. The id follows one of the
+/// labels.
 fn tool_id(line: &str) -> String {
     const LEN: usize = 22;
     const LABELS: [&str; 3] = ["TopicId: ", "\"directoryId\": \"", "1     \t"];
@@ -121,7 +125,8 @@ fn tool_id(line: &str) -> String {
     found.map_or_else(|| line.to_owned(), |at| format!("{}some id{}", &line[..at], &line[at + LEN..]))
 }
 
-/// Replaces each current timestamp in a line by `#`: a number of 13 digits that begins with 1, in milliseconds since 1970.
+/// Replaces each current timestamp in a line by `#`: a number of 13 digits that begins with 1, in milliseconds
+/// since 1970.
 fn times(line: &str) -> String {
     const LEN: usize = 13;
     let is_digit = |byte: Option<&u8>| byte.is_some_and(u8::is_ascii_digit);
@@ -137,8 +142,8 @@ fn times(line: &str) -> String {
     found.map_or_else(|| line.to_owned(), |at| format!("{}#{}", &line[..at], times(&line[at + LEN..])))
 }
 
-/// Replaces the number in the column behind a time by `#`: the milliseconds since then. The time's column is wider than the time, because
-/// its headline is.
+/// Replaces the number in the column behind a time by `#`: the milliseconds since then. The time's column is wider than
+/// the time, because its headline is.
 fn duration(line: &str) -> String {
     let columns = line.split_once("\t#  ").and_then(|(before, rest)| Some((before, rest.split_once('\t')?.1)));
     let Some((before, rest)) = columns else { return line.to_owned() };

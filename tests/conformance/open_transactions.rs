@@ -16,8 +16,8 @@ const NOT_READY: [i16; 3] = [14, 15, 16];
 /// The position and the value of the attributes of a batch that belongs to a transaction.
 const TRANSACTIONAL: (usize, [u8; 2]) = (21, [0, 0x10]);
 
-/// Begins a transaction of the producer `id` on the broker at `address`, and writes a record to partition 0 of a topic. The requests
-/// are those of clients before KIP-890.
+/// Begins a transaction of the producer `id` on the broker at `address`, and writes a record to partition 0 of a topic.
+/// The requests are those of clients before KIP-890.
 pub fn begin(address: &str, id: &str, topic: &str) {
     let id = StrBytes::from_string(id.to_owned());
     let find = FindCoordinatorRequest::default().with_key_type(1).with_coordinator_keys(vec![id.clone()]);
@@ -76,7 +76,8 @@ fn init_producer(address: &str, request: InitProducerIdRequest) -> InitProducerI
     producer
 }
 
-/// Repeats a request until the coordinator is ready, and returns the response. `error` returns the error code in it, which must be 0.
+/// Repeats a request until the coordinator is ready, and returns the response. `error` returns the error code in it,
+/// which must be 0.
 fn served(address: &str, version: i16, request: &RequestKind, error: impl Fn(&ResponseKind) -> i16) -> ResponseKind {
     testkit::wait_for(&format!("the coordinator on {address} is ready"), || {
         let response = call(address, version, request);

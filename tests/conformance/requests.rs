@@ -1,5 +1,5 @@
-//! Lists of requests that the test sends to both Kafka and Ottla to compare the responses, one list for each family of APIs.
-//! Requests are sent in order, and their effects stay for later ones.
+//! Lists of requests that the test sends to both Kafka and Ottla to compare the responses, one list for each family of
+//! APIs. Requests are sent in order, and their effects stay for later ones.
 
 mod administration;
 mod api_versions;
@@ -25,8 +25,8 @@ use crate::comparison::Comparison;
 use crate::normalization;
 use crate::round_trip::{RequestOutcome, SentRequest, ask, exchange, header, key_of};
 
-/// A list of requests that the test sends to Kafka and Ottla, for one family of APIs: the name of the list, and the function that
-/// returns the requests.
+/// A list of requests that the test sends to Kafka and Ottla, for one family of APIs: the name of the list, and the
+/// function that returns the requests.
 pub struct RequestFamily(&'static str, fn() -> Vec<RequestCase>);
 
 /// All lists of requests whose responses from Kafka and Ottla are compared, in the order in which the test sends them.
@@ -63,15 +63,16 @@ enum Payload {
     /// A function that returns the request to send. The test does not wait for the response, which a later case with
     /// [`Payload::Response`] reads.
     Unawaited(Request),
-    /// No new request: the test reads and compares the response to the oldest request of a [`Payload::Unawaited`] that it hasn't read.
+    /// No new request: the test reads and compares the response to the oldest request of a [`Payload::Unawaited`] that
+    /// it hasn't read.
     Response,
-    /// The key of an API, and bytes to send as the body of a request to it. The bytes may be invalid, so that no library could
-    /// encode them.
+    /// The key of an API, and bytes to send as the body of a request to it. The bytes may be invalid, so that no
+    /// library could encode them.
     Body(i16, Vec<u8>),
 }
 
-/// Returns a case that sends a request to both brokers in each of `versions`, and compares the responses. `request` creates the
-/// request from the version and from values that the broker returned earlier.
+/// Returns a case that sends a request to both brokers in each of `versions`, and compares the responses. `request`
+/// creates the request from the version and from values that the broker returned earlier.
 fn case(
     name: impl Into<String>,
     versions: RangeInclusive<i16>,
@@ -80,8 +81,8 @@ fn case(
     RequestCase { name: name.into(), versions, payload: Payload::Message(Box::new(request)) }
 }
 
-/// Returns a case that sends a request to both brokers without waiting for the responses, because they come only after requests
-/// of later cases, or late. A case from [`answered`] then compares them.
+/// Returns a case that sends a request to both brokers without waiting for the responses, because they come only after
+/// requests of later cases, or late. A case from [`answered`] then compares them.
 fn sent(
     name: impl Into<String>,
     version: i16,
@@ -90,20 +91,20 @@ fn sent(
     RequestCase { name: name.into(), versions: version..=version, payload: Payload::Unawaited(Box::new(request)) }
 }
 
-/// Returns a case that waits for both brokers' responses to a request from [`sent`], and compares them. The first such case reads the
-/// responses to the first request, and so on.
+/// Returns a case that waits for both brokers' responses to a request from [`sent`], and compares them. The first such
+/// case reads the responses to the first request, and so on.
 fn answered(name: impl Into<String>) -> RequestCase {
     RequestCase { name: name.into(), versions: 0..=0, payload: Payload::Response }
 }
 
-/// Returns a case that sends `body` to both brokers as the body of a request to the API with the key `api`. The bytes may be
-/// invalid, so that `kafka_protocol` couldn't encode them.
+/// Returns a case that sends `body` to both brokers as the body of a request to the API with the key `api`. The bytes
+/// may be invalid, so that `kafka_protocol` couldn't encode them.
 fn body(name: &str, api: i16, versions: RangeInclusive<i16>, body: &[u8]) -> RequestCase {
     RequestCase { name: name.to_owned(), versions, payload: Payload::Body(api, body.to_vec()) }
 }
 
-/// Sends all requests of a list to Kafka and Ottla at the same time, and adds the comparison of their responses to `comparison`. Does
-/// nothing if the variable `OTTLA_CASES` selects another list.
+/// Sends all requests of a list to Kafka and Ottla at the same time, and adds the comparison of their responses to
+/// `comparison`. Does nothing if the variable `OTTLA_CASES` selects another list.
 pub fn compare(
     RequestFamily(family, cases): &RequestFamily,
     (kafka, ottla): &mut (ComparedBroker, ComparedBroker),
@@ -194,8 +195,8 @@ fn render(subject: &ComparedBroker, answer: RequestOutcome) -> String {
     }
 }
 
-/// Sends encoded bytes as the body of a request to one broker. Returns a text with the first six bytes of the response, which
-/// begin with the correlation id, or with the reason why there is no response.
+/// Sends encoded bytes as the body of a request to one broker. Returns a text with the first six bytes of the response,
+/// which begin with the correlation id, or with the reason why there is no response.
 fn exchange_body(subject: &ComparedBroker, api: i16, version: i16, body: &[u8]) -> String {
     let header_version =
         ApiKey::try_from(api).map_or(1, |api| api.request_header_version(version.clamp(0, api.valid_versions().max)));
@@ -219,8 +220,8 @@ fn is_for_controllers(api: ApiKey) -> bool {
     )
 }
 
-/// Returns whether requests of an API change topics, configs or other metadata. A broker applies such changes after its response,
-/// so the test must wait before it sends the next request.
+/// Returns whether requests of an API change topics, configs or other metadata. A broker applies such changes after its
+/// response, so the test must wait before it sends the next request.
 fn changes(api: ApiKey) -> bool {
     matches!(
         api,

@@ -1,5 +1,5 @@
-//! Sends requests to one of the compared brokers, each on a connection of its own, and reads the response or the reason why there
-//! is none.
+//! Sends requests to one of the compared brokers, each on a connection of its own, and reads the response or the reason
+//! why there is none.
 
 use std::io::{ErrorKind, Read, Write};
 use std::net::TcpStream;
@@ -13,8 +13,8 @@ use kafka_protocol::protocol::{Decodable, Encodable, StrBytes};
 const CLOSED: &str = "closed";
 /// The result of a request that got no response within [`PATIENCE`], while the connection stayed open.
 const SILENT: &str = "silent";
-/// The maximum time from a request to its response, and between the bytes of the response. After that, the result of the request is
-/// `SILENT`.
+/// The maximum time from a request to its response, and between the bytes of the response. After that, the result of
+/// the request is `SILENT`.
 const PATIENCE: Duration = Duration::from_secs(15);
 /// The time for which the test waits at least, even if the request was sent long ago.
 const GRACE: Duration = Duration::from_secs(1);
@@ -23,7 +23,8 @@ const GRACE: Duration = Duration::from_secs(1);
 pub enum RequestOutcome {
     /// A decoded response, and the bytes that followed it in its frame, which should be none.
     Response(Box<ResponseKind>, Bytes),
-    /// No response: the text is [`CLOSED`] if the broker closed the connection, and [`SILENT`] if it sent nothing in time.
+    /// No response: the text is [`CLOSED`] if the broker closed the connection, and [`SILENT`] if it sent nothing in
+    /// time.
     None(&'static str),
     /// The bytes of a response that cannot be decoded in the version of the request.
     Undecodable(Bytes),
@@ -43,8 +44,8 @@ pub fn ask(address: &str, api: ApiKey, version: i16, request: &RequestKind) -> R
     SentRequest::new(address, api, version, request).answer()
 }
 
-/// A request that was sent on its own connection, and whose response the test has not read yet. If the connection failed, the
-/// value holds the reason.
+/// A request that was sent on its own connection, and whose response the test has not read yet. If the connection
+/// failed, the value holds the reason.
 pub struct SentRequest {
     stream: Result<TcpStream, &'static str>,
     sent: Instant,
@@ -53,7 +54,8 @@ pub struct SentRequest {
 }
 
 impl SentRequest {
-    /// Opens a connection to the broker at `address` and sends a request in the given version, without waiting for the response.
+    /// Opens a connection to the broker at `address` and sends a request in the given version, without waiting for the
+    /// response.
     pub fn new(address: &str, api: ApiKey, version: i16, request: &RequestKind) -> SentRequest {
         let schema = schema(api, version);
         let mut frame = header(api as i16, version, api.request_header_version(schema));
@@ -100,8 +102,8 @@ fn receive(mut stream: TcpStream, patience: Duration) -> Result<Bytes, &'static 
     Ok(answer.into())
 }
 
-/// Returns the encoded header of a request to the API `api` in `version`, with the correlation id 7. `header_version` is the
-/// version of the header's own format.
+/// Returns the encoded header of a request to the API `api` in `version`, with the correlation id 7. `header_version`
+/// is the version of the header's own format.
 pub fn header(api: i16, version: i16, header_version: i16) -> BytesMut {
     let header = RequestHeader::default()
         .with_request_api_key(api)
@@ -120,8 +122,8 @@ pub fn key_of(request: &RequestKind) -> ApiKey {
     (0..=100).filter_map(|key| ApiKey::try_from(key).ok()).find(|key| format!("{key:?}") == name).expect("a known API")
 }
 
-/// Returns the version that the crate `kafka_protocol` must use to encode a request in `version`. The crate lacks the last
-/// versions of a few messages, whose fields are those of the version before.
+/// Returns the version that the crate `kafka_protocol` must use to encode a request in `version`. The crate lacks the
+/// last versions of a few messages, whose fields are those of the version before.
 fn schema(api: ApiKey, version: i16) -> i16 {
     let valid = api.valid_versions();
     version.clamp(valid.min, valid.max)

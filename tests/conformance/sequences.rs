@@ -99,8 +99,8 @@ fn play_all(address: &str, sequences: &[Sequence]) -> Vec<Transcript> {
     played.into_iter().map(finish).collect()
 }
 
-/// Returns the failure report of a sequence: the steps up to the failed or differing step `at`,
-/// and the command that repeats the sequence.
+/// Returns the failure report of a sequence: the steps up to the failed or differing step `at`, and the command that
+/// repeats the sequence.
 fn report(sequence: &Sequence, at: usize, kafka: &Transcript, ottla: &Transcript) -> String {
     let step = |at: usize| sequence.steps.get(at).map_or("CompactOffsetsTopic".to_owned(), |step| format!("{step:?}"));
     let answer = |of: &Transcript, at: usize| of.answers[at].clone().unwrap_or_else(|why| format!("failed: {why}"));

@@ -31,8 +31,8 @@ impl ThreeNodes {
         })
     }
 
-    /// Starts the nodes with the binary under test, all at once, because none founds the cluster before the others answer. `common` is the
-    /// path of the settings that they share.
+    /// Starts the nodes with the binary under test, all at once, because none founds the cluster before the others
+    /// answer. `common` is the path of the settings that they share.
     pub fn start_ottla(&self, common: &str) -> Vec<Broker> {
         let start = |own: Vec<String>| {
             // Kafka gives no topic a `min.insync.replicas` of its own.

@@ -1,5 +1,5 @@
-//! Runs Kafka's command-line tools in a JVM that stays open between them, because its start takes longer than a tool. Its program
-//! is `ToolRunner.java`.
+//! Runs Kafka's command-line tools in a JVM that stays open between them, because its start takes longer than a tool.
+//! Its program is `ToolRunner.java`.
 
 use std::io::{BufReader, Read, Write};
 use std::process::{Child, ChildStdin, ChildStdout, Stdio};
@@ -8,8 +8,8 @@ use crate::apache_kafka::java;
 
 const PROGRAM: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/conformance/ToolRunner.java");
 
-/// The exit code that the program in the JVM reports if a tool has ended the whole JVM. The JVM's own exit code is then that of
-/// the tool.
+/// The exit code that the program in the JVM reports if a tool has ended the whole JVM. The JVM's own exit code is then
+/// that of the tool.
 const LEFT: i32 = -1;
 
 /// A JVM that runs Kafka's command-line tools one after the other. Dropping the value ends the process.

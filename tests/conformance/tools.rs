@@ -1,12 +1,13 @@
 //! Kafka's command-line tools, run with both brokers. The commands are in `tools/*.txt`, one per line:
 //!
 //! - The name of a tool comes without `kafka-`.
-//! - `$B` stands for `--bootstrap-server` with the broker's address, `$ADDRESS` for the address alone, and `$DATA` for the
-//!   directory with the logs.
+//! - `$B` stands for `--bootstrap-server` with the broker's address, `$ADDRESS` for the address alone, and `$DATA` for
+//!   the directory with the logs.
 //! - Single quotes keep words with spaces together.
 //! - `<< text` at the end is the tool's input, with `\n` for line breaks.
 //! - `unordered` before a command allows any order of the lines in its output, and of the names in a list in brackets.
-//! - `shape` before a command compares only the words of its output, without numbers and ids, and in any order of the lines.
+//! - `shape` before a command compares only the words of its output, without numbers and ids, and in any order of the
+//!   lines.
 //! - `file NAME TEXT` writes a file, which later commands can use as `$FILES/NAME`.
 //! - `begin ID TOPIC` begins a transaction of the producer ID, with a record in partition 0 of a topic.
 //! - `skip-producer-ids ID` takes producer ids from the broker, so that the next producer gets ID.
@@ -41,7 +42,8 @@ pub const ONE_NODE: [(&str, &str); 6] = [
 /// The commands for three nodes.
 pub const THREE_NODES: [(&str, &str); 1] = [("nodes/tools", include_str!("tools/nodes.txt"))];
 
-/// Kafka's command-line tools that the test can run: the name of each script without `kafka-`, and the tool's Java class.
+/// Kafka's command-line tools that the test can run: the name of each script without `kafka-`, and the tool's Java
+/// class.
 const TOOLS: &[(&str, &str)] = &[
     ("acls", "org.apache.kafka.tools.AclCommand"),
     ("broker-api-versions", "org.apache.kafka.tools.BrokerApiVersionsCommand"),
@@ -70,25 +72,27 @@ const TOOLS: &[(&str, &str)] = &[
 /// The duration from which on the test prints a command as slow, because it has only minutes for hundreds of commands.
 const SLOW: Duration = Duration::from_secs(3);
 
-/// A command for one of Kafka's tools: the name of the list in `tools/*.txt` that contains the command, and its line there.
+/// A command for one of Kafka's tools: the name of the list in `tools/*.txt` that contains the command, and its line
+/// there.
 struct Command {
     list: &'static str,
     line: &'static str,
 }
 
-/// One of the two brokers whose tool output is compared, Kafka or Ottla, with its own JVM for the tools and its own directory for
-/// files.
+/// One of the two brokers whose tool output is compared, Kafka or Ottla, with its own JVM for the tools and its own
+/// directory for files.
 struct BrokerWithTools {
     subject: ComparedBroker,
     tool_runner: ToolRunner,
-    /// The variables that commands in `tools/*.txt` can contain, such as `$ADDRESS`, each with its value for this broker.
+    /// The variables that commands in `tools/*.txt` can contain, such as `$ADDRESS`, each with its value for this
+    /// broker.
     places: Vec<(&'static str, String)>,
     own: Replacements,
     files: TempDir,
 }
 
-/// Runs the commands of `lists` with the first node of Kafka and of Ottla at the same time, and adds the comparison of the tools' output to
-/// `comparison`.
+/// Runs the commands of `lists` with the first node of Kafka and of Ottla at the same time, and adds the comparison of
+/// the tools' output to `comparison`.
 pub fn compare(lists: &Lists, kafka: &[Kafka], ottla: &[Broker], comparison: &mut Comparison) {
     let commands: Vec<Command> =
         commands(lists).filter(|command| command.is_preparation() || comparison.wants(&command.case())).collect();

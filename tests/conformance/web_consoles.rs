@@ -1,8 +1,8 @@
-//! Tests that Ottla responds without an error to the requests that web consoles send when they connect. The requests have the
-//! consoles' order and versions.
+//! Tests that Ottla responds without an error to the requests that web consoles send when they connect. The requests
+//! have the consoles' order and versions.
 //!
-//! kafka-ui and AKHQ use the AdminClient of Apache Kafka, and Redpanda Console uses franz-go's kadm. Their requests about groups
-//! are left out: ListGroups, DescribeGroups, OffsetFetch, and FindCoordinator for groups.
+//! kafka-ui and AKHQ use the AdminClient of Apache Kafka, and Redpanda Console uses franz-go's kadm. Their requests
+//! about groups are left out: ListGroups, DescribeGroups, OffsetFetch, and FindCoordinator for groups.
 
 use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
@@ -19,8 +19,8 @@ use crate::compared_broker::ComparedBroker;
 use crate::round_trip::{RequestOutcome, ask, key_of};
 
 const TOPIC: &str = "marker";
-/// The error code in the responses of a broker without an authorizer (SECURITY_DISABLED). Consoles know it, and then show no
-/// ACLs.
+/// The error code in the responses of a broker without an authorizer (SECURITY_DISABLED). Consoles know it, and then
+/// show no ACLs.
 const SECURITY_DISABLED: &str = "error_code: 54,";
 
 type Requests = Vec<(&'static str, i16, RequestKind)>;
@@ -59,8 +59,8 @@ fn replay(requests: Requests) {
     }
 }
 
-/// Returns the requests that the web console kafka-ui sends when it connects, from its classes `ReactiveAdminClient` and
-/// `StatisticsService`. Each has the name of the console's call and its version.
+/// Returns the requests that the web console kafka-ui sends when it connects, from its classes `ReactiveAdminClient`
+/// and `StatisticsService`. Each has the name of the console's call and its version.
 fn kafka_ui() -> Requests {
     vec![
         ("versions", 4, versions("apache-kafka-java", "3.9.0")),
@@ -99,7 +99,8 @@ fn akhq() -> Requests {
     ]
 }
 
-/// Returns the requests that Redpanda Console sends when it connects, each with the name of the function in kadm that sends it.
+/// Returns the requests that Redpanda Console sends when it connects, each with the name of the function in kadm that
+/// sends it.
 fn console() -> Requests {
     vec![
         ("versions", 4, versions("kgo", "unknown")),

@@ -1,6 +1,6 @@
-//! Tests in which a bit of one file in the data directory flips while the broker is down. The broker must then start and serve no
-//! wrong record that passes its checksum. It may lose only the records of the batch with the bit, and none if the bit is in an
-//! index, a snapshot or a checkpoint.
+//! Tests in which a bit of one file in the data directory flips while the broker is down. The broker must then start
+//! and serve no wrong record that passes its checksum. It may lose only the records of the batch with the bit, and none
+//! if the bit is in an index, a snapshot or a checkpoint.
 
 mod flipped_bit;
 
@@ -20,8 +20,8 @@ const FLIPS: usize = 500;
 /// The number of records in each partition: a little more than one segment holds, so that there are sealed ones too.
 const RECORDS: i64 = 1_200;
 const SHAPE: LoadShape = LoadShape { value_bytes_max: 2 << 10, ..LoadShape::FEW };
-/// The violations that the verdict may report after a bit has flipped in the base offset, length or leader epoch of a batch. No
-/// checksum covers these fields, so the broker cannot notice the damage.
+/// The violations that the verdict may report after a bit has flipped in the base offset, length or leader epoch of a
+/// batch. No checksum covers these fields, so the broker cannot notice the damage.
 const VIOLATIONS_OF_UNPROTECTED_FIELDS: &[ViolationClass] = &[
     ViolationClass::InconsistentOffsets,
     ViolationClass::Duplicate,
@@ -42,8 +42,8 @@ fn a_flipped_bit_is_never_served_after_a_kill() {
     campaign("flips-killed", |node| node.kill(Kind::Kill));
 }
 
-/// The numbers of flipped bits in a campaign by their position (in a batch, in a field without a checksum, or elsewhere), and of
-/// the errors that followed.
+/// The numbers of flipped bits in a campaign by their position (in a batch, in a field without a checksum, or
+/// elsewhere), and of the errors that followed.
 #[derive(Debug, Default)]
 struct FlipCounts {
     in_batches: u32,
@@ -141,8 +141,8 @@ fn check_refusal(name: &str, flip: &BitFlip, stderr: &str) {
     assert!(advises, "{name}: the error after {flip} gives no advice: {stderr}");
 }
 
-/// Returns whether the clients' recorded requests and responses show that records are missing or have moved in `partition`, the
-/// one with the flipped bit. Fails if another partition is affected, or if a wrong record was served.
+/// Returns whether the clients' recorded requests and responses show that records are missing or have moved in
+/// `partition`, the one with the flipped bit. Fails if another partition is affected, or if a wrong record was served.
 fn is_visible(name: &str, dir: &Path, options: &Options, partition: u32) -> bool {
     let verdict = judge(&ledgers(dir), options).unwrap();
     for (class, (violation, _)) in &verdict.found {

@@ -17,8 +17,8 @@ use crate::recorder::{LedgerDirectory, Recorder};
 /// The client number under which the test itself records the starts, kills and power cuts of the broker.
 pub const NEMESIS: u16 = 60_000;
 
-/// The broker's current address, which all clients of a crash test share. Clients wait for it while the broker is down, and learn
-/// from it when they must stop.
+/// The broker's current address, which all clients of a crash test share. Clients wait for it while the broker is down,
+/// and learn from it when they must stop.
 #[derive(Clone, Default)]
 pub struct SharedAddress(Arc<(Mutex<AddressState>, Condvar)>);
 
@@ -30,8 +30,8 @@ struct AddressState {
 }
 
 impl SharedAddress {
-    /// Waits until the broker runs. Returns its address and the number of its earlier processes, or `None` when the test stops
-    /// all clients.
+    /// Waits until the broker runs. Returns its address and the number of its earlier processes, or `None` when the
+    /// test stops all clients.
     pub fn find(&self) -> Option<(String, u16)> {
         let (state, changed) = &*self.0;
         let mut state = state.lock().unwrap();
@@ -92,8 +92,9 @@ pub struct BrokerProcess {
 }
 
 impl BrokerProcess {
-    /// Describes a broker with the data directory `data` and further `options` of its command line, without starting it. Its
-    /// stderr goes to a file in `logs`. `ledger_dir` creates the file in which the test records its starts and kills.
+    /// Describes a broker with the data directory `data` and further `options` of its command line, without starting
+    /// it. Its stderr goes to a file in `logs`. `ledger_dir` creates the file in which the test records its starts and
+    /// kills.
     pub fn new(data: &Path, options: &[&str], logs: &Path, ledger_dir: &LedgerDirectory) -> BrokerProcess {
         BrokerProcess {
             data: data.to_owned(),
@@ -130,8 +131,8 @@ impl BrokerProcess {
         }
     }
 
-    /// Starts the broker, through the command `wrapper` (such as strace) if that isn't empty. The error is the line that the
-    /// broker printed instead of its address.
+    /// Starts the broker, through the command `wrapper` (such as strace) if that isn't empty. The error is the line
+    /// that the broker printed instead of its address.
     pub fn try_start(&mut self, wrapper: &[String]) -> Result<(), String> {
         assert!(self.process.is_none(), "the broker still runs");
         self.stderr_before = self.stderr().len();
@@ -176,8 +177,8 @@ impl BrokerProcess {
         self.note(Kind::PowerCut, Phase::Invoke, -1);
     }
 
-    /// Kills the broker's process with SIGKILL, and records this event for the verdict. `kind` is the reason to record: a kill,
-    /// or a power cut whose start is already recorded.
+    /// Kills the broker's process with SIGKILL, and records this event for the verdict. `kind` is the reason to record:
+    /// a kill, or a power cut whose start is already recorded.
     pub fn kill(&mut self, kind: Kind) {
         // New clients must not find the dead broker. Connected clients continue until they notice.
         self.shared_address.change(|state| state.address = None);
@@ -192,8 +193,8 @@ impl BrokerProcess {
 
     fn reap(&mut self) {
         if let Some(mut child) = self.process.take() {
-            // A killed tracer doesn't end the process that it traces, and that process holds the lock of the data directory until
-            // its last thread has ended.
+            // A killed tracer doesn't end the process that it traces, and that process holds the lock of the data
+            // directory until its last thread has ended.
             let traced: Vec<OwnedFd> = children_of(&child).into_iter().filter_map(killed).collect();
             let _ = child.kill();
             child.wait().unwrap();

@@ -7,13 +7,15 @@ use verdict::{Ledger, Options, Verdict, judge};
 
 pub use crate::random::Random;
 
-/// Returns the number of faults in a campaign, such as kills or flipped bits: `OTTLA_CRASH_CYCLES`, or `in_ci` if that isn't set.
+/// Returns the number of faults in a campaign, such as kills or flipped bits: `OTTLA_CRASH_CYCLES`, or `in_ci` if that
+/// isn't set.
 pub fn cycles(in_ci: usize) -> usize {
     let given = std::env::var("OTTLA_CRASH_CYCLES").ok();
     given.map_or(in_ci, |cycles| cycles.parse().expect("OTTLA_CRASH_CYCLES is a number"))
 }
 
-/// Returns the seed for the random choices of this run, and prints it: `OTTLA_SEED`, or the current time if that isn't set.
+/// Returns the seed for the random choices of this run, and prints it: `OTTLA_SEED`, or the current time if that isn't
+/// set.
 pub fn seed(campaign: &str) -> u64 {
     let given = std::env::var("OTTLA_SEED").ok().map(|seed| seed.parse().expect("OTTLA_SEED is a number"));
     let seed = given.unwrap_or_else(|| SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_nanos() as u64);
@@ -28,8 +30,8 @@ pub fn ledgers(dir: &Path) -> Vec<Ledger> {
     paths.into_iter().map(Ledger::File).collect()
 }
 
-/// Checks the ledgers of a campaign with [`judge`], and prints the result. After a
-/// violation it copies the ledgers to a directory that stays, and fails the test.
+/// Checks the ledgers of a campaign with [`judge`], and prints the result. After a violation it copies the ledgers to a
+/// directory that stays, and fails the test.
 pub fn expect_valid(campaign: &str, dir: &Path, options: &Options) -> Verdict {
     let verdict = judge(&ledgers(dir), options).unwrap();
     eprintln!("{campaign}: {}", verdict.to_string().lines().next().unwrap_or_default());

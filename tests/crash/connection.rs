@@ -54,8 +54,8 @@ impl FallibleConnection {
         self.receive::<R>(version)
     }
 
-    /// Looks up an offset of one partition by `asked`: a timestamp in milliseconds, or -1 for the log end offset and -2 for the
-    /// log start offset. Returns the error code, the offset and the timestamp.
+    /// Looks up an offset of one partition by `asked`: a timestamp in milliseconds, or -1 for the log end offset and -2
+    /// for the log start offset. Returns the error code, the offset and the timestamp.
     pub fn list_offsets(&mut self, topic: &str, partition: i32, asked: i64) -> io::Result<(i16, i64, i64)> {
         let partition = ListOffsetsPartition::default().with_partition_index(partition).with_timestamp(asked);
         let topic = ListOffsetsTopic::default().with_name(topic_name(topic)).with_partitions(vec![partition]);

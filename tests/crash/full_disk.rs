@@ -1,5 +1,5 @@
-//! Tests in which the disk fills up under load. The broker must refuse writes with an error that producers retry, and still serve
-//! reads and deletions. When there is space again, writes must succeed without a restart.
+//! Tests in which the disk fills up under load. The broker must refuse writes with an error that producers retry, and
+//! still serve reads and deletions. When there is space again, writes must succeed without a restart.
 
 use std::fs::File;
 use std::io::{self, Write as _};
@@ -24,7 +24,8 @@ const SHAPE: LoadShape = LoadShape { records_max: 4, ..LoadShape::FEW };
 const KAFKA_STORAGE_ERROR: i16 = 56;
 const LOAD_TIME: Duration = Duration::from_millis(300);
 const WRITES_BACK_WITHIN: Duration = Duration::from_secs(5);
-/// The maximum number of batches that a test writes to fill the disk. More than fit, so that the broker must refuse one of them.
+/// The maximum number of batches that a test writes to fill the disk. More than fit, so that the broker must refuse one
+/// of them.
 const BALLAST_BATCHES_MAX: usize = 200;
 const BALLAST: &[(&str, &str)] = &[("file.delete.delay.ms", "0"), ("segment.bytes", "1048576")];
 
@@ -75,8 +76,8 @@ fn a_full_disk_refuses_writes_until_there_is_space_again() {
     drop(node);
 }
 
-/// Checks that the broker starts although other programs have taken the space that its appends left free. Only then can its users
-/// delete records to make space.
+/// Checks that the broker starts although other programs have taken the space that its appends left free. Only then can
+/// its users delete records to make space.
 #[test(needs_root)]
 fn a_node_starts_on_a_disk_without_a_free_byte() {
     let image = LoopFilesystem::mount(IMAGE_BYTES).unwrap_or_else(|reason| testkit::cannot_run(reason));
@@ -138,7 +139,8 @@ fn write_until_refused(connection: &mut FallibleConnection, ballast: &Topic) -> 
     panic!("the disk accepted more data than it can hold");
 }
 
-/// Repeats `is_so` until it returns true. Fails with the text `what` when [`WRITES_BACK_WITHIN`] has passed since `began`.
+/// Repeats `is_so` until it returns true. Fails with the text `what` when [`WRITES_BACK_WITHIN`] has passed since
+/// `began`.
 fn expect_soon(began: Instant, what: &str, mut is_so: impl FnMut() -> bool) {
     let held = testkit::poll(WRITES_BACK_WITHIN.saturating_sub(began.elapsed()), || is_so().then_some(()));
     assert!(held.is_some(), "still not true {WRITES_BACK_WITHIN:?} after there was space: {what}");
@@ -149,8 +151,8 @@ fn produce(connection: &mut FallibleConnection, topic: &str) -> io::Result<i16> 
     produce_bytes(connection, topic, vec![0; 512 << 10])
 }
 
-/// Writes a small record to a topic of its own, because the verdict expects no further records in the topic of the load. Returns
-/// Kafka's error code.
+/// Writes a small record to a topic of its own, because the verdict expects no further records in the topic of the
+/// load. Returns Kafka's error code.
 fn produce_probe(connection: &mut FallibleConnection) -> io::Result<i16> {
     // The topic exists from the second call on.
     let probe = Topic { name: "probe".to_owned(), number: 3, partitions: 1 };

@@ -1,5 +1,5 @@
-//! The load on a broker that crashes and restarts: producers and consumers in their own threads. Each records its requests and
-//! responses in a ledger.
+//! The load on a broker that crashes and restarts: producers and consumers in their own threads. Each records its
+//! requests and responses in a ledger.
 
 mod consumer;
 mod final_read;
@@ -27,15 +27,15 @@ pub use final_read::{DamageCounts, read_all};
 pub struct Topic {
     /// The name of the topic on the broker.
     pub name: String,
-    /// The number that stands for the topic in the ledgers. No other topic of
-    /// the run has it.
+    /// The number that stands for the topic in the ledgers. No other topic of the run has it.
     pub number: u16,
     /// The number of partitions of the topic.
     pub partitions: u16,
 }
 
 impl Topic {
-    /// Returns the number of a partition in the ledgers: the topic's number in the upper 16 bits, the partition's index in the lower 16.
+    /// Returns the number of a partition in the ledgers: the topic's number in the upper 16 bits, the partition's index
+    /// in the lower 16.
     pub fn partition(&self, partition: u16) -> u32 {
         u32::from(self.number) << 16 | u32::from(partition)
     }
@@ -67,13 +67,14 @@ impl Topic {
 /// Topic configs that make the broker start new segments often. Kafka allows no smaller `segment.bytes`.
 pub const SMALL_SEGMENTS: &[(&str, &str)] = &[("segment.bytes", "1048576")];
 
-/// The load of a crash test on one topic: the number of clients of each kind, the size of their batches, and the pause between
-/// two requests.
+/// The load of a crash test on one topic: the number of clients of each kind, the size of their batches, and the pause
+/// between two requests.
 #[derive(Clone, Copy)]
 pub struct LoadShape {
     /// The number of idempotent producers. Each writes to one partition and has up to five batches in flight.
     pub idempotent: u16,
-    /// The number of producers that are not idempotent. They have one batch in flight, and every second one uses `acks=1`.
+    /// The number of producers that are not idempotent. They have one batch in flight, and every second one uses
+    /// `acks=1`.
     pub plain: u16,
     /// The number of consumers, each of which reads all partitions.
     pub consumers: u16,
@@ -114,8 +115,8 @@ impl LoadShape {
         pace: PACE,
     };
 
-    /// A small load for a second topic beside the one with the main load: one client of each kind, including one that deletes
-    /// records.
+    /// A small load for a second topic beside the one with the main load: one client of each kind, including one that
+    /// deletes records.
     pub const WITH_DELETIONS: LoadShape = LoadShape {
         idempotent: 1,
         plain: 1,
@@ -134,8 +135,9 @@ pub struct Load {
 }
 
 impl Load {
-    /// Starts the clients of `shape` on a topic. Each records its requests and responses in its own file, which is named for the
-    /// client's number. The numbers begin with `first_client`, and `seed` determines the clients' random choices.
+    /// Starts the clients of `shape` on a topic. Each records its requests and responses in its own file, which is
+    /// named for the client's number. The numbers begin with `first_client`, and `seed` determines the clients' random
+    /// choices.
     pub fn start(
         node: &BrokerProcess,
         ledger_dir: &LedgerDirectory,
@@ -167,19 +169,20 @@ impl Load {
         Load { shared_address, threads }
     }
 
-    /// Stops all clients. Returns how often idempotent producers needed a new producer id because the broker no longer knew their
-    /// sequence numbers.
+    /// Stops all clients. Returns how often idempotent producers needed a new producer id because the broker no longer
+    /// knew their sequence numbers.
     pub fn stop(self) -> u64 {
         self.shared_address.stop();
         self.threads.into_iter().map(|thread| thread.join().expect("a client failed")).sum()
     }
 }
 
-/// The time that a client waits between requests. It keeps the logs short, so that campaigns spend their time on crashes.
+/// The time that a client waits between requests. It keeps the logs short, so that campaigns spend their time on
+/// crashes.
 const PACE: Duration = Duration::from_millis(3);
 
-/// Returns the error code and the base offset from the response to a Produce request with one partition; -1 for each if the
-/// response has no partition.
+/// Returns the error code and the base offset from the response to a Produce request with one partition; -1 for each if
+/// the response has no partition.
 fn produced(response: &ProduceResponse) -> (i16, i64) {
     let partition = response.responses.first().and_then(|topic| topic.partition_responses.first());
     partition.map_or((-1, -1), |partition| (partition.error_code, partition.base_offset))

@@ -7,8 +7,8 @@ use std::process::{Command, Output, Stdio};
 
 use tempfile::TempDir;
 
-/// A Perl program that calls `EXT4_IOC_SHUTDOWN` without writing the journal. All data that was not synced is lost, and every
-/// later write fails.
+/// A Perl program that calls `EXT4_IOC_SHUTDOWN` without writing the journal. All data that was not synced is lost, and
+/// every later write fails.
 const SHUTDOWN: &str = "sysopen(my $dir, $ARGV[0], 0200000) or die $!; my $how = pack('L', 2); $| = 1; print \"ready\\n\"; <STDIN>; \
      ioctl($dir, 0x8004587d, $how) or die $!;";
 
@@ -16,7 +16,8 @@ const SHUTDOWN: &str = "sysopen(my $dir, $ARGV[0], 0200000) or die $!; my $how =
 pub struct LoopFilesystem {
     device: Option<String>,
     mounted: bool,
-    /// The temporary directory with the image file and the mount point. It is removed after the filesystem is unmounted.
+    /// The temporary directory with the image file and the mount point. It is removed after the filesystem is
+    /// unmounted.
     home: TempDir,
 }
 
@@ -43,8 +44,8 @@ impl LoopFilesystem {
         self.home.path().join("mnt")
     }
 
-    /// Simulates a power failure of the filesystem. `note` is called directly before, so that the test can record the time. The
-    /// broker may still run afterwards, but none of its writes reach the disk.
+    /// Simulates a power failure of the filesystem. `note` is called directly before, so that the test can record the
+    /// time. The broker may still run afterwards, but none of its writes reach the disk.
     pub fn cut_power(&self, note: impl FnOnce()) {
         let mut perl = Command::new("perl")
             .args(["-e", SHUTDOWN, path(&self.mount_point())])
@@ -60,8 +61,8 @@ impl LoopFilesystem {
         assert!(perl.wait().expect("perl ends").success(), "the ioctl shuts ext4 down");
     }
 
-    /// Unmounts and mounts the filesystem, which replays the journal as the next boot would. No process may have files open on
-    /// it.
+    /// Unmounts and mounts the filesystem, which replays the journal as the next boot would. No process may have files
+    /// open on it.
     pub fn reboot(&mut self) {
         self.unmount().expect("no file is open on the filesystem");
         self.mount_again().expect("the filesystem can be mounted again");

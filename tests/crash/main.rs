@@ -1,10 +1,12 @@
-//! Crash campaigns: the real binary is under load while it is killed, loses power, runs out of disk space, gets errors from the
-//! system or finds its files damaged. Clients record their requests and the responses in ledgers, which are not on the broker's
-//! filesystem. The crate `verdict`, which shares no code with the broker, judges the ledgers.
+//! Crash campaigns: the real binary is under load while it is killed, loses power, runs out of disk space, gets errors
+//! from the system or finds its files damaged. Clients record their requests and the responses in ledgers, which are
+//! not on the broker's filesystem. The crate `verdict`, which shares no code with the broker, judges the ledgers.
 //!
 //! - `OTTLA_CRASH_CYCLES=N` sets the length of each campaign to N cycles. By default it is as long as CI has time for.
-//! - `OTTLA_SEED=N` repeats the random choices of a run, which prints its seed. The timing of the system isn't repeated.
-//! - The campaigns are extended tests. One that lacks root, loop devices or strace is reported as not run, and fails with `CI=true`.
+//! - `OTTLA_SEED=N` repeats the random choices of a run, which prints its seed. The timing of the system isn't
+//!   repeated.
+//! - The campaigns are extended tests. One that lacks root, loop devices or strace is reported as not run, and fails
+//!   with `CI=true`.
 #![allow(
     clippy::disallowed_methods,
     clippy::disallowed_types,

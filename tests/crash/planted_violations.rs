@@ -1,5 +1,5 @@
-//! Faults that tests plant into the ledgers of a real run. The verdict must find each of
-//! them, or it would be worth nothing.
+//! Faults that tests plant into the ledgers of a real run. The verdict must find each of them, or it would be worth
+//! nothing.
 
 use std::path::Path;
 use std::time::Duration;
@@ -12,13 +12,14 @@ use crate::connection::FallibleConnection;
 use crate::load::{Load, LoadShape, Topic, read_all};
 use crate::recorder::LedgerDirectory;
 
-/// A slow load, because the history is judged once for each planted violation. Consumers keep up with it on a busy machine.
+/// A slow load, because the history is judged once for each planted violation. Consumers keep up with it on a busy
+/// machine.
 const SHAPE: LoadShape = LoadShape { consumers: 2, pace: Duration::from_millis(50), ..LoadShape::FEW };
 
 type History = Vec<Vec<(Event, Vec<Entry>)>>;
 
-/// A fault that a broker could have, which a test plants into recorded requests and responses: its name, the class of violation
-/// that the verdict must report, and the function that changes the records.
+/// A fault that a broker could have, which a test plants into recorded requests and responses: its name, the class of
+/// violation that the verdict must report, and the function that changes the records.
 type PlantedViolation = (&'static str, ViolationClass, fn(&mut History));
 
 const BUGS: &[PlantedViolation] = &[

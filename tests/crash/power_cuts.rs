@@ -1,6 +1,6 @@
-//! Tests with power failures on a filesystem that belongs to the broker. In durable mode, every record that was acknowledged or
-//! fetched must survive. Without durable mode, a partition may lose records at its end, but never a record before one that
-//! survives.
+//! Tests with power failures on a filesystem that belongs to the broker. In durable mode, every record that was
+//! acknowledged or fetched must survive. Without durable mode, a partition may lose records at its end, but never a
+//! record before one that survives.
 
 mod flush_and_retention;
 mod recovery_points;
@@ -24,7 +24,8 @@ const CYCLES: usize = 20;
 const IMAGE_BYTES: u64 = 1 << 30;
 const LOAD_MS_MIN: u64 = 100;
 const LOAD_MS_SPREAD: u64 = 300;
-/// The share of power failures that are followed by a second one while the broker recovers: one in this many, on average.
+/// The share of power failures that are followed by a second one while the broker recovers: one in this many, on
+/// average.
 const CUTS_PER_DOUBLE: u64 = 3;
 const RECOVERY_MS_SPREAD: u64 = 40;
 /// The time in nanoseconds after the last start of the broker within which each client must succeed with a request.
@@ -72,8 +73,8 @@ fn campaign(name: &str, options: &[&str], durability: Durability) {
     tell_starts(name, &mut node);
 }
 
-/// Cuts the power of a running broker again and again, sometimes a second time while it recovers, and starts it after each power
-/// failure. Returns how many logs with flushed records were checked in total.
+/// Cuts the power of a running broker again and again, sometimes a second time while it recovers, and starts it after
+/// each power failure. Returns how many logs with flushed records were checked in total.
 fn cuts(node: &mut BrokerProcess, image: &mut LoopFilesystem, random: &mut Random) -> usize {
     let mut checked = 0;
     let writeback = ReorderedWriteback::start(&image.mount_point().join("data"));
@@ -93,9 +94,9 @@ fn cuts(node: &mut BrokerProcess, image: &mut LoopFilesystem, random: &mut Rando
     checked
 }
 
-/// Cuts the power of the filesystem, kills the broker, mounts the filesystem again, and checks that all flushed records are
-/// there. `writeback` is the thread that syncs the newest segments, which must not have files open meanwhile. Returns the number of
-/// checked logs.
+/// Cuts the power of the filesystem, kills the broker, mounts the filesystem again, and checks that all flushed records
+/// are there. `writeback` is the thread that syncs the newest segments, which must not have files open meanwhile.
+/// Returns the number of checked logs.
 fn cut(node: &mut BrokerProcess, image: &mut LoopFilesystem, writeback: &ReorderedWriteback) -> usize {
     // The filesystem fails before the process dies, so that the cut can hit any write or sync that is under way.
     image.cut_power(|| node.note_power_cut());
@@ -105,8 +106,8 @@ fn cut(node: &mut BrokerProcess, image: &mut LoopFilesystem, writeback: &Reorder
     recovery_points::check(&image.mount_point().join("data"))
 }
 
-/// Reads all records of `topics` from the broker, and fails if one is damaged. The responses are recorded for the verdict in the
-/// file of the client with the number `client`.
+/// Reads all records of `topics` from the broker, and fails if one is damaged. The responses are recorded for the
+/// verdict in the file of the client with the number `client`.
 fn read(node: &BrokerProcess, ledger_dir: &LedgerDirectory, client: u16, topics: &[&Topic]) {
     let (mut connection, mut recorder) =
         (FallibleConnection::to(&node.address()).unwrap(), ledger_dir.recorder(client));
@@ -134,8 +135,8 @@ fn tell_starts(name: &str, node: &mut BrokerProcess) {
     eprintln!("{name}: ready again after p50 {:.1} ms, p99 {:.1} ms", p50 as f64 / 1e3, p99 as f64 / 1e3);
 }
 
-/// Starts a thread that creates and deletes topics until the test stops all clients, so that the power also fails during these
-/// operations.
+/// Starts a thread that creates and deletes topics until the test stops all clients, so that the power also fails
+/// during these operations.
 fn churn(shared_address: SharedAddress) -> JoinHandle<()> {
     thread::spawn(move || {
         let mut number = 0;

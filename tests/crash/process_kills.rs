@@ -1,5 +1,5 @@
-//! Tests in which `kill -9` ends the broker under load. The page cache outlives the process, so no record may be lost, duplicated
-//! or moved.
+//! Tests in which `kill -9` ends the broker under load. The page cache outlives the process, so no record may be lost,
+//! duplicated or moved.
 
 use std::time::Duration;
 

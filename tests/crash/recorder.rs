@@ -1,5 +1,4 @@
-//! The writer of a client's ledger. It adds numbers and times to the events, and syncs
-//! the file every 100 ms.
+//! The writer of a client's ledger. It adds numbers and times to the events, and syncs the file every 100 ms.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -29,14 +28,12 @@ impl LedgerDirectory {
         LedgerDirectory { ahead: a_day, ..LedgerDirectory::new(dir) }
     }
 
-    /// Returns a ledger_dir with the clock of this one for ledgers in `dir`, which are judged
-    /// separately.
+    /// Returns a ledger_dir with the clock of this one for ledgers in `dir`, which are judged separately.
     pub fn beside(&self, dir: &Path) -> LedgerDirectory {
         LedgerDirectory { dir: dir.to_owned(), ..self.clone() }
     }
 
-    /// Creates the ledger of the client with the number `client`, and returns its
-    /// writer.
+    /// Creates the ledger of the client with the number `client`, and returns its writer.
     pub fn recorder(&self, client: u16) -> Recorder {
         let writer = LedgerWriter::create(&self.dir.join(format!("client-{client:05}"))).unwrap();
         Recorder { writer, began: self.began, ahead: self.ahead, client, operation: 0, synced: Instant::now() }
@@ -59,14 +56,14 @@ impl Recorder {
         self.client
     }
 
-    /// Returns a new event about a partition and the broker's process with the number `incarnation`. The event isn't written to
-    /// the client's ledger yet.
+    /// Returns a new event about a partition and the broker's process with the number `incarnation`. The event isn't
+    /// written to the client's ledger yet.
     pub fn event(&self, kind: Kind, phase: Phase, partition: u32, incarnation: u16) -> Event {
         Event { partition, incarnation, ..Event::new(kind, phase) }
     }
 
-    /// Writes an event with the current time to the client's ledger. The start of an
-    /// operation (`Phase::Invoke`) gets the next operation number.
+    /// Writes an event with the current time to the client's ledger. The start of an operation (`Phase::Invoke`) gets
+    /// the next operation number.
     pub fn write(&mut self, mut event: Event, entries: &[Entry]) {
         if event.phase == Phase::Invoke {
             self.operation += 1;

@@ -17,11 +17,12 @@ use crate::recorder::LedgerDirectory;
 const CASES: usize = 80;
 const SYNC_CASES: usize = 24;
 const LOAD_TIME: Duration = Duration::from_millis(250);
-/// The number of calls, by system call, that the dynamic loader and Rust's runtime make before any code of the broker runs. Tests
-/// make only later calls fail.
+/// The number of calls, by system call, that the dynamic loader and Rust's runtime make before any code of the broker
+/// runs. Tests make only later calls fail.
 const FOREIGN_CALLS: &[(&str, u64)] = &[("openat", 11), ("pread64", 2), ("read", 20)];
 
-/// A list of system calls, each with the number of times that a thread makes it in a test run, roughly, and the errors to inject.
+/// A list of system calls, each with the number of times that a thread makes it in a test run, roughly, and the errors
+/// to inject.
 type SystemCalls = &'static [(&'static str, u64, &'static [&'static str])];
 
 const CALLS: SystemCalls = &[
@@ -103,8 +104,8 @@ fn campaign(name: &str, options: &[&str], calls: SystemCalls, in_ci: usize) {
     assert!(injected > 0 || cycles(in_ci) < in_ci, "strace made no call fail, so nothing was tested");
 }
 
-/// Finds the system call that strace made fail in its output, and returns it with its arguments. If calls of other threads came
-/// in between, strace prints the arguments on an earlier line.
+/// Finds the system call that strace made fail in its output, and returns it with its arguments. If calls of other
+/// threads came in between, strace prints the arguments on an earlier line.
 fn injected_call(trace: &str) -> Option<String> {
     let lines: Vec<&str> = trace.lines().collect();
     let at = lines.iter().position(|line| line.ends_with("(INJECTED)"))?;
@@ -114,7 +115,8 @@ fn injected_call(trace: &str) -> Option<String> {
     Some(format!("{}{}", begun.unwrap_or(&""), lines[at]))
 }
 
-/// Waits until the broker has logged an error after strace made a system call fail. `fault` describes the failed call in the message.
+/// Waits until the broker has logged an error after strace made a system call fail. `fault` describes the failed call
+/// in the message.
 fn await_logged_error(node: &BrokerProcess, fault: &str) {
     let is_error =
         |line: &str| line.contains("error=") || line.starts_with("error:") || line.contains("the disk is full");
@@ -128,8 +130,8 @@ fn churn(connection: &mut FallibleConnection, number: u64) -> std::io::Result<()
     topic.delete(connection).map(drop)
 }
 
-/// A failure that strace injects into the broker: the name of a system call, the error that the call returns, and the number of
-/// the call that fails.
+/// A failure that strace injects into the broker: the name of a system call, the error that the call returns, and the
+/// number of the call that fails.
 struct InjectedError {
     call: &'static str,
     error: &'static str,

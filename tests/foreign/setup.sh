@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Installs what the end-to-end tests need besides Rust. target/foreign gets the Python clients (python), Apache Kafka's tools and
-# clients (kafka), our Java programs that use them (java), kafkajs (node), and our Go programs with franz-go, kafka-go and Sarama
-# (go, sarama), and Apache Flink with a job of ours (flink-jars, flink).
-# The distribution provides kcat, and the tools that watch and harm a broker. Clients are pinned to versions, most of
-# them by hash. The script keeps what is installed already, so running it again costs nothing.
+# Installs what the end-to-end tests need besides Rust. target/foreign gets the Python clients (python), Apache Kafka's
+# tools and clients (kafka), our Java programs that use them (java), kafkajs (node), and our Go programs with franz-go,
+# kafka-go and Sarama (go, sarama), and Apache Flink with a job of ours (flink-jars, flink). The distribution provides
+# kcat, and the tools that watch and harm a broker. Clients are pinned to versions, most of them by hash. The script
+# keeps what is installed already, so running it again costs nothing.
 #
 # It needs Debian or Ubuntu, and root or sudo. Elsewhere, first install the packages of `install_packages`.
 # Distributions have old versions of Go and Node.js: if one is missing or too old, both come as wheels from PyPI.

@@ -5,8 +5,8 @@ use std::fmt::Debug;
 use record::Uuid;
 use wire::ErrorCode;
 
-/// Returns the text of a message of `wire`, for the comparison with `kafka-protocol`. Record data and other bytes become byte
-/// strings.
+/// Returns the text of a message of `wire`, for the comparison with `kafka-protocol`. Record data and other bytes
+/// become byte strings.
 pub fn ours(value: &impl Debug) -> String {
     let text = OUR_FIELDS.iter().fold(format!("{value:?}"), |text, field| text.replace(field, ""));
     let text = BYTES.iter().fold(text, |text, field| map_bytes(&text, field));
@@ -17,8 +17,8 @@ pub fn ours(value: &impl Debug) -> String {
     })
 }
 
-/// The fields that only `wire` has and not `kafka-protocol`, with their defaults. The comparison omits them: newer fields of
-/// Kafka, and extensions of Ottla.
+/// The fields that only `wire` has and not `kafka-protocol`, with their defaults. The comparison omits them: newer
+/// fields of Kafka, and extensions of Ottla.
 const OUR_FIELDS: [&str; 13] = [
     ", continued_broker_epoch: -1",
     ", include_status: false",
@@ -60,13 +60,13 @@ fn map_bytes(text: &str, field: &str) -> String {
     map(&text, &format!(" {field}: Some(["), "])", |list| format!(" {field}: Some(Bytes([{list}]))"))
 }
 
-/// The fields of InitProducerId version 6 that only `kafka-protocol` has (KIP-939), with their defaults. The comparison omits
-/// them.
+/// The fields of InitProducerId version 6 that only `kafka-protocol` has (KIP-939), with their defaults. The comparison
+/// omits them.
 const NEWER_FIELDS: [&str; 2] =
     [", enable_2_pc: false, keep_prepared_txn: false", ", ongoing_txn_producer_id: -1, ongoing_txn_producer_epoch: -1"];
 
-/// Returns the text of a message of `kafka-protocol`, for the comparison with `wire`. Omits unknown tagged fields and newer
-/// fields. Ids become base64, error codes become names.
+/// Returns the text of a message of `kafka-protocol`, for the comparison with `wire`. Omits unknown tagged fields and
+/// newer fields. Ids become base64, error codes become names.
 pub fn theirs(value: &impl Debug) -> String {
     let text = NEWER_FIELDS.iter().fold(format!("{value:?}"), |text, field| text.replace(field, ""));
     let text = map_field(&text, "error_code", |code| format!("{:?}", ErrorCode(code.parse().unwrap())));
@@ -75,8 +75,8 @@ pub fn theirs(value: &impl Debug) -> String {
     without_unknown_tags(&map_ids(&text))
 }
 
-/// Replaces each id in the text of a message, such as `00000000-0000-0000-0000-000000000001`, by the text that `wire` has
-/// for it. An id in a string, such as that of a group's member, stays.
+/// Replaces each id in the text of a message, such as `00000000-0000-0000-0000-000000000001`, by the text that `wire`
+/// has for it. An id in a string, such as that of a group's member, stays.
 fn map_ids(text: &str) -> String {
     let (mut done, mut rest) = (String::new(), text);
     while let Some(hyphen) = rest.find('-') {
@@ -100,8 +100,8 @@ fn uuid(hyphenated: &str) -> String {
     format!("{:?}", Uuid(std::array::from_fn(byte)))
 }
 
-/// Replaces the value of each `field` in the text of a message by the result of `change`. A comma or a space ends the value,
-/// because numbers and ids contain neither.
+/// Replaces the value of each `field` in the text of a message by the result of `change`. A comma or a space ends the
+/// value, because numbers and ids contain neither.
 fn map_field(text: &str, field: &str, change: impl Fn(&str) -> String) -> String {
     let start = format!("{field}: ");
     let mut parts = text.split(&start);
@@ -122,7 +122,8 @@ fn map(text: &str, start: &str, end: &str, change: impl Fn(&str) -> String) -> S
     })
 }
 
-/// Removes the maps of unknown tagged fields from the text of a message. A brace in a quoted byte string doesn't end a map.
+/// Removes the maps of unknown tagged fields from the text of a message. A brace in a quoted byte string doesn't end a
+/// map.
 fn without_unknown_tags(text: &str) -> String {
     let mut parts = text.split(", unknown_tagged_fields: {");
     let first = parts.next().unwrap().to_owned();

@@ -79,8 +79,8 @@ const SAME_FIELDS: [&str; 6] = [
     "WriteTxnMarkersResponse",
 ];
 
-/// The messages whose last version `kafka-protocol` lacks, and whose last version has new fields, which `expected_bytes.rs`
-/// tests.
+/// The messages whose last version `kafka-protocol` lacks, and whose last version has new fields, which
+/// `expected_bytes.rs` tests.
 const OTHER_FIELDS: [&str; 6] = [
     "AddRaftVoterRequest",
     "BrokerHeartbeatRequest",
@@ -147,8 +147,8 @@ fn is_accepted_by_kafka(error: &str) -> bool {
 enum OracleExpectation {
     /// The oracle accepts the bytes as a message.
     Accepted,
-    /// The test doesn't call the oracle, because it would continue after the error and allocate whatever a count claims, or
-    /// abort.
+    /// The test doesn't call the oracle, because it would continue after the error and allocate whatever a count
+    /// claims, or abort.
     NotCompared,
 }
 

@@ -1,4 +1,5 @@
-//! Messages that the `kafka-protocol` crate lacks have the expected bytes, which were written by hand from Kafka's definitions.
+//! Messages that the `kafka-protocol` crate lacks have the expected bytes, which were written by hand from Kafka's
+//! definitions.
 
 use record::Uuid;
 use wire::messages::add_raft_voter::AddRaftVoterRequest;
@@ -47,8 +48,8 @@ fn cache_data_is_a_tagged_field_and_left_out_if_unknown() {
         DescribeLogDirsResponse { results: Array::Vec(vec![dir]), ..Default::default() }
     };
     let plain = encoded(&response(LogCache::default()), 4);
-    // The tail has the tagged fields of the partition, which are none, then those of the topic, two sizes, and the tagged fields
-    // of directory and response.
+    // The tail has the tagged fields of the partition, which are none, then those of the topic, two sizes, and the
+    // tagged fields of directory and response.
     let (head, tail) = plain.split_at(plain.len() - 20);
     assert_eq!(tail, [&[0, 0][..], &[0xff; 16], &[0, 0]].concat());
     let told = response(LogCache { cached_bytes: 2, hot_from: 3, fetched_bytes: 4, cold_bytes: 5 });
@@ -97,8 +98,8 @@ fn a_topic_has_from_version_10_of_offset_commit_an_id_in_place_of_a_name() {
         topics: Array::Vec(vec![topic]),
         ..Default::default()
     };
-    // The head has group, epoch, member, no instance and one topic. The tail has a partition, and no tagged fields of partition,
-    // topic and request.
+    // The head has group, epoch, member, no instance and one topic. The tail has a partition, and no tagged fields of
+    // partition, topic and request.
     let head = [2, b'g', 0, 0, 0, 4, 2, b'i', 0, 2];
     let tail = [2, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 2, 0, 0, 0, 3, 2, b'm', 0, 0, 0];
     assert_eq!(encoded(&request, 9), [&head[..], &[2, b't'], &tail].concat());
@@ -116,8 +117,8 @@ fn a_topic_has_from_version_10_of_offset_fetch_an_id_in_place_of_a_name() {
     };
     let groups = Array::Vec(vec![group]);
     let request = OffsetFetchRequest { groups, require_stable: true, ..Default::default() };
-    // The head has one group with id, member, epoch and one topic. The tail has a partition, no tagged fields of topic and group,
-    // `require_stable`, and no tagged fields.
+    // The head has one group with id, member, epoch and one topic. The tail has a partition, no tagged fields of topic
+    // and group, `require_stable`, and no tagged fields.
     let head = [2, 2, b'g', 2, b'i', 0, 0, 0, 4, 2];
     let tail = [2, 0, 0, 0, 1, 0, 0, 1, 0];
     assert_eq!(encoded(&request, 9), [&head[..], &[2, b't'], &tail].concat());

@@ -1,5 +1,5 @@
-//! Decodes randomly changed bytes of every message in every version. No input may cause a panic or an allocation. A message that
-//! is accepted must be equal after it was encoded and decoded again.
+//! Decodes randomly changed bytes of every message in every version. No input may cause a panic or an allocation. A
+//! message that is accepted must be equal after it was encoded and decoded again.
 
 use crate::counting_allocator::counted;
 use crate::message_types::{MESSAGE_TYPES, MessageType};
@@ -42,8 +42,8 @@ fn decode_messages(cases: usize) {
     assert!(run.cases() < 1_000 || (run.cases() / 20..run.cases()).contains(&taken), "{taken} were taken");
 }
 
-/// Decodes `bytes` as a message, and asserts that this allocates no memory. Returns whether the bytes are valid; if so, the
-/// message must be equal after it was encoded and decoded again.
+/// Decodes `bytes` as a message, and asserts that this allocates no memory. Returns whether the bytes are valid; if so,
+/// the message must be equal after it was encoded and decoded again.
 fn judge(subject: &MessageType, version: i16, bytes: &[u8]) -> bool {
     let (accepted, allocations) = counted(|| (subject.accepts)(bytes, version));
     assert_eq!(allocations, 0, "{} v{version}: a reader allocates nothing", subject.name);

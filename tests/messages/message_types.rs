@@ -17,8 +17,8 @@ pub struct MessageType {
     pub versions: Versions,
     /// The first version of the message with the flexible encoding (KIP-482).
     pub flexible: i16,
-    /// The highest version of the message that the oracle, the `kafka-protocol` crate, supports; -1 for the messages of Ottla's
-    /// own APIs, which it lacks.
+    /// The highest version of the message that the oracle, the `kafka-protocol` crate, supports; -1 for the messages of
+    /// Ottla's own APIs, which it lacks.
     pub oracle_max: i16,
     /// Generates a random valid message in the given version, encoded and as text.
     pub random: fn(&mut Random, i16) -> Value,
@@ -27,7 +27,8 @@ pub struct MessageType {
     /// Decodes bytes as the body of a message in the given version with `wire`, and returns whether they are valid. The
     /// message itself is dropped.
     pub accepts: fn(&[u8], i16) -> bool,
-    /// Decodes the body of a message in the given version with the oracle, the `kafka-protocol` crate, which ignores extra bytes.
+    /// Decodes the body of a message in the given version with the oracle, the `kafka-protocol` crate, which ignores
+    /// extra bytes.
     pub oracle: fn(&[u8], i16) -> Result<Value, String>,
 }
 
@@ -54,8 +55,8 @@ impl Value {
 }
 
 impl MessageType {
-    /// Calls `check` with each version of the message, a random message in that version, and the generator of random numbers,
-    /// which `seed` determines.
+    /// Calls `check` with each version of the message, a random message in that version, and the generator of random
+    /// numbers, which `seed` determines.
     pub fn each(&self, seed: u64, mut check: impl FnMut(i16, Value, &mut Random)) {
         for version in self.versions.min..=self.versions.max {
             let mut random = Random::new(seed ^ u64::from(version.unsigned_abs()) << 32);

@@ -1,4 +1,5 @@
-//! Mutations of valid bytes, and test runs that can be repeated by their seed. The tests of other crates use this file too.
+//! Mutations of valid bytes, and test runs that can be repeated by their seed. The tests of other crates use this file
+//! too.
 
 use super::random::Random;
 
@@ -10,7 +11,8 @@ pub struct Run {
 }
 
 impl Run {
-    /// Creates a series of `in_ci` test cases from seed 1. The variables `OTTLA_FUZZ_CASES` and `OTTLA_SEED` change both.
+    /// Creates a series of `in_ci` test cases from seed 1. The variables `OTTLA_FUZZ_CASES` and `OTTLA_SEED` change
+    /// both.
     pub fn new(name: &'static str, in_ci: usize) -> Run {
         let seed = given("OTTLA_SEED").unwrap_or(1);
         let cases = given("OTTLA_FUZZ_CASES").map_or(in_ci, |cases| usize::try_from(cases).expect("64 bits"));
@@ -73,8 +75,8 @@ impl Drop for Case {
     }
 }
 
-/// Changes valid bytes in one to four places. The changes concern bits and bytes, lengths and counts of each width, varints,
-/// nulls, ranges that are repeated, removed or moved, and the length of the whole.
+/// Changes valid bytes in one to four places. The changes concern bits and bytes, lengths and counts of each width,
+/// varints, nulls, ranges that are repeated, removed or moved, and the length of the whole.
 pub fn mutate(random: &mut Random, bytes: &[u8]) -> Vec<u8> {
     let mut mutated = bytes.to_vec();
     for _ in 0..=random.pick(&[0, 0, 0, 0, 1, 1, 2, 3]) {
@@ -108,8 +110,8 @@ fn overwrite(bytes: &mut [u8], at: usize, new: &[u8]) {
     bytes[at..].iter_mut().zip(new).for_each(|(byte, new)| *byte = *new);
 }
 
-/// Returns the bytes of a big-endian number that often reveals errors in decoders: -1 (the length of null), another negative
-/// number, zero, a small number or a limit of its type.
+/// Returns the bytes of a big-endian number that often reveals errors in decoders: -1 (the length of null), another
+/// negative number, zero, a small number or a limit of its type.
 fn number(random: &mut Random) -> Vec<u8> {
     let any = random.next() as i64;
     let number = random.pick(&[-1, -2, 0, 1, 2, 255, 65_536, i64::from(i32::MAX), i64::MAX, i64::MIN, any]);
@@ -119,8 +121,8 @@ fn number(random: &mut Random) -> Vec<u8> {
     random.pick(&[small, limits])[random.below(3)].to_vec()
 }
 
-/// Returns the bytes of a random variable-length integer: short, the largest, wider than 32 bits, endless, or longer than
-/// necessary.
+/// Returns the bytes of a random variable-length integer: short, the largest, wider than 32 bits, endless, or longer
+/// than necessary.
 fn varint(random: &mut Random) -> Vec<u8> {
     let varints: [&[u8]; 8] = [
         &[0],

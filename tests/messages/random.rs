@@ -8,7 +8,8 @@ pub struct Random {
     pub words: &'static ValuePool,
 }
 
-/// The strings, ids and records that random messages contain. With those of a running broker, messages can name its topics.
+/// The strings, ids and records that random messages contain. With those of a running broker, messages can name its
+/// topics.
 pub struct ValuePool {
     pub strings: Vec<&'static str>,
     /// The ids of known topics, for random messages. The zero id and an unknown id are used too.

@@ -122,8 +122,8 @@ fn nullable_from<T: Generate>(nullable: i16, random: &mut Random, version: i16) 
     }
 }
 
-/// Implements [`Generate`] for structs. `field >= n` is nullable from version n on. Every field must be listed, so a new field of
-/// a message causes a compile error here.
+/// Implements [`Generate`] for structs. `field >= n` is nullable from version n on. Every field must be listed, so a
+/// new field of a message causes a compile error here.
 macro_rules! structs {
     ($($name:ty { $($field:ident $(>= $nullable:literal)?),* $(,)? })*) => {$(
         impl Generate for $name {

@@ -1,5 +1,5 @@
-//! The rule that the broker's table of APIs and its folder of handlers match: every API has a file for its handler, and every
-//! handler has a row in the table.
+//! The rule that the broker's table of APIs and its folder of handlers match: every API has a file for its handler, and
+//! every handler has a row in the table.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,8 @@ use crate::{SourceFile, Violation, Workspace};
 const TABLE_FILE: &str = "crates/api/src/table.rs";
 const HANDLERS: &str = "crates/api/src/handlers/";
 
-/// Returns every API in the broker's `TABLE` without a file in `handlers/`, and every file there without a row in the table.
+/// Returns every API in the broker's `TABLE` without a file in `handlers/`, and every file there without a row in the
+/// table.
 pub fn api_table(workspace: &Workspace) -> Vec<Violation> {
     let Some(table) = workspace.files.iter().find(|file| file.path == TABLE_FILE) else {
         return Vec::new();
@@ -29,8 +30,8 @@ pub fn api_table(workspace: &Workspace) -> Vec<Violation> {
         .collect()
 }
 
-/// Returns the APIs in the broker's `const TABLE`, in snake case, with their line numbers. The table names each by its request
-/// type.
+/// Returns the APIs in the broker's `const TABLE`, in snake case, with their line numbers. The table names each by its
+/// request type.
 fn table_lines(file: &SourceFile) -> BTreeMap<String, usize> {
     let table = file.items.items.iter().find_map(|item| match item {
         syn::Item::Const(item) if item.ident == "TABLE" => Some(item.span()),
@@ -62,7 +63,8 @@ fn snake_case(name: &str) -> String {
     out
 }
 
-/// Returns the name of the API that `file` handles. A handler lies in the folder of a subject, and its first line has its key.
+/// Returns the name of the API that `file` handles. A handler lies in the folder of a subject, and its first line has
+/// its key.
 fn handler_name(file: &SourceFile) -> Option<&str> {
     let (_, name) = file.path.strip_prefix(HANDLERS)?.strip_suffix(".rs")?.split_once('/')?;
     (!name.contains('/') && file.text.lines().next()?.contains(" (key ")).then_some(name)

@@ -5,7 +5,8 @@ use proc_macro2::{Delimiter, TokenTree};
 use crate::tokens::{is_mark, is_word, line, windows};
 use crate::{SourceFile, Violation, Workspace};
 
-/// Returns every line with banned code: a skipped test, a test that sleeps, a note of unfinished work, or `unwrap` in a library.
+/// Returns every line with banned code: a skipped test, a test that sleeps, a note of unfinished work, or `unwrap` in a
+/// library.
 pub fn banned(workspace: &Workspace) -> Vec<Violation> {
     workspace.files.iter().flat_map(file_violations).collect()
 }
@@ -51,8 +52,8 @@ impl BanScope {
     }
 }
 
-/// Checks whether code begins with a banned piece, such as a call of `sleep` in a test. Returns where it is banned and the
-/// reason; `None` if it is allowed.
+/// Checks whether code begins with a banned piece, such as a call of `sleep` in a test. Returns where it is banned and
+/// the reason; `None` if it is allowed.
 fn verdict(tokens: &[TokenTree]) -> Option<(BanScope, &'static str)> {
     match tokens {
         [mark, TokenTree::Group(attribute), ..] if is_mark(mark, '#') && is_ignore(attribute) => {

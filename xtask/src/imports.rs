@@ -18,8 +18,8 @@ pub(crate) struct Import {
     pub(crate) to: String,
 }
 
-/// Returns the imports within each crate, without those of tests. A name that a module exports with `pub use` counts as an import
-/// of the file that defines the name.
+/// Returns the imports within each crate, without those of tests. A name that a module exports with `pub use` counts as
+/// an import of the file that defines the name.
 pub(crate) fn imports(workspace: &Workspace) -> Vec<Import> {
     let mut crates: BTreeMap<&str, Vec<(ModulePath, &SourceFile)>> = BTreeMap::new();
     for file in workspace.files.iter().filter(|file| !file.is_test()) {
@@ -73,8 +73,8 @@ impl<'a> CrateModules<'a> {
         found
     }
 
-    /// Returns the module whose file defines the item that the code in `module` names by `path`; `None` for an item of another
-    /// crate. `depth` counts the exports with `pub use` that the search has followed.
+    /// Returns the module whose file defines the item that the code in `module` names by `path`; `None` for an item of
+    /// another crate. `depth` counts the exports with `pub use` that the search has followed.
     fn resolve(&self, module: &ModulePath, path: &[String], depth: usize) -> Option<ModulePath> {
         let (first, rest) = path.split_first()?;
         let (mut at, rest) = match first.as_str() {
@@ -98,8 +98,8 @@ impl<'a> CrateModules<'a> {
         Some(at)
     }
 
-    /// Returns the module whose file defines `name`, if `module` only exports `name` with `pub use`; `None` if it doesn't. `rest`
-    /// is the part of the path after `name`. The search follows at most 8 such exports.
+    /// Returns the module whose file defines `name`, if `module` only exports `name` with `pub use`; `None` if it
+    /// doesn't. `rest` is the part of the path after `name`. The search follows at most 8 such exports.
     fn handed_on(&self, module: &ModulePath, name: &str, rest: &[String], depth: usize) -> Option<ModulePath> {
         let origin = self.paths[module].handed_on.get(name).filter(|_| depth < 8)?;
         self.resolve(module, &[origin.as_slice(), rest].concat(), depth + 1)
@@ -152,8 +152,8 @@ impl<'ast> Visit<'ast> for NamedPaths {
 }
 
 impl NamedPaths {
-    /// Records the paths of items in `tokens`, the arguments of a macro. The parser does not analyse them, so this function
-    /// recognizes paths by their colons.
+    /// Records the paths of items in `tokens`, the arguments of a macro. The parser does not analyse them, so this
+    /// function recognizes paths by their colons.
     fn read_tokens(&mut self, tokens: &TokenStream) {
         let (mut path, mut colons, mut line) = (Vec::new(), 0, 0);
         for token in tokens.clone() {
@@ -182,8 +182,8 @@ impl NamedPaths {
     }
 }
 
-/// Calls `see` for each name that a `use` declaration brings into a file, with the name and the full path of the item; `*` stands
-/// for all names of a module.
+/// Calls `see` for each name that a `use` declaration brings into a file, with the name and the full path of the item;
+/// `*` stands for all names of a module.
 fn leaves(tree: &syn::UseTree, path: &mut Vec<String>, see: &mut impl FnMut(String, Vec<String>)) {
     let with = |name: &syn::Ident| [path.as_slice(), &[name.to_string()]].concat();
     match tree {

@@ -11,7 +11,8 @@ const PAGE: &str = "ARCHITECTURE.md";
 /// The beginning of the first line of the table in `ARCHITECTURE.md` that lists the crates.
 const TABLE_HEAD: &str = "| crate |";
 
-/// External crates that only some crates of the workspace may use: the name, the crates that may use it, and the reason.
+/// External crates that only some crates of the workspace may use: the name, the crates that may use it, and the
+/// reason.
 const RESTRICTED: &[(&str, &[&str], &str)] = &[
     ("anyhow", &["bench", "commands", "xtask"], "a library returns error types: use thiserror"),
     (
@@ -21,8 +22,8 @@ const RESTRICTED: &[(&str, &[&str], &str)] = &[
     ),
 ];
 
-/// Returns every dependency that the table in `ARCHITECTURE.md` does not allow, and every difference between the table and the
-/// crates of the workspace.
+/// Returns every dependency that the table in `ARCHITECTURE.md` does not allow, and every difference between the table
+/// and the crates of the workspace.
 pub fn layers(workspace: &Workspace) -> Vec<Violation> {
     let allowed = allowed(&workspace.architecture);
     let crates = crates(workspace);

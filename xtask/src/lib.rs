@@ -1,6 +1,7 @@
 //! Rules for the source code that clippy and rustc cannot check. `cargo test -p xtask` applies them to this workspace.
 //!
-//! Each rule is a function from the [`Workspace`] to its [`Violation`]s, so that the tests of a rule can pass code that breaks it.
+//! Each rule is a function from the [`Workspace`] to its [`Violation`]s, so that the tests of a rule can pass code that
+//! breaks it.
 
 mod api_table;
 mod banned_code;

@@ -1,11 +1,11 @@
-//! The rule that every file begins with a comment on its purpose, and that nobody turns off rustc's lint `missing_docs`, which
-//! demands a comment on every public item.
+//! The rule that every file begins with a comment on its purpose, and that nobody turns off rustc's lint
+//! `missing_docs`, which demands a comment on every public item.
 
 use crate::tokens::{is_word, line, windows};
 use crate::{SourceFile, Violation, Workspace};
 
-/// Returns every file that doesn't begin with `//!`, and every exception from `missing_docs`. A file `foo/tests.rs` needs no
-/// comment, because its name states its purpose.
+/// Returns every file that doesn't begin with `//!`, and every exception from `missing_docs`. A file `foo/tests.rs`
+/// needs no comment, because its name states its purpose.
 pub fn docs(workspace: &Workspace) -> Vec<Violation> {
     workspace.files.iter().flat_map(file_violations).collect()
 }

@@ -7,8 +7,8 @@ use crate::{SourceFile, Violation, Workspace};
 const FILE_LINES_MAX: usize = 800;
 const FUNCTION_LINES_MAX: usize = 70;
 
-/// Returns every file and function that is too long. The length of a function is the number of lines from its `fn` to its last
-/// brace.
+/// Returns every file and function that is too long. The length of a function is the number of lines from its `fn` to
+/// its last brace.
 pub fn sizes(workspace: &Workspace) -> Vec<Violation> {
     workspace.files.iter().flat_map(file_violations).collect()
 }
@@ -63,8 +63,8 @@ impl<'ast> Visit<'ast> for LongFunctionFinder<'_> {
 mod tests {
     use super::*;
 
-    /// Returns the source text of a file for the tests of this rule. Its only function has `lines` lines, and stands after two
-    /// lines of comments.
+    /// Returns the source text of a file for the tests of this rule. Its only function has `lines` lines, and stands
+    /// after two lines of comments.
     fn function(lines: usize) -> String {
         format!("//! Docs.\n/// Docs.\nfn long() {{\n{}}}\n", "    call();\n".repeat(lines - 2))
     }

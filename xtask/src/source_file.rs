@@ -44,7 +44,8 @@ impl SourceFile {
     }
 }
 
-/// The ranges of lines in a file that are compiled for tests only, because their item is marked `#[cfg(test)]` or `#[test]`.
+/// The ranges of lines in a file that are compiled for tests only, because their item is marked `#[cfg(test)]` or
+/// `#[test]`.
 struct TestLines(Vec<RangeInclusive<usize>>);
 
 impl TestLines {

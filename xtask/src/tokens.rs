@@ -1,10 +1,10 @@
-//! Functions that search the tokens of a Rust file for patterns. They search the arguments of macros too, but not the text of
-//! comments and strings.
+//! Functions that search the tokens of a Rust file for patterns. They search the arguments of macros too, but not the
+//! text of comments and strings.
 
 use proc_macro2::{TokenStream, TokenTree};
 
-/// Calls `see` with each token together with the next two tokens of its group, or fewer at the end of the group. An outer group
-/// comes before the groups in it.
+/// Calls `see` with each token together with the next two tokens of its group, or fewer at the end of the group. An
+/// outer group comes before the groups in it.
 pub(crate) fn windows(tokens: &TokenStream, see: &mut impl FnMut(&[TokenTree])) {
     let tokens: Vec<TokenTree> = tokens.clone().into_iter().collect();
     for start in 0..tokens.len() {

@@ -1,4 +1,5 @@
-//! The rule that only the crates that make system calls have `unsafe` code, each time with a comment on why it is sound.
+//! The rule that only the crates that make system calls have `unsafe` code, each time with a comment on why it is
+//! sound.
 
 use crate::tokens::{is_word, line, windows};
 use crate::{SourceFile, Violation, Workspace};

@@ -4,8 +4,8 @@ use xtask::{Violation, Workspace};
 
 type Rule = fn(&Workspace) -> Vec<Violation>;
 
-/// Applies every rule to the workspace, and fails with a list of all lines that break one. There is one test for all rules,
-/// because reading the workspace takes longer than checking it.
+/// Applies every rule to the workspace, and fails with a list of all lines that break one. There is one test for all
+/// rules, because reading the workspace takes longer than checking it.
 #[test]
 fn the_workspace_keeps_all_rules() {
     let workspace = Workspace::read().expect("the workspace can be read");

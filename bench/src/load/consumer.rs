@@ -1,5 +1,5 @@
-//! A consumer for measurements that takes little CPU time: it decodes only the headers of batches, and checks that no offset is
-//! missing.
+//! A consumer for measurements that takes little CPU time: it decodes only the headers of batches, and checks that no
+//! offset is missing.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -19,8 +19,8 @@ const VERSION: i16 = 4;
 /// The maximum size of a response's records in bytes. The value is Kafka's default of `max.partition.fetch.bytes`.
 const BYTES_MAX: i32 = 1 << 20;
 
-/// Reads all records of the topic with one consumer. Returns the CPU time that the server needed for this, and the other figures
-/// of the run.
+/// Reads all records of the topic with one consumer. Returns the CPU time that the server needed for this, and the
+/// other figures of the run.
 pub fn run(server: &MeasuredServer, topic: &str, workload: &Workload) -> Result<RunResult> {
     let mut consumer = Consumer::open(server, topic)?;
     let meter = CpuMeter::begin(server)?;
@@ -82,8 +82,8 @@ impl<S: Read + Write> Consumer<S> {
 }
 
 impl Consumer {
-    /// Sends one fetch and copies only the headers of its batches, so that the consumer takes little CPU time. Returns the size
-    /// of the response in bytes.
+    /// Sends one fetch and copies only the headers of its batches, so that the consumer takes little CPU time. Returns
+    /// the size of the response in bytes.
     pub fn fetch_headers(&mut self) -> Result<u64> {
         self.request[self.offset_at..self.offset_at + 8].copy_from_slice(&self.offset.to_be_bytes());
         self.socket.write_all(&self.request)?;
@@ -124,8 +124,8 @@ impl Consumer {
         request[offset_at..offset_at + 8].copy_from_slice(&offset.to_be_bytes());
     }
 
-    /// Returns the offset of the first batch in a response to a fetch of `topic`; `None` if the response has no batch. `response`
-    /// begins after its size.
+    /// Returns the offset of the first batch in a response to a fetch of `topic`; `None` if the response has no batch.
+    /// `response` begins after its size.
     pub fn base_offset(topic: &str, response: &[u8]) -> Result<Option<i64>> {
         let head_bytes = head_bytes(topic);
         let error = response.get(head_bytes - 26..head_bytes - 24).context("the response is too short")?;
@@ -149,8 +149,8 @@ impl Consumer {
     }
 }
 
-/// Returns the offset after the last complete batch of a response. Fails if an offset is missing between `offset` and the first
-/// batch, or between two batches.
+/// Returns the offset after the last complete batch of a response. Fails if an offset is missing between `offset` and
+/// the first batch, or between two batches.
 fn follow(mut batches: &[u8], mut offset: i64) -> Result<i64> {
     let mut is_first = true;
     while let Some(header) = batches.first_chunk::<HEADER_LEN>() {
@@ -164,15 +164,15 @@ fn follow(mut batches: &[u8], mut offset: i64) -> Result<i64> {
     Ok(offset)
 }
 
-/// Returns the value of a batch's only record, which has `value_bytes` bytes. The value precedes the last byte, the number of
-/// headers.
+/// Returns the value of a batch's only record, which has `value_bytes` bytes. The value precedes the last byte, the
+/// number of headers.
 pub fn only_value(batch: &[u8], value_bytes: usize) -> Result<&[u8]> {
     let end = batch.len() - 1;
     batch.get(end - value_bytes..end).context("the value is shorter")
 }
 
-/// Returns the number of bytes that precede the batches in a response to a fetch of `topic`: correlation id, throttle time, one
-/// topic with its name, one partition with its number, error, two offsets, aborted transactions, length.
+/// Returns the number of bytes that precede the batches in a response to a fetch of `topic`: correlation id, throttle
+/// time, one topic with its name, one partition with its number, error, two offsets, aborted transactions, length.
 fn head_bytes(topic: &str) -> usize {
     4 + 4 + 4 + 2 + topic.len() + 4 + 4 + 2 + 8 + 8 + 4 + 4
 }

@@ -32,8 +32,8 @@ pub struct RunResult {
 }
 
 impl RunResult {
-    /// Creates the result of a run that is not measured in CPU time. `figure` is the result in the measurement's own unit. The
-    /// server's memory is read now.
+    /// Creates the result of a run that is not measured in CPU time. `figure` is the result in the measurement's own
+    /// unit. The server's memory is read now.
     pub fn of(server: &MeasuredServer, figure: f64) -> Result<RunResult> {
         let (resident_bytes, peak_bytes) = (server.resident_bytes()?, server.peak_bytes()?);
         Ok(RunResult { figure, resident_bytes, peak_bytes, ..RunResult::default() })
@@ -45,8 +45,8 @@ impl RunResult {
         self
     }
 
-    /// Returns the latency in nanoseconds that the part `share` of the records did not exceed: 0.99 stands for 99 %, and 1 for
-    /// all. Returns `None` if there are too few records for this share.
+    /// Returns the latency in nanoseconds that the part `share` of the records did not exceed: 0.99 stands for 99 %,
+    /// and 1 for all. Returns `None` if there are too few records for this share.
     pub fn latency_ns(&self, share: f64) -> Option<u64> {
         let count = self.latencies_ns.len() as f64;
         match share {
@@ -56,14 +56,14 @@ impl RunResult {
         }
     }
 
-    /// Returns the latency in microseconds that the part `share` of the records (0 to 1) did not exceed, for a table; null if
-    /// there are too few records for this share.
+    /// Returns the latency in microseconds that the part `share` of the records (0 to 1) did not exceed, for a table;
+    /// null if there are too few records for this share.
     pub fn latency_us(&self, share: f64) -> Value {
         self.latency_ns(share).map_or(Value::Null, |ns| (ns / 1_000).into())
     }
 
-    /// Returns the cost of the run in the given unit: the server's CPU time per million records or per GB, or a result in the
-    /// measurement's own unit. Other load on the machine can only increase the cost.
+    /// Returns the cost of the run in the given unit: the server's CPU time per million records or per GB, or a result
+    /// in the measurement's own unit. Other load on the machine can only increase the cost.
     pub fn cost(&self, unit: Unit) -> f64 {
         let seconds = self.cpu_ns as f64 / 1e9;
         match unit {
@@ -87,8 +87,8 @@ impl<'a> CpuMeter<'a> {
         Ok(CpuMeter { server, begin: Instant::now(), cpu_ns: server.cpu_ns()? })
     }
 
-    /// Ends the measurement and returns the figures of the run, in which `records` with values of `bytes` bytes were written or
-    /// read.
+    /// Ends the measurement and returns the figures of the run, in which `records` with values of `bytes` bytes were
+    /// written or read.
     pub fn end(self, records: u64, bytes: u64, mut latencies_ns: Vec<u64>) -> Result<RunResult> {
         let wall = self.begin.elapsed();
         let cpu_ns = self.server.cpu_ns()? - self.cpu_ns;

@@ -1,5 +1,5 @@
-//! Measures the latency from a producer to a consumer at a fixed rate. Each record contains the time at which it was due, so that
-//! a server that stops for a moment pays for all records that had to wait.
+//! Measures the latency from a producer to a consumer at a fixed rate. Each record contains the time at which it was
+//! due, so that a server that stops for a moment pays for all records that had to wait.
 
 use std::io::Write as _;
 use std::thread;
@@ -15,8 +15,8 @@ use super::setup_requests::connect;
 use super::workload::Workload;
 use crate::servers::measured_server::MeasuredServer;
 
-/// Sends `per_second` records a second for `seconds` seconds, each in its own request. Measures the time from the moment at which
-/// each record was due until a consumer has received it.
+/// Sends `per_second` records a second for `seconds` seconds, each in its own request. Measures the time from the
+/// moment at which each record was due until a consumer has received it.
 pub fn run(
     server: &MeasuredServer,
     topic: &str,

@@ -1,4 +1,5 @@
-//! Many connections to a broker, served by a single thread. One thread for each would take more CPU time than the broker.
+//! Many connections to a broker, served by a single thread. One thread for each would take more CPU time than the
+//! broker.
 
 use std::io::Write as _;
 use std::net::TcpStream;
@@ -47,8 +48,9 @@ impl MultiplexedConnections {
         Ok(self.members[n].socket.write_all(frame)?)
     }
 
-    /// Waits up to `wait` for responses, and calls `each` with the number of the connection, one complete response without its
-    /// size, and an empty buffer. The function then sends the bytes that `each` has put into the buffer on that connection.
+    /// Waits up to `wait` for responses, and calls `each` with the number of the connection, one complete response
+    /// without its size, and an empty buffer. The function then sends the bytes that `each` has put into the buffer on
+    /// that connection.
     pub fn poll(
         &mut self,
         wait: Duration,

@@ -18,10 +18,11 @@ use crate::servers::measured_server::MeasuredServer;
 
 /// The version of most produce requests: the oldest that Kafka 4 accepts, and the only one that the floor accepts.
 pub const OLDEST: i16 = 3;
-/// The first version of Produce requests in which brokers accept batches compressed with Zstandard (KIP-110). The floor accepts them in every version.
+/// The first version of Produce requests in which brokers accept batches compressed with Zstandard (KIP-110). The floor
+/// accepts them in every version.
 const WITH_ZSTD: i16 = 7;
-/// Sends the records of the workload to a topic with one partition, and waits for all acknowledgements. Returns the figures of
-/// the run.
+/// Sends the records of the workload to a topic with one partition, and waits for all acknowledgements. Returns the
+/// figures of the run.
 pub fn run(server: &MeasuredServer, topic: &str, workload: &Workload) -> Result<RunResult> {
     let (run, last_offset) = send(server, topic, workload, 1)?;
     let (records, sent) = (last_offset + workload.batch_records as i64, workload.records());
@@ -29,8 +30,8 @@ pub fn run(server: &MeasuredServer, topic: &str, workload: &Workload) -> Result<
     Ok(run)
 }
 
-/// Sends the records of the workload, one batch to each of `partitions` partitions in turn. Returns the figures of the run, and
-/// the base offset in the last acknowledgement.
+/// Sends the records of the workload, one batch to each of `partitions` partitions in turn. Returns the figures of the
+/// run, and the base offset in the last acknowledgement.
 pub fn send(server: &MeasuredServer, topic: &str, workload: &Workload, partitions: i32) -> Result<(RunResult, i64)> {
     let batch = batch_of(workload);
     let is_newer = workload.compression == Compression::Zstd && !server.is_floor();
@@ -46,8 +47,8 @@ pub fn send(server: &MeasuredServer, topic: &str, workload: &Workload, partition
     let meter = CpuMeter::begin(server)?;
     for sent in 0..requests {
         let is_last = sent + 1 == requests;
-        // Requests with acks=0 get no response. The last request asks for one, which shows that all records before it were
-        // appended.
+        // Requests with acks=0 get no response. The last request asks for one, which shows that all records before it
+        // were appended.
         let frame = if is_last { &mut last_frame } else { &mut frame };
         frame[partition_at..partition_at + 4].copy_from_slice(&((sent % partitions as u64) as i32).to_be_bytes());
         socket.write_all(frame)?;
@@ -74,14 +75,14 @@ pub fn request(topic: &str, batch: &[u8], acks: i16, version: i16) -> Vec<u8> {
     frame
 }
 
-/// Reads the broker's responses to produce requests (acknowledgements) from a connection. All have the same length, because each
-/// is for one partition of the same topic.
+/// Reads the broker's responses to produce requests (acknowledgements) from a connection. All have the same length,
+/// because each is for one partition of the same topic.
 pub struct AckReader {
     socket: TcpStream,
     buffer: Vec<u8>,
     filled: usize,
-    /// The length in bytes of one acknowledgement, the broker's response to a produce request. The field `error` has the position
-    /// of the error code in these bytes.
+    /// The length in bytes of one acknowledgement, the broker's response to a produce request. The field `error` has
+    /// the position of the error code in these bytes.
     len: usize,
     error: usize,
     last_offset: i64,
@@ -90,15 +91,16 @@ pub struct AckReader {
 impl AckReader {
     /// Creates a reader for the responses to produce requests with one partition of `topic`.
     pub fn new(socket: TcpStream, topic: &str, version: i16) -> AckReader {
-        // The error code follows the size, the correlation id, one topic with its name, and one partition with its number.
+        // The error code follows the size, the correlation id, one topic with its name, and one partition with its
+        // number.
         let error = 4 + 4 + 4 + 2 + topic.len() + 4 + 4;
         // The rest consists of error code, offset, timestamp, log start offset (from version 5 on) and throttle time.
         let len = error + 2 + 8 + 8 + if version >= 5 { 8 } else { 0 } + 4;
         AckReader { socket, buffer: vec![0; 1 << 16], filled: 0, len, error, last_offset: -1 }
     }
 
-    /// Waits for at least `least` acknowledgements of produce requests, and calls `each` with the base offset in each of them.
-    /// Fails if the server has refused a batch.
+    /// Waits for at least `least` acknowledgements of produce requests, and calls `each` with the base offset in each
+    /// of them. Fails if the server has refused a batch.
     pub fn take(&mut self, least: usize, mut each: impl FnMut(i64)) -> Result<()> {
         let mut taken = 0;
         while taken < least {

@@ -18,8 +18,8 @@ pub fn random(len: usize) -> Vec<u8> {
     std::iter::repeat_with(next).take(len).collect()
 }
 
-/// Returns the encoded record batch that a workload sends again and again: with random values, or with values like JSON if the
-/// batch is compressed.
+/// Returns the encoded record batch that a workload sends again and again: with random values, or with values like JSON
+/// if the batch is compressed.
 pub fn batch_of(workload: &Workload) -> Vec<u8> {
     let (len, compression) = (workload.value_bytes * workload.batch_records, workload.compression);
     let values = if compression == Compression::None { random(len) } else { json_like(workload) };
@@ -31,7 +31,8 @@ pub fn batch(values: &[u8], value_bytes: usize) -> Vec<u8> {
     compressed(values, value_bytes, Compression::None)
 }
 
-/// Returns values that resemble JSON events of one program, one after the other: equal names, with random numbers and words.
+/// Returns values that resemble JSON events of one program, one after the other: equal names, with random numbers and
+/// words.
 fn json_like(workload: &Workload) -> Vec<u8> {
     let chance = random(workload.batch_records * 64);
     let mut values = Vec::with_capacity(workload.batch_records * workload.value_bytes);

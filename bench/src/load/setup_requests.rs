@@ -19,8 +19,8 @@ use crate::servers::measured_server::MeasuredServer;
 /// The maximum time to wait until the files of a deleted topic are removed.
 pub const REMOVAL: Duration = Duration::from_secs(5);
 
-/// Opens a connection to the server without delays (`TCP_NODELAY`) and without pacing (BBR), which would make the load generator
-/// the bottleneck.
+/// Opens a connection to the server without delays (`TCP_NODELAY`) and without pacing (BBR), which would make the load
+/// generator the bottleneck.
 pub fn connect(server: &MeasuredServer) -> Result<TcpStream> {
     let address: SocketAddr = server.address.to_socket_addrs()?.next().context("the server has no address")?;
     let family = if address.is_ipv4() { AddressFamily::INET } else { AddressFamily::INET6 };
@@ -36,8 +36,8 @@ pub fn connect(server: &MeasuredServer) -> Result<TcpStream> {
     Ok(socket)
 }
 
-/// Sends an ApiVersions request with the name of a common client library. Ottla decompresses batches from unknown clients, which
-/// would cost CPU time.
+/// Sends an ApiVersions request with the name of a common client library. Ottla decompresses batches from unknown
+/// clients, which would cost CPU time.
 pub fn call_api_versions(socket: &mut (impl Read + Write)) -> Result<()> {
     let request =
         ApiVersionsRequest { client_software_name: "librdkafka".into(), client_software_version: "2.12.1".into() };
@@ -51,8 +51,8 @@ pub fn call_api_versions(socket: &mut (impl Read + Write)) -> Result<()> {
     Ok(socket.read_exact(&mut response)?)
 }
 
-/// Creates a topic with one partition and waits until it has a leader. Uses the oldest versions of the requests, because the
-/// floor accepts no others.
+/// Creates a topic with one partition and waits until it has a leader. Uses the oldest versions of the requests,
+/// because the floor accepts no others.
 pub fn create(server: &MeasuredServer, topic: &str) -> Result<()> {
     let mut connection = Connection::to(&server.address);
     let creatable =

@@ -30,7 +30,8 @@ impl<T: Read + Write + Send> ReadWrite for T {}
 pub struct ClientTls(Arc<ClientConfig>);
 
 impl ClientTls {
-    /// Returns the configuration of a client that trusts servers with `certificate`, and that makes a full handshake each time.
+    /// Returns the configuration of a client that trusts servers with `certificate`, and that makes a full handshake
+    /// each time.
     pub fn trusting(certificate: &Certificate) -> Result<ClientTls> {
         let mut roots = RootCertStore::empty();
         roots.add(CertificateDer::from_pem_file(&certificate.keystore)?)?;

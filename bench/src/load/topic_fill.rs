@@ -13,8 +13,8 @@ use crate::protocol_client::raw::{Connection, framed};
 pub const VALUE_BYTES: usize = 1024;
 const WINDOW: usize = 8;
 
-/// Creates uncompressed record batches to fill topics with. All batches are copies of one template with their own timestamps,
-/// which rise by a millisecond for each record.
+/// Creates uncompressed record batches to fill topics with. All batches are copies of one template with their own
+/// timestamps, which rise by a millisecond for each record.
 pub struct BatchTemplate {
     template: Vec<u8>,
     records: usize,
@@ -52,8 +52,8 @@ impl BatchTemplate {
     }
 }
 
-/// Sends each batch to its topic and partition (the first two values of an item), with several requests in flight, and waits for
-/// the responses.
+/// Sends each batch to its topic and partition (the first two values of an item), with several requests in flight, and
+/// waits for the responses.
 pub fn send(connection: &mut Connection, batches: impl Iterator<Item = (String, i32, Vec<u8>)>) -> Result<()> {
     let mut in_flight = 0;
     for (n, (topic, partition, batch)) in batches.enumerate() {
@@ -74,8 +74,8 @@ fn take(connection: &mut Connection) -> Result<()> {
     Ok(())
 }
 
-/// Returns the names of as many topics as are needed for `partitions` partitions in total, each with its number of partitions (at
-/// most 1,000).
+/// Returns the names of as many topics as are needed for `partitions` partitions in total, each with its number of
+/// partitions (at most 1,000).
 pub fn topics(partitions: usize) -> Vec<(String, i32)> {
     const PARTITIONS_MAX: usize = 1_000;
     let count = partitions.div_ceil(PARTITIONS_MAX);

@@ -1,28 +1,28 @@
 //! Keeps free memory warm, so that the first access to a page costs the same for every server.
 //!
-//! A virtual machine may return free memory to its host in blocks of 2 MiB. The next access to such a page then takes several
-//! microseconds, ten times as long as a server needs to fill it. Which server meets such pages depends on the processes before
-//! it, not on its code.
+//! A virtual machine may return free memory to its host in blocks of 2 MiB. The next access to such a page then takes
+//! several microseconds, ten times as long as a server needs to fill it. Which server meets such pages depends on the
+//! processes before it, not on its code.
 
 use std::os::fd::OwnedFd;
 
 use anyhow::{Context as _, Result};
 use rustix::fs::{FallocateFlags, MemfdFlags, fallocate, memfd_create};
 
-/// The distance in bytes between the pages of memory that stay in use. The host of a virtual machine does not take back a block
-/// of memory with a used page.
+/// The distance in bytes between the pages of memory that stay in use. The host of a virtual machine does not take back
+/// a block of memory with a used page.
 const CHUNK_BYTES: usize = 1 << 20;
 const PAGE_BYTES: usize = 4096;
-/// The divisor for the free memory: this part of it is accessed once before a run. The result is several times what one run
-/// writes, because the pages of a deleted topic become free only later.
+/// The divisor for the free memory: this part of it is accessed once before a run. The result is several times what one
+/// run writes, because the pages of a deleted topic become free only later.
 const SHARE_OF_FREE: u64 = 2;
 
 /// The pages that keep the memory around them warm, 1/256 of it. They are freed when the value is dropped.
 pub struct WarmMemory(#[expect(dead_code, reason = "the pages are free when it is closed")] OwnedFd);
 
 impl WarmMemory {
-    /// Accesses half of the available memory, and then frees all but one page of each MiB, so that the host of a virtual machine
-    /// does not take the memory back.
+    /// Accesses half of the available memory, and then frees all but one page of each MiB, so that the host of a
+    /// virtual machine does not take the memory back.
     pub fn prepare() -> Result<WarmMemory> {
         let file = memfd_create("ottla-bench-warm", MemfdFlags::CLOEXEC)?;
         let chunk = vec![1; CHUNK_BYTES];

@@ -5,22 +5,22 @@ use record::Compression;
 /// The kind of a workload, which decides what the load generator sends and which figure is measured.
 #[derive(Clone, Copy)]
 pub enum Kind {
-    /// Writes records as fast as possible. If `also_consumed` has a name, a consumer then reads the records as fast as possible,
-    /// and the table has a second result with that name.
+    /// Writes records as fast as possible. If `also_consumed` has a name, a consumer then reads the records as fast as
+    /// possible, and the table has a second result with that name.
     Throughput { also_consumed: Option<&'static str> },
     /// Measures latencies: writes `per_second` records a second for `seconds` seconds, while a consumer receives them.
     Latency { per_second: u64, seconds: u64 },
-    /// Writes the records once. Then, for each number in the list, measures the CPU time while so many consumers read all records
-    /// at the same time.
+    /// Writes the records once. Then, for each number in the list, measures the CPU time while so many consumers read
+    /// all records at the same time.
     FanOut { consumers: &'static [usize] },
-    /// Measures the CPU time of writing as fast as possible to a topic with `count` partitions, with a request for each partition
-    /// in turn.
+    /// Measures the CPU time of writing as fast as possible to a topic with `count` partitions, with a request for each
+    /// partition in turn.
     Partitions { count: i32 },
-    /// Measures the time from the start of a broker to its first responses, with `partitions` partitions. The broker is started
-    /// for this measurement alone.
+    /// Measures the time from the start of a broker to its first responses, with `partitions` partitions. The broker is
+    /// started for this measurement alone.
     Start { partitions: usize },
-    /// Measures the CPU time of Metadata requests to a broker with `topics` topics of one partition. The broker is started for
-    /// this measurement alone.
+    /// Measures the CPU time of Metadata requests to a broker with `topics` topics of one partition. The broker is
+    /// started for this measurement alone.
     Metadata { topics: usize },
 }
 
@@ -46,7 +46,8 @@ impl Unit {
     }
 }
 
-/// A workload of the program `speed`: the records that one producer sends, their batches, and the figure that is measured.
+/// A workload of the program `speed`: the records that one producer sends, their batches, and the figure that is
+/// measured.
 #[derive(Clone, Copy)]
 pub struct Workload {
     /// The name of the workload in the table.
@@ -67,8 +68,8 @@ pub struct Workload {
     pub acks: i16,
     /// The compression of the batches. Uncompressed values are random bytes; compressed ones resemble JSON.
     pub compression: Compression,
-    /// The maximum number of times that the workload runs on each server, even if the user asks for more rounds. The number is
-    /// small for workloads that take long.
+    /// The maximum number of times that the workload runs on each server, even if the user asks for more rounds. The
+    /// number is small for workloads that take long.
     pub rounds_max: usize,
 }
 
@@ -90,8 +91,8 @@ const fn throughput(name: &'static str, value_bytes: usize, batch_records: usize
     }
 }
 
-/// A workload of large batches: 100 records of 1 KiB each. The number of requests is 0, so code that uses this constant must set
-/// it.
+/// A workload of large batches: 100 records of 1 KiB each. The number of requests is 0, so code that uses this constant
+/// must set it.
 pub const BULK: Workload = throughput("bulk", 1024, 100, 0);
 /// A workload for latencies: requests with one record of 100 bytes each, which are sent at the rate [`PER_SECOND`].
 pub const HOT: Workload = throughput("hot", 100, 1, 0);
@@ -142,8 +143,8 @@ impl Workload {
         self.records() * self.value_bytes as u64
     }
 
-    /// Returns the workload with a tenth of its records, partitions or topics, for a quick look at the figures. A measurement of
-    /// latencies takes one second.
+    /// Returns the workload with a tenth of its records, partitions or topics, for a quick look at the figures. A
+    /// measurement of latencies takes one second.
     pub fn tenth(self) -> Workload {
         let kind = match self.kind {
             Kind::Latency { per_second, .. } => Kind::Latency { per_second, seconds: 1 },
@@ -154,8 +155,8 @@ impl Workload {
         Workload { requests: self.requests / 10, kind, ..self }
     }
 
-    /// Returns whether the user has selected this workload: its name, or that of the measurement which then reads its records,
-    /// begins with one of the texts in `only`. An empty list selects all workloads.
+    /// Returns whether the user has selected this workload: its name, or that of the measurement which then reads its
+    /// records, begins with one of the texts in `only`. An empty list selects all workloads.
     pub fn is_named(&self, only: &[String]) -> bool {
         let also = match self.kind {
             Kind::Throughput { also_consumed } => also_consumed.unwrap_or(self.name),

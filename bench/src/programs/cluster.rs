@@ -1,5 +1,5 @@
-//! The program `cluster`: measures three nodes with three replicas of each partition. Three nodes of Apache Kafka run the same
-//! measurements afterwards, because idle nodes of one cluster would disturb the latencies of the other.
+//! The program `cluster`: measures three nodes with three replicas of each partition. Three nodes of Apache Kafka run
+//! the same measurements afterwards, because idle nodes of one cluster would disturb the latencies of the other.
 
 mod ack_latency;
 mod failover;

@@ -1,5 +1,6 @@
-//! The program `cold`: measures how much a consumer that reads old records from the disk disturbs another consumer, which waits
-//! for new records at the end of a second log. The first half of the measurement runs without the reader of old records.
+//! The program `cold`: measures how much a consumer that reads old records from the disk disturbs another consumer,
+//! which waits for new records at the end of a second log. The first half of the measurement runs without the reader of
+//! old records.
 
 use std::fs::{self, File};
 use std::path::Path;
@@ -45,8 +46,8 @@ pub struct Options {
     pub pace: u64,
 }
 
-/// Fills a topic and measures the latencies at the end of another topic, first without and then with a consumer that reads the
-/// first topic from the disk.
+/// Fills a topic and measures the latencies at the end of another topic, first without and then with a consumer that
+/// reads the first topic from the disk.
 pub fn run(setup: &Setup, options: Options) -> Result<Report> {
     let Options { gigabytes, pace } = options;
     let mut report = Report::new("cold", COLUMNS).plotted(&[], "company", "p99 us");
@@ -77,8 +78,9 @@ pub fn run(setup: &Setup, options: Options) -> Result<Report> {
     Ok(report)
 }
 
-/// Returns the latencies of the consumer at the end of `topic`, and the bytes per second that another consumer reads from the
-/// disk at the same time. `pace` limits the latter, in MB per second (0: no limit); with `None` there is no other consumer.
+/// Returns the latencies of the consumer at the end of `topic`, and the bytes per second that another consumer reads
+/// from the disk at the same time. `pace` limits the latter, in MB per second (0: no limit); with `None` there is no
+/// other consumer.
 fn measure(server: &MeasuredServer, topic: &str, filled: &Workload, pace: Option<u64>) -> Result<(RunResult, f64)> {
     let is_over = AtomicBool::new(false);
     thread::scope(|scope| {
@@ -101,8 +103,8 @@ fn measure(server: &MeasuredServer, topic: &str, filled: &Workload, pace: Option
     })
 }
 
-/// Gives the calling thread the lowest CPU priority (`chrt --idle`). The thread stands for a consumer on another machine and must
-/// not take CPU time from the measured processes.
+/// Gives the calling thread the lowest CPU priority (`chrt --idle`). The thread stands for a consumer on another
+/// machine and must not take CPU time from the measured processes.
 fn run_at_lowest_priority() -> Result<()> {
     let thread = fs::read_link("/proc/thread-self")?;
     let id = thread.file_name().context("Linux names threads by number")?;
@@ -111,8 +113,8 @@ fn run_at_lowest_priority() -> Result<()> {
     Ok(())
 }
 
-/// Removes the files of the topic with the old records from the page cache, so that they must be read from the disk. `data` is
-/// the broker's data directory.
+/// Removes the files of the topic with the old records from the page cache, so that they must be read from the disk.
+/// `data` is the broker's data directory.
 fn drop_from_page_cache(data: &Path) -> Result<()> {
     let dir = data.join(format!("{COLD}-0"));
     let mut count = 0;

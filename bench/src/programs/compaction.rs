@@ -1,5 +1,5 @@
-//! The program `compaction`: measures how fast a broker compacts a topic, what that costs, and how long the clients of another topic wait
-//! meanwhile.
+//! The program `compaction`: measures how fast a broker compacts a topic, what that costs, and how long the clients of
+//! another topic wait meanwhile.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -50,8 +50,8 @@ const KAFKA_MAP_BYTES_MAX: u64 = (1 << 31) - 1024;
 
 /// The options of the program `compaction`.
 pub struct Options {
-    /// The number of different keys, in millions. The brokers get as much memory for them as all need (`log.cleaner.dedupe.buffer.size`), if
-    /// they can use it.
+    /// The number of different keys, in millions. The brokers get as much memory for them as all need
+    /// (`log.cleaner.dedupe.buffer.size`), if they can use it.
     pub million_keys: u64,
     /// The size of the values in bytes.
     pub value_bytes: usize,

@@ -1,5 +1,5 @@
-//! The program `durable`: measures produce requests that are on disk when they are acknowledged, with the records per sync and
-//! the latency.
+//! The program `durable`: measures produce requests that are on disk when they are acknowledged, with the records per
+//! sync and the latency.
 
 mod sync_counter;
 
@@ -48,8 +48,8 @@ pub struct Options {
     pub kafka: Option<PathBuf>,
 }
 
-/// Measures produce requests that are on disk when they are acknowledged, with each number of producers on each server in turn,
-/// and returns the table. All producers write to the same partition.
+/// Measures produce requests that are on disk when they are acknowledged, with each number of producers on each server
+/// in turn, and returns the table. All producers write to the same partition.
 pub fn run(setup: &Setup, options: &Options, outputs: &ReportOutputs) -> Result<Report> {
     allow_descriptors()?;
     let mut report = Report::new("durable", COLUMNS).plotted(&["producers"], "server", "records/s");
@@ -68,8 +68,8 @@ pub fn run(setup: &Setup, options: &Options, outputs: &ReportOutputs) -> Result<
     Ok(report)
 }
 
-/// Starts Ottla and, if `kafka` is its directory, Apache Kafka. Both acknowledge a request when it is on disk: Ottla with group
-/// commit, Kafka with a sync for each append.
+/// Starts Ottla and, if `kafka` is its directory, Apache Kafka. Both acknowledge a request when it is on disk: Ottla
+/// with group commit, Kafka with a sync for each append.
 fn start(setup: &Setup, kafka: Option<&Path>) -> Result<Vec<Broker>> {
     let mut brokers = vec![Broker::start(setup, &["--durable", "--metrics", &free_address()?])?];
     if let Some(dist) = kafka {
@@ -111,8 +111,8 @@ fn measure(server: &MeasuredServer, topic: &str, producers: usize, time: Duratio
     ])
 }
 
-/// Sends records from `producers` connections for the given time. Each connection has one request with one record in flight.
-/// Returns the latencies of all acknowledgements in nanoseconds, sorted.
+/// Sends records from `producers` connections for the given time. Each connection has one request with one record in
+/// flight. Returns the latencies of all acknowledgements in nanoseconds, sorted.
 fn produce(server: &MeasuredServer, topic: &str, producers: usize, time: Duration) -> Result<Vec<u64>> {
     let frame = request(topic, &batch(&random(VALUE_BYTES), VALUE_BYTES), -1, OLDEST);
     // The error code follows the correlation id, one topic with its name, and one partition with its number.

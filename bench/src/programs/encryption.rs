@@ -1,8 +1,8 @@
-//! The program `encrypted`: measures what encryption costs a broker, beside unencrypted connections to the same broker and beside
-//! the cipher alone.
+//! The program `encrypted`: measures what encryption costs a broker, beside unencrypted connections to the same broker
+//! and beside the cipher alone.
 //!
-//! Every server has an unencrypted and an encrypted listener. In each round all servers write, read and accept connections over
-//! both, in turn.
+//! Every server has an unencrypted and an encrypted listener. In each round all servers write, read and accept
+//! connections over both, in turn.
 
 mod cipher;
 mod load;
@@ -31,7 +31,8 @@ const CONNECTIONS: usize = 2_000;
 
 /// The options of the program `encrypted`.
 pub struct Options {
-    /// The number of times that each case runs on each server. With more than two, the first one only warms the servers up.
+    /// The number of times that each case runs on each server. With more than two, the first one only warms the servers
+    /// up.
     pub rounds: usize,
     /// Reduces each run to a tenth, for a quick look at the figures.
     pub quick: bool,
@@ -39,7 +40,8 @@ pub struct Options {
     pub kafka: Option<PathBuf>,
 }
 
-/// Writes, reads and opens connections on all servers in turn, unencrypted and encrypted, and returns the table of the CPU times.
+/// Writes, reads and opens connections on all servers in turn, unencrypted and encrypted, and returns the table of the
+/// CPU times.
 pub fn run(setup: &Setup, options: &Options, outputs: &ReportOutputs) -> Result<Report> {
     let certificate = Certificate::make()?;
     let brokers = start(setup, options, &certificate)?;

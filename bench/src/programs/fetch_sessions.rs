@@ -1,5 +1,5 @@
-//! The program `sessions`: measures how much CPU time the broker needs for a fetch of many partitions, and how large the request
-//! is, with and without a fetch session (KIP-227).
+//! The program `sessions`: measures how much CPU time the broker needs for a fetch of many partitions, and how large
+//! the request is, with and without a fetch session (KIP-227).
 
 use std::time::Duration;
 
@@ -19,8 +19,8 @@ const TOPIC: &str = "sessions";
 const COLUMNS: &[&str] = &["partitions", "active", "session", "server CPU us", "request bytes"];
 const FETCHES: usize = 200;
 
-/// One case of a measurement of fetches: the number of partitions that have a new batch for each fetch (`active`), the number of
-/// fetches, and the maximum time that each of them waits for records.
+/// One case of a measurement of fetches: the number of partitions that have a new batch for each fetch (`active`), the
+/// number of fetches, and the maximum time that each of them waits for records.
 #[derive(Clone, Copy)]
 struct Case {
     name: &'static str,
@@ -29,8 +29,8 @@ struct Case {
     wait: Duration,
 }
 
-/// Measures the broker's CPU time and the request size of fetches that each cover `partitions` partitions, with and without a
-/// fetch session.
+/// Measures the broker's CPU time and the request size of fetches that each cover `partitions` partitions, with and
+/// without a fetch session.
 pub fn run(setup: &Setup, partitions: i32) -> Result<Report> {
     let mut report = Report::new("sessions", COLUMNS).plotted(&["partitions", "session"], "active", "server CPU us");
     let broker = Broker::start(setup, &[])?;
@@ -67,8 +67,8 @@ struct Fetcher<'a> {
 }
 
 impl Fetcher<'_> {
-    /// Runs the fetches of a case. Returns the CPU time that the broker needs for one fetch, in microseconds, and the size of its
-    /// request in bytes.
+    /// Runs the fetches of a case. Returns the CPU time that the broker needs for one fetch, in microseconds, and the
+    /// size of its request in bytes.
     fn run(&self, case: Case) -> Result<(f64, usize)> {
         let mut connection = Connection::open(self.broker);
         let end = |partition| if partition == 0 { FETCHES as i64 } else { (FETCHES / 10) as i64 };

@@ -1,5 +1,5 @@
-//! Measures consumer groups: the duration of rebalances, the CPU time of heartbeats, the memory of groups, and the start of a
-//! broker with many committed offsets. Other running brokers can be measured in turn with Ottla.
+//! Measures consumer groups: the duration of rebalances, the CPU time of heartbeats, the memory of groups, and the
+//! start of a broker with many committed offsets. Other running brokers can be measured in turn with Ottla.
 
 mod classic_members;
 mod consumer_members;
@@ -22,9 +22,9 @@ use consumer_members::ConsumerMembers;
 const COLUMNS: &[&str] =
     &["broker", "protocol", "members", "partitions", "rebalances", "p50 ms", "p99 ms", "max ms", "server CPU ms each"];
 
-/// Ottla's settings for measurements of groups. They switch off the delays with which the broker combines several rebalances into
-/// one. Only the first rebalance of a new group still waits 300 ms, which are not measured, so that the first member does not
-/// form a generation alone.
+/// Ottla's settings for measurements of groups. They switch off the delays with which the broker combines several
+/// rebalances into one. Only the first rebalance of a new group still waits 300 ms, which are not measured, so that the
+/// first member does not form a generation alone.
 const SETTINGS: &[&str] = &[
     "--set",
     "group.initial.rebalance.delay.ms=300",
@@ -34,7 +34,8 @@ const SETTINGS: &[&str] = &[
     "group.consumer.min.assignment.interval.ms=0",
 ];
 
-/// Measures the duration of rebalances for each number of members and partitions, on Ottla and on the running brokers `beside`.
+/// Measures the duration of rebalances for each number of members and partitions, on Ottla and on the running brokers
+/// `beside`.
 pub fn rebalances(
     setup: &Setup,
     members: &[usize],
@@ -95,8 +96,8 @@ pub fn rebalances(
     Ok(report)
 }
 
-/// Calls `rebalance` to run `rounds` rebalances. Returns their durations, and the CPU time in nanoseconds that the server used
-/// for all of them. Half as many unmeasured rebalances precede them, because a JVM is slow at first.
+/// Calls `rebalance` to run `rounds` rebalances. Returns their durations, and the CPU time in nanoseconds that the
+/// server used for all of them. Half as many unmeasured rebalances precede them, because a JVM is slow at first.
 fn warmed(
     target: &MeasuredServer,
     rounds: usize,
@@ -108,8 +109,8 @@ fn warmed(
     Ok((times, target.cpu_ns()? - before))
 }
 
-/// Measures the CPU time of heartbeats, the memory of groups and members, and the start with many committed offsets, on Ottla and
-/// on the running brokers `beside`.
+/// Measures the CPU time of heartbeats, the memory of groups and members, and the start with many committed offsets, on
+/// Ottla and on the running brokers `beside`.
 pub fn costs(setup: &Setup, beside: &[ExternalBroker]) -> Result<Report> {
     measured_server::allow_descriptors()?;
     costs::run(setup, SETTINGS, beside)

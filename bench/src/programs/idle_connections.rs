@@ -10,8 +10,8 @@ use crate::servers::broker_process::{Broker, Setup};
 
 const COLUMNS: &[&str] = &["connections", "state", "RSS KiB", "KiB each"];
 
-/// Measures the broker's memory for each number of connections in `counts`: after the connections are opened, and after one
-/// request on each.
+/// Measures the broker's memory for each number of connections in `counts`: after the connections are opened, and after
+/// one request on each.
 pub fn run(setup: &Setup, counts: &[usize]) -> Result<Report> {
     let limit = getrlimit(Resource::Nofile);
     setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, maximum: limit.maximum })?;

@@ -11,8 +11,8 @@ use crate::servers::broker_process::{Broker, Setup};
 
 const COLUMNS: &[&str] = &["partitions", "state", "RSS MB", "descriptors", "bytes each", "descriptors each"];
 
-/// Measures the memory and the open files of a broker in four states: without partitions, with `partitions` new ones, after a
-/// restart, and after each partition was used once.
+/// Measures the memory and the open files of a broker in four states: without partitions, with `partitions` new ones,
+/// after a restart, and after each partition was used once.
 pub fn run(setup: &Setup, partitions: usize) -> Result<Report> {
     let mut report = Report::new("idle", COLUMNS).plotted(&["partitions"], "state", "bytes each");
     let mut broker = Broker::start(setup, &[])?;

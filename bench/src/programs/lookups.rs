@@ -1,5 +1,5 @@
-//! The program `lookups`: measures look-ups of records by timestamp and by offset in one log at several sizes. Their cost should
-//! not depend on the size.
+//! The program `lookups`: measures look-ups of records by timestamp and by offset in one log at several sizes. Their
+//! cost should not depend on the size.
 
 use std::time::{Duration, Instant};
 
@@ -19,8 +19,8 @@ const TOPIC: &str = "lookups";
 const RECORDS_PER_BATCH: usize = 100;
 const MAX_TIMESTAMP: i64 = -3;
 
-/// Fills a topic to each of `sizes` (in GB), and measures there how long `count` look-ups of each kind take, and how much CPU
-/// time the server needs for one.
+/// Fills a topic to each of `sizes` (in GB), and measures there how long `count` look-ups of each kind take, and how
+/// much CPU time the server needs for one.
 pub fn run(setup: &Setup, sizes: &[u64], count: usize) -> Result<Report> {
     let columns = &["GB", "look-up", "p50 us", "p99 us", "server CPU us"];
     let mut report = Report::new("lookups", columns).plotted(&["look-up"], "GB", "server CPU us");
@@ -79,8 +79,8 @@ impl FilledLog {
         Ok(())
     }
 
-    /// Looks up a record of the log by its timestamp, by its offset, or as the one with the largest timestamp, as `kind` says,
-    /// and checks the result. Returns how long the look-up took.
+    /// Looks up a record of the log by its timestamp, by its offset, or as the one with the largest timestamp, as
+    /// `kind` says, and checks the result. Returns how long the look-up took.
     fn look_up(&mut self, connection: &mut Connection, kind: LookupKind) -> Result<Duration> {
         let offset = self.next_random();
         let begin = Instant::now();

@@ -1,5 +1,5 @@
-//! The program `metadata`: measures the latency, the CPU time and the response size of Metadata requests to a broker with many
-//! partitions.
+//! The program `metadata`: measures the latency, the CPU time and the response size of Metadata requests to a broker
+//! with many partitions.
 
 use std::time::{Duration, Instant};
 
@@ -16,8 +16,8 @@ const VERSION: i16 = 12;
 const REQUESTS: usize = 200;
 const COLUMNS: &[&str] = &["topics", "partitions", "requested", "p50 us", "p99 us", "server CPU us", "bytes"];
 
-/// Measures the latency, the CPU time and the response size of Metadata requests, for all topics and for a single one. The
-/// `partitions` partitions are in topics of 1,000 first, then in topics of one.
+/// Measures the latency, the CPU time and the response size of Metadata requests, for all topics and for a single one.
+/// The `partitions` partitions are in topics of 1,000 first, then in topics of one.
 pub fn run(setup: &Setup, partitions: usize) -> Result<Report> {
     let mut report = Report::new("metadata", COLUMNS).plotted(&["requested", "partitions"], "topics", "server CPU us");
     for topics in [topic_fill::topics(partitions), (0..partitions).map(|n| (format!("one-{n}"), 1)).collect()] {

@@ -1,5 +1,5 @@
-//! The program `recovery`: measures the time from the start of the broker's process to its first responses, after `kill -9` and
-//! after a clean stop.
+//! The program `recovery`: measures the time from the start of the broker's process to its first responses, after
+//! `kill -9` and after a clean stop.
 
 use std::time::{Duration, Instant};
 
@@ -15,8 +15,8 @@ use crate::servers::broker_process::{Broker, Setup};
 const COLUMNS: &[&str] =
     &["partitions", "GB", "after", "metadata s", "fetch s", "produce s", "stop s", "RSS MB", "descriptors"];
 
-/// Measures how long a broker takes from its start to its first responses, with each number of partitions in `partitions`, and
-/// with `bulk_gb` GB of data in 50 partitions unless it is 0.
+/// Measures how long a broker takes from its start to its first responses, with each number of partitions in
+/// `partitions`, and with `bulk_gb` GB of data in 50 partitions unless it is 0.
 pub fn run(setup: &Setup, partitions: &[usize], bulk_gb: u64) -> Result<Report> {
     let mut report = Report::new("recovery", COLUMNS).plotted(&["partitions", "GB"], "after", "fetch s");
     for &count in partitions {
@@ -57,8 +57,8 @@ fn case(setup: &Setup, report: &mut Report, partitions: usize, bytes: u64) -> Re
     measure(&mut broker, "clean stop", stop)
 }
 
-/// Restarts the broker's process on its existing data. Returns the times from the start until the broker had responded to a
-/// Metadata request, then to a fetch, and then to a produce request.
+/// Restarts the broker's process on its existing data. Returns the times from the start until the broker had responded
+/// to a Metadata request, then to a fetch, and then to a produce request.
 fn first_responses(broker: &mut Broker, topic: &str, partition: i32, batches: &BatchTemplate) -> Result<[Duration; 3]> {
     let begin = Instant::now();
     broker.restart()?;

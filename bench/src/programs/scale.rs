@@ -1,5 +1,5 @@
-//! The program `scale`: measures costs that grow with the number of connections, partitions and consumers, or with the size of a
-//! log.
+//! The program `scale`: measures costs that grow with the number of connections, partitions and consumers, or with the
+//! size of a log.
 
 mod connections;
 mod consumers;
@@ -18,8 +18,8 @@ pub use setup::{Measurement, Options};
 
 const COLUMNS: &[&str] = &["what", "count", "server", "figure", "unit"];
 
-/// Runs the requested measurements one after the other. Each runs on Ottla and then, if requested, on Kafka, with empty data
-/// directories.
+/// Runs the requested measurements one after the other. Each runs on Ottla and then, if requested, on Kafka, with empty
+/// data directories.
 pub fn run(setup: &Setup, options: &Options, outputs: &ReportOutputs) -> Result<Report> {
     allow_descriptors()?;
     let mut table = Figures(Report::new("scale", COLUMNS).plotted(&["what", "count", "unit"], "server", "figure"));

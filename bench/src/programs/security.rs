@@ -31,7 +31,8 @@ const SETTINGS: [&str; 6] = [
 
 /// The options of the program `security`.
 pub struct Options {
-    /// The number of times that each case runs on each server. With more than two, the first one only warms the servers up.
+    /// The number of times that each case runs on each server. With more than two, the first one only warms the servers
+    /// up.
     pub rounds: usize,
     /// The directory of an unpacked Apache Kafka, which is started and measured too; `None` to measure only Ottla.
     pub kafka: Option<PathBuf>,

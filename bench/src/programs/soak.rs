@@ -1,5 +1,5 @@
-//! The program `steady`: repeats the same load for a long time, with topics that are created and deleted, and measures memory,
-//! descriptors and latencies after each minute. They should stay constant.
+//! The program `steady`: repeats the same load for a long time, with topics that are created and deleted, and measures
+//! memory, descriptors and latencies after each minute. They should stay constant.
 
 use std::thread;
 
@@ -15,8 +15,8 @@ use crate::servers::measured_server::MeasuredServer;
 
 const COLUMNS: &[&str] = &["minute", "RSS MB", "descriptors", "p50 us", "p99 us", "p99.9 us", "server CPU s"];
 const MINUTE: u64 = 60;
-/// The load of each minute in the program `steady`: 200 MB are written to a topic and read, and then the topic is deleted. Beside
-/// it, other records are sent to measure their latency.
+/// The load of each minute in the program `steady`: 200 MB are written to a topic and read, and then the topic is
+/// deleted. Beside it, other records are sent to measure their latency.
 const BURST: Workload = Workload { requests: 2_000, ..BULK };
 
 /// Runs the load for the given number of minutes, and returns a table with a row for each of them.

@@ -1,5 +1,5 @@
-//! The program `speed`: measures speed and CPU time. The floor, Ottla and other brokers run
-//! the same workloads in turn (A B C A B C ...), so that changes of the machine's speed affect all of them.
+//! The program `speed`: measures speed and CPU time. The floor, Ottla and other brokers run the same workloads in turn
+//! (A B C A B C ...), so that changes of the machine's speed affect all of them.
 
 mod fan_out;
 mod many_partitions;

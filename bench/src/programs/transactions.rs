@@ -1,5 +1,5 @@
-//! The program `transactions`: measures what a transaction costs, compared with records that are written without one. Other running
-//! brokers can be measured in turn with Ottla.
+//! The program `transactions`: measures what a transaction costs, compared with records that are written without one.
+//! Other running brokers can be measured in turn with Ottla.
 
 use std::time::{Duration, Instant};
 

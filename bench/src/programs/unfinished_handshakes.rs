@@ -1,5 +1,5 @@
-//! The program `strangers`: measures how long other clients wait while connections never finish their TLS handshake, or come and go
-//! by the thousand.
+//! The program `strangers`: measures how long other clients wait while connections never finish their TLS handshake, or
+//! come and go by the thousand.
 
 mod aborted_handshakes;
 mod connection_counts;
@@ -86,7 +86,8 @@ fn beside(
     })
 }
 
-/// Returns how many sockets the server has more than `before`, as soon as there are none, or at the latest after [`CLOSED_WITHIN`].
+/// Returns how many sockets the server has more than `before`, as soon as there are none, or at the latest after
+/// [`CLOSED_WITHIN`].
 fn sockets_left(server: &MeasuredServer, before: usize) -> Result<usize> {
     let deadline = Instant::now() + CLOSED_WITHIN;
     loop {

@@ -18,8 +18,8 @@ pub struct Bar {
     pub figure: f64,
 }
 
-/// Returns a bar chart as SVG. The longest bars of all groups have the same length, because the groups have different units. The
-/// label of each bar has its value and its ratio to the first bar of the group.
+/// Returns a bar chart as SVG. The longest bars of all groups have the same length, because the groups have different
+/// units. The label of each bar has its value and its ratio to the first bar of the group.
 pub fn svg(title: &str, bars: &[Bar]) -> String {
     let height = LINE * (bars.len() as f64 + 2.0);
     let mut out = format!(

@@ -19,8 +19,8 @@ pub struct RunConditions {
     cores: usize,
     memory: String,
     kernel: String,
-    /// The TCP congestion control of connections that do not choose their own. Within one machine these are the connections of
-    /// all servers except Ottla.
+    /// The TCP congestion control of connections that do not choose their own. Within one machine these are the
+    /// connections of all servers except Ottla.
     congestion: String,
     idle: f64,
     is_alone: bool,
@@ -59,8 +59,8 @@ impl RunConditions {
         self.idle < IDLE_LEAST || !self.is_alone
     }
 
-    /// Returns one or two lines about the conditions of the measurement, which are printed with the table of results: commit,
-    /// machine, date and, if there was any, other load.
+    /// Returns one or two lines about the conditions of the measurement, which are printed with the table of results:
+    /// commit, machine, date and, if there was any, other load.
     pub fn line(&self) -> String {
         let system = format!("Linux {}, {}", self.kernel, self.congestion);
         let machine = format!("{} cores of {}, {}, {system}", self.cores, self.cpu, self.memory);
@@ -73,8 +73,8 @@ impl RunConditions {
         format!("NOISY: the machine was {:.0} % idle before the start{other}", self.idle * 100.0)
     }
 
-    /// Returns the conditions of the measurement for the JSON report, as names and values: the commit, the date, the machine, and
-    /// whether other load disturbed it.
+    /// Returns the conditions of the measurement for the JSON report, as names and values: the commit, the date, the
+    /// machine, and whether other load disturbed it.
     pub fn json(&self) -> [(&'static str, Value); 4] {
         let machine = json!({
             "cpu": self.cpu,
@@ -108,8 +108,8 @@ pub fn stolen_ms() -> u64 {
     times().get(STEAL).map_or(0, |ticks| ticks * 10)
 }
 
-/// Returns the idle and the total CPU time of all cores since the machine's start, in ticks of 10 ms. Idle time includes neither
-/// waiting for disks nor the time that the host took away.
+/// Returns the idle and the total CPU time of all cores since the machine's start, in ticks of 10 ms. Idle time
+/// includes neither waiting for disks nor the time that the host took away.
 fn ticks() -> (u64, u64) {
     let times = times();
     (times.get(3).copied().unwrap_or(0), times.iter().sum())

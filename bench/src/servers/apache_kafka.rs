@@ -8,9 +8,9 @@ use anyhow::{Context as _, Result, ensure};
 
 const CLUSTER: &str = "benchbenchbenchbenchbA";
 
-/// Writes the configuration of the Kafka node `id` with `listeners` for clients, and formats its data directory below `home`.
-/// `dist` is the directory of the unpacked Kafka. `controllers` are the addresses of the cluster's controllers, one on each node,
-/// beginning with the node that has the id 1.
+/// Writes the configuration of the Kafka node `id` with `listeners` for clients, and formats its data directory below
+/// `home`. `dist` is the directory of the unpacked Kafka. `controllers` are the addresses of the cluster's controllers,
+/// one on each node, beginning with the node that has the id 1.
 pub fn format(
     dist: &Path,
     home: &Path,
@@ -44,8 +44,8 @@ pub fn format(
     Ok(())
 }
 
-/// Returns the command that runs Kafka's start script in `dist`, with the configuration in `home`. The script replaces itself by
-/// the broker's process.
+/// Returns the command that runs Kafka's start script in `dist`, with the configuration in `home`. The script replaces
+/// itself by the broker's process.
 pub fn command(dist: &Path, home: &Path) -> Command {
     let mut command = Command::new(dist.join("bin/kafka-server-start.sh"));
     command.arg(home.join("server.properties")).env("LOG_DIR", home.join("logs"));

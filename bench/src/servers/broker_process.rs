@@ -34,20 +34,21 @@ enum BrokerKind {
     Kafka(PathBuf),
 }
 
-/// A broker that a benchmark starts. Its port stays the same after a restart. When the value is dropped, the process is killed
-/// and the data removed.
+/// A broker that a benchmark starts. Its port stays the same after a restart. When the value is dropped, the process is
+/// killed and the data removed.
 pub struct Broker {
     launch: BrokerKind,
     bootstrap: String,
-    /// The protocol and the address, `HOST:PORT`, of the listener beside the unencrypted one; `None` if there is no other.
+    /// The protocol and the address, `HOST:PORT`, of the listener beside the unencrypted one; `None` if there is no
+    /// other.
     second: Option<(&'static str, String)>,
     process: Option<Child>,
     home: TempDir,
 }
 
 impl Broker {
-    /// Starts Ottla with an empty data directory and waits until it is ready. `options` are additional options of its command
-    /// line.
+    /// Starts Ottla with an empty data directory and waits until it is ready. `options` are additional options of its
+    /// command line.
     pub fn start(setup: &Setup, options: &[&str]) -> Result<Broker> {
         let options = options.iter().map(|&option| option.to_owned()).collect();
         let mut broker = Broker::new(setup, BrokerKind::Ottla(setup.ottla.clone(), options))?;
@@ -55,14 +56,14 @@ impl Broker {
         Ok(broker)
     }
 
-    /// Starts the Apache Kafka that is unpacked in `dist`, with an empty data directory, and waits until it is ready. `settings`
-    /// (`KEY=VALUE`) change its defaults.
+    /// Starts the Apache Kafka that is unpacked in `dist`, with an empty data directory, and waits until it is ready.
+    /// `settings` (`KEY=VALUE`) change its defaults.
     pub fn kafka(setup: &Setup, dist: &Path, settings: &[&str]) -> Result<Broker> {
         Ok(Broker::kafka_cluster(setup, dist, 1, settings)?.remove(0))
     }
 
-    /// Starts `count` nodes of the Apache Kafka that is unpacked in `dist` as one cluster, each with an empty data directory, and
-    /// waits until all respond. Their ids count from 1. `settings` (`KEY=VALUE`) change the defaults.
+    /// Starts `count` nodes of the Apache Kafka that is unpacked in `dist` as one cluster, each with an empty data
+    /// directory, and waits until all respond. Their ids count from 1. `settings` (`KEY=VALUE`) change the defaults.
     pub fn kafka_cluster(setup: &Setup, dist: &Path, count: usize, settings: &[&str]) -> Result<Vec<Broker>> {
         let controllers = (0..count).map(|_| free_address()).collect::<Result<Vec<_>>>()?;
         let mut nodes = Vec::with_capacity(count);
@@ -77,8 +78,9 @@ impl Broker {
         Ok(nodes)
     }
 
-    /// Starts a broker with a listener for `protocol`, such as `SSL`, beside the unencrypted one, and waits until it is ready. The
-    /// broker is Ottla, or the Apache Kafka that is unpacked in `kafka`. `settings` (`KEY=VALUE`) are those that the protocol needs.
+    /// Starts a broker with a listener for `protocol`, such as `SSL`, beside the unencrypted one, and waits until it is
+    /// ready. The broker is Ottla, or the Apache Kafka that is unpacked in `kafka`. `settings` (`KEY=VALUE`) are those
+    /// that the protocol needs.
     pub fn start_beside(
         setup: &Setup,
         kafka: Option<&Path>,
@@ -265,8 +267,8 @@ impl Drop for Broker {
     }
 }
 
-/// Returns a local address, `HOST:PORT`, whose port is free. Another process could take the port before it is used, which is
-/// unlikely on a machine that measures.
+/// Returns a local address, `HOST:PORT`, whose port is free. Another process could take the port before it is used,
+/// which is unlikely on a machine that measures.
 pub fn free_address() -> Result<String> {
     Ok(TcpListener::bind("127.0.0.1:0")?.local_addr()?.to_string())
 }

@@ -1,9 +1,10 @@
-//! The floor: a server that does the least that is possible with one log in Kafka's protocol. Other servers are compared with it.
+//! The floor: a server that does the least that is possible with one log in Kafka's protocol. Other servers are
+//! compared with it.
 //!
-//! One thread reads requests, checks the checksum of each batch and sets its offset. It appends all batches of one read with one
-//! write, and acknowledges them with one send. It responds to fetches with `sendfile`; fetches at the end of the log wait for the
-//! next append. The floor has one topic with one partition, which is emptied when a topic is created or deleted. It has no
-//! metadata and no producer state.
+//! One thread reads requests, checks the checksum of each batch and sets its offset. It appends all batches of one read
+//! with one write, and acknowledges them with one send. It responds to fetches with `sendfile`; fetches at the end of
+//! the log wait for the next append. The floor has one topic with one partition, which is emptied when a topic is
+//! created or deleted. It has no metadata and no producer state.
 
 mod connection;
 mod log;

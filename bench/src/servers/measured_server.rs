@@ -1,5 +1,4 @@
-//! The address and process of a measured server, which may be Ottla, the floor or another
-//! broker.
+//! The address and process of a measured server, which may be Ottla, the floor or another broker.
 
 use std::fs;
 use std::io::{Read as _, Write as _};
@@ -49,7 +48,8 @@ pub struct MeasuredServer {
 }
 
 impl MeasuredServer {
-    /// Returns the name, the address and the process id of a broker that this program started, as the benchmarks need them.
+    /// Returns the name, the address and the process id of a broker that this program started, as the benchmarks need
+    /// them.
     pub fn of(broker: &Broker) -> Result<MeasuredServer> {
         Ok(MeasuredServer {
             name: broker.name().to_owned(),
@@ -59,14 +59,13 @@ impl MeasuredServer {
         })
     }
 
-    /// Returns the target for a broker that was running before the benchmark started, and that the user has named on the command
-    /// line.
+    /// Returns the target for a broker that was running before the benchmark started, and that the user has named on
+    /// the command line.
     pub fn beside(beside: &ExternalBroker) -> MeasuredServer {
         MeasuredServer { name: beside.name.clone(), address: beside.address.clone(), pid: beside.pid, metrics: None }
     }
 
-    /// Returns whether the server is the floor which has one partition and accepts few
-    /// versions.
+    /// Returns whether the server is the floor which has one partition and accepts few versions.
     pub fn is_floor(&self) -> bool {
         self.name == "floor"
     }
@@ -91,8 +90,8 @@ impl MeasuredServer {
         }
     }
 
-    /// Creates a topic and waits for its leaders. Apache Kafka creates at most 10,000 metadata records for a request, so more
-    /// than 5,000 partitions need a second one.
+    /// Creates a topic and waits for its leaders. Apache Kafka creates at most 10,000 metadata records for a request,
+    /// so more than 5,000 partitions need a second one.
     pub fn create_topic(&self, topic: &str, partitions: i32) {
         const AT_ONCE: i32 = 5_000;
         let mut connection = Connection::to(&self.address);
@@ -113,8 +112,8 @@ impl MeasuredServer {
         self.cpu_ns_of("")
     }
 
-    /// Returns the CPU time that the running threads whose names contain `name` have used so far, in nanoseconds. Linux keeps the first 15
-    /// bytes of a name.
+    /// Returns the CPU time that the running threads whose names contain `name` have used so far, in nanoseconds. Linux
+    /// keeps the first 15 bytes of a name.
     pub fn cpu_ns_of(&self, name: &str) -> Result<u64> {
         let mut sum = 0;
         for task in fs::read_dir(format!("/proc/{}/task", self.pid))? {
@@ -128,8 +127,8 @@ impl MeasuredServer {
         Ok(sum)
     }
 
-    /// Waits up to `longest` until the server is idle. Work after a response, such as the removal of a deleted topic's files, is
-    /// then not part of the next measurement.
+    /// Waits up to `longest` until the server is idle. Work after a response, such as the removal of a deleted topic's
+    /// files, is then not part of the next measurement.
     pub fn wait_until_idle(&self, longest: Duration) -> Result<()> {
         const INTERVAL: Duration = Duration::from_millis(50);
         // A JVM is never completely idle.
@@ -165,7 +164,8 @@ impl MeasuredServer {
         Ok(line.trim().parse()?)
     }
 
-    /// Returns the sum of the server's Prometheus metric `name` over all its labels; `None` if the server does not have it.
+    /// Returns the sum of the server's Prometheus metric `name` over all its labels; `None` if the server does not have
+    /// it.
     pub fn metric(&self, name: &str) -> Result<Option<f64>> {
         let Some(address) = &self.metrics else { return Ok(None) };
         let mut socket = TcpStream::connect(address)?;
@@ -185,8 +185,8 @@ impl MeasuredServer {
     }
 }
 
-/// Raises this process's limit of open files to the allowed maximum, because every group member and producer in a benchmark has
-/// its own connection.
+/// Raises this process's limit of open files to the allowed maximum, because every group member and producer in a
+/// benchmark has its own connection.
 pub fn allow_descriptors() -> Result<()> {
     let limit = getrlimit(Resource::Nofile);
     Ok(setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, maximum: limit.maximum })?)

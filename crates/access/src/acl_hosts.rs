@@ -14,7 +14,8 @@ pub enum AclHosts {
         /// The number of bits that all addresses of the range have in common.
         bits: u8,
     },
-    /// No address, because the ACL has another text, such as a host name. As in Apache Kafka, such an ACL never applies.
+    /// No address, because the ACL has another text, such as a host name. As in Apache Kafka, such an ACL never
+    /// applies.
     None,
 }
 

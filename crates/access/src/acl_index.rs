@@ -4,8 +4,9 @@
 //! principal --hash table--> its ACLs, sorted by the type of the resource, the kind of the pattern, and the name
 //! ```
 //!
-//! A decision searches the ACLs of the client's principal and those of `User:*`: for the name of the resource, for each beginning of
-//! the name that some ACL has, and for `*`. So the number of ACLs for other principals and resources hardly matters.
+//! A decision searches the ACLs of the client's principal and those of `User:*`: for the name of the resource, for each
+//! beginning of the name that some ACL has, and for `*`. So the number of ACLs for other principals and resources
+//! hardly matters.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -50,8 +51,8 @@ impl FromIterator<Arc<Acl>> for AclIndex {
 }
 
 impl AclIndex {
-    /// Returns the ACL that decides whether the client may use `operation` on `resource`: one that denies it, or else one that allows
-    /// it. Returns `None` if no ACL is about that.
+    /// Returns the ACL that decides whether the client may use `operation` on `resource`: one that denies it, or else
+    /// one that allows it. Returns `None` if no ACL is about that.
     pub fn decide(&self, client: &Client<'_>, operation: Operation, resource: Resource<'_>) -> Option<&Acl> {
         let mut allowing = None;
         for entry in self.of(client).flat_map(|entries| entries.matching(resource)) {
@@ -67,8 +68,8 @@ impl AclIndex {
         allowing
     }
 
-    /// Returns the ACL that decides whether the client may use `operation` on any resource of the type `kind`. Returns `None` if no ACL
-    /// allows it, or if other ACLs deny it wherever one does.
+    /// Returns the ACL that decides whether the client may use `operation` on any resource of the type `kind`. Returns
+    /// `None` if no ACL allows it, or if other ACLs deny it wherever one does.
     pub fn decide_any(&self, client: &Client<'_>, operation: Operation, kind: ResourceType) -> Option<&Acl> {
         // As in Apache Kafka, operations that an ACL only implies don't count here.
         let applies = |entry: &IndexedAcl| {
@@ -127,7 +128,8 @@ impl SortedAcls {
         &entries[..entries.iter().take_while(|entry| entry.key() == key).count()]
     }
 
-    /// Returns the ACLs that have a beginning of the name of `resource`, in one slice for each of these beginnings, the longest first.
+    /// Returns the ACLs that have a beginning of the name of `resource`, in one slice for each of these beginnings, the
+    /// longest first.
     fn prefixes<'r, 'n>(&'r self, Resource { kind, name }: Resource<'n>) -> PrefixMatches<'r, 'n> {
         PrefixMatches { entries: &self.0, kind, name: name.as_bytes() }
     }
@@ -152,7 +154,8 @@ impl<'r> Iterator for PrefixMatches<'r, '_> {
 
     fn next(&mut self) -> Option<&'r [IndexedAcl]> {
         loop {
-            // All beginnings of a name are sorted before the name. The last ACL before it has one, or shows how long they can be.
+            // All beginnings of a name are sorted before the name. The last ACL before it has one, or shows how long
+            // they can be.
             let key = (self.kind, Pattern::Prefixed, self.name);
             let entries = &self.entries[..self.entries.partition_point(|entry| entry.key() <= key)];
             let (kind, pattern, prefix) = entries.last()?.key();

@@ -1,4 +1,5 @@
-//! The types of the fields of an ACL: resource types, operations, pattern types and permissions, with Kafka's numbers for them.
+//! The types of the fields of an ACL: resource types, operations, pattern types and permissions, with Kafka's numbers
+//! for them.
 
 use std::fmt;
 use std::str::FromStr;

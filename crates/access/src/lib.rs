@@ -5,7 +5,8 @@
 //!
 //! 1. Super users may do everything.
 //! 2. If an ACL denies the operation, the client may not use it, whatever other ACLs allow.
-//! 3. Otherwise one ACL must allow the operation. If no ACL at all names the resource, `allow.everyone.if.no.acl.found` decides.
+//! 3. Otherwise one ACL must allow the operation. If no ACL at all names the resource, `allow.everyone.if.no.acl.found`
+//!    decides.
 //!
 //! A decision allocates nothing, takes no lock, and names the ACL that has decided.
 //!

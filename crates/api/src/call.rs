@@ -1,4 +1,5 @@
-//! The contract between the table of APIs and the handlers: a handler receives a [`Call`] and returns [`HandlerResult`].
+//! The contract between the table of APIs and the handlers: a handler receives a [`Call`] and returns
+//! [`HandlerResult`].
 
 use std::cell::{Cell, OnceCell, RefCell};
 use std::future::Future;
@@ -32,21 +33,21 @@ pub struct Api {
     pub key: ApiKey,
     /// The versions of the API that the broker serves.
     pub versions: Versions,
-    /// The lowest version that the response to ApiVersions reports for the API. It may be below the lowest one that the broker
-    /// serves.
+    /// The lowest version that the response to ApiVersions reports for the API. It may be below the lowest one that the
+    /// broker serves.
     pub advertised_min: i16,
-    /// `true` if only the active controller can handle the API, because it changes the cluster metadata. Other nodes forward such
-    /// requests to it.
+    /// `true` if only the active controller can handle the API, because it changes the cluster metadata. Other nodes
+    /// forward such requests to it.
     pub is_decision: bool,
-    /// `true` if the node that a client asks does a part of the work before the controller decides. The handler then sends the rest to the
-    /// active controller.
+    /// `true` if the node that a client asks does a part of the work before the controller decides. The handler then
+    /// sends the rest to the active controller.
     pub is_prepared: bool,
     /// `true` if only nodes of the cluster use the API, and send it to controllers.
     pub is_for_nodes: bool,
     /// `true` if controllers serve the API, too.
     pub is_for_controllers: bool,
-    /// The function that handles the requests of the API one by one. Produce has `Handler::PerTurn` instead, because its
-    /// batches are appended together.
+    /// The function that handles the requests of the API one by one. Produce has `Handler::PerTurn` instead, because
+    /// its batches are appended together.
     pub handler: Handler,
 }
 
@@ -81,8 +82,8 @@ pub struct Call<'c> {
     pub authorization: CallAuthorization,
 }
 
-/// The authorization of the client that has sent a request; empty until a handler asks for it. The audit log gets all denials together when the
-/// handler returns, even if the response follows later.
+/// The authorization of the client that has sent a request; empty until a handler asks for it. The audit log gets all
+/// denials together when the handler returns, even if the response follows later.
 #[derive(Default)]
 pub struct CallAuthorization(OnceCell<ClientAuthorization>);
 
@@ -93,9 +94,11 @@ impl Drop for CallAuthorization {
     }
 }
 
-/// The facts about one client connection that request handlers need: its listener, its address and the client's software.
+/// The facts about one client connection that request handlers need: its listener, its address and the client's
+/// software.
 pub struct Connection {
-    /// The index of the connection's listener in the config `listeners`. Metadata responses contain the address of that listener.
+    /// The index of the connection's listener in the config `listeners`. Metadata responses contain the address of that
+    /// listener.
     pub listener: usize,
     /// The address and port from which the client has connected.
     pub peer: SocketAddr,
@@ -107,7 +110,8 @@ pub struct Connection {
     pub login: RefCell<LoginState>,
     /// `true` if the client has logged in with a delegation token, on behalf of the principal.
     pub is_delegated: Cell<bool>,
-    /// `true` if the client has logged in while this node was starting. Only its client id said that it is a node, which must not wait.
+    /// `true` if the client has logged in while this node was starting. Only its client id said that it is a node,
+    /// which must not wait.
     pub has_early_login: bool,
     /// The client software that the latest ApiVersions request named (KIP-511).
     pub software: RefCell<ClientSoftware>,
@@ -164,13 +168,14 @@ pub struct Responder {
     version: i16,
     /// The time when the request arrived, on the monotonic clock, for the latency metrics.
     arrival: Duration,
-    /// The limits of the client, which has to pause after the response if it has used up a quota; `None` without limits.
+    /// The limits of the client, which has to pause after the response if it has used up a quota; `None` without
+    /// limits.
     limits: Option<Arc<ClientLimits>>,
 }
 
 impl Api {
-    /// Returns whether a listener with these users serves the API. As in Apache Kafka, a listener for controllers serves no clients, and
-    /// a listener for clients doesn't serve what only nodes send to controllers.
+    /// Returns whether a listener with these users serves the API. As in Apache Kafka, a listener for controllers
+    /// serves no clients, and a listener for clients doesn't serve what only nodes send to controllers.
     pub fn is_for(&self, audience: ListenerAudience) -> bool {
         match audience {
             ListenerAudience::Everyone => true,
@@ -180,7 +185,8 @@ impl Api {
         }
     }
 
-    /// Returns whether nodes send requests of the API to each other, and clients need none but the one that begins a connection.
+    /// Returns whether nodes send requests of the API to each other, and clients need none but the one that begins a
+    /// connection.
     pub fn is_sent_by_nodes(&self) -> bool {
         self.is_for_nodes || matches!(self.key, ApiKey::WRITE_TXN_MARKERS | ApiKey::API_VERSIONS)
     }
@@ -215,9 +221,11 @@ impl Call<'_> {
         }
     }
 
-    /// Exempts the request from quotas if its client may act as a node. For a request that says that a node has sent it for itself.
+    /// Exempts the request from quotas if its client may act as a node. For a request that says that a node has sent it
+    /// for itself.
     ///
-    /// Without ACLs all clients may act as nodes. But a user whom a quota names is a client, except for this node's own user.
+    /// Without ACLs all clients may act as nodes. But a user whom a quota names is a client, except for this node's own
+    /// user.
     pub fn exempt_node(&self) {
         let Some(limits) = self.limits() else { return };
         let is_client = limits.is_user_named && self.connection.is_other_user(self.node);
@@ -226,8 +234,8 @@ impl Call<'_> {
         }
     }
 
-    /// Prepares to count the partitions that the request creates or deletes. From the version `strict_from` on, the client knows the error
-    /// for a used-up quota.
+    /// Prepares to count the partitions that the request creates or deletes. From the version `strict_from` on, the
+    /// client knows the error for a used-up quota.
     pub fn mutations(&self, strict_from: i16) -> MutationQuota {
         MutationQuota::new(self.limits(), self.version() >= strict_from)
     }
@@ -239,8 +247,8 @@ impl Call<'_> {
 }
 
 impl HandlerResult {
-    /// Lets the response follow later: waits for the future `work`, then calls the function that it returned, which writes the
-    /// response.
+    /// Lets the response follow later: waits for the future `work`, then calls the function that it returned, which
+    /// writes the response.
     pub fn later<F, W>(work: F) -> HandlerResult
     where
         F: Future<Output = W> + 'static,
@@ -256,7 +264,8 @@ impl Responder {
         Responder::in_version(header, header.api_version)
     }
 
-    /// Creates a responder that encodes the response in `version`, for a request in a version that the broker doesn't serve.
+    /// Creates a responder that encodes the response in `version`, for a request in a version that the broker doesn't
+    /// serve.
     pub fn in_version(header: &RequestHeader<'_>, version: i16) -> Responder {
         Responder { correlation_id: header.correlation_id, version, arrival: requests::arrival(), limits: None }
     }
@@ -266,7 +275,8 @@ impl Responder {
         Responder { limits, ..self }
     }
 
-    /// Returns the largest number of bytes of records in a response, if the client has a limit for them; otherwise `max`.
+    /// Returns the largest number of bytes of records in a response, if the client has a limit for them; otherwise
+    /// `max`.
     pub fn fetch_bytes_max(&self, max: u32) -> u32 {
         self.limits.as_ref().map_or(max, |limits| limits.fetch_bytes_max().min(max))
     }
@@ -276,9 +286,9 @@ impl Responder {
         self.limits.as_ref().is_some_and(|limits| limits.has_fetched_too_much())
     }
 
-    /// Writes the response to a fetch of a client in debt: no partitions, and the pause until the debt is paid, as in Apache Kafka.
-    /// Partitions without records would say that the log has none. The response adds no debt, or the clients of one quota could keep each
-    /// other waiting for ever.
+    /// Writes the response to a fetch of a client in debt: no partitions, and the pause until the debt is paid, as in
+    /// Apache Kafka. Partitions without records would say that the log has none. The response adds no debt, or the
+    /// clients of one quota could keep each other waiting for ever.
     pub fn respond_in_debt(&self, session_id: i32, outbox: &mut Outbox) {
         self.clone().limited(None).respond(outbox, &FetchResponse { session_id, ..Default::default() });
         self.let_pause(ApiKey::FETCH, 0, outbox);
@@ -289,8 +299,9 @@ impl Responder {
         self.let_pause(api, 0, outbox);
     }
 
-    /// Writes the `response` of the active controller to a forwarded request of `api`, without its size field. The client pauses for the
-    /// time that the controller demands, or for that of this node if it is longer, as in Apache Kafka.
+    /// Writes the `response` of the active controller to a forwarded request of `api`, without its size field. The
+    /// client pauses for the time that the controller demands, or for that of this node if it is longer, as in Apache
+    /// Kafka.
     pub fn pass_on(&self, api: ApiKey, response: &[u8], outbox: &mut Outbox) {
         let start = outbox.push_frame(response);
         requests::answered(api, self.arrival, response.len() as u64, &[]);
@@ -317,8 +328,8 @@ impl Responder {
         self.respond_with_files(outbox, response, std::iter::empty());
     }
 
-    /// Writes a response to the outbox. Where the response leaves out its records, the connection sends the ranges of segment
-    /// files in `files`, in order.
+    /// Writes a response to the outbox. Where the response leaves out its records, the connection sends the ranges of
+    /// segment files in `files`, in order.
     pub fn respond_with_files<'r, R: Response + Message<'r>>(
         &self,
         outbox: &mut Outbox,
@@ -339,7 +350,8 @@ impl Responder {
     }
 }
 
-/// Returns the length in bytes of the response that begins `frame`, with its size field and the records that are sent from files.
+/// Returns the length in bytes of the response that begins `frame`, with its size field and the records that are sent
+/// from files.
 fn frame_bytes(frame: &[u8]) -> u64 {
     let size = frame.first_chunk().map_or(0, |size| i32::from_be_bytes(*size));
     4 + u64::try_from(size).unwrap_or(0)

@@ -1,5 +1,5 @@
-//! Lists the APIs that need one operation on the cluster, whatever a request contains. The handlers of other APIs check the
-//! [`ClientAuthorization`](security::authorization::ClientAuthorization) themselves.
+//! Lists the APIs that need one operation on the cluster, whatever a request contains. The handlers of other APIs check
+//! the [`ClientAuthorization`](security::authorization::ClientAuthorization) themselves.
 
 use access::{Operation, Resource};
 use net::Outbox;
@@ -64,7 +64,8 @@ const GUARDED: &[ClusterOperationApi] = guarded! {
     }
 };
 
-/// Responds with an error if the request needs an operation on the cluster that its client may not use. Returns whether it has done that.
+/// Responds with an error if the request needs an operation on the cluster that its client may not use. Returns whether
+/// it has done that.
 pub fn refuses(call: &Call<'_>, outbox: &mut Outbox) -> bool {
     // The check also writes changes to the audit log.
     if call.view.authorizer().is_none() && call.node.security.audit.is_none() {

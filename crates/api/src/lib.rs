@@ -1,6 +1,8 @@
 //! Serves Kafka's protocol: one handler for each API.
 //!
-//! Follow one request: [`turn`] takes the requests of a connection, and [`table`] names the handler of each API. A handler in [`handlers`] gets a [`call`] with the [`node`], whose parts come from the crates `partitions`, `coordinator-runtime`, `cluster` and `security`.
+//! Follow one request: [`turn`] takes the requests of a connection, and [`table`] names the handler of each API. A
+//! handler in [`handlers`] gets a [`call`] with the [`node`], whose parts come from the crates `partitions`,
+//! `coordinator-runtime`, `cluster` and `security`.
 //!
 //! Not in this crate: sockets (`net`), the encoding of messages (`wire`), and the start of a node (`broker`).
 

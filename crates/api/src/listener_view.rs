@@ -1,5 +1,5 @@
-//! Shows the cluster as the clients of one listener see it: brokers with the addresses of that listener, and the leaders and
-//! replicas that these clients can reach.
+//! Shows the cluster as the clients of one listener see it: brokers with the addresses of that listener, and the
+//! leaders and replicas that these clients can reach.
 
 use metadata::{Broker, Endpoint, Partition};
 use partitions::view::{HostedTopic, View};
@@ -20,7 +20,8 @@ pub struct ListenerView<'v> {
 }
 
 impl<'v> ListenerView<'v> {
-    /// Shows the cluster in `view` to the clients of a listener of `node`. `listener` is its index in the config `listeners`.
+    /// Shows the cluster in `view` to the clients of a listener of `node`. `listener` is its index in the config
+    /// `listeners`.
     pub fn new(view: &'v View, node: &'v Node, listener: usize) -> ListenerView<'v> {
         ListenerView { view, listener: &node.config.listeners[listener].name, this: node.config.node_id }
     }
@@ -42,8 +43,8 @@ impl<'v> ListenerView<'v> {
         Some((broker, broker.endpoint(self.listener)?))
     }
 
-    /// Returns the broker to which clients send requests for the controller; [`BrokerId::NONE`] without any. That is this node if
-    /// clients can use it, because every broker passes such requests on.
+    /// Returns the broker to which clients send requests for the controller; [`BrokerId::NONE`] without any. That is
+    /// this node if clients can use it, because every broker passes such requests on.
     pub fn controller(&self) -> BrokerId {
         let this = self.alive(self.this).map(|(broker, _)| broker.id);
         let other = || self.brokers().find(|(broker, _)| !broker.fenced).map(|(broker, _)| broker.id);
@@ -53,8 +54,8 @@ impl<'v> ListenerView<'v> {
     /// Returns the leader of a partition. `hosted` is the partition's topic on this node, and `partition` its metadata.
     ///
     /// # Errors
-    /// LEADER_NOT_AVAILABLE when no broker leads the partition or the leader cannot open the log; LISTENER_NOT_FOUND when the leader
-    /// lacks the listener.
+    /// LEADER_NOT_AVAILABLE when no broker leads the partition or the leader cannot open the log; LISTENER_NOT_FOUND
+    /// when the leader lacks the listener.
     pub fn leader(
         &self,
         hosted: Option<&HostedTopic>,
@@ -66,8 +67,9 @@ impl<'v> ListenerView<'v> {
         broker.endpoint(self.listener).map(|_| broker.id).ok_or(ErrorCode::LISTENER_NOT_FOUND)
     }
 
-    /// Returns the replicas of a partition that serve no clients: their broker is fenced, unknown or without the listener, cannot open
-    /// the log, or has lost the log directory. `hosted` is the partition's topic on this node, and `partition` its metadata.
+    /// Returns the replicas of a partition that serve no clients: their broker is fenced, unknown or without the
+    /// listener, cannot open the log, or has lost the log directory. `hosted` is the partition's topic on this node,
+    /// and `partition` its metadata.
     pub fn offline_replicas(
         &self,
         hosted: Option<&HostedTopic>,
@@ -87,7 +89,8 @@ impl<'v> ListenerView<'v> {
     }
 }
 
-/// The present leaders of partitions that this node doesn't lead, for a response that tells clients where to go (KIP-951).
+/// The present leaders of partitions that this node doesn't lead, for a response that tells clients where to go
+/// (KIP-951).
 pub struct CurrentLeaders<'v> {
     cluster: ListenerView<'v>,
     endpoints: Vec<NodeEndpoint<'v>>,
@@ -99,8 +102,8 @@ impl<'v> CurrentLeaders<'v> {
         CurrentLeaders { cluster, endpoints: Vec::new() }
     }
 
-    /// Returns the leader and leader epoch of a partition, -1 if unknown, and adds the leader's address to the list. A response
-    /// names the topic by its id, or by its `name` with the id zero.
+    /// Returns the leader and leader epoch of a partition, -1 if unknown, and adds the leader's address to the list. A
+    /// response names the topic by its id, or by its `name` with the id zero.
     pub fn find(&mut self, name: &str, id: Uuid, index: PartitionIndex) -> LeaderIdAndEpoch {
         let image = self.cluster.view.image();
         let topic = if id == Uuid::ZERO { image.topic(name) } else { image.topic_by_id(id) };

@@ -1,8 +1,8 @@
-//! The levels of the node's loggers, which clients can change at run time through Apache Kafka's resource type BROKER_LOGGER
-//! (KIP-412).
+//! The levels of the node's loggers, which clients can change at run time through Apache Kafka's resource type
+//! BROKER_LOGGER (KIP-412).
 //!
-//! A logger is a target of `tracing`: a crate of Ottla or one of its modules. The levels have Apache Kafka's names in capitals,
-//! and FATAL means ERROR. As in Apache Kafka, changes end with the process.
+//! A logger is a target of `tracing`: a crate of Ottla or one of its modules. The levels have Apache Kafka's names in
+//! capitals, and FATAL means ERROR. As in Apache Kafka, changes end with the process.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -113,16 +113,16 @@ pub struct LogLevels(Arc<SharedLogLevels>);
 struct SharedLogLevels {
     /// The names of all loggers, sorted.
     names: Vec<String>,
-    /// The parts of the initial log filter other than `<level>` and `<logger>=<level>`. They stay in the filter after each change
-    /// of a level.
+    /// The parts of the initial log filter other than `<level>` and `<logger>=<level>`. They stay in the filter after
+    /// each change of a level.
     rest: Vec<String>,
     levels: Mutex<BTreeMap<String, Level>>,
     apply: ApplyFilter,
 }
 
 impl LogLevels {
-    /// Creates the log levels of a process that logs by `filter`, in the syntax of `--log-level`. After each change of a level,
-    /// `apply` is called with the new filter.
+    /// Creates the log levels of a process that logs by `filter`, in the syntax of `--log-level`. After each change of
+    /// a level, `apply` is called with the new filter.
     pub fn new(filter: &str, apply: ApplyFilter) -> LogLevels {
         let (mut levels, mut rest) = (BTreeMap::new(), Vec::new());
         for directive in filter.split(',').map(str::trim).filter(|directive| !directive.is_empty()) {
@@ -138,7 +138,8 @@ impl LogLevels {
         LogLevels(Arc::new(SharedLogLevels { names, rest, levels: Mutex::new(levels), apply }))
     }
 
-    /// Returns `filter`, in the syntax of `--log-level`, with a directive for each module that a logger in it stands for.
+    /// Returns `filter`, in the syntax of `--log-level`, with a directive for each module that a logger in it stands
+    /// for.
     pub fn with_modules(filter: &str) -> String {
         let for_modules = |directive: &str| {
             let (logger, level) = directive.trim().split_once('=').unwrap_or((directive.trim(), "trace"));
@@ -195,7 +196,8 @@ impl fmt::Debug for LogLevels {
     }
 }
 
-/// Returns the logger and its level for a part `<level>` or `<target>=<level>` of a log filter; `None` for any other part.
+/// Returns the logger and its level for a part `<level>` or `<target>=<level>` of a log filter; `None` for any other
+/// part.
 fn parse(directive: &str) -> Option<(&str, Level)> {
     match directive.split_once('=') {
         None => Some((ROOT, Level::from_filter(directive)?)),
@@ -206,8 +208,8 @@ fn parse(directive: &str) -> Option<(&str, Level)> {
     }
 }
 
-/// Returns the level in force for the logger `name`: that of the longest logger name in `levels` that `name` begins with, as in
-/// `tracing`.
+/// Returns the level in force for the logger `name`: that of the longest logger name in `levels` that `name` begins
+/// with, as in `tracing`.
 fn effective_level(levels: &BTreeMap<String, Level>, name: &str) -> Level {
     let own = levels.iter().filter(|(known, _)| known.as_str() != ROOT && name.starts_with(known.as_str()));
     let nearest = own.max_by_key(|(known, _)| known.len()).map(|(_, level)| *level);

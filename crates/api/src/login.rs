@@ -1,4 +1,5 @@
-//! Connects the requests of a client with its login: which ones are served, and how the connection ends when the login fails.
+//! Connects the requests of a client with its login: which ones are served, and how the connection ends when the login
+//! fails.
 
 use std::net::IpAddr;
 
@@ -28,10 +29,11 @@ pub fn admit(connection: &Connection, frame: &[u8]) -> Result<LoginGate, CloseRe
     state.admit(|| wire::decode_request_header(frame).ok().map(|(header, _)| header.api_key), requests::arrival())
 }
 
-/// Returns whether a request of a login is handled before the logs of this node are open; `None` if the request in `frame` is another one.
+/// Returns whether a request of a login is handled before the logs of this node are open; `None` if the request in
+/// `frame` is another one.
 ///
-/// Other nodes log in at once, because this node may need them. Clients wait, because this node may not know all users yet. The name of the
-/// user has no influence, because everybody could find out then who exists.
+/// Other nodes log in at once, because this node may need them. Clients wait, because this node may not know all users
+/// yet. The name of the user has no influence, because everybody could find out then who exists.
 pub fn is_early(node: &Node, connection: &Connection, frame: &[u8]) -> Option<bool> {
     let state = connection.login.borrow();
     node.security.authentication.at(connection.listener).filter(|_| !state.is_open())?;
@@ -51,8 +53,8 @@ pub fn is_early(node: &Node, connection: &Connection, frame: &[u8]) -> Option<bo
     }
 }
 
-/// Returns a wait for newer keys of an identity provider if the request in `frame` has a token that is signed with an unknown one. The request is
-/// handled after the wait.
+/// Returns a wait for newer keys of an identity provider if the request in `frame` has a token that is signed with an
+/// unknown one. The request is handled after the wait.
 pub fn until_keys(node: &Node, connection: &Connection, frame: &[u8]) -> Option<PendingResponse> {
     let mut state = connection.login.borrow_mut();
     let LoginState::Exchanging(exchange) = &*state else { return None };
@@ -120,8 +122,8 @@ pub fn accept(node: &Node, connection: &Connection, view: &View, message: &[u8])
     accepted
 }
 
-/// Writes to the audit log which user the certificate of a client names, or why the certificate was refused. For a listener with SASL, the
-/// audit log has the SASL login instead.
+/// Writes to the audit log which user the certificate of a client names, or why the certificate was refused. For a
+/// listener with SASL, the audit log has the SASL login instead.
 pub fn note_certificate(node: &Node, connection: &Connection) {
     let Some(audit) = &node.security.audit else { return };
     let (principal, login) = (connection.principal.borrow(), connection.login.borrow());
@@ -161,7 +163,8 @@ pub fn take_message(
     }
 }
 
-/// Ends a connection after a failed login. `write` writes the response, which leaves after a delay, so that guessing passwords takes time.
+/// Ends a connection after a failed login. `write` writes the response, which leaves after a delay, so that guessing
+/// passwords takes time.
 pub fn refuse(
     node: &Node,
     connection: &Connection,

@@ -50,8 +50,8 @@ impl Node {
         self.partitions.published.load()
     }
 
-    /// Returns a request to the controller to create topics, with the broker's default numbers of partitions and replicas. The
-    /// caller adds the topics. With `validate_only`, the controller only checks the request.
+    /// Returns a request to the controller to create topics, with the broker's default numbers of partitions and
+    /// replicas. The caller adds the topics. With `validate_only`, the controller only checks the request.
     pub fn topic_creation(&self, validate_only: bool) -> CreateTopics {
         let defaults = TopicDefaults {
             num_partitions: self.config.num_partitions,
@@ -73,8 +73,8 @@ impl Node {
     }
 }
 
-/// Returns a random id (RFC 9562, version 4) whose text doesn't begin with a dash. Apache Kafka avoids such ids too, because
-/// command line tools take them for options.
+/// Returns a random id (RFC 9562, version 4) whose text doesn't begin with a dash. Apache Kafka avoids such ids too,
+/// because command line tools take them for options.
 pub fn random_id(rng: &Rng) -> Uuid {
     loop {
         let mut bytes = [0; 16];

@@ -1,5 +1,5 @@
-//! The reasons for which a request closes its connection. The protocol has no response for them, so the log is the only place where the
-//! operator finds the cause and the client. The network layer limits the number of these lines.
+//! The reasons for which a request closes its connection. The protocol has no response for them, so the log is the only
+//! place where the operator finds the cause and the client. The network layer limits the number of these lines.
 
 use net::CloseReason;
 use security::listeners::audience::ListenerAudience;
@@ -10,8 +10,8 @@ use crate::table;
 /// The largest number of bytes of a client id in the log. A request may have 32 KiB of it.
 const CLIENT_ID_BYTES_MAX: usize = 200;
 
-/// Returns the reason for a request whose header can't be decoded. The header of an unknown API or version can't, but it begins like all
-/// others. `frame` has no size field.
+/// Returns the reason for a request whose header can't be decoded. The header of an unknown API or version can't, but
+/// it begins like all others. `frame` has no size field.
 pub fn invalid_header(frame: &[u8], error: &DecodeError) -> CloseReason {
     let field = |at: usize| Some(i16::from_be_bytes(*frame.get(at..)?.first_chunk()?));
     match (field(0).map(ApiKey), field(2)) {

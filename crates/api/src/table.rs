@@ -1,4 +1,5 @@
-//! The table of all APIs that the broker serves. An API has one entry in it, its messages in `wire/src/messages/` and its handler in a folder of `handlers/`, in files with the same name.
+//! The table of all APIs that the broker serves. An API has one entry in it, its messages in `wire/src/messages/` and
+//! its handler in a folder of `handlers/`, in files with the same name.
 //!
 //! [`turn`](crate::turn) finds the handler of each request here, and ApiVersions reports the table to clients.
 
@@ -8,12 +9,13 @@ use wire::{Api as _, RequestHeader};
 use crate::call::{Api, Handler};
 use crate::handlers;
 
-/// Builds the entry of an API in `TABLE`, with its key, versions and handler, from the type of its requests. For example,
-/// `records::fetch::FetchRequest` stands for the messages in `wire::messages::fetch` and the handler in `handlers::records::fetch`.
+/// Builds the entry of an API in `TABLE`, with its key, versions and handler, from the type of its requests. For
+/// example, `records::fetch::FetchRequest` stands for the messages in `wire::messages::fetch` and the handler in
+/// `handlers::records::fetch`.
 ///
-/// A word before it marks an API that not only brokers serve: `decided` one that changes the cluster metadata, `everywhere` another one
-/// that controllers serve, too, and `between nodes` one that only nodes use. `prepared` stands before an API that changes the metadata
-/// after the node that was asked has done a part of the work.
+/// A word before it marks an API that not only brokers serve: `decided` one that changes the cluster metadata,
+/// `everywhere` another one that controllers serve, too, and `between nodes` one that only nodes use. `prepared` stands
+/// before an API that changes the metadata after the node that was asked has done a part of the work.
 macro_rules! api {
     ($subject:ident::$name:ident::$request:ident) => {
         api!($subject::$name::$request, decision: false, nodes: false, controllers: false)
@@ -52,8 +54,8 @@ macro_rules! api {
 
 /// The APIs that the broker serves, ordered by API key.
 pub const TABLE: &[Api] = &[
-    // ApiVersions reports versions 0-2 too, although the broker rejects them: old librdkafka versions take them for the sign
-    // that the broker supports compression (KAFKA-18659).
+    // ApiVersions reports versions 0-2 too, although the broker rejects them: old librdkafka versions take them for the
+    // sign that the broker supports compression (KAFKA-18659).
     Api {
         key: ProduceRequest::API_KEY,
         versions: ProduceRequest::VERSIONS,
@@ -162,7 +164,8 @@ mod tests {
         keys.filter(|key| *key < ApiKey::OWN_FROM).collect()
     }
 
-    /// The messages of Apache Kafka 4.3.1 name the listeners that serve each API, in the field `listeners` of their definitions.
+    /// The messages of Apache Kafka 4.3.1 name the listeners that serve each API, in the field `listeners` of their
+    /// definitions.
     #[test]
     fn each_listener_serves_what_apache_kafka_serves_there() {
         const BOTH: &[i16] = &[

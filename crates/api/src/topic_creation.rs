@@ -1,4 +1,5 @@
-//! Creates topics that clients need but didn't create themselves: `__consumer_offsets`, and those of `auto.create.topics.enable`.
+//! Creates topics that clients need but didn't create themselves: `__consumer_offsets`, and those of
+//! `auto.create.topics.enable`.
 
 mod internal_topics;
 

@@ -1,8 +1,8 @@
 //! Serves one turn of a connection: all complete requests of one read, in order.
 //!
-//! The Produce requests of a turn are gathered and their batches appended together, at the end of the turn or before the next
-//! request of another API, which must see the records. When their responses have to wait, the turn ends there, and the next
-//! turn takes the rest.
+//! The Produce requests of a turn are gathered and their batches appended together, at the end of the turn or before
+//! the next request of another API, which must see the records. When their responses have to wait, the turn ends there,
+//! and the next turn takes the rest.
 
 use std::cell::{Cell, RefCell};
 use std::net::{IpAddr, SocketAddr};
@@ -100,8 +100,8 @@ impl Service for RequestService {
     }
 }
 
-/// Returns an IP address as Java's `InetAddress.toString` writes it without a host name: a slash, then the address. IPv6
-/// addresses have all eight groups.
+/// Returns an IP address as Java's `InetAddress.toString` writes it without a host name: a slash, then the address.
+/// IPv6 addresses have all eight groups.
 fn java_host(ip: IpAddr) -> Box<str> {
     match ip.to_canonical() {
         IpAddr::V4(ip) => format!("/{ip}").into(),
@@ -127,8 +127,8 @@ struct TurnState<'t, 'f> {
 /// The length of the size field before each request, in bytes.
 const SIZE_FIELD_LEN: usize = 4;
 
-/// A request with its header decoded: either a Produce request, which was put aside to be appended together with others, or
-/// another one.
+/// A request with its header decoded: either a Produce request, which was put aside to be appended together with
+/// others, or another one.
 enum DecodedRequest<'f> {
     /// A Produce request. It is in [`TurnState::produce`] now, to be appended together with others.
     Gathered,
@@ -168,8 +168,8 @@ impl<'f> TurnState<'_, 'f> {
                 frames.next();
                 continue;
             }
-            // Flushes even if this request is invalid, because those before it were valid. If they have to wait, this request
-            // stays in `frames` for the next turn.
+            // Flushes even if this request is invalid, because those before it were valid. If they have to wait, this
+            // request stays in `frames` for the next turn.
             if let Some(wait) = self.produce.flush(self.node, outbox)? {
                 return Ok(TurnResult::Parked(wait));
             }
@@ -308,15 +308,17 @@ impl TurnState<'_, '_> {
         of_login.unwrap_or_else(|| is_served_early(frame))
     }
 
-    /// Returns whether a request that is served before the logs are open is the login of a client that calls itself a node.
+    /// Returns whether a request that is served before the logs are open is the login of a client that calls itself a
+    /// node.
     fn logs_in_as_node(&self, frame: &[u8]) -> bool {
         let header = wire::decode_request_header(frame);
         self.audience() != ListenerAudience::Controllers
             && header.is_ok_and(|(header, _)| header.api_key == ApiKey::SASL_AUTHENTICATE.0)
     }
 
-    /// Refuses the requests of clients on a connection whose login was checked with the users of this node's last run. The user may have
-    /// been removed since. The password of this node's own user is in its settings, and can't be outdated.
+    /// Refuses the requests of clients on a connection whose login was checked with the users of this node's last run.
+    /// The user may have been removed since. The password of this node's own user is in its settings, and can't be
+    /// outdated.
     #[cold]
     fn check_early_login(&self, frame: &[u8]) -> Result<(), CloseReason> {
         let is_logged_in = self.connection.login.borrow().is_trusted();
@@ -353,8 +355,8 @@ fn is_login(api: ApiKey) -> bool {
     matches!(api, ApiKey::SASL_HANDSHAKE | ApiKey::SASL_AUTHENTICATE)
 }
 
-/// Returns whether a request is served before the logs of the node are open: those of other nodes, and the one that begins each
-/// connection.
+/// Returns whether a request is served before the logs of the node are open: those of other nodes, and the one that
+/// begins each connection.
 fn is_served_early(frame: &[u8]) -> bool {
     // An invalid request need not wait for the logs to close its connection.
     let Ok((header, body)) = wire::decode_request_header(frame) else { return true };

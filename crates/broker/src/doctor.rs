@@ -17,8 +17,8 @@ use host::Disk;
 use crate::start::{Options, sources};
 pub use finding::{Finding, Severity};
 
-/// Checks the machine and the settings with which `ottla serve` would start, for `ottla doctor`. Returns one finding or more for
-/// each check.
+/// Checks the machine and the settings with which `ottla serve` would start, for `ottla doctor`. Returns one finding or
+/// more for each check.
 pub fn examine(options: &Options) -> Vec<Finding> {
     let disk = Disk::real();
     let loaded = sources(&disk, options).and_then(|sources| Ok(Config::load(&sources)?));

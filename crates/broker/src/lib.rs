@@ -1,8 +1,10 @@
 //! Starts and stops a node, and watches it. The other crates of the node have its parts; this one puts them together.
 //!
-//! - [`start()`] finds the node's cluster, opens its directories and starts its threads. [`RunningNode`] stops them in order.
+//! - [`start()`] finds the node's cluster, opens its directories and starts its threads. [`RunningNode`] stops them in
+//!   order.
 //! - [`monitoring`] serves health checks and metrics over HTTP, and [`doctor`] finds problems before a start.
-//! - [`quorum_recovery`] lets one controller continue alone, and [`simulated`] gives the simulator a node without threads.
+//! - [`quorum_recovery`] lets one controller continue alone, and [`simulated`] gives the simulator a node without
+//!   threads.
 
 pub mod doctor;
 pub mod monitoring;

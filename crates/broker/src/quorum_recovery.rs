@@ -38,7 +38,8 @@ pub enum RecoveryError {
     Quorum(#[from] quorum::RecoverError),
 }
 
-/// Makes the stopped node with the data directory `data` the only controller of its cluster, with all metadata that it has.
+/// Makes the stopped node with the data directory `data` the only controller of its cluster, with all metadata that it
+/// has.
 pub fn recover(data: &Path) -> Result<RecoveredQuorum, RecoveryError> {
     let disk = Disk::real();
     let _lock = disk.lock_dir(data).map_err(|source| RecoveryError::Lock { path: data.to_path_buf(), source })?;

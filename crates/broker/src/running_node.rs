@@ -55,9 +55,10 @@ pub struct RunningNode {
 }
 
 impl RunningNode {
-    /// Returns the log line with which the node reports that it is ready: version, addresses, data directories, and what an
-    /// acknowledgement guarantees. If a listener is encrypted or demands a login, each address is followed by its protection in brackets.
-    /// The end says that no listener has any, or that every user may do everything. Programs parse the line, so only its end may grow.
+    /// Returns the log line with which the node reports that it is ready: version, addresses, data directories, and
+    /// what an acknowledgement guarantees. If a listener is encrypted or demands a login, each address is followed by
+    /// its protection in brackets. The end says that no listener has any, or that every user may do everything.
+    /// Programs parse the line, so only its end may grow.
     pub fn ready_line(&self) -> String {
         let logins = &self.node.security.authentication.listeners;
         let is_any_protected = self.protected.iter().any(Option::is_some) || logins.iter().any(Option::is_some);
@@ -92,18 +93,20 @@ impl RunningNode {
         &self.addresses
     }
 
-    /// Returns the address at which the node serves metrics and health checks over HTTP; `None` when the operator set none.
+    /// Returns the address at which the node serves metrics and health checks over HTTP; `None` when the operator set
+    /// none.
     pub fn metrics_address(&self) -> Option<SocketAddr> {
         self.endpoint.as_ref().map(HttpServer::local_addr)
     }
 
-    /// Waits until the node can't serve in its cluster any longer, and returns the reason. The caller must then stop the node.
+    /// Waits until the node can't serve in its cluster any longer, and returns the reason. The caller must then stop
+    /// the node.
     pub async fn cluster_error(&self) -> ClusterError {
         self.node.cluster.peers.cluster_error(&self.node.config.authorization, self.images.clone()).await
     }
 
-    /// Stops the node cleanly: reads no more requests, sends the responses under way, then closes the logs and records the clean
-    /// shutdown.
+    /// Stops the node cleanly: reads no more requests, sends the responses under way, then closes the logs and records
+    /// the clean shutdown.
     pub fn shutdown(self) {
         // First, so that health checks turn clients away while the node still serves.
         self.observed.stopping.store(true, Ordering::Relaxed);
@@ -123,8 +126,8 @@ impl RunningNode {
         self.node.partitions.replica_fetchers.stop();
         self.tasks.stop();
         self.node.cluster.log_dir_moves.stop();
-        // Work that requests have begun ends before the logs are closed. It also owns the node, which must be dropped by this
-        // thread.
+        // Work that requests have begun ends before the logs are closed. It also owns the node, which must be dropped
+        // by this thread.
         self.node.pools.blocking_work.stop();
         self.node.pools.disk_lookups.stop();
         self.node.cluster.peers.stop();

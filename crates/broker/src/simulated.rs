@@ -1,7 +1,7 @@
 //! The replicas of a simulated broker: the real partitions, fetch sessions and followers, without threads and sockets.
 //!
-//! The cluster simulator (`tests/simulator`) carries the requests and responses between brokers, and decides when each broker works.
-//! Nothing else uses this module.
+//! The cluster simulator (`tests/simulator`) carries the requests and responses between brokers, and decides when each
+//! broker works. Nothing else uses this module.
 //!
 //! | file | purpose |
 //! |---|---|
@@ -75,8 +75,8 @@ pub struct SimulatedReplicas {
 const PAUSE: Duration = Duration::from_millis(200);
 
 impl SimulatedReplicas {
-    /// Creates the replicas of the broker `this`, which has none yet. A follower that has not caught up for `max_lag` is out of sync.
-    /// `dir` is the log directory, with the way in which the last process stopped.
+    /// Creates the replicas of the broker `this`, which has none yet. A follower that has not caught up for `max_lag`
+    /// is out of sync. `dir` is the log directory, with the way in which the last process stopped.
     pub fn new(this: BrokerId, dir: (Arc<LogDir>, LastShutdown), clock: Clock, max_lag: Duration) -> SimulatedReplicas {
         let (metrics, flush_pool) = (Metrics::new(clock), Arc::new(Pool::inline()));
         let flush_queue = FlushQueue::new(&flush_pool, Arc::clone(&metrics), Partition::flush);
@@ -97,8 +97,9 @@ impl SimulatedReplicas {
         }
     }
 
-    /// Applies newer cluster metadata. `settings` returns the settings of a topic, and `open` the log of a partition that this broker
-    /// doesn't have yet. Returns the logs of the partitions that are deleted, or have moved to other brokers.
+    /// Applies newer cluster metadata. `settings` returns the settings of a topic, and `open` the log of a partition
+    /// that this broker doesn't have yet. Returns the logs of the partitions that are deleted, or have moved to other
+    /// brokers.
     ///
     /// # Errors
     /// Those of `open`, after which the broker must not go on.
@@ -147,7 +148,8 @@ impl SimulatedReplicas {
         Ok(retired(open_partitions(&before).filter(is_gone)))
     }
 
-    /// Applies the leaders, epochs and replicas of a topic's partitions, and begins to copy those that have a new leader elsewhere.
+    /// Applies the leaders, epochs and replicas of a topic's partitions, and begins to copy those that have a new
+    /// leader elsewhere.
     fn follow_leaders(&mut self, before: &View, topic: Uuid) {
         let (this, now) = (self.appender.this, self.now());
         let (Some(hosted), Some(next)) = (self.view.topic_by_id(topic), self.view.image().topic_by_id(topic)) else {
@@ -192,8 +194,8 @@ impl SimulatedReplicas {
         self.integrity.doubts().leaderless_logs(&self.view, self.appender.this)
     }
 
-    /// Puts new partitions in the place of those that this broker leads, as the end of a move to another log directory does. `settings`
-    /// returns the settings of a topic.
+    /// Puts new partitions in the place of those that this broker leads, as the end of a move to another log directory
+    /// does. `settings` returns the settings of a topic.
     pub fn move_logs(&mut self, settings: impl Fn(&Topic) -> TopicConfig) {
         let image = Arc::clone(self.view.image());
         let replace = |topic: &Topic, open: &Arc<Partition>| {
@@ -256,7 +258,8 @@ impl SimulatedReplicas {
         leader::answer(&self.view, fetch, is_expired)
     }
 
-    /// Returns the next request to change in-sync sets. Only one is under way at a time; pass its result to [`SimulatedReplicas::altered`].
+    /// Returns the next request to change in-sync sets. Only one is under way at a time; pass its result to
+    /// [`SimulatedReplicas::altered`].
     pub fn next_alterations(&mut self) -> Option<AlterPartitions> {
         if !self.requested.is_empty() {
             return None;

@@ -1,5 +1,5 @@
-//! Starts a node: reads the configuration, locks and identifies the data directories, opens the logs, and only then serves
-//! clients.
+//! Starts a node: reads the configuration, locks and identifies the data directories, opens the logs, and only then
+//! serves clients.
 
 pub mod bootstrap_decision;
 mod coordinators;
@@ -86,50 +86,52 @@ pub struct Options {
     pub reads_environment: bool,
     /// `true` to read variables, and to use the defaults and mounted files of Kafka's images (`--container`).
     pub is_container: bool,
-    /// The keys and values that override all other settings, in order (`--set key=value`). A later value of the same key replaces
-    /// an earlier one.
+    /// The keys and values that override all other settings, in order (`--set key=value`). A later value of the same
+    /// key replaces an earlier one.
     pub overrides: Vec<(String, String)>,
     /// The log directories, which replace `log.dirs` (`--data`); empty without this option.
     pub data_dirs: Vec<PathBuf>,
-    /// The address on which the node accepts clients, which replaces `listeners` (`--listen HOST:PORT`); `None` without this
-    /// option.
+    /// The address on which the node accepts clients, which replaces `listeners` (`--listen HOST:PORT`); `None` without
+    /// this option.
     pub listen: Option<String>,
-    /// The addresses of nodes through which the node joins their cluster (`--join HOST:PORT`); empty without this option.
+    /// The addresses of nodes through which the node joins their cluster (`--join HOST:PORT`); empty without this
+    /// option.
     pub join: Vec<String>,
-    /// The file with the certificate authority that signed the certificates of the nodes in `join` (`--ca`); `None` for the node's
-    /// own authority, or for the ones that the system trusts.
+    /// The file with the certificate authority that signed the certificates of the nodes in `join` (`--ca`); `None` for
+    /// the node's own authority, or for the ones that the system trusts.
     pub join_authority: Option<PathBuf>,
-    /// The file with the invitation (`--cert`) with which a new node gets its certificate from the private authority of its cluster;
-    /// `None` if the node needs none.
+    /// The file with the invitation (`--cert`) with which a new node gets its certificate from the private authority of
+    /// its cluster; `None` if the node needs none.
     pub invitation: Option<PathBuf>,
-    /// `true` to continue as the stopped node of Apache Kafka that has used the data directories last (`--replace-kafka`).
+    /// `true` to continue as the stopped node of Apache Kafka that has used the data directories last
+    /// (`--replace-kafka`).
     pub replaces_kafka: bool,
     /// `true` to take other nodes on a network address (`--cluster`).
     pub takes_nodes: bool,
     /// `true` to acknowledge records only when they are on disk (`--durable`).
     pub durable: bool,
-    /// The certificate with which the broker encrypts all listeners whose protocol is PLAINTEXT (`--tls`, `--tls-cert`); `None`
-    /// leaves the listeners as configured.
+    /// The certificate with which the broker encrypts all listeners whose protocol is PLAINTEXT (`--tls`,
+    /// `--tls-cert`); `None` leaves the listeners as configured.
     pub tls: Option<ServeCertificateOptions>,
     /// `true` to demand a login by SASL at all listeners (`--login`).
     pub authenticate: bool,
-    /// The user and the password with which this node logs in at others, and others at it (`--as`, `--password-file`); `None` without
-    /// the options.
+    /// The user and the password with which this node logs in at others, and others at it (`--as`, `--password-file`);
+    /// `None` without the options.
     pub login: Option<NodeLogin>,
     /// The users of SCRAM that a new cluster begins with (`--add-scram`). Without effect if the cluster exists.
     pub add_scram: Vec<ScramUser>,
     /// The address for metrics and health checks over HTTP (`--metrics HOST:PORT`); `None` to serve none.
     pub metrics: Option<String>,
-    /// The number of partitions on the node up to which each partition has metrics of its own (`--metrics-partitions`). With more
-    /// partitions, only topics have metrics. `None` means [`PARTITION_SERIES_MAX`].
+    /// The number of partitions on the node up to which each partition has metrics of its own (`--metrics-partitions`).
+    /// With more partitions, only topics have metrics. `None` means [`PARTITION_SERIES_MAX`].
     pub metrics_partitions: Option<usize>,
-    /// The handle through which clients change the log levels of the process at run time. With the default, such changes have no
-    /// effect.
+    /// The handle through which clients change the log levels of the process at run time. With the default, such
+    /// changes have no effect.
     pub log_levels: LogLevels,
 }
 
-/// The default of `--metrics-partitions`: the number of partitions on the node up to which each partition has metrics of its own.
-/// Prometheus handles so many easily.
+/// The default of `--metrics-partitions`: the number of partitions on the node up to which each partition has metrics
+/// of its own. Prometheus handles so many easily.
 pub const PARTITION_SERIES_MAX: usize = 4000;
 
 /// Starts a node with these options. It serves clients when this function returns.
@@ -279,8 +281,8 @@ pub fn sources(disk: &Disk, options: &Options) -> Result<StartupSources, StartEr
     })
 }
 
-/// Begins the lifecycle of the node's broker in its cluster. A node that decides alone has registered its broker already, and one that is
-/// only a controller has none.
+/// Begins the lifecycle of the node's broker in its cluster. A node that decides alone has registered its broker
+/// already, and one that is only a controller has none.
 fn begin_lifecycle(
     node: &Node,
     follower: Option<MetadataFetcher>,
@@ -303,8 +305,8 @@ fn begin_lifecycle(
     if node.cluster.quorum.borrow().is_alone() && !names_others { Ok(()) } else { node.cluster.peers.start() }
 }
 
-/// Waits until the logs of the node are open, and until its broker is in service as the process with the id `incarnation`. Returns what
-/// an acknowledgement guarantees.
+/// Waits until the logs of the node are open, and until its broker is in service as the process with the id
+/// `incarnation`. Returns what an acknowledgement guarantees.
 fn wait_until_in_service(
     node: &Node,
     hosting: &mut HostingThread,
@@ -335,8 +337,8 @@ fn wait_until_in_service(
     })
 }
 
-/// Waits until the controllers know in which log directories the replicas of this node are. After a directory got another id, its
-/// partitions have no leader before.
+/// Waits until the controllers know in which log directories the replicas of this node are. After a directory got
+/// another id, its partitions have no leader before.
 async fn until_directories_are_known(node: &Node, mut images: watch::Receiver<Arc<Image>>) {
     let replicas =
         ReplicaDirs { dirs: Arc::clone(&node.partitions.log_dirs), published: Arc::clone(&node.partitions.published) };
@@ -363,8 +365,8 @@ struct BoundNode<'a> {
     addresses: &'a [SocketAddr],
 }
 
-/// Opens the metadata log and starts the threads of the node, which open the logs of all partitions. Only the listeners are missing
-/// then.
+/// Opens the metadata log and starts the threads of the node, which open the logs of all partitions. Only the listeners
+/// are missing then.
 fn prepare(bound: BoundNode<'_>, observed: &MonitoredNode, options: &Options) -> Result<PreparedNode, StartError> {
     let BoundNode { disk, config, placement, mut directories, addresses } = bound;
     let (metrics, clock, rng) = (Arc::clone(&observed.metrics), observed.metrics.clock.clone(), Rng::os());
@@ -433,7 +435,8 @@ fn prepare(bound: BoundNode<'_>, observed: &MonitoredNode, options: &Options) ->
     })
 }
 
-/// Returns the view of a node whose logs aren't open yet. Other nodes are served already, with the ACLs in the `stored` metadata.
+/// Returns the view of a node whose logs aren't open yet. Other nodes are served already, with the ACLs in the `stored`
+/// metadata.
 fn first_view(config: &Config, stored: &Image) -> View {
     let delegation = TokenSecrets::of(config).map(|delegation| delegation.with_tokens(stored.tokens()));
     let view = match &config.authorization {
@@ -453,7 +456,8 @@ fn open_audit_log(disk: &Disk, config: &Config, metrics: &Metrics) -> Result<Uns
     })
 }
 
-/// Opens the certificates of the listeners, and the logins at them. `image` has the cluster metadata that the node has stored.
+/// Opens the certificates of the listeners, and the logins at them. `image` has the cluster metadata that the node has
+/// stored.
 fn open_credentials(
     (disk, config, rng, clock): (&Disk, &Config, &Rng, &Clock),
     options: &Options,

@@ -1,5 +1,5 @@
-//! Tests that the broker allocates no memory for Produce requests, for a Fetch of one partition, or for a Heartbeat, while ACLs
-//! decide on each of them.
+//! Tests that the broker allocates no memory for Produce requests, for a Fetch of one partition, or for a Heartbeat,
+//! while ACLs decide on each of them.
 #![expect(clippy::disallowed_types, reason = "the test is a client")]
 #![expect(unsafe_code, reason = "a counting allocator is an allocator")]
 
@@ -76,8 +76,8 @@ impl Client {
         ALLOCATIONS.load(Ordering::SeqCst) - before
     }
 
-    /// Sends several Produce requests at once, each with a batch of `records` records, and reads the responses. Returns the
-    /// number of memory allocations that the broker made meanwhile.
+    /// Sends several Produce requests at once, each with a batch of `records` records, and reads the responses. Returns
+    /// the number of memory allocations that the broker made meanwhile.
     fn produce(&mut self, requests: usize, records: usize) -> usize {
         let mut batch = BatchBuilder::new(Compression::None);
         for _ in 0..records {
@@ -117,7 +117,8 @@ impl Client {
         self.call(11, &FetchRequest { max_wait_ms: 0, min_bytes: 1, max_bytes: 1 << 20, topics, ..Default::default() })
     }
 
-    /// Allows the test's client everything with the topic `t` and the group `g`, by a literal rule and by one for a prefix.
+    /// Allows the test's client everything with the topic `t` and the group `g`, by a literal rule and by one for a
+    /// prefix.
     fn add_rules(&mut self) {
         const TOPIC_BY_NAME: (i8, &str, i8) = (2, "t", 3);
         const GROUP_BY_PREFIX: (i8, &str, i8) = (3, "g", 4);
@@ -175,8 +176,8 @@ impl Client {
     }
 }
 
-/// Returns the median of several numbers of allocations. Other threads of the broker allocate now and then, which the median
-/// ignores.
+/// Returns the median of several numbers of allocations. Other threads of the broker allocate now and then, which the
+/// median ignores.
 fn median(counts: impl Iterator<Item = usize>) -> usize {
     let mut counts: Vec<usize> = counts.collect();
     counts.sort_unstable();

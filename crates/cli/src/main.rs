@@ -1,4 +1,5 @@
-//! The binary `ottla`. Its code is in the crate `commands`, because the tests of this package are compiled without optimization.
+//! The binary `ottla`. Its code is in the crate `commands`, because the tests of this package are compiled without
+//! optimization.
 
 use std::process::ExitCode;
 

@@ -1,5 +1,5 @@
-//! Tests of the `ottla` command without a broker: every command has help with examples, and failures have the expected exit
-//! codes.
+//! Tests of the `ottla` command without a broker: every command has help with examples, and failures have the expected
+//! exit codes.
 
 #![allow(clippy::disallowed_methods, clippy::disallowed_types, reason = "tests use the real files and sockets")]
 

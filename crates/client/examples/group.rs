@@ -10,8 +10,8 @@ use std::time::Duration;
 
 use ottla_client::{Client, GroupConfig, GroupEvent, GroupProtocol, Reset};
 
-/// Reads `count` records as a member of a group, from the group's committed offsets on, and commits how far they were read.
-/// Returns the number of records.
+/// Reads `count` records as a member of a group, from the group's committed offsets on, and commits how far they were
+/// read. Returns the number of records.
 pub async fn run(bootstrap: &str, topic: &str, protocol: GroupProtocol, count: usize) -> Result<usize, Box<dyn Error>> {
     let client = Client::connect(bootstrap).await?;
     let mut config = GroupConfig { protocol, auto_commit: None, ..GroupConfig::new("examples") };

@@ -48,7 +48,8 @@ use crate::boxed_future::BoxedFuture;
 use crate::topic_partition::{no_leader, no_such_partition};
 use crate::{CallError, Client, Cluster, Isolation, Outcomes, Refusal, RequestError, Topic, TopicPartition};
 
-/// A client for administration requests: about topics, groups, configs, ACLs, records and the cluster. Clones are cheap.
+/// A client for administration requests: about topics, groups, configs, ACLs, records and the cluster. Clones are
+/// cheap.
 #[derive(Clone)]
 pub struct Admin {
     client: Client,
@@ -224,8 +225,8 @@ impl Admin {
         Ok(self.client.metadata(Some(&[]), false).await?.cluster)
     }
 
-    /// Looks up one offset for each entry of `wanted`. A partition may occur more than once. Waits for partitions whose leader
-    /// moves or is being elected.
+    /// Looks up one offset for each entry of `wanted`. A partition may occur more than once. Waits for partitions whose
+    /// leader moves or is being elected.
     ///
     /// # Errors
     /// A broker did not respond, or a topic or partition does not exist.
@@ -236,8 +237,8 @@ impl Admin {
         self.list_offsets_as(wanted, Isolation::ReadUncommitted).await
     }
 
-    /// Looks up offsets as a consumer with this isolation level sees them: with [`Isolation::ReadCommitted`], a partition ends
-    /// before its first open transaction.
+    /// Looks up offsets as a consumer with this isolation level sees them: with [`Isolation::ReadCommitted`], a
+    /// partition ends before its first open transaction.
     ///
     /// # Errors
     /// A broker did not respond, or a topic or partition does not exist.
@@ -288,9 +289,9 @@ impl Admin {
         })
     }
 
-    /// Divides the lookups that have no result yet, the entries of `wanted` at the indices `missing`, into requests to the
-    /// leaders of their partitions. A request names a partition only once, so further lookups in the same partition go into
-    /// further requests.
+    /// Divides the lookups that have no result yet, the entries of `wanted` at the indices `missing`, into requests to
+    /// the leaders of their partitions. A request names a partition only once, so further lookups in the same partition
+    /// go into further requests.
     async fn by_leader(
         &self,
         wanted: &[(TopicPartition, OffsetSpec)],
@@ -353,8 +354,8 @@ fn outcome(name: &str, code: wire::ErrorCode, message: Option<&str>) -> (String,
     (name.to_owned(), Refusal::check_with(code, message, || format!("topic `{name}`")))
 }
 
-/// Returns for each of `indices` how many earlier ones name the same partition in `wanted`. Lookups with equal numbers fit into
-/// one request.
+/// Returns for each of `indices` how many earlier ones name the same partition in `wanted`. Lookups with equal numbers
+/// fit into one request.
 fn repeats(wanted: &[(TopicPartition, OffsetSpec)], indices: &[usize]) -> Vec<usize> {
     let mut named: BTreeMap<&TopicPartition, usize> = BTreeMap::new();
     let repeat = |&index: &usize| {

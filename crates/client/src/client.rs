@@ -17,11 +17,11 @@ use crate::metadata::{self, ClusterMetadata};
 use crate::mutex::lock;
 use crate::{Address, AddressError, CallError, ClientConfig, ConnectError, Refusal, RequestError, Sasl, Tls, Topic};
 
-/// The number of requests for the metadata of an unknown topic before the client reports it as missing. A broker may not have
-/// heard of a new topic yet.
+/// The number of requests for the metadata of an unknown topic before the client reports it as missing. A broker may
+/// not have heard of a new topic yet.
 const UNKNOWN_TOPIC_TRIES: u32 = 3;
-/// The number of requests for the metadata of a topic that the broker is asked to create, before the client reports it as
-/// missing.
+/// The number of requests for the metadata of a topic that the broker is asked to create, before the client reports it
+/// as missing.
 const CREATING_TOPIC_TRIES: u32 = 30;
 
 /// A client of one cluster. Clones are cheap and share connections.
@@ -54,16 +54,16 @@ struct SharedClientState {
     rng: Rng,
 }
 
-/// The purpose of a connection. Kafka responds in order, so a Fetch that waits for records would delay all requests behind it;
-/// therefore fetches have a connection of their own.
+/// The purpose of a connection. Kafka responds in order, so a Fetch that waits for records would delay all requests
+/// behind it; therefore fetches have a connection of their own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum ConnectionPurpose {
     Requests,
     Fetches,
 }
 
-/// The connection to one address for one purpose. The task that opens the connection holds the lock, so that other tasks wait for
-/// the same connection.
+/// The connection to one address for one purpose. The task that opens the connection holds the lock, so that other
+/// tasks wait for the same connection.
 type ConnectionSlot = AsyncMutex<ConnectionState>;
 
 #[derive(Default)]
@@ -71,8 +71,8 @@ enum ConnectionState {
     #[default]
     NotYet,
     Open(Arc<Connection>),
-    /// The last attempt to connect failed at this time with this error. Tasks that waited for the connection, or that come soon
-    /// after, get the error instead of trying again.
+    /// The last attempt to connect failed at this time with this error. Tasks that waited for the connection, or that
+    /// come soon after, get the error instead of trying again.
     Failed(Instant, ConnectError),
 }
 
@@ -108,7 +108,8 @@ impl Client {
         Client::connect_with(bootstrap, ClientConfig::default()).await
     }
 
-    /// Connects to a cluster with other settings than the default ones. `bootstrap` has the addresses of some of its brokers.
+    /// Connects to a cluster with other settings than the default ones. `bootstrap` has the addresses of some of its
+    /// brokers.
     ///
     /// # Errors
     /// The addresses are invalid, or no broker responds at any of them.
@@ -116,21 +117,23 @@ impl Client {
         Client::connect_any(bootstrap, config, ClientSecurity::default()).await
     }
 
-    /// Connects to a cluster whose listeners are encrypted (`security.protocol=SSL`). `bootstrap` has the addresses of some of
-    /// its brokers.
+    /// Connects to a cluster whose listeners are encrypted (`security.protocol=SSL`). `bootstrap` has the addresses of
+    /// some of its brokers.
     ///
     /// # Errors
-    /// The addresses are invalid, or no broker responds at any of them. If a handshake fails, the text of the error names the
-    /// cause, such as a certificate that has expired.
+    /// The addresses are invalid, or no broker responds at any of them. If a handshake fails, the text of the error
+    /// names the cause, such as a certificate that has expired.
     pub async fn connect_tls(bootstrap: &str, config: ClientConfig, tls: Tls) -> Result<Client, ClientError> {
         Client::connect_any(bootstrap, config, ClientSecurity { tls: Some(tls), sasl: None }).await
     }
 
-    /// Connects to a cluster whose listeners demand a login. `tls` encrypts the connections (`security.protocol=SASL_SSL`); without it,
-    /// others can read them (`SASL_PLAINTEXT`). The client logs in again when the brokers demand it.
+    /// Connects to a cluster whose listeners demand a login. `tls` encrypts the connections
+    /// (`security.protocol=SASL_SSL`); without it, others can read them (`SASL_PLAINTEXT`). The client logs in again
+    /// when the brokers demand it.
     ///
     /// # Errors
-    /// The addresses are invalid, or no broker responds at any of them. If the brokers refuse the login, the text of the error says so.
+    /// The addresses are invalid, or no broker responds at any of them. If the brokers refuse the login, the text of
+    /// the error says so.
     pub async fn connect_as(
         bootstrap: &str,
         config: ClientConfig,
@@ -195,8 +198,8 @@ impl Client {
         &self.shared.rng
     }
 
-    /// Returns the cached metadata of a topic, or requests it if it is not cached. `create` lets the broker create the topic if
-    /// its configuration allows that.
+    /// Returns the cached metadata of a topic, or requests it if it is not cached. `create` lets the broker create the
+    /// topic if its configuration allows that.
     pub(crate) async fn topic(&self, name: &str, create: bool) -> Result<Arc<Topic>, RequestError> {
         if let Some(topic) = self.known_topic(name) {
             return Ok(topic);
@@ -204,8 +207,8 @@ impl Client {
         self.refresh_topic(name, create).await
     }
 
-    /// Returns the cached metadata of a topic if it has all of `partitions`, and requests it otherwise, because partitions may
-    /// have been added.
+    /// Returns the cached metadata of a topic if it has all of `partitions`, and requests it otherwise, because
+    /// partitions may have been added.
     pub(crate) async fn topic_with(
         &self,
         name: &str,
@@ -218,8 +221,8 @@ impl Client {
         }
     }
 
-    /// Requests the metadata of a topic and retries while errors are temporary. `create` lets the broker create the topic if its
-    /// configuration allows that.
+    /// Requests the metadata of a topic and retries while errors are temporary. `create` lets the broker create the
+    /// topic if its configuration allows that.
     pub(crate) async fn refresh_topic(&self, name: &str, create: bool) -> Result<Arc<Topic>, RequestError> {
         let mut tries = if create { CREATING_TOPIC_TRIES } else { UNKNOWN_TOPIC_TRIES };
         loop {
@@ -244,8 +247,8 @@ impl Client {
         }
     }
 
-    /// Requests the metadata of `topics`, or of all with `None`, until no topic has a temporary error, as after its creation, or
-    /// the request timeout has passed.
+    /// Requests the metadata of `topics`, or of all with `None`, until no topic has a temporary error, as after its
+    /// creation, or the request timeout has passed.
     pub(crate) async fn ready_metadata(
         &self,
         topics: Option<&[&str]>,
@@ -317,8 +320,8 @@ impl Client {
 
     /// Returns the length of the pause before a retry. `tries` is the number of earlier retries.
     ///
-    /// From then on, requests for any broker go to one that is chosen anew. A broker that is cut off from its cluster still
-    /// responds, with outdated leaders and without producer ids.
+    /// From then on, requests for any broker go to one that is chosen anew. A broker that is cut off from its cluster
+    /// still responds, with outdated leaders and without producer ids.
     pub(crate) fn next_pause(&self, tries: u32) -> Duration {
         self.known().prefer_any(self.rng().next_u64());
         let config = self.config();
@@ -367,8 +370,8 @@ impl Client {
         self.known().brokers.get(&id).cloned().ok_or(ConnectError::UnknownBroker { id: id.0 })
     }
 
-    /// Returns a connection to any broker that can be reached. Tries the one that was used last, the other known ones, and
-    /// then the bootstrap addresses.
+    /// Returns a connection to any broker that can be reached. Tries the one that was used last, the other known ones,
+    /// and then the bootstrap addresses.
     pub(crate) async fn any_connection(&self) -> Result<Arc<Connection>, ConnectError> {
         if let Some(address) = &self.pinned {
             return self.connection(address, ConnectionPurpose::Requests).await;

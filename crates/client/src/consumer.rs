@@ -1,7 +1,7 @@
 //! The [`Consumer`] reads partitions that the caller assigns, without a group.
 //!
-//! `partition_reader` and `fetch_session` decide what to request, without I/O. `fetch`, `positions` and `truncation` send
-//! requests, each in a background task, so that a cancelled call cancels no request.
+//! `partition_reader` and `fetch_session` decide what to request, without I/O. `fetch`, `positions` and `truncation`
+//! send requests, each in a background task, so that a cancelled call cancels no request.
 
 mod aborted_transactions;
 mod background_tasks;
@@ -34,8 +34,8 @@ pub use record::{ConsumerRecord, Damage, PollError};
 
 /// A consumer of the partitions that the caller assigns to it. The records of each partition come in order.
 ///
-/// All methods are safe to cancel: a record that was not returned comes with the next call. Between any two records, partitions
-/// may be assigned, paused, moved to another offset, and removed.
+/// All methods are safe to cancel: a record that was not returned comes with the next call. Between any two records,
+/// partitions may be assigned, paused, moved to another offset, and removed.
 pub struct Consumer {
     client: Client,
     config: ConsumerConfig,
@@ -50,7 +50,8 @@ pub struct Consumer {
     /// The time at which the consumer next requests the metadata of all its topics again.
     refresh: Instant,
     sessions: HashMap<BrokerId, FetchSession>,
-    /// The index of the partition with which the last round of Fetch requests began. The next round begins with another one.
+    /// The index of the partition with which the last round of Fetch requests began. The next round begins with another
+    /// one.
     first: usize,
     /// The tokens of the partition readers that have batches to decode, in the order of arrival.
     arrived: VecDeque<u64>,
@@ -90,12 +91,12 @@ impl Consumer {
         }
     }
 
-    /// Assigns partitions of a topic, or with `None` all that the topic has now, to be read from `start` on. A partition that is
-    /// assigned already moves to `start`.
+    /// Assigns partitions of a topic, or with `None` all that the topic has now, to be read from `start` on. A
+    /// partition that is assigned already moves to `start`.
     ///
     /// # Errors
-    /// The topic or a partition does not exist, a broker did not respond, or the start offset lies beyond the end at which to
-    /// stop. Nothing was assigned.
+    /// The topic or a partition does not exist, a broker did not respond, or the start offset lies beyond the end at
+    /// which to stop. Nothing was assigned.
     pub async fn assign(
         &mut self,
         topic: &str,
@@ -137,8 +138,8 @@ impl Consumer {
         true
     }
 
-    /// Assigns partitions, each with the offset from which to read. Without an offset, the setting `reset` decides where to start
-    /// when the partition is read.
+    /// Assigns partitions, each with the offset from which to read. Without an offset, the setting `reset` decides
+    /// where to start when the partition is read.
     pub(crate) fn add(&mut self, partitions: &[(TopicPartition, Option<Offset>)]) {
         let names: Vec<TopicPartition> = partitions.iter().map(|(partition, _)| partition.clone()).collect();
         self.remove(&names);
@@ -174,8 +175,8 @@ impl Consumer {
         (0..self.partitions.len()).map(position).filter(|(_, offset)| *offset != partition_reader::NO_POSITION)
     }
 
-    /// Returns whether there are records to wait for: some are decoded already, or a partition is neither paused nor at the end
-    /// at which to stop.
+    /// Returns whether there are records to wait for: some are decoded already, or a partition is neither paused nor at
+    /// the end at which to stop.
     pub(crate) fn has_wanted(&self) -> bool {
         !self.decoded.is_empty() || self.partitions.iter().any(|reader| !reader.paused && !reader.is_done())
     }
@@ -185,12 +186,12 @@ impl Consumer {
         self.partitions.iter().map(PartitionReader::topic_partition).collect()
     }
 
-    /// Moves a partition to another offset, forwards or backwards, and drops its fetched records. The end at which to stop stays
-    /// the same.
+    /// Moves a partition to another offset, forwards or backwards, and drops its fetched records. The end at which to
+    /// stop stays the same.
     ///
     /// # Errors
-    /// The partition is not assigned, a broker did not respond, or the offset lies beyond the end at which to stop. The position
-    /// did not change.
+    /// The partition is not assigned, a broker did not respond, or the offset lies beyond the end at which to stop. The
+    /// position did not change.
     pub async fn seek(&mut self, partition: &TopicPartition, start: Start) -> Result<(), RequestError> {
         let missing = || no_such_partition(partition);
         self.index_of(partition).ok_or_else(missing)?;
@@ -203,13 +204,14 @@ impl Consumer {
         Ok(())
     }
 
-    /// Returns the offset of the next record that [`Consumer::next`] can return from a partition; `None` if the partition is
-    /// not assigned.
+    /// Returns the offset of the next record that [`Consumer::next`] can return from a partition; `None` if the
+    /// partition is not assigned.
     pub fn position(&self, partition: &TopicPartition) -> Option<Offset> {
         self.index_of(partition).map(|index| self.position_of(index))
     }
 
-    /// Pauses a partition: no call returns its records until it is resumed. Returns `false` if the partition is not assigned.
+    /// Pauses a partition: no call returns its records until it is resumed. Returns `false` if the partition is not
+    /// assigned.
     pub fn pause(&mut self, partition: &TopicPartition) -> bool {
         let Some(index) = self.index_of(partition) else { return false };
         // Read before the decoded records are dropped, so that they are fetched again after `resume`.
@@ -235,8 +237,8 @@ impl Consumer {
     /// Waits for the next record. Returns `None` when all partitions are paused or at the end at which to stop.
     ///
     /// # Errors
-    /// Records cannot be read. All records before the error were returned. The position of a damaged partition stays at the
-    /// damage.
+    /// Records cannot be read. All records before the error were returned. The position of a damaged partition stays at
+    /// the damage.
     pub async fn next(&mut self) -> Result<Option<ConsumerRecord>, PollError> {
         loop {
             if let Some(record) = self.next_now() {
@@ -261,8 +263,8 @@ impl Consumer {
         self.decoded.pop_front()
     }
 
-    /// Returns up to `max` records (`max.poll.records`). Waits for the first one for at most `wait`, and adds those that have
-    /// arrived by then. The result is empty if no record came in time, or none will come.
+    /// Returns up to `max` records (`max.poll.records`). Waits for the first one for at most `wait`, and adds those
+    /// that have arrived by then. The result is empty if no record came in time, or none will come.
     ///
     /// # Errors
     /// Records cannot be read, as with [`Consumer::next`].
@@ -278,8 +280,8 @@ impl Consumer {
         Ok(records)
     }
 
-    /// Decodes the next fetched batch of the partition reader with this token. Does nothing if the reader is gone or has no
-    /// batch.
+    /// Decodes the next fetched batch of the partition reader with this token. Does nothing if the reader is gone or
+    /// has no batch.
     fn decode(&mut self, token: u64) {
         let Some(reader) = self.partitions.iter_mut().find(|reader| reader.token == token) else { return };
         match reader.decode(self.config.check_crcs, &mut self.scratch, &mut self.decoded) {
@@ -312,8 +314,8 @@ impl Consumer {
         decoded.map_or(reader.position(), |record| record.offset)
     }
 
-    /// Drops the decoded records of the partition with this index, and the error about a damaged batch that would have followed
-    /// them.
+    /// Drops the decoded records of the partition with this index, and the error about a damaged batch that would have
+    /// followed them.
     fn drop_decoded(&mut self, index: usize) {
         let dropped = self.partitions[index].topic_partition();
         self.damaged
@@ -323,7 +325,8 @@ impl Consumer {
         }
     }
 
-    /// Returns a new token for a reader that is created or moved. Responses to requests with the reader's old token are dropped.
+    /// Returns a new token for a reader that is created or moved. Responses to requests with the reader's old token are
+    /// dropped.
     fn token(&mut self) -> u64 {
         self.next_token += 1;
         self.next_token - 1

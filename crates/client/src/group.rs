@@ -9,8 +9,8 @@
 //!   (joins, heartbeats, leaves)
 //! ```
 //!
-//! `member_state`, `assignor`, `assignment_diff` and `poll_interval` decide, without I/O; the
-//! tasks send requests. A slow caller delays no heartbeat, and a cancelled call cancels no request.
+//! `member_state`, `assignor`, `assignment_diff` and `poll_interval` decide, without I/O; the tasks send requests. A
+//! slow caller delays no heartbeat, and a cancelled call cancels no request.
 
 mod assignment_diff;
 mod assignor;
@@ -50,25 +50,26 @@ pub enum GroupEvent {
     Record(ConsumerRecord),
     /// The member now reads these partitions, in addition to the earlier ones.
     Assigned(Vec<TopicPartition>),
-    /// The member gives these partitions up with the next call of [`GroupConsumer::next`]. Until then their offsets can be
-    /// committed; with `auto_commit` the member commits them.
+    /// The member gives these partitions up with the next call of [`GroupConsumer::next`]. Until then their offsets can
+    /// be committed; with `auto_commit` the member commits them.
     Revoked(Vec<TopicPartition>),
-    /// The member has lost these partitions, because the group did not hear from it in time. Another member may read them
-    /// already, from the last committed offsets on.
+    /// The member has lost these partitions, because the group did not hear from it in time. Another member may read
+    /// them already, from the last committed offsets on.
     Lost(Vec<TopicPartition>),
 }
 
 /// A consumer that is a member of a group, which shares the partitions between its members. It sends heartbeats in the
-/// background, however slow the caller is. If the caller does not ask for records for [`GroupConfig::max_poll_interval`], the
-/// member leaves the group, and joins again with the next call.
+/// background, however slow the caller is. If the caller does not ask for records for
+/// [`GroupConfig::max_poll_interval`], the member leaves the group, and joins again with the next call.
 ///
-/// All methods are safe to cancel. A dropped consumer leaves the group without a commit; [`GroupConsumer::close`] commits first.
+/// All methods are safe to cancel. A dropped consumer leaves the group without a commit; [`GroupConsumer::close`]
+/// commits first.
 pub struct GroupConsumer {
     consumer: Consumer,
     config: GroupConfig,
     shared: Arc<SharedMemberState>,
-    /// The last offset of each partition that was queued for a commit or was committed before. A position that has not changed
-    /// since is not committed again, unless its commit has failed
+    /// The last offset of each partition that was queued for a commit or was committed before. A position that has not
+    /// changed since is not committed again, unless its commit has failed
     /// ([`MemberState::is_uncommitted`](member_state::MemberState::is_uncommitted)).
     queued: BTreeMap<TopicPartition, Offset>,
     /// The revoked partitions that return no records, but whose offsets can still be committed.
@@ -95,8 +96,8 @@ impl GroupConsumer {
         GroupConsumer { consumer, config, shared, queued: BTreeMap::new(), held: Vec::new(), member: Some(member) }
     }
 
-    /// Subscribes the member to these topics instead of the earlier ones. Without topics the member leaves the group. The topics
-    /// may be created later.
+    /// Subscribes the member to these topics instead of the earlier ones. Without topics the member leaves the group.
+    /// The topics may be created later.
     pub fn subscribe(&mut self, topics: &[&str]) {
         let mut topics: Vec<String> = topics.iter().map(|&topic| topic.to_owned()).collect();
         topics.sort_unstable();
@@ -105,7 +106,8 @@ impl GroupConsumer {
         self.shared.update(|state| state.subscribe(subscription));
     }
 
-    /// Subscribes the member to all topics whose whole name matches a regular expression. The broker evaluates it (RE2 syntax).
+    /// Subscribes the member to all topics whose whole name matches a regular expression. The broker evaluates it (RE2
+    /// syntax).
     ///
     /// # Errors
     /// The member uses the classic protocol, in which members subscribe by name.
@@ -117,11 +119,12 @@ impl GroupConsumer {
         Ok(())
     }
 
-    /// Waits for the next record or change of the member's partitions. They come in order: no record of a partition follows after
-    /// the partition was revoked or lost.
+    /// Waits for the next record or change of the member's partitions. They come in order: no record of a partition
+    /// follows after the partition was revoked or lost.
     ///
     /// # Errors
-    /// Records cannot be read, or the member cannot stay in the group. In the second case all later calls return the same error.
+    /// Records cannot be read, or the member cannot stay in the group. In the second case all later calls return the
+    /// same error.
     pub async fn next(&mut self) -> Result<GroupEvent, GroupError> {
         if let Some(record) = self.next_now() {
             return Ok(GroupEvent::Record(record));
@@ -154,8 +157,8 @@ impl GroupConsumer {
         if self.shared.has_news.load(Ordering::Acquire) { None } else { self.consumer.next_now() }
     }
 
-    /// Returns up to `max` records (`max.poll.records`). Waits for the first one for at most `wait`, and adds those that have
-    /// arrived by then. Changes of the assignment are handled but not returned.
+    /// Returns up to `max` records (`max.poll.records`). Waits for the first one for at most `wait`, and adds those
+    /// that have arrived by then. Changes of the assignment are handled but not returned.
     ///
     /// # Errors
     /// Records cannot be read, or the member cannot stay in the group, as with [`GroupConsumer::next`].
@@ -177,8 +180,8 @@ impl GroupConsumer {
         Ok(records)
     }
 
-    /// Handles the changes that the background tasks have for the caller, such as new or revoked partitions. Returns the first
-    /// event that the caller must see.
+    /// Handles the changes that the background tasks have for the caller, such as new or revoked partitions. Returns
+    /// the first event that the caller must see.
     fn take_news(&mut self) -> Result<Option<GroupEvent>, GroupError> {
         // Cleared before the state is read, so that a change in between sets the flag again.
         self.shared.has_news.store(false, Ordering::Release);
@@ -246,7 +249,8 @@ impl GroupConsumer {
         self.held.clear();
     }
 
-    /// Queues a commit of all positions that have changed since the last commit, or only of those of the partitions `of`.
+    /// Queues a commit of all positions that have changed since the last commit, or only of those of the partitions
+    /// `of`.
     fn queue_positions(&mut self, of: Option<&[TopicPartition]>) {
         let changed = self.changed_positions(of);
         self.queued.extend(changed.iter().cloned());
@@ -269,12 +273,12 @@ impl GroupConsumer {
         })
     }
 
-    /// Commits the positions of all partitions, which are the offsets of the next records to return, and waits until they are
-    /// stored. A cancelled call still commits.
+    /// Commits the positions of all partitions, which are the offsets of the next records to return, and waits until
+    /// they are stored. A cancelled call still commits.
     ///
     /// # Errors
-    /// The broker refused or did not respond, or a partition was given up meanwhile. The next call commits again what was not
-    /// stored.
+    /// The broker refused or did not respond, or a partition was given up meanwhile. The next call commits again what
+    /// was not stored.
     pub async fn commit(&mut self) -> Result<(), GroupError> {
         let changed = self.changed_positions(None);
         self.queued.extend(changed.iter().cloned());
@@ -286,8 +290,8 @@ impl GroupConsumer {
         self.queue_positions(None);
     }
 
-    /// Commits `offsets`, each that of the next record to read in its partition, and waits until they are stored. A cancelled
-    /// call still commits.
+    /// Commits `offsets`, each that of the next record to read in its partition, and waits until they are stored. A
+    /// cancelled call still commits.
     ///
     /// # Errors
     /// The broker refused or did not respond, or a partition was given up meanwhile.
@@ -322,8 +326,8 @@ impl GroupConsumer {
         partitions.iter().map(one).collect()
     }
 
-    /// Moves all partitions back to their committed offsets, as after an aborted transaction. Without a committed offset,
-    /// [`ConsumerConfig::reset`](crate::ConsumerConfig::reset) decides where the partition is read from.
+    /// Moves all partitions back to their committed offsets, as after an aborted transaction. Without a committed
+    /// offset, [`ConsumerConfig::reset`](crate::ConsumerConfig::reset) decides where the partition is read from.
     ///
     /// # Errors
     /// The broker refused or did not respond. No position has changed.
@@ -340,7 +344,8 @@ impl GroupConsumer {
         self.consumer.known_positions().map(|(partition, offset)| (partition, offset.into())).collect()
     }
 
-    /// Returns the coordinator of the group and the member's present identity; `None` while the consumer is not a member.
+    /// Returns the coordinator of the group and the member's present identity; `None` while the consumer is not a
+    /// member.
     pub(crate) fn member(&self) -> Option<(&CoordinatorClient, Membership)> {
         let membership = self.shared.with_state(|state| state.membership.clone())?;
         Some((&self.shared.coordinator, membership))
@@ -356,8 +361,8 @@ impl GroupConsumer {
         self.consumer.assignment()
     }
 
-    /// Returns the offset of the next record of a partition, as [`Consumer::position`] does; also `None` while the start of the
-    /// partition is not known.
+    /// Returns the offset of the next record of a partition, as [`Consumer::position`] does; also `None` while the
+    /// start of the partition is not known.
     pub fn position(&self, partition: &TopicPartition) -> Option<Offset> {
         self.consumer.position(partition).filter(|offset| offset.0 >= 0)
     }
@@ -385,16 +390,16 @@ impl GroupConsumer {
         self.consumer.lag()
     }
 
-    /// Returns the member id together with the generation (classic protocol) or the member epoch (consumer protocol); `None`
-    /// while the consumer is not a member.
+    /// Returns the member id together with the generation (classic protocol) or the member epoch (consumer protocol);
+    /// `None` while the consumer is not a member.
     pub fn membership(&self) -> Option<(String, i32)> {
         let pair = |membership: &Membership| (membership.member_id.clone(), membership.generation);
         self.shared.with_state(|state| state.membership.as_ref().map(pair))
     }
 
-    /// Commits the positions if `auto_commit` is set, and leaves the group. A static member of a classic group does not leave,
-    /// because it is expected back within the session timeout. Waits for at most `timeout`; the rest goes on in the background,
-    /// as long as the runtime lives.
+    /// Commits the positions if `auto_commit` is set, and leaves the group. A static member of a classic group does not
+    /// leave, because it is expected back within the session timeout. Waits for at most `timeout`; the rest goes on in
+    /// the background, as long as the runtime lives.
     ///
     /// # Errors
     /// The last positions were not committed.

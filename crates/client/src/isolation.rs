@@ -1,6 +1,7 @@
 //! The isolation level with which consumers read records and offsets are looked up.
 
-/// The isolation level of a consumer: whether it gets records of transactions that are not committed (`isolation.level`).
+/// The isolation level of a consumer: whether it gets records of transactions that are not committed
+/// (`isolation.level`).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Isolation {
     /// The consumer gets all records, including those of transactions that are open or aborted.

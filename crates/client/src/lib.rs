@@ -22,15 +22,15 @@
 //!
 //! [`Client::transactional_producer`] writes in transactions.
 //!
-//! A [`Client`] holds the metadata of the cluster and up to two connections per broker: one for pipelined requests, and one on
-//! which consumers wait for records. [`Admin`], [`Producer`], [`Consumer`] and [`GroupConsumer`] share them. All work runs on
-//! the tokio runtime of the caller. Futures are `Send`, and all queues and buffers have a limit.
+//! A [`Client`] holds the metadata of the cluster and up to two connections per broker: one for pipelined requests, and
+//! one on which consumers wait for records. [`Admin`], [`Producer`], [`Consumer`] and [`GroupConsumer`] share them. All
+//! work runs on the tokio runtime of the caller. Futures are `Send`, and all queues and buffers have a limit.
 //!
 //! [`Client::connect_tls`] encrypts all connections, and [`Client::connect_as`] also logs in. Only [`Tls::read`] and
 //! [`Sasl::token_file`] read files, and the library never starts a runtime.
 //!
-//! In the source, `admin/`, `producer/`, `consumer/`, `group/` and `transactions/` each hold one of these parts. `coordinator/` has
-//! the requests to coordinators, which several of them send.
+//! In the source, `admin/`, `producer/`, `consumer/`, `group/` and `transactions/` each hold one of these parts.
+//! `coordinator/` has the requests to coordinators, which several of them send.
 
 /// The manual `docs/client.md`, included so that its examples are compiled as doc tests.
 #[cfg(doctest)]

@@ -1,8 +1,8 @@
 //! The [`Producer`] collects records into batches and sends them in the background.
 //!
-//! With `acks=all` the producer is idempotent (KIP-98), unless that is switched off: a batch that is sent again because its
-//! response was lost is stored once, and in its order. `accumulator`, `partition_queue` and `partition_choice` decide what to send,
-//! without I/O; `sender` sends it.
+//! With `acks=all` the producer is idempotent (KIP-98), unless that is switched off: a batch that is sent again because
+//! its response was lost is stored once, and in its order. `accumulator`, `partition_queue` and `partition_choice`
+//! decide what to send, without I/O; `sender` sends it.
 
 mod accumulator;
 mod batch;
@@ -37,8 +37,8 @@ pub use partitioner::{Adaptive, CustomPartitioner, Partitioner, murmur2, partiti
 pub use record::ProducerRecord;
 pub(crate) use transaction::TransactionScope;
 
-/// A producer of records. Clones are cheap and share batches. After the last clone is dropped, the records that it took are
-/// still delivered, as long as the runtime lives. [`Producer::flush`] and [`Producer::close`] wait for that.
+/// A producer of records. Clones are cheap and share batches. After the last clone is dropped, the records that it took
+/// are still delivered, as long as the runtime lives. [`Producer::flush`] and [`Producer::close`] wait for that.
 #[derive(Clone)]
 pub struct Producer {
     shared: Arc<SharedProducerState>,
@@ -55,8 +55,8 @@ impl Drop for ProducerCloseGuard {
     }
 }
 
-/// Counts a caller that waits for room in the producer's buffer, until it is dropped. Meanwhile batches do not linger, because no
-/// further records can join them.
+/// Counts a caller that waits for room in the producer's buffer, until it is dropped. Meanwhile batches do not linger,
+/// because no further records can join them.
 struct BufferWaiter<'a>(&'a SharedProducerState);
 
 impl BufferWaiter<'_> {
@@ -114,16 +114,17 @@ impl Producer {
         Producer { _open: Arc::new(ProducerCloseGuard(Arc::clone(&shared))), shared }
     }
 
-    /// Adds a record to a batch of its partition. Waits while the buffer is full. Requests the metadata of the topic before its
-    /// first record; the broker creates a missing topic if its configuration allows that. Await the [`Delivery`] to learn where
-    /// the record was stored.
+    /// Adds a record to a batch of its partition. Waits while the buffer is full. Requests the metadata of the topic
+    /// before its first record; the broker creates a missing topic if its configuration allows that. Await the
+    /// [`Delivery`] to learn where the record was stored.
     ///
-    /// Safe to cancel: a future that is dropped before it is ready has not taken the record. After it was ready, the record is
-    /// delivered once, whether the [`Delivery`] is awaited or dropped.
+    /// Safe to cancel: a future that is dropped before it is ready has not taken the record. After it was ready, the
+    /// record is delivered once, whether the [`Delivery`] is awaited or dropped.
     ///
     /// # Errors
-    /// The topic does not exist, the record is too large, or the producer is closed; or during [`ProducerConfig::max_block`]
-    /// the buffer stayed full or the topic did not get the partition that the record names. The record was not taken.
+    /// The topic does not exist, the record is too large, or the producer is closed; or during
+    /// [`ProducerConfig::max_block`] the buffer stayed full or the topic did not get the partition that the record
+    /// names. The record was not taken.
     pub async fn send(&self, record: ProducerRecord<'_>) -> Result<Delivery, SendError> {
         match self.try_send(&record)? {
             Some(delivery) => Ok(delivery),
@@ -131,8 +132,8 @@ impl Producer {
         }
     }
 
-    /// Takes a record if that needs no wait; returns `None` otherwise. It is neither `async` nor generic, so that the work for
-    /// each record is compiled with this crate's optimization, whatever the caller's is.
+    /// Takes a record if that needs no wait; returns `None` otherwise. It is neither `async` nor generic, so that the
+    /// work for each record is compiled with this crate's optimization, whatever the caller's is.
     fn try_send(&self, record: &ProducerRecord<'_>) -> Result<Option<Delivery>, SendError> {
         let SharedProducerState { config, room, .. } = &*self.shared;
         let len = record.len();
@@ -204,8 +205,8 @@ impl Producer {
         Ok(pushed.delivery)
     }
 
-    /// Requests the metadata of the topic until it has the partition that the record names, which may have been added a moment
-    /// ago.
+    /// Requests the metadata of the topic until it has the partition that the record names, which may have been added a
+    /// moment ago.
     async fn find_partition(&self, record: &ProducerRecord<'_>) {
         for tries in 0.. {
             match self.shared.client.refresh_topic(record.topic, false).await {
@@ -222,8 +223,8 @@ impl Producer {
         }
     }
 
-    /// Sends all batches at once, without lingering, and returns when all records so far are delivered. Safe to cancel: the
-    /// records are still delivered.
+    /// Sends all batches at once, without lingering, and returns when all records so far are delivered. Safe to cancel:
+    /// the records are still delivered.
     ///
     /// # Errors
     /// A batch was not delivered. Returns the first such error.
@@ -244,8 +245,9 @@ impl Producer {
         self.shared.queues().first_failure.clone()
     }
 
-    /// Closes the producer and its clones for further records, and returns when all records so far are delivered. Those not
-    /// delivered within `timeout` fail with [`SendError::Closed`], but a request that has already left may still store them.
+    /// Closes the producer and its clones for further records, and returns when all records so far are delivered. Those
+    /// not delivered within `timeout` fail with [`SendError::Closed`], but a request that has already left may still
+    /// store them.
     ///
     /// # Errors
     /// A batch was not delivered. Returns the first such error.
@@ -260,7 +262,8 @@ impl Producer {
         }
     }
 
-    /// Closes the producer, and sends no record that still waits. Records without a result fail with [`SendError::Closed`].
+    /// Closes the producer, and sends no record that still waits. Records without a result fail with
+    /// [`SendError::Closed`].
     pub(crate) fn abandon(&self) {
         self.shared.queues().close();
         let reserved = self.shared.queues().abandon(Instant::now());

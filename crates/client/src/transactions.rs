@@ -1,7 +1,8 @@
 //! The [`TransactionalProducer`]: records and committed offsets that become visible together, or not at all.
 //!
-//! Each [`Transaction`] has a [`Producer`] and an epoch of its own, so a failure in one transaction leaves nothing behind for the
-//! next. Clusters with KIP-890 return the next epoch with the end of a transaction; from others the producer requests it.
+//! Each [`Transaction`] has a [`Producer`] and an epoch of its own, so a failure in one transaction leaves nothing
+//! behind for the next. Clusters with KIP-890 return the next epoch with the end of a transaction; from others the
+//! producer requests it.
 
 mod error;
 mod requests;
@@ -37,14 +38,15 @@ impl Default for TransactionConfig {
 /// A producer that writes in transactions, one after the other. Consumers with
 /// [`Isolation::ReadCommitted`](crate::Isolation::ReadCommitted) see all records of a transaction or none.
 ///
-/// The broker knows the producer by its transactional id. A new producer with the same id replaces this one: it aborts a transaction
-/// that is open, and later calls of this one fail ([`TransactionError::is_fenced`]).
+/// The broker knows the producer by its transactional id. A new producer with the same id replaces this one: it aborts
+/// a transaction that is open, and later calls of this one fail ([`TransactionError::is_fenced`]).
 pub struct TransactionalProducer {
     client: Client,
     coordinator: Arc<CoordinatorClient>,
     config: TransactionConfig,
     identity: ProducerIdentity,
-    /// `true` if each transaction gets an epoch of its own from the cluster: level 2 of `transaction.version` (KIP-890).
+    /// `true` if each transaction gets an epoch of its own from the cluster: level 2 of `transaction.version`
+    /// (KIP-890).
     has_own_epochs: bool,
     pending_step: PendingTransactionStep,
     last: Option<Arc<TransactionScope>>,
@@ -63,8 +65,8 @@ enum PendingTransactionStep {
 }
 
 impl Client {
-    /// Creates a producer that writes in transactions. Aborts a transaction that an earlier producer with this `transactional_id` has
-    /// left open.
+    /// Creates a producer that writes in transactions. Aborts a transaction that an earlier producer with this
+    /// `transactional_id` has left open.
     ///
     /// # Errors
     /// The broker refused or did not respond.
@@ -89,8 +91,8 @@ impl Client {
 }
 
 impl TransactionalProducer {
-    /// Begins a transaction. If the last one was dropped, it is aborted first. If the end of the last one got no response, it is
-    /// ended now, in the same way.
+    /// Begins a transaction. If the last one was dropped, it is aborted first. If the end of the last one got no
+    /// response, it is ended now, in the same way.
     ///
     /// # Errors
     /// The broker refused or did not respond.
@@ -122,8 +124,8 @@ impl TransactionalProducer {
     }
 }
 
-/// An open transaction. The next one begins after [`Transaction::commit`] or [`Transaction::abort`]. A dropped transaction is aborted
-/// when the next one begins, or by the broker after [`TransactionConfig::timeout`].
+/// An open transaction. The next one begins after [`Transaction::commit`] or [`Transaction::abort`]. A dropped
+/// transaction is aborted when the next one begins, or by the broker after [`TransactionConfig::timeout`].
 pub struct Transaction<'p> {
     producer: &'p mut TransactionalProducer,
     records: Producer,
@@ -145,19 +147,19 @@ impl Transaction<'_> {
         Ok(delivery)
     }
 
-    /// Commits the positions of a group's member with the transaction: the offsets of the next records that `consumer` returns. Use a
-    /// consumer without [`GroupConfig::auto_commit`](crate::GroupConfig::auto_commit).
+    /// Commits the positions of a group's member with the transaction: the offsets of the next records that `consumer`
+    /// returns. Use a consumer without [`GroupConfig::auto_commit`](crate::GroupConfig::auto_commit).
     ///
     /// # Errors
-    /// The consumer is no member of its group at the moment, or the broker refused or did not respond. The transaction can only be
-    /// aborted then.
+    /// The consumer is no member of its group at the moment, or the broker refused or did not respond. The transaction
+    /// can only be aborted then.
     pub async fn commit_positions(&mut self, consumer: &GroupConsumer) -> Result<(), TransactionError> {
         let positions = consumer.positions();
         self.commit_offsets(consumer, &positions).await
     }
 
-    /// Commits `offsets` of a group with the transaction, each that of the next record to read in its partition. `consumer` is the
-    /// member that reads the partitions.
+    /// Commits `offsets` of a group with the transaction, each that of the next record to read in its partition.
+    /// `consumer` is the member that reads the partitions.
     ///
     /// # Errors
     /// Those of [`Transaction::commit_positions`].
@@ -183,8 +185,8 @@ impl Transaction<'_> {
         })
     }
 
-    /// Waits until all records are stored, and commits the transaction. If a record or an offset was not stored, the transaction is
-    /// aborted instead.
+    /// Waits until all records are stored, and commits the transaction. If a record or an offset was not stored, the
+    /// transaction is aborted instead.
     ///
     /// A call that is cancelled, or that gets no response, may have committed the transaction. The next
     /// [`TransactionalProducer::begin`] makes sure that it is.
@@ -202,8 +204,8 @@ impl Transaction<'_> {
         self.end(true).await
     }
 
-    /// Aborts the transaction. Consumers that read committed records never see its records, and its offsets are dropped. A consumer
-    /// whose positions belonged to it goes back with [`GroupConsumer::rewind`].
+    /// Aborts the transaction. Consumers that read committed records never see its records, and its offsets are
+    /// dropped. A consumer whose positions belonged to it goes back with [`GroupConsumer::rewind`].
     ///
     /// # Errors
     /// The broker refused or did not respond.

@@ -1,8 +1,8 @@
 //! Changes the cluster metadata, and opens, closes and deletes the logs of this node to match it.
 //!
-//! Two threads do that, and [`Control`] sends them orders. The thread `controller` decides and commits ([`ControllerDriver`]). The thread
-//! `hosting` puts each new state of the metadata in force on this node, and only then answers. So a client that gets
-//! the reply to a CreateTopics request can use the topic at once.
+//! Two threads do that, and [`Control`] sends them orders. The thread `controller` decides and commits
+//! ([`ControllerDriver`]). The thread `hosting` puts each new state of the metadata in force on this node, and only
+//! then answers. So a client that gets the reply to a CreateTopics request can use the topic at once.
 
 mod controller_inbox;
 mod controller_thread;
@@ -28,8 +28,8 @@ pub use error::ControlError;
 use error::ControllerReply;
 pub use hosting_inbox::{HostingInbox, HostingOrders, HostingReceiver};
 
-/// A handle that sends orders to the threads which change the cluster metadata and host its partitions. A clone sends to the same
-/// threads.
+/// A handle that sends orders to the threads which change the cluster metadata and host its partitions. A clone sends
+/// to the same threads.
 #[derive(Clone)]
 pub struct Control {
     /// The queue of this node's controller; `None` if the node has none.
@@ -41,8 +41,8 @@ pub struct Control {
 }
 
 impl Control {
-    /// Creates the handle of a node without a controller. Changes of the cluster metadata fail with [`ControlError::NotController`], as
-    /// on a node whose controller isn't the active one.
+    /// Creates the handle of a node without a controller. Changes of the cluster metadata fail with
+    /// [`ControlError::NotController`], as on a node whose controller isn't the active one.
     pub fn without_controller(hosting: HostingInbox) -> Control {
         let (client_places, (_, probe_targets)) = (Arc::new(Semaphore::new(1)), watch::channel(Vec::new()));
         Control { to_controller: None, client_places, probe_targets, hosting }
@@ -86,8 +86,8 @@ impl Control {
         }
     }
 
-    /// Changes the configs of the resources in `wanted`: topics, brokers, groups and others. Returns one result for each
-    /// resource.
+    /// Changes the configs of the resources in `wanted`: topics, brokers, groups and others. Returns one result for
+    /// each resource.
     pub async fn alter_configs(
         &self,
         wanted: AlterConfigs,
@@ -135,8 +135,8 @@ impl Control {
         }
     }
 
-    /// Passes a message from the controller of another node to this node's controller. Drops the message if too many orders wait:
-    /// the sender repeats what is still needed.
+    /// Passes a message from the controller of another node to this node's controller. Drops the message if too many
+    /// orders wait: the sender repeats what is still needed.
     pub fn receive(&self, message: quorum::RaftMessage) {
         self.tell(ControllerOrder::Received(Box::new(message)));
     }
@@ -166,8 +166,8 @@ impl Control {
         self.tell(ControllerOrder::Resign);
     }
 
-    /// Reports to this node's controller that a message to the controller of another node was not delivered, or that one with a
-    /// snapshot was.
+    /// Reports to this node's controller that a message to the controller of another node was not delivered, or that
+    /// one with a snapshot was.
     pub fn report(&self, report: DeliveryReport) {
         self.tell(ControllerOrder::Delivery(report));
     }
@@ -183,13 +183,14 @@ impl Control {
         }
     }
 
-    /// Requests that the thread `hosting` tries again to open the partitions that are offline. Does not wait for the result.
+    /// Requests that the thread `hosting` tries again to open the partitions that are offline. Does not wait for the
+    /// result.
     pub fn open_offline(&self) {
         self.hosting.add(|orders| orders.opens_offline = true);
     }
 
-    /// Replaces the log of a partition by its copy in another log directory, and waits until that is done. When the node stops
-    /// meanwhile, the copy stays on disk, and the next start removes it.
+    /// Replaces the log of a partition by its copy in another log directory, and waits until that is done. When the
+    /// node stops meanwhile, the copy stays on disk, and the next start removes it.
     pub(crate) fn replace_log(&self, finished: FinishedFutureLog) {
         let (done, is_done) = mpsc::sync_channel(1);
         self.hosting.add(|orders| orders.copies.push((Box::new(finished), done)));

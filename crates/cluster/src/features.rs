@@ -9,23 +9,25 @@ use metadata::records::FeatureRange;
 
 /// The features that the broker serves (KIP-584), with their lowest and highest levels.
 ///
-/// The level of `metadata.version` is that of the Apache Kafka release whose APIs the broker serves (4.3-IV0), because tools
-/// show it and compare it. There is only one level, because the records of the metadata log are written in its formats.
+/// The level of `metadata.version` is that of the Apache Kafka release whose APIs the broker serves (4.3-IV0), because
+/// tools show it and compare it. There is only one level, because the records of the metadata log are written in its
+/// formats.
 ///
-/// Level 1 of `group.version` stands for the protocol of consumer groups (KIP-848). With level 2 of `transaction.version` each
-/// transaction has an epoch of its own (KIP-890).
+/// Level 1 of `group.version` stands for the protocol of consumer groups (KIP-848). With level 2 of
+/// `transaction.version` each transaction has an epoch of its own (KIP-890).
 pub const SUPPORTED: &[SupportedFeature] = &[
     SupportedFeature { name: "group.version", min_level: 0, max_level: 1 },
     SupportedFeature { name: "metadata.version", min_level: 30, max_level: 30 },
     SupportedFeature { name: "transaction.version", min_level: 0, max_level: 2 },
 ];
 
-/// The feature by which replicas that may lead again outlive the in-sync set (KIP-966). Only controllers have to do something for it.
+/// The feature by which replicas that may lead again outlive the in-sync set (KIP-966). Only controllers have to do
+/// something for it.
 const ELIGIBLE_REPLICAS: SupportedFeature =
     SupportedFeature { name: "eligible.leader.replicas.version", min_level: 0, max_level: 1 };
 
-/// The feature with which the metadata log names the voters of the quorum (KIP-853). Brokers skip those records, but the controllers of
-/// Apache Kafka refuse one that doesn't claim the feature.
+/// The feature with which the metadata log names the voters of the quorum (KIP-853). Brokers skip those records, but
+/// the controllers of Apache Kafka refuse one that doesn't claim the feature.
 const NAMED_VOTERS: SupportedFeature = SupportedFeature { name: "kraft.version", min_level: 0, max_level: 1 };
 
 /// The feature that announces what the broker can do beyond Apache Kafka's protocol.

@@ -1,10 +1,13 @@
-//! The place of a node in its cluster: its controller, and everything that it exchanges with other nodes about the metadata.
+//! The place of a node in its cluster: its controller, and everything that it exchanges with other nodes about the
+//! metadata.
 //!
 //! - [`control`] runs this node's controller on a thread, and takes orders for it.
 //! - [`membership`] decides which nodes belong to the cluster, and notices when this one doesn't.
-//! - [`peers`] has the connections to other nodes: Raft messages, forwarded requests, and the lifecycle and reports of this broker.
+//! - [`peers`] has the connections to other nodes: Raft messages, forwarded requests, and the lifecycle and reports of
+//!   this broker.
 //!
-//! Not in this crate: the decisions on the metadata (`metadata`, `controller`), consensus (`quorum`), and the copying of records (`partitions`).
+//! Not in this crate: the decisions on the metadata (`metadata`, `controller`), consensus (`quorum`), and the copying
+//! of records (`partitions`).
 
 pub mod control;
 pub mod default_replicas;

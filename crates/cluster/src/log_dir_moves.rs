@@ -1,8 +1,9 @@
 //! Moves of partitions between log directories (AlterReplicaLogDirs, KIP-113).
 //!
-//! One partition at a time is copied while clients go on using it. When little is left to copy, the thread `hosting` replaces the
-//! log by the copy. Requests that arrive in between fail with NOT_LEADER_OR_FOLLOWER, and clients retry them. A stop or a crash
-//! ends a move for good: the partition stays in its old directory until a client requests the move again.
+//! One partition at a time is copied while clients go on using it. When little is left to copy, the thread `hosting`
+//! replaces the log by the copy. Requests that arrive in between fail with NOT_LEADER_OR_FOLLOWER, and clients retry
+//! them. A stop or a crash ends a move for good: the partition stays in its old directory until a client requests the
+//! move again.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -18,27 +19,28 @@ use wire::ErrorCode;
 
 use crate::control::Control;
 
-/// The number of bytes that may be left to copy when the background copy of a partition's log ends. The thread `hosting` copies the
-/// rest, while appends to the partition wait.
+/// The number of bytes that may be left to copy when the background copy of a partition's log ends. The thread
+/// `hosting` copies the rest, while appends to the partition wait.
 const LAST_PART_BYTES: u64 = 1 << 20;
 
-/// The moves of partitions between log directories, and the thread that carries them out. A clone is another handle to the same
-/// moves.
+/// The moves of partitions between log directories, and the thread that carries them out. A clone is another handle to
+/// the same moves.
 #[derive(Clone)]
 pub struct LogDirMoves(Arc<Shared>);
 
 struct Shared {
     dirs: Arc<LogDirs>,
     control: Control,
-    /// The pool with the one thread that copies logs. `None` when there is only one log directory, and once the node is stopping.
+    /// The pool with the one thread that copies logs. `None` when there is only one log directory, and once the node is
+    /// stopping.
     pool: Mutex<Option<Pool>>,
     /// The unfinished moves of partitions, by topic id and partition index.
     moves: Mutex<BTreeMap<(Uuid, i32), Arc<LogDirMove>>>,
 }
 
 impl LogDirMoves {
-    /// Creates the list of partition moves, which is empty, and starts the thread that copies logs if there are several log
-    /// directories.
+    /// Creates the list of partition moves, which is empty, and starts the thread that copies logs if there are several
+    /// log directories.
     ///
     /// # Errors
     /// The operating system refuses another thread.
@@ -48,9 +50,9 @@ impl LogDirMoves {
         Ok(LogDirMoves(Arc::new(Shared { dirs, control, pool, moves: Mutex::default() })))
     }
 
-    /// Starts to move `partition`, a partition of `topic`, to the log directory with the index `target`. Cancels a move of the
-    /// partition to another directory. Returns the error code for the client: NONE, or KAFKA_STORAGE_ERROR when too many moves
-    /// are waiting or the node is stopping.
+    /// Starts to move `partition`, a partition of `topic`, to the log directory with the index `target`. Cancels a move
+    /// of the partition to another directory. Returns the error code for the client: NONE, or KAFKA_STORAGE_ERROR when
+    /// too many moves are waiting or the node is stopping.
     pub fn start(&self, topic: &str, topic_id: Uuid, partition: &Arc<Partition>, target: usize) -> ErrorCode {
         let key = (topic_id, partition.index().0);
         // Held to the end, so that a move which finishes at once finds its entry to remove.
@@ -113,8 +115,8 @@ impl LogDirMoves {
         }
     }
 
-    /// Copies the log of a partition to another log directory, then waits until the thread `hosting` has replaced the log by the
-    /// copy.
+    /// Copies the log of a partition to another log directory, then waits until the thread `hosting` has replaced the
+    /// log by the copy.
     fn copy(&self, log_dir_move: &Arc<LogDirMove>) -> io::Result<()> {
         while log_dir_move.is_wanted() {
             if let Some(finished) = self.copy_once(log_dir_move)? {
@@ -125,8 +127,8 @@ impl LogDirMoves {
         Ok(())
     }
 
-    /// Copies the log of a partition until little is left. Returns `None` if records were removed from the end of the log meanwhile,
-    /// because its leader doesn't have them: the copy must begin again.
+    /// Copies the log of a partition until little is left. Returns `None` if records were removed from the end of the
+    /// log meanwhile, because its leader doesn't have them: the copy must begin again.
     fn copy_once(&self, log_dir_move: &Arc<LogDirMove>) -> io::Result<Option<FinishedFutureLog>> {
         let (partition, to) = (&log_dir_move.partition, &self.0.dirs.all()[log_dir_move.target]);
         // Read before the copy begins, so that no truncation during it goes unnoticed.

@@ -1,4 +1,5 @@
-//! Decides which nodes belong to the cluster: who may connect as a peer, who may join, and whether this node still is a member.
+//! Decides which nodes belong to the cluster: who may connect as a peer, who may join, and whether this node still is a
+//! member.
 
 pub mod cluster_error;
 pub mod foreign_cluster;

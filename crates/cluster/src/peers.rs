@@ -60,8 +60,8 @@ pub struct Peers(Arc<Shared>);
 struct Shared {
     node: BrokerId,
     cluster: Uuid,
-    /// The settings of connections to other nodes. Their time-outs are short, so that a frozen controller is noticed before the
-    /// sessions of brokers expire.
+    /// The settings of connections to other nodes. Their time-outs are short, so that a frozen controller is noticed
+    /// before the sessions of brokers expire.
     connect: ConnectOptions,
     /// The name of the listener at which this node connects to others, where they have it.
     listener: Arc<str>,
@@ -87,7 +87,8 @@ struct Shared {
     cluster_error: watch::Sender<Option<ClusterError>>,
     /// The APIs of the active controller with their versions; empty on the node that has it.
     controllers_apis: watch::Sender<Vec<ApiVersion>>,
-    /// The time in milliseconds on the monotonic clock from which the broker counts as fenced, unless another heartbeat is accepted.
+    /// The time in milliseconds on the monotonic clock from which the broker counts as fenced, unless another heartbeat
+    /// is accepted.
     fenced_from: AtomicU64,
     lease: Lease,
     /// `false` if the operator has chosen a session timeout, which then is the only limit for silence.
@@ -123,8 +124,8 @@ struct PeerRuntime {
     controllers: Links,
     /// The connections for heartbeats, which must not wait behind requests that need a decision.
     heartbeats: Links,
-    /// The connections for requests of clients to the active controller. They may take long, and a node responds in the order of
-    /// the requests, so heartbeats must not wait behind them.
+    /// The connections for requests of clients to the active controller. They may take long, and a node responds in the
+    /// order of the requests, so heartbeats must not wait behind them.
     forwarding: Links,
     transport: RaftTransport,
 }
@@ -228,8 +229,8 @@ impl Peers {
         let _ = self.0.controller.set(controller);
     }
 
-    /// Sets the lifecycle that keeps the broker registered, from [`Peers::start`] on. The thread `peers` may run already,
-    /// because a controller that starts again answers the others at once.
+    /// Sets the lifecycle that keeps the broker registered, from [`Peers::start`] on. The thread `peers` may run
+    /// already, because a controller that starts again answers the others at once.
     pub fn set_lifecycle(&self, lifecycle: BrokerLifecycle) {
         // Locked so that a start at the same time either finds the lifecycle or has ended.
         let _thread = self.0.thread.lock().unwrap_or_else(PoisonError::into_inner);
@@ -239,8 +240,9 @@ impl Peers {
         }
     }
 
-    /// Waits until this node's broker is in service: registered by the process with the id `incarnation`, and not fenced. `images`
-    /// receives the cluster metadata that the node has applied. Returns at once on a node without other nodes.
+    /// Waits until this node's broker is in service: registered by the process with the id `incarnation`, and not
+    /// fenced. `images` receives the cluster metadata that the node has applied. Returns at once on a node without
+    /// other nodes.
     pub async fn in_service(&self, incarnation: Uuid, mut images: watch::Receiver<Arc<Image>>) {
         let node = self.0.node;
         let is_in_service = |image: &Arc<Image>| {
@@ -252,8 +254,9 @@ impl Peers {
         }
     }
 
-    /// Returns whether the session of this node's broker has ended, because no controller accepts its heartbeats. `now` is the time on the
-    /// monotonic clock. A node that the others can't reach doesn't learn from its metadata that it is fenced.
+    /// Returns whether the session of this node's broker has ended, because no controller accepts its heartbeats. `now`
+    /// is the time on the monotonic clock. A node that the others can't reach doesn't learn from its metadata that it
+    /// is fenced.
     pub fn has_lost_session(&self, now: Duration) -> bool {
         now.as_millis() >= u128::from(self.0.fenced_from.load(Ordering::Relaxed))
     }
@@ -263,7 +266,8 @@ impl Peers {
         &self.0.lease
     }
 
-    /// Waits until the lifecycle of this node's broker has ended: the node stops, or the controllers don't accept the broker.
+    /// Waits until the lifecycle of this node's broker has ended: the node stops, or the controllers don't accept the
+    /// broker.
     pub async fn lifecycle_ended(&self) -> LifecycleEnd {
         let mut end = self.0.end.subscribe();
         let ended = end.wait_for(Option::is_some).await.expect("the sender lives as long as this handle");

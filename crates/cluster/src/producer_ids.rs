@@ -6,8 +6,8 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use record::ProducerId;
 use wire::ErrorCode;
 
-/// The unused ids in the node's block of producer ids. A stop discards them, which does no harm: ids must be unique, not
-/// consecutive.
+/// The unused ids in the node's block of producer ids. A stop discards them, which does no harm: ids must be unique,
+/// not consecutive.
 #[derive(Default)]
 pub struct ProducerIds(Mutex<Range<i64>>);
 

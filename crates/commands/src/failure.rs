@@ -22,8 +22,8 @@ pub enum FailureKind {
     Unreachable = 3,
     /// The topic, partition or group doesn't exist, or already exists.
     Existence = 4,
-    /// The broker must not be started again before the operator has changed the cluster. The code is EX_CONFIG of BSD's `sysexits.h`,
-    /// and the systemd unit names it.
+    /// The broker must not be started again before the operator has changed the cluster. The code is EX_CONFIG of BSD's
+    /// `sysexits.h`, and the systemd unit names it.
     Configuration = 78,
     /// Ctrl-C ended the command. The code is 128 plus the number of the signal, as in shells.
     Interrupted = 130,

@@ -19,8 +19,8 @@ pub enum LogFormat {
     Json,
 }
 
-/// Starts logging to stderr. `filter` is a level or a list of `target=level`. Returns the handle that changes the filter while
-/// the process runs.
+/// Starts logging to stderr. `filter` is a level or a list of `target=level`. Returns the handle that changes the
+/// filter while the process runs.
 pub fn start(filter: &str, format: LogFormat) -> Result<LogLevels, CommandError> {
     let parsed = parse(filter)
         .map_err(|error| CommandError::usage(format!("`{filter}` is not a log level or filter: {error}")))?;

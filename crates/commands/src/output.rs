@@ -18,8 +18,8 @@ pub struct OutputFormat {
 }
 
 impl OutputFormat {
-    /// Writes one line to stdout: the text `people`, or with `--json` the object `scripts`. The text may have names that clients
-    /// have chosen, so its control characters are escaped.
+    /// Writes one line to stdout: the text `people`, or with `--json` the object `scripts`. The text may have names
+    /// that clients have chosen, so its control characters are escaped.
     pub fn line(self, people: &str, scripts: &Value) -> io::Result<()> {
         let mut out = io::stdout().lock();
         if self.json {
@@ -29,7 +29,8 @@ impl OutputFormat {
         }
     }
 
-    /// Writes `table` to stdout as text, for people. Commands don't call this with `--json`, but write JSON objects instead.
+    /// Writes `table` to stdout as text, for people. Commands don't call this with `--json`, but write JSON objects
+    /// instead.
     pub fn table(self, table: &Table) -> io::Result<()> {
         let mut out = io::stdout().lock();
         table
@@ -38,8 +39,8 @@ impl OutputFormat {
     }
 }
 
-/// Returns an empty table without borders. `head` has the names of the columns; those in `numbers`, counted from 0, are aligned
-/// to the right.
+/// Returns an empty table without borders. `head` has the names of the columns; those in `numbers`, counted from 0, are
+/// aligned to the right.
 pub fn table(head: &[&str], numbers: &[usize]) -> Table {
     let mut table = Table::new();
     table.load_style(comfy_table::presets::NOTHING).set_header(head.iter().copied());

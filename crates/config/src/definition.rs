@@ -1,4 +1,5 @@
-//! The parts of which a configuration key is defined, as in Kafka's `ConfigDef`: type, valid values, synonyms and effect.
+//! The parts of which a configuration key is defined, as in Kafka's `ConfigDef`: type, valid values, synonyms and
+//! effect.
 
 pub mod key;
 pub mod key_support;

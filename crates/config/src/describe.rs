@@ -1,8 +1,8 @@
-//! Lists the configs of topics, brokers, groups and subscriptions, each with its value in force and the sources that have a value
-//! (KIP-226).
+//! Lists the configs of topics, brokers, groups and subscriptions, each with its value in force and the sources that
+//! have a value (KIP-226).
 //!
-//! A topic's own config takes precedence, then the dynamic config of this broker, that of all brokers, the settings at startup,
-//! and the default. Values are texts that were checked when they were set.
+//! A topic's own config takes precedence, then the dynamic config of this broker, that of all brokers, the settings at
+//! startup, and the default. Values are texts that were checked when they were set.
 
 #[cfg(test)]
 mod tests;
@@ -64,8 +64,8 @@ pub struct DescribedConfig<'a> {
 /// The value that one source, such as the configuration file, has for a config.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SourcedValue<'a> {
-    /// The name of the configuration key that has the value. It may be a synonym, such as `log.retention.hours` for the config
-    /// `retention.ms`.
+    /// The name of the configuration key that has the value. It may be a synonym, such as `log.retention.hours` for the
+    /// config `retention.ms`.
     pub name: &'a str,
     /// The value that this source has; `None` for a secret.
     pub value: Option<Cow<'a, str>>,
@@ -80,7 +80,8 @@ impl DescribedConfig<'_> {
     }
 }
 
-/// All sources of configs: the broker's settings at startup, and the cluster metadata with the configs that were set at run time.
+/// All sources of configs: the broker's settings at startup, and the cluster metadata with the configs that were set at
+/// run time.
 #[derive(Clone, Copy)]
 pub struct ConfigLayers<'a> {
     config: &'a Config,
@@ -92,8 +93,8 @@ pub struct ConfigLayers<'a> {
 }
 
 impl<'a> ConfigLayers<'a> {
-    /// Returns the sources of configs for a node: `config` has its settings at startup, `image` the configs that were set at run
-    /// time.
+    /// Returns the sources of configs for a node: `config` has its settings at startup, `image` the configs that were
+    /// set at run time.
     pub fn new(config: &'a Config, image: &'a Image) -> ConfigLayers<'a> {
         let broker = image.broker_configs(config.node_id).map(AsRef::as_ref);
         ConfigLayers { config, image, broker, default_broker: image.default_broker_configs() }
@@ -121,7 +122,8 @@ impl<'a> ConfigLayers<'a> {
         described(info, info.name, in_force, values)
     }
 
-    /// Returns all configs of a new topic that was created with the configs `own`, for the response to its creator (KIP-525).
+    /// Returns all configs of a new topic that was created with the configs `own`, for the response to its creator
+    /// (KIP-525).
     ///
     /// As in Kafka, values have the form in which they were set, and each config lists only the source of its value.
     pub fn new_topic(&self, own: &'a BTreeMap<String, String>) -> Vec<DescribedConfig<'a>> {
@@ -142,9 +144,9 @@ impl<'a> ConfigLayers<'a> {
         DescribedConfig { read_only: false, ..described(info, info.name, value, vec![only]) }
     }
 
-    /// Returns the value that a topic gets for the key `info` if it doesn't set the key, and the source of the value; `None` if
-    /// only Kafka's default applies. A value from this broker's configs at run time comes first, then one from those of all
-    /// brokers, then one from the settings at startup.
+    /// Returns the value that a topic gets for the key `info` if it doesn't set the key, and the source of the value;
+    /// `None` if only Kafka's default applies. A value from this broker's configs at run time comes first, then one
+    /// from those of all brokers, then one from the settings at startup.
     fn nearest_topic_default(&self, info: &ConfigKeyInfo) -> Option<(Cow<'a, str>, ConfigSource)> {
         let synonyms = synonyms_or_itself(info.synonym);
         [ConfigSource::DynamicBroker, ConfigSource::DynamicDefaultBroker, ConfigSource::StaticBroker]
@@ -157,9 +159,9 @@ impl<'a> ConfigLayers<'a> {
             })
     }
 
-    /// Returns the value that a topic gets for the key `info` if it doesn't set the key; `None` if nobody set a value for the
-    /// broker either. If several broker keys can set the value, as `log.retention.ms` and `log.retention.hours` can, the key with
-    /// the highest precedence counts, whichever source it is from.
+    /// Returns the value that a topic gets for the key `info` if it doesn't set the key; `None` if nobody set a value
+    /// for the broker either. If several broker keys can set the value, as `log.retention.ms` and `log.retention.hours`
+    /// can, the key with the highest precedence counts, whichever source it is from.
     fn topic_default(&self, info: &ConfigKeyInfo) -> Option<Cow<'a, str>> {
         synonyms_or_itself(info.synonym).iter().find_map(|synonym| {
             let (value, _) = self.set(synonym.name).next()?;
@@ -238,8 +240,8 @@ impl<'a> ConfigLayers<'a> {
         DescribedConfig { doc: key.doc(), ..described(&info, info.name, value, self.values(info.name)) }
     }
 
-    /// Returns the config `name`, which sets `key` for a single listener (`listener.name.LISTENER.KEY`). As in Kafka, clients see
-    /// it as a config that can't be changed at run time, even where it can.
+    /// Returns the config `name`, which sets `key` for a single listener (`listener.name.LISTENER.KEY`). As in Kafka,
+    /// clients see it as a config that can't be changed at run time, even where it can.
     fn listener_key(&self, name: &'a str, key: BrokerKey) -> DescribedConfig<'a> {
         let info = key.info();
         let value = self.set(name).next().map(|(value, _)| info.kind.normalize(value));
@@ -265,8 +267,8 @@ impl<'a> ConfigLayers<'a> {
         self.default_broker.iter().map(one).collect()
     }
 
-    /// Returns the values that were set for the broker key `name`, each with its source. The value with the highest precedence
-    /// comes first.
+    /// Returns the values that were set for the broker key `name`, each with its source. The value with the highest
+    /// precedence comes first.
     fn set(&self, name: &str) -> impl Iterator<Item = (&'a str, ConfigSource)> + use<'a> {
         let of_broker =
             self.broker.and_then(|configs| configs.value(name)).map(|value| (value, ConfigSource::DynamicBroker));
@@ -275,8 +277,9 @@ impl<'a> ConfigLayers<'a> {
         of_broker.into_iter().chain(of_all).chain(at_startup)
     }
 
-    /// Returns the values and defaults of the broker key `name` and of all other keys for the same setting (synonyms), by source
-    /// and then by the precedence of the keys. As in Kafka, the list begins with the first value of `name` itself.
+    /// Returns the values and defaults of the broker key `name` and of all other keys for the same setting (synonyms),
+    /// by source and then by the precedence of the keys. As in Kafka, the list begins with the first value of `name`
+    /// itself.
     fn values(&self, name: &'static str) -> Vec<SourcedValue<'a>> {
         let synonyms = synonyms_or_itself(name);
         let mut values = Vec::new();
@@ -335,8 +338,8 @@ fn synonyms_or_itself(name: &'static str) -> Vec<KeySynonym> {
     }
 }
 
-/// Converts a value in units of `unit_ms` milliseconds to milliseconds. Negative values stay, because they mean no limit in every
-/// unit.
+/// Converts a value in units of `unit_ms` milliseconds to milliseconds. Negative values stay, because they mean no
+/// limit in every unit.
 fn in_millis(value: Cow<'_, str>, unit_ms: i64) -> Cow<'_, str> {
     match value.parse::<i64>() {
         Ok(count) if unit_ms > 1 && count >= 0 => Cow::Owned(count.saturating_mul(unit_ms).to_string()),

@@ -1,4 +1,5 @@
-//! Dynamic configs, which clients change at run time (KIP-226): their validation, and the settings that result from them.
+//! Dynamic configs, which clients change at run time (KIP-226): their validation, and the settings that result from
+//! them.
 
 pub mod in_force;
 pub(crate) mod overridden;

@@ -3,8 +3,8 @@
 /// The text that errors and warnings show in place of a secret.
 pub(crate) const HIDDEN: &str = "[hidden]";
 
-/// The reason why a node doesn't start with its settings. The text names the configuration key, or the line of the configuration
-/// file.
+/// The reason why a node doesn't start with its settings. The text names the configuration key, or the line of the
+/// configuration file.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
 pub enum ConfigError {
     /// A value doesn't have the type of its key, or is out of bounds.
@@ -17,7 +17,8 @@ pub enum ConfigError {
         /// A description of the values that are valid for the configuration key.
         reason: String,
     },
-    /// A value needs a feature that Ottla lacks. Ignoring the configuration key would break a promise, such as encryption.
+    /// A value needs a feature that Ottla lacks. Ignoring the configuration key would break a promise, such as
+    /// encryption.
     #[error("{key}={value} is not supported yet: {reason}. Remove it to start without")]
     Unsupported {
         /// The configuration key that needs a missing feature, as the operator wrote it.

@@ -1,4 +1,5 @@
-//! Reads configuration files and settings of topics with known keys, odd values and damaged bytes. Each is used or refused with a reason.
+//! Reads configuration files and settings of topics with known keys, odd values and damaged bytes. Each is used or
+//! refused with a reason.
 
 #[path = "../../../tests/messages/mutate.rs"]
 mod mutate;

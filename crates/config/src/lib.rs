@@ -1,8 +1,8 @@
-//! The settings of a node: Apache Kafka's configuration keys, read from `server.properties`, from environment variables and from
-//! the command line.
+//! The settings of a node: Apache Kafka's configuration keys, read from `server.properties`, from environment variables
+//! and from the command line.
 //!
-//! [`Config::load`] reads all [`StartupSources`] and returns one [`Config`]. While the node runs, [`dynamic`] checks changes of
-//! settings, [`in_force`] applies them, and [`describe`] lists each value with its source.
+//! [`Config::load`] reads all [`StartupSources`] and returns one [`Config`]. While the node runs, [`dynamic`] checks
+//! changes of settings, [`in_force`] applies them, and [`describe`] lists each value with its source.
 //!
 //! | module | holds |
 //! |---|---|
@@ -17,13 +17,13 @@
 //! | `describe`, `docs` | the content of DescribeConfigs responses, and of `docs/configs.md` |
 //!
 //! # Guarantees
-//! A key is obeyed, has no effect (a warning gives the reason), is unknown (a warning), or is refused. A setting that would
-//! change what the broker promises, such as encryption, is never ignored silently. Every key has the name, type, default and
-//! scope that Kafka 4.3.1 gives it; a test compares them with a list written by Kafka.
+//! A key is obeyed, has no effect (a warning gives the reason), is unknown (a warning), or is refused. A setting that
+//! would change what the broker promises, such as encryption, is never ignored silently. Every key has the name, type,
+//! default and scope that Kafka 4.3.1 gives it; a test compares them with a list written by Kafka.
 //!
 //! # Adding a key
-//! 1. Add one item to the table of its subject in `keys/broker/`, or to `keys/topic.rs` for a topic's key. The item gives name, type,
-//!    default, valid values, scope, effect and description:
+//! 1. Add one item to the table of its subject in `keys/broker/`, or to `keys/topic.rs` for a topic's key. The item
+//!    gives name, type, default, valid values, scope, effect and description:
 //!
 //!    ```text
 //!    int("num.partitions")
@@ -33,10 +33,10 @@
 //!        .doc("The number of partitions of a topic that is created without one."),
 //!    ```
 //!
-//! 2. For a key that is `obeyed`, add the field to [`Config`]. A value that depends on other keys goes to `InterdependentKeys` instead;
-//!    `load.rs` combines such values when all sources have been read.
-//! 3. A new `obeyed` key is read at startup only. To allow changes at run time, apply the stored value in `dynamic/in_force.rs` and add
-//!    the key to `OBEYED_AT_RUN_TIME` in `keys/broker.rs`.
+//! 2. For a key that is `obeyed`, add the field to [`Config`]. A value that depends on other keys goes to
+//!    `InterdependentKeys` instead; `load.rs` combines such values when all sources have been read.
+//! 3. A new `obeyed` key is read at startup only. To allow changes at run time, apply the stored value in
+//!    `dynamic/in_force.rs` and add the key to `OBEYED_AT_RUN_TIME` in `keys/broker.rs`.
 //! 4. Run `ottla config-docs > docs/configs.md`; a test compares that page with the tables.
 //!
 //! The crate opens no files and no sockets. The broker passes in the text of `server.properties`.

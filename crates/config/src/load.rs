@@ -101,8 +101,8 @@ impl Config {
         Ok(loaded)
     }
 
-    /// Takes the id of the node from `broker.id`, if that is set. Refuses two different ids, because the wrong one would give
-    /// this node the data of another.
+    /// Takes the id of the node from `broker.id`, if that is set. Refuses two different ids, because the wrong one
+    /// would give this node the data of another.
     fn resolve_id(&mut self) -> Result<(), ConfigError> {
         self.cluster.node_id = self.originals.contains_key("node.id").then_some(self.node_id);
         let Some(older) = self.unresolved.broker_id else {
@@ -119,8 +119,8 @@ impl Config {
         Ok(())
     }
 
-    /// Stores the id of the node in [`Config::originals`] under both of its names, `node.id` and `broker.id`, as DescribeConfigs
-    /// lists both.
+    /// Stores the id of the node in [`Config::originals`] under both of its names, `node.id` and `broker.id`, as
+    /// DescribeConfigs lists both.
     fn copy_id_to_both_names(&mut self) {
         for (name, other) in [("node.id", "broker.id"), ("broker.id", "node.id")] {
             if let Some(id) = self.originals.get(name).cloned() {
@@ -211,8 +211,8 @@ impl LoadedConfig {
         Ok(())
     }
 
-    /// Replaces `log.dirs` with the directories of `--data`. Warns if that changes the directories, because the node doesn't
-    /// serve the data in the replaced ones.
+    /// Replaces `log.dirs` with the directories of `--data`. Warns if that changes the directories, because the node
+    /// doesn't serve the data in the replaced ones.
     fn replace_log_dirs(&mut self, data_dirs: &[PathBuf]) {
         let names: Vec<String> = data_dirs.iter().map(|dir| dir.display().to_string()).collect();
         let names = names.join(",");

@@ -52,8 +52,8 @@ pub struct Config {
     pub cordoned_log_dirs: Vec<String>,
     /// The rack that clients see for this broker (`broker.rack`); `None` if it is not set.
     pub rack: Option<String>,
-    /// The addresses on which the node accepts clients (`listeners`), each with its entry of `advertised.listeners`. Listeners
-    /// for controllers are left out.
+    /// The addresses on which the node accepts clients (`listeners`), each with its entry of `advertised.listeners`.
+    /// Listeners for controllers are left out.
     pub listeners: Vec<Listener>,
     /// The number of event loops (`num.network.threads`); by default one per core.
     pub loops: usize,
@@ -81,10 +81,11 @@ pub struct Config {
     pub failed_login_delay: Duration,
     /// The size of the largest request before a client has logged in, in bytes (`sasl.server.max.receive.size`).
     pub login_bytes_max: u32,
-    /// The settings for topics without own values, from the broker's keys for them (`log.segment.bytes` for `segment.bytes`).
+    /// The settings for topics without own values, from the broker's keys for them (`log.segment.bytes` for
+    /// `segment.bytes`).
     pub topic_defaults: TopicConfig,
-    /// The number of threads that open logs at startup in each log directory (`num.recovery.threads.per.data.dir`); by default
-    /// one per core.
+    /// The number of threads that open logs at startup in each log directory (`num.recovery.threads.per.data.dir`); by
+    /// default one per core.
     pub recovery_threads: usize,
     /// The intervals between the periodic tasks on logs, such as retention.
     pub tasks: LogTaskIntervals,
@@ -110,7 +111,8 @@ pub struct Config {
     pub login_file: Option<JaasFile>,
     /// The users of SCRAM that variables give to a new cluster.
     pub first_users: Vec<InitialScramUser>,
-    /// `true` if brokers on other machines may use the listener for controllers, although the settings name no other node.
+    /// `true` if brokers on other machines may use the listener for controllers, although the settings name no other
+    /// node.
     pub expects_brokers: bool,
     /// The values that were set at startup, by configuration key, with those of config providers filled in.
     pub originals: OriginalValues,

@@ -1,4 +1,5 @@
-//! [`StartupSources`]: everything from which the settings of a node are read: the file, variables, options and config providers.
+//! [`StartupSources`]: everything from which the settings of a node are read: the file, variables, options and config
+//! providers.
 
 pub mod config_providers;
 pub mod environment;
@@ -9,8 +10,8 @@ use std::path::PathBuf;
 
 use file_reader::FileReader;
 
-/// The sources from which the node's settings are read. A later field takes precedence over an earlier one, and all of them over
-/// the defaults. Without `Debug`, because they may have passwords.
+/// The sources from which the node's settings are read. A later field takes precedence over an earlier one, and all of
+/// them over the defaults. Without `Debug`, because they may have passwords.
 #[derive(Clone, Default)]
 pub struct StartupSources {
     /// The name and the text of `server.properties`; `None` without a file. Errors contain the name.
@@ -33,12 +34,13 @@ pub struct StartupSources {
     pub encrypt: bool,
     /// `true` with `--login`: clients must log in at listeners with the security protocols PLAINTEXT and SSL, too.
     pub authenticate: bool,
-    /// The addresses of `--join HOST:PORT`, at which the node looks for its cluster, in place of those that the configuration keys
-    /// name; empty without the option.
+    /// The addresses of `--join HOST:PORT`, at which the node looks for its cluster, in place of those that the
+    /// configuration keys name; empty without the option.
     pub join: Vec<String>,
     /// `true` with `--cluster`: the node takes other nodes on a network address.
     pub takes_nodes: bool,
-    /// `true` with `--durable`, which sets `log.flush.interval.messages=1`: records are acknowledged when they are on disk.
+    /// `true` with `--durable`, which sets `log.flush.interval.messages=1`: records are acknowledged when they are on
+    /// disk.
     pub durable: bool,
 }
 

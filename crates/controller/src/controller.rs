@@ -114,9 +114,9 @@ enum PendingAnswer {
 }
 
 impl Controller {
-    /// Creates the controller of a node with its opened quorum. `own` is the id of the node's broker, which needs no heartbeats;
-    /// [`BrokerId::NONE`] if the node is only a controller. The readable log lies in the directory `parent`; it is
-    /// created, or brought up to date with the quorum.
+    /// Creates the controller of a node with its opened quorum. `own` is the id of the node's broker, which needs no
+    /// heartbeats; [`BrokerId::NONE`] if the node is only a controller. The readable log lies in the directory
+    /// `parent`; it is created, or brought up to date with the quorum.
     pub fn open(
         disk: &Disk,
         parent: &Path,
@@ -168,14 +168,14 @@ impl Controller {
         self.log.reader()
     }
 
-    /// Returns whether this is the active controller, which has applied all earlier decisions. Only then other nodes may read its
-    /// log: a controller that is behind would make them truncate theirs.
+    /// Returns whether this is the active controller, which has applied all earlier decisions. Only then other nodes
+    /// may read its log: a controller that is behind would make them truncate theirs.
     pub fn is_active(&self) -> bool {
         self.quorum.is_leader()
     }
 
-    /// Returns whether the controller needs [`Controller::tick`] every 100 ms. A single node doesn't: nobody else votes, and no
-    /// other broker can fall silent.
+    /// Returns whether the controller needs [`Controller::tick`] every 100 ms. A single node doesn't: nobody else
+    /// votes, and no other broker can fall silent.
     pub fn needs_ticks(&self) -> bool {
         let status = self.quorum.status();
         status.voters.len() != 1 || !status.learners.is_empty() || !self.is_active() || self.sessions.has_others()
@@ -199,14 +199,14 @@ impl Controller {
         self.failover.tick(&mut self.quorum, &self.detector);
     }
 
-    /// Does everything that is possible now: commits and applies, decides on waiting requests, and fences silent brokers. After an
-    /// error the controller must not be used any more.
+    /// Does everything that is possible now: commits and applies, decides on waiting requests, and fences silent
+    /// brokers. After an error the controller must not be used any more.
     pub fn work(&mut self, now: Now) -> Result<Effects, ControllerError> {
         self.work_briefly(now, usize::MAX)
     }
 
-    /// Works like [`Controller::work`], but makes at most `decisions_max` decisions that can wait: those for clients, and the upkeep.
-    /// Between two calls the owner can send messages and take heartbeats.
+    /// Works like [`Controller::work`], but makes at most `decisions_max` decisions that can wait: those for clients,
+    /// and the upkeep. Between two calls the owner can send messages and take heartbeats.
     pub fn work_briefly(&mut self, now: Now, mut decisions_max: usize) -> Result<Effects, ControllerError> {
         let mut effects = Effects::default();
         self.failover.advance(&mut self.quorum, &self.detector, now.monotonic);
@@ -312,7 +312,8 @@ impl Controller {
         }
     }
 
-    /// Makes the next decision on which the availability of partitions depends. Returns `false` if there is nothing to decide.
+    /// Makes the next decision on which the availability of partitions depends. Returns `false` if there is nothing to
+    /// decide.
     fn decide_urgent(&mut self, effects: &mut Effects, now: Now) -> bool {
         // Failed brokers go first, so that no later decision elects one of them.
         if let Some((id, epoch)) = self.sessions.expired(&self.quorum.image(), now.monotonic) {
@@ -363,7 +364,8 @@ impl Controller {
         }
     }
 
-    /// Writes the members of the quorum to the log if it names others. Brokers of Apache Kafka find the active controller by them.
+    /// Writes the members of the quorum to the log if it names others. Brokers of Apache Kafka find the active
+    /// controller by them.
     fn name_voters(&mut self, now: Now) -> Option<LogEnd> {
         let voters = self.named_voters();
         // A readable log that is behind may lack the record which was proposed last.
@@ -375,8 +377,8 @@ impl Controller {
         self.quorum.propose(vec![VotersRecord { version: 0, voters }.into()], now.unix_ms).ok()
     }
 
-    /// Removes the listeners from the registration of an older controller that has left the quorum. Leaders would otherwise count
-    /// replicas by its rules for ever, because no record removes such a registration.
+    /// Removes the listeners from the registration of an older controller that has left the quorum. Leaders would
+    /// otherwise count replicas by its rules for ever, because no record removes such a registration.
     fn retire_registration(&mut self, now: Now) -> Option<LogEnd> {
         let image = self.quorum.image();
         let has_left = |node: BrokerId| {
@@ -390,8 +392,9 @@ impl Controller {
         self.quorum.propose(vec![retired.into()], now.unix_ms).ok()
     }
 
-    /// Returns the members of the quorum as the log names them. A broker of Apache Kafka connects to the listener that its own
-    /// `controller.listener.names` has, which is CONTROLLER by custom. Without a listener of this name, it gets the first one.
+    /// Returns the members of the quorum as the log names them. A broker of Apache Kafka connects to the listener that
+    /// its own `controller.listener.names` has, which is CONTROLLER by custom. Without a listener of this name, it gets
+    /// the first one.
     fn named_voters(&self) -> Vec<Voter> {
         const CUSTOMARY: &str = "CONTROLLER";
         let mut voters = self.quorum.voters();
@@ -403,8 +406,8 @@ impl Controller {
         voters
     }
 
-    /// Decides on a request. Returns the answer to give, and the end of the log that must be committed first; `None` if the
-    /// request changes nothing.
+    /// Decides on a request. Returns the answer to give, and the end of the log that must be committed first; `None` if
+    /// the request changes nothing.
     fn handle(&mut self, request: Request, now: Now) -> Result<(PendingAnswer, Option<LogEnd>), RequestError> {
         let heartbeat = match request {
             Request::Change(mut intent) => {
@@ -439,8 +442,8 @@ impl Controller {
         Ok((PendingAnswer::Heartbeat(heartbeat), end))
     }
 
-    /// Returns whether the process that registered the broker before has ended: its session has expired, or the new process has one
-    /// of its log directories, whose lock only one process can hold.
+    /// Returns whether the process that registered the broker before has ended: its session has expired, or the new
+    /// process has one of its log directories, whose lock only one process can hold.
     fn is_gone(&self, registration: &RegisterBroker, now: Now) -> bool {
         let image = self.quorum.image();
         let has_its_dirs = |known: &Arc<Broker>| known.log_dirs.iter().any(|dir| registration.log_dirs.contains(dir));
@@ -473,8 +476,8 @@ impl Controller {
         Ok((decision.reply, Some(proposed)))
     }
 
-    /// Appends the committed batches to the readable log that it lacks. A failure delays other nodes, but loses nothing: the next
-    /// call tries again.
+    /// Appends the committed batches to the readable log that it lacks. A failure delays other nodes, but loses
+    /// nothing: the next call tries again.
     fn extend_log(&mut self, now: Now) {
         let (end, image) = (self.log.end(), self.quorum.image());
         // After a restart the log can be ahead of the image, until the leader has said how much is committed.
@@ -492,8 +495,8 @@ impl Controller {
         }
     }
 
-    /// Writes a new checkpoint when the log names new members of the quorum. A broker of Apache Kafka that is restarted after it has
-    /// read the checkpoint, but not the log, ends itself if the checkpoint lacks the active controller.
+    /// Writes a new checkpoint when the log names new members of the quorum. A broker of Apache Kafka that is restarted
+    /// after it has read the checkpoint, but not the log, ends itself if the checkpoint lacks the active controller.
     fn renew_checkpoint(&mut self, now: Now) {
         let image = self.quorum.image();
         if self.log.has_new_voters() && self.log.end() == image.end() {
@@ -508,8 +511,8 @@ impl Controller {
         checkpoint::encode(image, &self.named_voters(), now.unix_ms)
     }
 
-    /// Replaces the applied entries of the quorum's journal by a snapshot, once the readable log has them on disk with a
-    /// checkpoint of its own.
+    /// Replaces the applied entries of the quorum's journal by a snapshot, once the readable log has them on disk with
+    /// a checkpoint of its own.
     fn compact(&mut self, now: Now) -> Result<(), ControllerError> {
         let image = self.quorum.image();
         // The journal is the only other copy of these batches, so the log is durable before the journal drops them.

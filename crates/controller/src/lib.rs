@@ -1,12 +1,12 @@
-//! The controller of a node: it decides on changes of the cluster metadata, commits them through the quorum, and keeps the log of
-//! all decisions for other nodes to read.
+//! The controller of a node: it decides on changes of the cluster metadata, commits them through the quorum, and keeps
+//! the log of all decisions for other nodes to read.
 //!
-//! A [`Controller`] is synchronous and has no threads, timers or sockets. Its owner passes it requests, messages from other
-//! controllers and the time, then calls [`Controller::work`] and carries out the returned [`Effects`]. The broker does that on a
-//! thread of its own, and the simulator in a loop.
+//! A [`Controller`] is synchronous and has no threads, timers or sockets. Its owner passes it requests, messages from
+//! other controllers and the time, then calls [`Controller::work`] and carries out the returned [`Effects`]. The broker
+//! does that on a thread of its own, and the simulator in a loop.
 //!
-//! Every voter of the quorum has a controller. One of them is active: it leads the quorum, has applied all earlier decisions, and
-//! alone decides. A single node is its own active controller, and commits a decision with one sync.
+//! Every voter of the quorum has a controller. One of them is active: it leads the quorum, has applied all earlier
+//! decisions, and alone decides. A single node is its own active controller, and commits a decision with one sync.
 //!
 //! | module | content |
 //! |---|---|

@@ -5,12 +5,12 @@
 //! __cluster_metadata-0/00000000000000004711-0000000003.checkpoint   the metadata at offset 4711, whose last epoch is 3
 //! ```
 //!
-//! The quorum's journal is the durable truth, and this log can be made again from it. So no decision waits until the log is on
-//! disk, and a start drops the end of the log if a power failure has damaged it. Only committed batches enter, so nothing is ever
-//! truncated while nodes read.
+//! The quorum's journal is the durable truth, and this log can be made again from it. So no decision waits until the
+//! log is on disk, and a start drops the end of the log if a power failure has damaged it. Only committed batches
+//! enter, so nothing is ever truncated while nodes read.
 //!
-//! A checkpoint begins a new segment. The segments since the previous checkpoint stay, so that a node which is a little behind can
-//! go on without a checkpoint.
+//! A checkpoint begins a new segment. The segments since the previous checkpoint stay, so that a node which is a little
+//! behind can go on without a checkpoint.
 
 mod file_names;
 mod load;
@@ -38,17 +38,17 @@ pub struct MetadataLog {
     has_new_names: bool,
 }
 
-/// A reader of the readable metadata log, for any thread. Clones read the same log. The default reads an empty log, that of a node
-/// without a controller.
+/// A reader of the readable metadata log, for any thread. Clones read the same log. The default reads an empty log,
+/// that of a node without a controller.
 #[derive(Debug, Clone, Default)]
 pub struct MetadataLogReader {
     retained: Arc<Mutex<RetainedSegments>>,
 }
 
 impl MetadataLog {
-    /// Opens the log in `parent`, or creates it. Drops a damaged end. `last` is the end of all committed batches, if the quorum knows
-    /// that already. A log that ends after `last` belongs to another state of the quorum; its directory is then renamed and kept,
-    /// and a new log begins.
+    /// Opens the log in `parent`, or creates it. Drops a damaged end. `last` is the end of all committed batches, if
+    /// the quorum knows that already. A log that ends after `last` belongs to another state of the quorum; its
+    /// directory is then renamed and kept, and a new log begins.
     pub fn open(disk: &Disk, parent: &Path, last: Option<LogEnd>) -> io::Result<MetadataLog> {
         let dir = parent.join(DIR);
         disk.create_dir_all(&dir)?;
@@ -119,9 +119,9 @@ impl MetadataLog {
         self.lock().has_new_voters()
     }
 
-    /// Stores a checkpoint of the metadata at `end`, in the format of [`metadata::checkpoint`], and begins a new segment there.
-    /// Removes what lies before the previous checkpoint. If the log doesn't end at `end`, it continues there, and only nodes that
-    /// read the checkpoint can follow.
+    /// Stores a checkpoint of the metadata at `end`, in the format of [`metadata::checkpoint`], and begins a new
+    /// segment there. Removes what lies before the previous checkpoint. If the log doesn't end at `end`, it continues
+    /// there, and only nodes that read the checkpoint can follow.
     pub fn begin_at(&mut self, end: LogEnd, checkpoint: &[u8]) -> io::Result<()> {
         let path = file_names::checkpoint_path(&self.dir, end);
         // The checkpoint is durable before any file that it replaces is removed.
@@ -211,8 +211,8 @@ impl MetadataLogReader {
         lock(&self.retained).locate(offset, epoch)
     }
 
-    /// Returns whole batches from the one that holds `from` on, about `max_bytes` of them and at least one; `None` at the end of
-    /// the log.
+    /// Returns whole batches from the one that holds `from` on, about `max_bytes` of them and at least one; `None` at
+    /// the end of the log.
     pub fn read(&self, from: Offset, max_bytes: u32) -> Option<FileSlice> {
         lock(&self.retained).read(from, max_bytes)
     }

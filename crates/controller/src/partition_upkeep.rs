@@ -23,13 +23,16 @@ const RAISES_MAX: usize = 16;
 /// The settings of the changes that a controller makes by itself.
 #[derive(Debug, Clone, Default)]
 pub struct PartitionUpkeepOptions {
-    /// The time between two searches for partitions whose leader isn't the preferred replica; `None` to leave these as they are.
+    /// The time between two searches for partitions whose leader isn't the preferred replica; `None` to leave these as
+    /// they are.
     pub balance_interval: Option<Duration>,
     /// `true` if a broker that was away gets its leaderships back within seconds, instead of at the next search.
     pub returns_leaders: bool,
-    /// `true` if other replicas take over from a node that is silent for two seconds, instead of at the end of its session.
+    /// `true` if other replicas take over from a node that is silent for two seconds, instead of at the end of its
+    /// session.
     pub suspects_silent: bool,
-    /// The topics that get more replicas as brokers join, each with the number of replicas that its partitions shall have.
+    /// The topics that get more replicas as brokers join, each with the number of replicas that its partitions shall
+    /// have.
     pub raised: Vec<(Arc<str>, usize)>,
     /// `true` if the settings of the node let these topics get `min.insync.replicas=2` with their third replica.
     pub chooses_min_in_sync: bool,
@@ -72,7 +75,8 @@ impl PartitionUpkeep {
         !self.due.is_empty() || now >= self.next_look
     }
 
-    /// Begins the work of a new active controller. Brokers that were fenced with the old one get time to return before leaderships move.
+    /// Begins the work of a new active controller. Brokers that were fenced with the old one get time to return before
+    /// leaderships move.
     pub fn begin(&mut self, now: Duration) {
         self.due.clear();
         self.failback.owe_all();
@@ -116,7 +120,8 @@ impl PartitionUpkeep {
         if let Some(interval) = self.options.balance_interval.filter(|_| now >= self.next_balance) {
             self.next_balance = now + interval;
             self.owed.clear();
-            // Only steady brokers get leaderships, so that one which fails again and again doesn't take its partitions down each time.
+            // Only steady brokers get leaderships, so that one which fails again and again doesn't take its partitions
+            // down each time.
             self.prefer(image, &self.failback.steady(now).collect());
         } else if self.options.returns_leaders {
             let is_self_healing = |id: &BrokerId| image.broker(*id).is_some_and(|broker| broker.is_self_healing());

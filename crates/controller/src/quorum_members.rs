@@ -1,4 +1,5 @@
-//! Changes the members of the quorum: those that somebody asked for, and those that [`voter_selection`] finds necessary.
+//! Changes the members of the quorum: those that somebody asked for, and those that [`voter_selection`] finds
+//! necessary.
 //!
 //! A node that joins the cluster first replicates the metadata log without a vote. Each change of the voters follows a
 //! roll call, so that it counts only on members that answer at that moment.
@@ -277,7 +278,8 @@ fn moved(status: &QuorumStatus, quorum: &Quorum) -> Option<MembershipChange> {
     })
 }
 
-/// Returns the removal of the learner that the new member in `change` replaces: the same node with the directory that it lost.
+/// Returns the removal of the learner that the new member in `change` replaces: the same node with the directory that
+/// it lost.
 fn replaced(change: &MembershipChange, status: &QuorumStatus) -> Option<MembershipChange> {
     let MembershipChange::AddLearner(new) = change else { return None };
     let old =

@@ -1,6 +1,7 @@
 //! Remembers the logs that brokers have reported for partitions without a leader, until an election has used them.
 //!
-//! The reports are soft state. A broker repeats its report while the partition has no leader, so a new active controller soon has them.
+//! The reports are soft state. A broker repeats its report while the partition has no leader, so a new active
+//! controller soon has them.
 
 use metadata::decide::{ReplicaLog, ReplicaLogs};
 use metadata::{Image, Intent, LogEnd};
@@ -15,8 +16,8 @@ pub struct ReportedReplicaLogs {
 }
 
 impl ReportedReplicaLogs {
-    /// Gives an intent that elects leaders the logs that were reported before, and remembers those that it brings. `is_alive` returns
-    /// whether a broker sends heartbeats.
+    /// Gives an intent that elects leaders the logs that were reported before, and remembers those that it brings.
+    /// `is_alive` returns whether a broker sends heartbeats.
     pub fn complete(&mut self, intent: &mut Intent, image: &Image, is_alive: impl Fn(BrokerId) -> bool) {
         match intent {
             Intent::RecoverPartitions(recovery) => {

@@ -37,8 +37,8 @@ pub enum RequestError {
     /// The request contradicts the cluster metadata or the rules for it.
     #[error(transparent)]
     Refusal(#[from] Refusal),
-    /// The controller is not the active one, or stopped being it before the change was committed. The change may still take
-    /// effect.
+    /// The controller is not the active one, or stopped being it before the change was committed. The change may still
+    /// take effect.
     #[error("this node is not the active controller")]
     NotController,
     /// The disk has no space for the metadata log. Deletions usually still work.

@@ -1,6 +1,9 @@
 //! The group coordinators of this node: they keep the state of consumer groups as records in `__consumer_offsets`.
 //!
-//! The hash of a group's name selects a partition of that topic, and the leader of the partition coordinates the group. Crate `coordinator` decides, and [`crate::shards`] loads, writes and commits. This module adds what only groups need: settings that change at run time, changes of topics, metrics, and a wait for members to leave when the node stops.
+//! The hash of a group's name selects a partition of that topic, and the leader of the partition coordinates the group.
+//! Crate `coordinator` decides, and [`crate::shards`] loads, writes and commits. This module adds what only groups
+//! need: settings that change at run time, changes of topics, metrics, and a wait for members to leave when the node
+//! stops.
 
 mod member_departures;
 
@@ -84,8 +87,8 @@ pub struct GroupCoordinatorThreads {
 }
 
 impl GroupCoordinatorThreads {
-    /// Starts the thread that runs the timers of groups. The threads of `pool` load groups from `__consumer_offsets`; they live
-    /// until [`GroupCoordinatorThreads::stop`].
+    /// Starts the thread that runs the timers of groups. The threads of `pool` load groups from `__consumer_offsets`;
+    /// they live until [`GroupCoordinatorThreads::stop`].
     ///
     /// # Errors
     /// The operating system refuses another thread.
@@ -98,8 +101,8 @@ impl GroupCoordinatorThreads {
         Ok(GroupCoordinatorThreads { coordinators: Arc::clone(coordinators), thread, pool })
     }
 
-    /// Waits up to two seconds for group members to leave, so the node must keep serving requests until this returns. Then
-    /// waiting group requests fail with NOT_COORDINATOR, and the threads end.
+    /// Waits up to two seconds for group members to leave, so the node must keep serving requests until this returns.
+    /// Then waiting group requests fail with NOT_COORDINATOR, and the threads end.
     pub fn stop(self) {
         let GroupCoordinators { shards, departures, .. } = &*self.coordinators;
         // Members can leave only while their shards are in service.
@@ -138,8 +141,8 @@ impl GroupCoordinators {
         self.shards.shard_of(group)
     }
 
-    /// Returns the partition of `__consumer_offsets` that stores the group with this name, whichever broker leads it; `None` while
-    /// the topic doesn't exist.
+    /// Returns the partition of `__consumer_offsets` that stores the group with this name, whichever broker leads it;
+    /// `None` while the topic doesn't exist.
     pub fn partition_of(&self, group: &str) -> Option<PartitionIndex> {
         self.shards.partition_of(group)
     }
@@ -175,7 +178,8 @@ impl GroupCoordinators {
         counts
     }
 
-    /// Adapts the shards to a new view of the cluster: opens and unloads shards, changes settings, and removes the offsets of deleted topics. The thread `hosting` calls it after it has published `next` in place of `before`.
+    /// Adapts the shards to a new view of the cluster: opens and unloads shards, changes settings, and removes the
+    /// offsets of deleted topics. The thread `hosting` calls it after it has published `next` in place of `before`.
     pub fn published(&self, before: &View, next: &View) {
         self.shards.host(next.topic(OFFSETS_TOPIC));
         // After `host`, because the limit on records comes from the partition of a shard.
@@ -224,14 +228,14 @@ impl GroupCoordinators {
     }
 }
 
-/// Does the work of a shard whose timer has expired, such as the removal of members whose session is over. After a panic only
-/// this shard loses its state and loads it again.
+/// Does the work of a shard whose timer has expired, such as the removal of members whose session is over. After a
+/// panic only this shard loses its state and loads it again.
 fn on_timer(shard: &Arc<HostedShard>) {
     shard.contain_panic(HostedShard::timer_expired);
 }
 
-/// The topics that were created, deleted or got more partitions between two images of the cluster metadata. Consumer groups must
-/// react to them.
+/// The topics that were created, deleted or got more partitions between two images of the cluster metadata. Consumer
+/// groups must react to them.
 #[derive(Default)]
 struct TopicChanges {
     deleted: Vec<DeletedTopic>,

@@ -1,6 +1,9 @@
-//! Runs the state machines of crate `coordinator` on the partitions of Kafka's internal topics, as Kafka's `CoordinatorRuntime` does.
+//! Runs the state machines of crate `coordinator` on the partitions of Kafka's internal topics, as Kafka's
+//! `CoordinatorRuntime` does.
 //!
-//! [`shards`] has what all coordinators share: it replays a partition into a state, appends the records of each step, and holds a response back until its records are committed. [`groups`] and [`transactions`] are the two kinds of coordinators.
+//! [`shards`] has what all coordinators share: it replays a partition into a state, appends the records of each step,
+//! and holds a response back until its records are committed. [`groups`] and [`transactions`] are the two kinds of
+//! coordinators.
 
 pub mod groups;
 pub mod shards;

@@ -1,6 +1,8 @@
 //! Shards: partitions of an internal topic with the state that their records describe, for any kind of coordinator.
 //!
-//! A node loads a shard when it begins to lead the partition, and drops it when another broker does. A request locks the shard on the thread of its connection, takes a *step* (one change of the state), and appends the records of the step before it unlocks the shard. The response leaves when the records that it depends on are committed.
+//! A node loads a shard when it begins to lead the partition, and drops it when another broker does. A request locks
+//! the shard on the thread of its connection, takes a *step* (one change of the state), and appends the records of the
+//! step before it unlocks the shard. The response leaves when the records that it depends on are committed.
 //!
 //! - `hosted_shards` has the shards of one topic, and `shard` one of them.
 //! - `handler_interface` is what request handlers call. They wait with `pending_commit` and `response_slot`.

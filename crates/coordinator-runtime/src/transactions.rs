@@ -1,11 +1,14 @@
 //! The transaction coordinators of this node, and what this node does for those of others.
 //!
-//! The hash of a transactional id selects a partition of `__transaction_state`, whose leader coordinates the transactions of the id. It keeps them in [`crate::shards`], as a group coordinator keeps its groups. Crate `coordinator` decides without I/O.
+//! The hash of a transactional id selects a partition of `__transaction_state`, whose leader coordinates the
+//! transactions of the id. It keeps them in [`crate::shards`], as a group coordinator keeps its groups. Crate
+//! `coordinator` decides without I/O.
 //!
 //! - `thread` creates the coordinators, and starts and stops their threads.
 //! - `verification` asks the coordinator of a producer before the first batch of a transaction enters a partition.
 //! - `state_changes` changes a transactional id for a request, and waits until the change is committed.
-//! - `completion` ends the transactions whose result is decided: all their partitions get a marker. `completion_queue` has the shards with such transactions, and `markers` writes to the partitions of this node.
+//! - `completion` ends the transactions whose result is decided: all their partitions get a marker. `completion_queue`
+//!   has the shards with such transactions, and `markers` writes to the partitions of this node.
 
 mod completion;
 mod completion_queue;
@@ -45,7 +48,8 @@ pub struct TransactionCoordinators {
     groups: Arc<GroupCoordinators>,
     /// The connections for verifications at the coordinators on other brokers.
     verification_connections: ProducerConnections,
-    /// The connections for markers. A verification waits for the markers of the previous transaction, and a broker handles the requests of a connection in order. So no marker may follow a verification on its connection.
+    /// The connections for markers. A verification waits for the markers of the previous transaction, and a broker
+    /// handles the requests of a connection in order. So no marker may follow a verification on its connection.
     marker_connections: ProducerConnections,
     published: Arc<ArcSwap<View>>,
     config: TransactionsConfig,
@@ -65,7 +69,8 @@ impl TransactionCoordinators {
         self.shards.shard_of(transactional_id)
     }
 
-    /// Returns the partition of `__transaction_state` that stores a transactional id; `None` while the topic doesn't exist.
+    /// Returns the partition of `__transaction_state` that stores a transactional id; `None` while the topic doesn't
+    /// exist.
     pub fn partition_of(&self, transactional_id: &str) -> Option<PartitionIndex> {
         self.shards.partition_of(transactional_id)
     }

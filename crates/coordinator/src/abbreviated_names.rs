@@ -3,8 +3,8 @@
 /// The maximum number of characters that an error message repeats of a name.
 const ABBREVIATED_CHARS_MAX: usize = 256;
 
-/// Returns the first 256 characters of `name`, for use in an error message. A message that contains a name in full could exceed
-/// 32,767 bytes, the longest string of the protocol.
+/// Returns the first 256 characters of `name`, for use in an error message. A message that contains a name in full
+/// could exceed 32,767 bytes, the longest string of the protocol.
 pub(crate) fn abbreviated(name: &str) -> &str {
     match name.char_indices().nth(ABBREVIATED_CHARS_MAX) {
         Some((end, _)) => &name[..end],

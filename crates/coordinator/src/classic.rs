@@ -32,8 +32,8 @@ pub use self::describe::{DescribedGroup, DescribedMember};
 
 impl Shard {
     /// Adds a client to a classic or consumer group, or lets a member rejoin it (JoinGroup). The response is a
-    /// [`crate::Response::Join`]. It is added to `step`, or to the step of a later request or timer, by which all members have
-    /// joined.
+    /// [`crate::Response::Join`]. It is added to `step`, or to the step of a later request or timer, by which all
+    /// members have joined.
     pub fn join_group(
         &mut self,
         step: &mut CoordinatorStep<'_>,
@@ -73,8 +73,8 @@ impl Shard {
         Ok(())
     }
 
-    /// Creates the group that `request` joins if there is none. Returns whether the group is new. Only a request without a member
-    /// id creates a group; the new group also replaces a consumer group without members.
+    /// Creates the group that `request` joins if there is none. Returns whether the group is new. Only a request
+    /// without a member id creates a group; the new group also replaces a consumer group without members.
     fn group_to_join(
         &mut self,
         step: &mut CoordinatorStep<'_>,
@@ -103,8 +103,8 @@ impl Shard {
         Ok(true)
     }
 
-    /// Responds to a member's SyncGroup request with its assignment. The response is a [`crate::Response::Sync`]. It is added to
-    /// `step`, or to the step of the later request with which the group's leader sends the assignments.
+    /// Responds to a member's SyncGroup request with its assignment. The response is a [`crate::Response::Sync`]. It is
+    /// added to `step`, or to the step of the later request with which the group's leader sends the assignments.
     pub fn sync_group(
         &mut self,
         step: &mut CoordinatorStep<'_>,
@@ -124,8 +124,8 @@ impl Shard {
         }
     }
 
-    /// Restarts the session of a member after its Heartbeat. Returns the error code of the response: `REBALANCE_IN_PROGRESS` if
-    /// the member must rejoin.
+    /// Restarts the session of a member after its Heartbeat. Returns the error code of the response:
+    /// `REBALANCE_IN_PROGRESS` if the member must rejoin.
     pub fn heartbeat(&mut self, step: &mut CoordinatorStep<'_>, request: &HeartbeatRequest<'_>) -> ErrorCode {
         if let Some(mut context) = self.classic_context(step, request.group_id) {
             return context.heartbeat(request);
@@ -136,8 +136,8 @@ impl Shard {
         }
     }
 
-    /// Removes the members that a LeaveGroup request names from their group. Until version 2 a request names a single member,
-    /// whose error becomes the error of the response.
+    /// Removes the members that a LeaveGroup request names from their group. Until version 2 a request names a single
+    /// member, whose error becomes the error of the response.
     pub fn leave_group(
         &mut self,
         step: &mut CoordinatorStep<'_>,
@@ -180,8 +180,8 @@ impl Shard {
         }
     }
 
-    /// Checks that the sender of an OffsetCommit may commit offsets in a classic group. The commit of a member restarts its
-    /// session.
+    /// Checks that the sender of an OffsetCommit may commit offsets in a classic group. The commit of a member restarts
+    /// its session.
     ///
     /// # Errors
     /// Those of [`ClassicGroup::validate_offset_commit`].
@@ -197,8 +197,9 @@ impl Shard {
             .map_or(Ok(()), |mut context| context.commit(member_id, instance_id, generation))
     }
 
-    /// Removes a classic group that becomes a consumer group (KIP-848) and returns it. Its record gets a tombstone, its timers
-    /// stop, and members with a parked request receive REBALANCE_IN_PROGRESS. Returns `None` if `group` is not a classic group.
+    /// Removes a classic group that becomes a consumer group (KIP-848) and returns it. Its record gets a tombstone, its
+    /// timers stop, and members with a parked request receive REBALANCE_IN_PROGRESS. Returns `None` if `group` is not a
+    /// classic group.
     pub(crate) fn take_classic_group(&mut self, step: &mut CoordinatorStep<'_>, group: &str) -> Option<ClassicGroup> {
         let mut context = self.classic_context(step, group)?;
         // Before the group is gone: each parked request needs its response.
@@ -211,8 +212,8 @@ impl Shard {
         }
     }
 
-    /// Replaces a consumer group by the classic group that it becomes (KIP-848): writes the group, starts the sessions of its
-    /// members, and begins a rebalance if `rebalance` gives a cause.
+    /// Replaces a consumer group by the classic group that it becomes (KIP-848): writes the group, starts the sessions
+    /// of its members, and begins a rebalance if `rebalance` gives a cause.
     pub(crate) fn put_classic_group(
         &mut self,
         step: &mut CoordinatorStep<'_>,
@@ -299,8 +300,8 @@ fn error_of_no_group(group: &str) -> ErrorCode {
     if group.is_empty() { ErrorCode::INVALID_GROUP_ID } else { ErrorCode::UNKNOWN_MEMBER_ID }
 }
 
-/// Returns the record that is written to `__consumer_offsets` for a new classic group, which has no members yet. `now` is in
-/// milliseconds since 1970.
+/// Returns the record that is written to `__consumer_offsets` for a new classic group, which has no members yet. `now`
+/// is in milliseconds since 1970.
 fn first_record(name: &Arc<str>, now: i64) -> Record {
     Record::GroupMetadata {
         group: Arc::clone(name),

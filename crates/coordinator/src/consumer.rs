@@ -1,8 +1,9 @@
 //! Consumer groups (KIP-848): the coordinator assigns the partitions, and each member reconciles by itself.
 //!
-//! Each change of the members or their subscriptions raises the group epoch. The coordinator computes a target assignment for the
-//! new epoch. Each member then moves to its target by heartbeats: first it revokes the partitions that are no longer in its
-//! target, then it gets those that no other member owns any more. Only [`ConsumerGroup::replay`] changes durable state.
+//! Each change of the members or their subscriptions raises the group epoch. The coordinator computes a target
+//! assignment for the new epoch. Each member then moves to its target by heartbeats: first it revokes the partitions
+//! that are no longer in its target, then it gets those that no other member owns any more. Only
+//! [`ConsumerGroup::replay`] changes durable state.
 
 mod classic_members;
 mod context;
@@ -37,8 +38,8 @@ pub use describe::{DescribedConsumerGroup, DescribedConsumerMember};
 pub use response::ConsumerHeartbeatResponse;
 
 impl Shard {
-    /// Adds, updates or removes a member of a consumer group after its heartbeat (ConsumerGroupHeartbeat). The response contains
-    /// the member's epoch, and its assignment if that has changed.
+    /// Adds, updates or removes a member of a consumer group after its heartbeat (ConsumerGroupHeartbeat). The response
+    /// contains the member's epoch, and its assignment if that has changed.
     pub fn consumer_group_heartbeat(
         &mut self,
         step: &mut CoordinatorStep<'_>,
@@ -75,8 +76,8 @@ impl Shard {
         }
     }
 
-    /// Marks the consumer groups that subscribe to the topics in `names`, which have changed. The next heartbeat in such a group
-    /// raises the group epoch if the partitions of the topics differ from before.
+    /// Marks the consumer groups that subscribe to the topics in `names`, which have changed. The next heartbeat in
+    /// such a group raises the group epoch if the partitions of the topics differ from before.
     pub fn topics_changed(&mut self, names: &BTreeSet<Arc<str>>) {
         for group in self.groups.values_mut() {
             if let Group::Consumer(group) = group {
@@ -98,8 +99,8 @@ impl Shard {
         }
         match self.groups.get_mut(id) {
             Some(Group::Consumer(group)) => group.replay(record),
-            // Tombstones create no group. A classic group of the same name was replaced by this consumer group, so its remains
-            // can go.
+            // Tombstones create no group. A classic group of the same name was replaced by this consumer group, so its
+            // remains can go.
             _ if replay::is_tombstone(record) => {}
             _ => {
                 let mut group = ConsumerGroup::new(Arc::clone(id));

@@ -5,7 +5,8 @@
 
 use wire::{Array, DecodeError, Message, Reader, Writer};
 
-/// The protocol type of classic groups whose members are consumers and exchange subscriptions in Kafka's consumer format.
+/// The protocol type of classic groups whose members are consumers and exchange subscriptions in Kafka's consumer
+/// format.
 pub const PROTOCOL_TYPE: &str = "consumer";
 
 /// The highest version of a consumer's subscription and assignment that this crate knows.
@@ -78,8 +79,8 @@ impl<'a> Subscription<'a> {
 }
 
 impl<'a> Assignment<'a> {
-    /// Decodes a consumer's assignment. Also returns its version, 3 at most. Empty input means no partitions: a member gets it if
-    /// the leader assigned nothing to it.
+    /// Decodes a consumer's assignment. Also returns its version, 3 at most. Empty input means no partitions: a member
+    /// gets it if the leader assigned nothing to it.
     ///
     /// # Errors
     /// The version is negative, or the bytes do not match it.

@@ -12,10 +12,11 @@ use record::Timestamp;
 
 /// The maximum number of events in the history of a group.
 pub const ENTRIES_MAX: usize = 256;
-/// The number of events about the course of rebalances, such as joins and assignments, that a full history keeps. If a full
-/// history has more of them, a new event replaces the oldest of these, otherwise the oldest event of all.
+/// The number of events about the course of rebalances, such as joins and assignments, that a full history keeps. If a
+/// full history has more of them, a new event replaces the oldest of these, otherwise the oldest event of all.
 pub const DETAILS_KEPT: usize = 64;
-/// The maximum number of groups whose events one shard keeps. A new group replaces the one whose newest event is the oldest.
+/// The maximum number of groups whose events one shard keeps. A new group replaces the one whose newest event is the
+/// oldest.
 pub const GROUPS_MAX: usize = 1_000;
 
 /// The maximum length in bytes of a text from a client in the history; the rest is cut off.
@@ -207,7 +208,8 @@ impl GroupHistories {
 }
 
 impl GroupEvent {
-    /// Returns whether the event describes the course of a rebalance, such as a join or an assignment, rather than its cause.
+    /// Returns whether the event describes the course of a rebalance, such as a join or an assignment, rather than its
+    /// cause.
     fn is_detail(&self) -> bool {
         match self {
             GroupEvent::Joined { .. }
@@ -222,8 +224,8 @@ impl GroupEvent {
         }
     }
 
-    /// Cuts the texts in the event that clients chose to [`TEXT_BYTES_MAX`] bytes. Member ids are among them, because they begin
-    /// with such a text.
+    /// Cuts the texts in the event that clients chose to [`TEXT_BYTES_MAX`] bytes. Member ids are among them, because
+    /// they begin with such a text.
     fn shorten(&mut self) {
         match self {
             GroupEvent::Joined { member, instance, client_id, client_host, reason } => {
@@ -265,8 +267,8 @@ fn shorten(text: &mut Arc<str>) {
     }
 }
 
-/// Returns the beginning of a text that is longer than [`TEXT_BYTES_MAX`] bytes, cut between two characters; `None` for other
-/// texts.
+/// Returns the beginning of a text that is longer than [`TEXT_BYTES_MAX`] bytes, cut between two characters; `None` for
+/// other texts.
 fn too_long(text: &str) -> Option<&str> {
     (text.len() > TEXT_BYTES_MAX).then(|| &text[..text.floor_char_boundary(TEXT_BYTES_MAX)])
 }

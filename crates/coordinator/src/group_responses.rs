@@ -4,13 +4,13 @@ use std::sync::Arc;
 
 use wire::ErrorCode;
 
-/// The number that identifies a JoinGroup or SyncGroup request until its response. Each request gets exactly one [`Response`], at
-/// once or when a later request or timer produces it.
+/// The number that identifies a JoinGroup or SyncGroup request until its response. Each request gets exactly one
+/// [`Response`], at once or when a later request or timer produces it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RequestTicket(pub u64);
 
-/// The response to a JoinGroup or SyncGroup request, which may be parked until other members have joined or the assignments are
-/// known.
+/// The response to a JoinGroup or SyncGroup request, which may be parked until other members have joined or the
+/// assignments are known.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Response {
     /// The response to JoinGroup, which tells the member its generation.

@@ -4,12 +4,14 @@
 //! The crate is synchronous and deterministic and does no I/O. Time, random ids and the cluster metadata are arguments.
 //!
 //! * A [`Shard`] is the state of one partition of `__consumer_offsets`. Each request is a method of the shard.
-//! * A [`CoordinatorStep`] is the input of one call and collects its effects: [`Record`]s to append, and [`Response`]s to parked requests.
-//!   The caller appends the records of a step as one batch, and sends no response before they are committed.
-//! * [`Shard::replay`] restores all durable state from the records. Offsets and consumer groups change only through it, also
-//!   while the broker runs. A classic group is written as a whole when a generation is complete, as Kafka does. Parked requests
-//!   and timers are lost in a restart.
-//! * If an append fails, the state is ahead of the log. The caller must then drop the shard and replay the log into a new one.
+//! * A [`CoordinatorStep`] is the input of one call and collects its effects: [`Record`]s to append, and [`Response`]s
+//!   to parked requests. The caller appends the records of a step as one batch, and sends no response before they are
+//!   committed.
+//! * [`Shard::replay`] restores all durable state from the records. Offsets and consumer groups change only through it,
+//!   also while the broker runs. A classic group is written as a whole when a generation is complete, as Kafka does.
+//!   Parked requests and timers are lost in a restart.
+//! * If an append fails, the state is ahead of the log. The caller must then drop the shard and replay the log into a
+//!   new one.
 //!
 //! | module | content |
 //! |---|---|

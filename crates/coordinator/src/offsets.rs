@@ -1,7 +1,7 @@
 //! Stores the committed offsets of all groups, and removes those that are deleted or expired.
 //!
-//! Only [`Shard::replay`] changes offsets, with records of type [`Record::OffsetCommit`]. Those of a transaction are pending
-//! until it is committed.
+//! Only [`Shard::replay`] changes offsets, with records of type [`Record::OffsetCommit`]. Those of a transaction are
+//! pending until it is committed.
 
 mod commit;
 mod delete;

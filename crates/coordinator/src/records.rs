@@ -110,8 +110,8 @@ pub struct OffsetCommit {
     pub metadata: Arc<str>,
     /// The time at which the offset was committed, in milliseconds since 1970.
     pub commit_timestamp: i64,
-    /// The time at which the offset expires, in milliseconds since 1970. Clients could choose it until version 4 of OffsetCommit;
-    /// `None` if the broker's retention time decides.
+    /// The time at which the offset expires, in milliseconds since 1970. Clients could choose it until version 4 of
+    /// OffsetCommit; `None` if the broker's retention time decides.
     pub expire_timestamp: Option<i64>,
     /// The id of the topic that the offset belongs to; zero if unknown.
     pub topic_id: TopicId,
@@ -192,7 +192,8 @@ pub struct ConsumerGroupMemberMetadata {
 pub struct ClassicMemberMetadata {
     /// The time without a heartbeat after which the member is removed, in milliseconds.
     pub session_timeout_ms: i32,
-    /// The names of the protocols that the member supports, such as assignors, each with the member's subscription in its format.
+    /// The names of the protocols that the member supports, such as assignors, each with the member's subscription in
+    /// its format.
     pub supported_protocols: Vec<(Arc<str>, Arc<[u8]>)>,
 }
 
@@ -210,7 +211,8 @@ pub struct TargetAssignmentMetadata {
 pub struct CurrentMemberAssignment {
     /// The member epoch, which reaches the group epoch when the member has its target assignment.
     pub member_epoch: i32,
-    /// The member epoch before the current one. Requests may still contain it, because the response with the new one may be lost.
+    /// The member epoch before the current one. Requests may still contain it, because the response with the new one
+    /// may be lost.
     pub previous_member_epoch: i32,
     /// The progress of the member towards its target assignment, as Kafka's number for the state.
     pub state: i8,
@@ -218,8 +220,8 @@ pub struct CurrentMemberAssignment {
     pub assigned: Partitions,
     /// The partitions that the member must give up. It has not yet confirmed that it stopped reading them.
     pub pending_revocation: Partitions,
-    /// The member epochs in which the member got its partitions (KIP-1251). If the epoch of any partition of a topic is unknown,
-    /// the record has no epochs for the topic.
+    /// The member epochs in which the member got its partitions (KIP-1251). If the epoch of any partition of a topic is
+    /// unknown, the record has no epochs for the topic.
     pub epochs: PartitionEpochs,
 }
 
@@ -242,7 +244,8 @@ pub struct ResolvedRegularExpression {
     pub topics: BTreeSet<Arc<str>>,
     /// The index in the metadata log of the last change that the coordinator knew when it computed `topics`.
     pub version: i64,
-    /// The time at which the coordinator computed `topics`, the topics that match the regular expression, in milliseconds since
+    /// The time at which the coordinator computed `topics`, the topics that match the regular expression, in
+    /// milliseconds since
     /// 1970. A later computation with the same result does not change it.
     pub timestamp: i64,
 }

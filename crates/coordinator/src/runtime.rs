@@ -1,4 +1,5 @@
-//! The parts that the coordinators of groups and of transactions share: their interface to the broker, steps and timers.
+//! The parts that the coordinators of groups and of transactions share: their interface to the broker, steps and
+//! timers.
 
 pub(crate) mod producer_identity;
 pub(crate) mod state_machine;

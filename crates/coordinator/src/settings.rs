@@ -15,17 +15,18 @@ pub struct Settings {
     pub initial_rebalance_delay: Duration,
     /// The maximum number of members of a classic group: `group.max.size`.
     pub members_max: usize,
-    /// The maximum length of the text that a client commits with an offset: `offset.metadata.max.bytes`, which Kafka counts in
-    /// UTF-16 code units.
+    /// The maximum length of the text that a client commits with an offset: `offset.metadata.max.bytes`, which Kafka
+    /// counts in UTF-16 code units.
     pub offset_metadata_bytes_max: usize,
-    /// The maximum size in bytes of a batch with one record: `max.message.bytes` of `__consumer_offsets`. Requests that would
-    /// need a larger record are refused.
+    /// The maximum size in bytes of a batch with one record: `max.message.bytes` of `__consumer_offsets`. Requests that
+    /// would need a larger record are refused.
     pub record_bytes_max: usize,
     /// The time after which committed offsets expire that no member needs: `offsets.retention.minutes` (KIP-211).
     pub offsets_retention: Duration,
     /// The time between two searches for expired offsets: `offsets.retention.check.interval.ms`.
     pub offsets_retention_check: Duration,
-    /// `true` if members may use the consumer protocol (KIP-848): `group.coordinator.rebalance.protocols` contains `consumer`.
+    /// `true` if members may use the consumer protocol (KIP-848): `group.coordinator.rebalance.protocols` contains
+    /// `consumer`.
     pub serves_consumer_protocol: bool,
     /// The settings for consumer groups: `group.consumer.*`.
     pub consumer: ConsumerSettings,

@@ -36,8 +36,8 @@ pub(crate) enum Group {
     Consumer(ConsumerGroup),
 }
 
-/// Returns the number of the partition of `__consumer_offsets` that stores a group, by the hash that Java computes of the group's
-/// name. `shards` is the number of partitions.
+/// Returns the number of the partition of `__consumer_offsets` that stores a group, by the hash that Java computes of
+/// the group's name. `shards` is the number of partitions.
 pub fn shard_of(group: &str, shards: i32) -> i32 {
     // Java's `String.hashCode`: brokers of Apache Kafka in the same cluster must find the same partition.
     let hash = group.encode_utf16().fold(0_i32, |hash, unit| hash.wrapping_mul(31).wrapping_add(i32::from(unit)));
@@ -71,15 +71,16 @@ impl Shard {
         }
     }
 
-    /// Creates a shard from the records of its partition of `__consumer_offsets`. The caller must call [`Shard::loaded`] next,
-    /// which starts the timers.
+    /// Creates a shard from the records of its partition of `__consumer_offsets`. The caller must call
+    /// [`Shard::loaded`] next, which starts the timers.
     pub fn rebuild<'r>(settings: Arc<Settings>, records: impl IntoIterator<Item = &'r Record>) -> Shard {
         let mut shard = Shard::new(settings);
         records.into_iter().for_each(|record| shard.replay(record));
         shard
     }
 
-    /// Starts the timers of all groups after the last record of the log was replayed. Each member gets its full session timeout.
+    /// Starts the timers of all groups after the last record of the log was replayed. Each member gets its full session
+    /// timeout.
     pub fn loaded(&mut self, step: &mut CoordinatorStep<'_>) {
         self.offsets.loaded(step.now);
         self.loaded_classic(step);

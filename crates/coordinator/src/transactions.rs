@@ -1,11 +1,11 @@
 //! Coordinates the transactions of producers (KIP-98): which partitions belong to a transaction, and how it ends.
 //!
-//! A [`TransactionalIdStates`] is the state of one partition of `__transaction_state`. Its transactional ids change only through records. A
-//! transaction ends in two steps. First the decision is written, which nothing can take back. When all partitions of the
-//! transaction have a marker, its end is written.
+//! A [`TransactionalIdStates`] is the state of one partition of `__transaction_state`. Its transactional ids change
+//! only through records. A transaction ends in two steps. First the decision is written, which nothing can take back.
+//! When all partitions of the transaction have a marker, its end is written.
 //!
-//! Version 2 of transactions (KIP-890) gives each transaction an epoch of its own. So a late request of one transaction can't
-//! affect the next one.
+//! Version 2 of transactions (KIP-890) gives each transaction an epoch of its own. So a late request of one transaction
+//! can't affect the next one.
 
 mod add_partitions;
 mod end_txn;
@@ -66,7 +66,8 @@ pub struct TransactionalIdStates {
     transactions: BTreeMap<Arc<str>, TransactionalIdEntry>,
     timers: Timers<TransactionTimer>,
     clock: SteadyClock,
-    /// The transactional ids whose transactions were decided since the last call of [`TransactionalIdStates::take_decided`].
+    /// The transactional ids whose transactions were decided since the last call of
+    /// [`TransactionalIdStates::take_decided`].
     decided: Vec<Arc<str>>,
     /// The transactional id with which the search for expired ones continues; `None` between two searches.
     expiry_from: Option<Arc<str>>,
@@ -100,7 +101,8 @@ impl TransactionalIdStates {
         (self.transactions.len(), self.transactions.values().filter(is_open).count())
     }
 
-    /// Writes the state of a transactional id again, without a change. Only the present coordinator can commit that record.
+    /// Writes the state of a transactional id again, without a change. Only the present coordinator can commit that
+    /// record.
     pub fn restate(&mut self, step: &mut TransactionStep<'_>, id: &str) {
         step.write(TransactionRecord { id: id.into(), value: self.get(id).cloned() });
     }
@@ -162,7 +164,8 @@ impl CoordinatorStateMachine for TransactionalIdStates {
                     let left = Duration::from_millis(left.clamp(0, i64::from(timeout_ms)).unsigned_abs());
                     self.timers.set(TransactionTimer::Timeout(Arc::clone(id)), step.now.monotonic + left);
                 }
-                // The decision stands, and the log doesn't say which partitions have their marker. All get one again (KIP-98).
+                // The decision stands, and the log doesn't say which partitions have their marker. All get one again
+                // (KIP-98).
                 TransactionState::PrepareCommit | TransactionState::PrepareAbort => self.decided.push(Arc::clone(id)),
                 _ => {}
             }

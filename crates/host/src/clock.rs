@@ -77,8 +77,8 @@ impl SimClock {
         self.0.wall_ms.fetch_add(passed_ms.cast_signed(), Relaxed);
     }
 
-    /// Sets the wall clock to `wall_ms`, in milliseconds since the Unix epoch, as an administrator or NTP does. The monotonic
-    /// time stays.
+    /// Sets the wall clock to `wall_ms`, in milliseconds since the Unix epoch, as an administrator or NTP does. The
+    /// monotonic time stays.
     pub fn set_wall_ms(&self, wall_ms: i64) {
         self.0.wall_ms.store(wall_ms, Relaxed);
     }

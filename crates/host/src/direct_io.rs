@@ -7,9 +7,11 @@ use crate::disk::{Disk, File};
 use crate::filesystem_types::OpenMode;
 use crate::page_cache;
 
-/// A file that is read from the disk itself (`O_DIRECT`). The page cache stays as it is: nothing enters it, and nothing leaves it.
+/// A file that is read from the disk itself (`O_DIRECT`). The page cache stays as it is: nothing enters it, and nothing
+/// leaves it.
 ///
-/// Some filesystems have no such reads. There, reads go through the page cache, and what they bring into it leaves it at once.
+/// Some filesystems have no such reads. There, reads go through the page cache, and what they bring into it leaves it
+/// at once.
 #[derive(Debug)]
 pub struct DirectFile {
     file: File,
@@ -17,8 +19,8 @@ pub struct DirectFile {
     is_direct: bool,
 }
 
-/// The number of bytes of which positions, lengths and addresses of direct reads must be multiples. It is a page, and no disk has
-/// larger sectors.
+/// The number of bytes of which positions, lengths and addresses of direct reads must be multiples. It is a page, and
+/// no disk has larger sectors.
 const BLOCK: usize = 4096;
 
 impl DirectFile {
@@ -83,8 +85,8 @@ mod tests {
 
     const LEN: u64 = 1 << 20;
 
-    /// Returns the path of a file with `LEN` bytes and a few more, of which only the first 64 KiB are in the page cache. Returns `None` if
-    /// the filesystem keeps files in memory only.
+    /// Returns the path of a file with `LEN` bytes and a few more, of which only the first 64 KiB are in the page
+    /// cache. Returns `None` if the filesystem keeps files in memory only.
     fn half_cold(dir: &Path) -> Option<(std::path::PathBuf, Vec<u8>)> {
         let (path, disk) = (dir.join("file"), Disk::real());
         let content: Vec<u8> = (0..LEN + 100).map(|at| (at % 251) as u8).collect();

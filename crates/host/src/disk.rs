@@ -64,7 +64,8 @@ impl Disk {
     /// Opens the file `path`. `how` decides whether the file may be written, and whether it must exist or is created.
     ///
     /// # Errors
-    /// `NotFound`, `AlreadyExists` (for [`OpenMode::CreateNew`] and [`OpenMode::CreatePrivate`]), and any other error of the system.
+    /// `NotFound`, `AlreadyExists` (for [`OpenMode::CreateNew`] and [`OpenMode::CreatePrivate`]), and any other error
+    /// of the system.
     pub fn open(&self, path: &Path, how: OpenMode) -> io::Result<File> {
         match &self.0 {
             DiskKind::Real => os_filesystem::open(path, how, self.1).map(|file| File::new(FileKind::Real(file))),
@@ -83,7 +84,8 @@ impl Disk {
         }
     }
 
-    /// Creates a directory and its missing parents. Each new entry is durable only after [`Disk::sync_dir`] of its parent.
+    /// Creates a directory and its missing parents. Each new entry is durable only after [`Disk::sync_dir`] of its
+    /// parent.
     pub fn create_dir_all(&self, path: &Path) -> io::Result<()> {
         match &self.0 {
             DiskKind::Real => os_filesystem::create_dir_all(path, self.1),
@@ -142,8 +144,8 @@ impl Disk {
         }
     }
 
-    /// Opens the filesystem that holds the directory `path`, so that [`Filesystem::sync`] can make all later writes to it
-    /// durable.
+    /// Opens the filesystem that holds the directory `path`, so that [`Filesystem::sync`] can make all later writes to
+    /// it durable.
     pub fn open_filesystem(&self, path: &Path) -> io::Result<Filesystem> {
         Ok(Filesystem(match &self.0 {
             DiskKind::Real => FilesystemKind::Real(os_filesystem::open_dir(path)?),
@@ -159,8 +161,8 @@ impl Disk {
         }
     }
 
-    /// Returns a text that identifies the page cache for writes to `path`. As long as the text stays the same, no power failure
-    /// and no unmount has lost writes. Returns `None` if the system can't tell (Linux before 6.8).
+    /// Returns a text that identifies the page cache for writes to `path`. As long as the text stays the same, no power
+    /// failure and no unmount has lost writes. Returns `None` if the system can't tell (Linux before 6.8).
     pub fn cache_identity(&self, path: &Path) -> io::Result<Option<String>> {
         match &self.0 {
             DiskKind::Real => os_filesystem::cache_identity(path),
@@ -168,8 +170,9 @@ impl Disk {
         }
     }
 
-    /// Returns a number that changes if the path names another file or directory, if a file is written or its length changes, or
-    /// if a name in a directory changes. It depends on the filesystem's clock, which may stand still for some milliseconds.
+    /// Returns a number that changes if the path names another file or directory, if a file is written or its length
+    /// changes, or if a name in a directory changes. It depends on the filesystem's clock, which may stand still for
+    /// some milliseconds.
     pub fn fingerprint(&self, path: &Path) -> io::Result<u64> {
         match &self.0 {
             DiskKind::Real => os_filesystem::fingerprint(path),
@@ -201,7 +204,8 @@ impl Disk {
         }
     }
 
-    /// Locks a directory against other processes, Apache Kafka included, with locks on its file `.lock`. Creates the file if it is missing.
+    /// Locks a directory against other processes, Apache Kafka included, with locks on its file `.lock`. Creates the
+    /// file if it is missing.
     ///
     /// # Errors
     /// `WouldBlock` if somebody else holds the lock.
@@ -223,10 +227,11 @@ impl Disk {
         Ok(bytes)
     }
 
-    /// Replaces the content of a file durably and atomically: after a crash it has the old or the new content. Writes a temporary
-    /// file with `.tmp` appended to the name, syncs and renames it, and syncs the directory.
+    /// Replaces the content of a file durably and atomically: after a crash it has the old or the new content. Writes a
+    /// temporary file with `.tmp` appended to the name, syncs and renames it, and syncs the directory.
     ///
-    /// After an error the temporary file may remain, and the next call overwrites it. If there was no room for it, it is removed.
+    /// After an error the temporary file may remain, and the next call overwrites it. If there was no room for it, it
+    /// is removed.
     pub fn write_atomic(&self, path: &Path, bytes: &[u8]) -> io::Result<()> {
         let temporary = temporary_name(path)?;
         self.replace(path, &temporary, bytes).inspect_err(|error| {
@@ -237,7 +242,8 @@ impl Disk {
         })
     }
 
-    /// Replaces the content of a file like [`Disk::write_atomic`], but only the file's owner can open it. Made for private keys.
+    /// Replaces the content of a file like [`Disk::write_atomic`], but only the file's owner can open it. Made for
+    /// private keys.
     pub fn write_private(&self, path: &Path, bytes: &[u8]) -> io::Result<()> {
         let temporary = temporary_name(path)?;
         // A temporary file from an earlier call may be open to others.
@@ -279,9 +285,9 @@ impl Filesystem {
     /// Makes everything durable that was written to the filesystem, names included (`syncfs`).
     ///
     /// # Errors
-    /// Reports each write-back error since [`Disk::open_filesystem`] once, even if another process has already got that error. So
-    /// the filesystem must be opened before the first write. After an error the affected content is in doubt forever, as for
-    /// [`File::sync_data`].
+    /// Reports each write-back error since [`Disk::open_filesystem`] once, even if another process has already got that
+    /// error. So the filesystem must be opened before the first write. After an error the affected content is in doubt
+    /// forever, as for [`File::sync_data`].
     pub fn sync(&self) -> io::Result<()> {
         match &self.0 {
             FilesystemKind::Real(dir) => os_filesystem::sync_filesystem(dir),
@@ -297,8 +303,8 @@ pub struct File {
     misses: Option<CacheMisses>,
 }
 
-/// A counter of the bytes that were not in the page cache when they were to be sent. Several files may add to it. Clones share
-/// the count.
+/// A counter of the bytes that were not in the page cache when they were to be sent. Several files may add to it.
+/// Clones share the count.
 #[derive(Clone, Debug, Default)]
 pub struct CacheMisses(Arc<AtomicU64>);
 
@@ -326,21 +332,22 @@ impl File {
         File { misses: Some(misses.clone()), ..self }
     }
 
-    /// Adds bytes that were to be sent and were not in the page cache to the file's counter, if it has one. Costs one relaxed
-    /// addition.
+    /// Adds bytes that were to be sent and were not in the page cache to the file's counter, if it has one. Costs one
+    /// relaxed addition.
     pub fn count_cache_miss(&self, bytes: u64) {
         if let Some(misses) = &self.misses {
             misses.0.fetch_add(bytes, Relaxed);
         }
     }
 
-    /// Writes all of `bytes` at `position`, with as many system calls as necessary. After an error a part may have been written.
+    /// Writes all of `bytes` at `position`, with as many system calls as necessary. After an error a part may have been
+    /// written.
     pub fn write_all_at(&self, bytes: &[u8], position: u64) -> io::Result<()> {
         self.write_all_vectored_at(&mut [IoSlice::new(bytes)], position)
     }
 
-    /// Writes all slices one after the other at `position`. Makes one system call, or more if the system writes less or there are
-    /// more than 1,024 slices. Uses up the slices. After an error a part may have been written.
+    /// Writes all slices one after the other at `position`. Makes one system call, or more if the system writes less or
+    /// there are more than 1,024 slices. Uses up the slices. After an error a part may have been written.
     pub fn write_all_vectored_at(&self, mut slices: &mut [IoSlice<'_>], mut position: u64) -> io::Result<()> {
         // Skips empty slices, for which a write would return 0 and look like a failure.
         IoSlice::advance_slices(&mut slices, 0);
@@ -365,7 +372,8 @@ impl File {
         }
     }
 
-    /// Reads at most `buffer.len()` bytes at `position`, and returns their number. Returns 0 at or after the end of the file.
+    /// Reads at most `buffer.len()` bytes at `position`, and returns their number. Returns 0 at or after the end of the
+    /// file.
     pub fn read_at(&self, buffer: &mut [u8], position: u64) -> io::Result<usize> {
         loop {
             let read = match &self.kind {
@@ -396,14 +404,15 @@ impl File {
         Ok(())
     }
 
-    /// Returns whether `len` bytes from `position` are in the page cache, so that `sendfile` doesn't wait for the disk. Returns
-    /// `true` if the kernel can't tell (Linux before 6.5).
+    /// Returns whether `len` bytes from `position` are in the page cache, so that `sendfile` doesn't wait for the disk.
+    /// Returns `true` if the kernel can't tell (Linux before 6.5).
     pub fn is_cached(&self, position: u64, len: u64) -> bool {
         self.cached_bytes(position, len).is_none_or(|cached| cached == len)
     }
 
-    /// Returns how many of the `len` bytes from `position` are in the page cache. A missing page counts as a whole. Returns
-    /// `None` if the kernel can't tell (Linux before 6.5), and 0 for a filesystem that keeps its pages elsewhere (overlayfs).
+    /// Returns how many of the `len` bytes from `position` are in the page cache. A missing page counts as a whole.
+    /// Returns `None` if the kernel can't tell (Linux before 6.5), and 0 for a filesystem that keeps its pages
+    /// elsewhere (overlayfs).
     pub fn cached_bytes(&self, position: u64, len: u64) -> Option<u64> {
         match &self.kind {
             FileKind::Real(file) => page_cache::cached_bytes(file.as_fd(), position, len),
@@ -411,16 +420,16 @@ impl File {
         }
     }
 
-    /// Asks the kernel to remove `len` bytes from `position` from the page cache, except for those that are not on disk yet. Only advice:
-    /// without effect on a simulated disk, and an error changes nothing.
+    /// Asks the kernel to remove `len` bytes from `position` from the page cache, except for those that are not on disk
+    /// yet. Only advice: without effect on a simulated disk, and an error changes nothing.
     pub fn forget_cached(&self, position: u64, len: u64) {
         if let FileKind::Real(file) = &self.kind {
             page_cache::forget(file.as_fd(), position, len);
         }
     }
 
-    /// Fills `buffer` from `position` without waiting for the disk. Returns `false` if a part is not in the page cache; `buffer`
-    /// is then partly overwritten. Waits for the disk if the filesystem can't tell.
+    /// Fills `buffer` from `position` without waiting for the disk. Returns `false` if a part is not in the page cache;
+    /// `buffer` is then partly overwritten. Waits for the disk if the filesystem can't tell.
     ///
     /// # Errors
     /// Those of [`File::read_exact_at`].
@@ -441,8 +450,8 @@ impl File {
         }
     }
 
-    /// Returns the time of the last write to the file in milliseconds since the Unix epoch. Returns `None` on a simulated disk,
-    /// which stores no times.
+    /// Returns the time of the last write to the file in milliseconds since the Unix epoch. Returns `None` on a
+    /// simulated disk, which stores no times.
     pub fn modified_ms(&self) -> io::Result<Option<i64>> {
         match &self.kind {
             FileKind::Real(file) => file.modified_ms().map(Some),
@@ -465,7 +474,8 @@ impl File {
 
     /// Makes content and length of the file durable (`fdatasync`). The file's name needs [`Disk::sync_dir`].
     ///
-    /// After an error the content is in doubt forever: the kernel may have dropped it and still report success for the next sync.
+    /// After an error the content is in doubt forever: the kernel may have dropped it and still report success for the
+    /// next sync.
     pub fn sync_data(&self) -> io::Result<()> {
         match &self.kind {
             FileKind::Real(file) => file.sync_data(),
@@ -473,7 +483,8 @@ impl File {
         }
     }
 
-    /// Makes content and all metadata of the file durable (`fsync`). See [`File::sync_data`] for the state after an error.
+    /// Makes content and all metadata of the file durable (`fsync`). See [`File::sync_data`] for the state after an
+    /// error.
     pub fn sync_all(&self) -> io::Result<()> {
         match &self.kind {
             FileKind::Real(file) => file.sync_all(),
@@ -481,8 +492,8 @@ impl File {
         }
     }
 
-    /// Reserves disk space for `len` bytes from `offset` without changing the file's length (`fallocate` with `KEEP_SIZE`).
-    /// Returns `false` if the filesystem doesn't support that.
+    /// Reserves disk space for `len` bytes from `offset` without changing the file's length (`fallocate` with
+    /// `KEEP_SIZE`). Returns `false` if the filesystem doesn't support that.
     ///
     /// # Errors
     /// `StorageFull` if the disk has no such space.
@@ -493,7 +504,8 @@ impl File {
         }
     }
 
-    /// Returns the file's descriptor for `sendfile`. Returns `None` for a simulated file, whose bytes must be read instead.
+    /// Returns the file's descriptor for `sendfile`. Returns `None` for a simulated file, whose bytes must be read
+    /// instead.
     pub fn fd(&self) -> Option<BorrowedFd<'_>> {
         match &self.kind {
             FileKind::Real(file) => Some(file.as_fd()),

@@ -1,5 +1,5 @@
-//! A range of a file, such as the records in the response to a fetch. It can be read or sent even if the file is renamed or
-//! removed.
+//! A range of a file, such as the records in the response to a fetch. It can be read or sent even if the file is
+//! renamed or removed.
 
 use std::io;
 use std::sync::Arc;

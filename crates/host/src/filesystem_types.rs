@@ -24,8 +24,8 @@ pub struct DirEntry {
     pub is_dir: bool,
 }
 
-/// Returns a new fingerprint of a file, mixed from its fingerprint so far, `sum`, and the number `fact`, such as the file's
-/// length (splitmix64).
+/// Returns a new fingerprint of a file, mixed from its fingerprint so far, `sum`, and the number `fact`, such as the
+/// file's length (splitmix64).
 pub(crate) fn mix(sum: u64, fact: u64) -> u64 {
     let mixed = (sum ^ fact).wrapping_add(0x9E37_79B9_7F4A_7C15);
     let mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);

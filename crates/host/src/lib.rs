@@ -5,8 +5,8 @@
 //!                              \--> sim::SimDisk (memory, with a page cache that a power failure loses)
 //! ```
 //!
-//! All other crates use files only through [`Disk`] and [`File`], read the time from [`Clock`], take random numbers from [`Rng`],
-//! and run blocking work on a [`Pool`]. So a whole node can run on simulated ones.
+//! All other crates use files only through [`Disk`] and [`File`], read the time from [`Clock`], take random numbers
+//! from [`Rng`], and run blocking work on a [`Pool`]. So a whole node can run on simulated ones.
 //!
 //! The folder `sim/` has the simulated disk, and `system/` reads what the system reports about itself and this process.
 //!

@@ -30,7 +30,8 @@ impl File {
         Ok(rustix::io::pwritev(&self.0, slices, position)?)
     }
 
-    /// Reads from `position` with one `pread`, which may return less than the buffer holds. Returns the number of bytes.
+    /// Reads from `position` with one `pread`, which may return less than the buffer holds. Returns the number of
+    /// bytes.
     pub(crate) fn read_at(&self, buffer: &mut [u8], position: u64) -> io::Result<usize> {
         self.0.read_at(buffer, position)
     }
@@ -173,8 +174,8 @@ pub(crate) fn open_dir(path: &Path) -> io::Result<OpenDir> {
     fs::OpenOptions::new().read(true).custom_flags(libc::O_DIRECTORY).open(path).map(OpenDir)
 }
 
-/// Makes everything durable that was written to the filesystem of `dir`. `dir` must be opened before the writes: for each open
-/// file the kernel remembers which write-back errors it has reported.
+/// Makes everything durable that was written to the filesystem of `dir`. `dir` must be opened before the writes: for
+/// each open file the kernel remembers which write-back errors it has reported.
 pub(crate) fn sync_filesystem(OpenDir(dir): &OpenDir) -> io::Result<()> {
     Ok(rustix::io::retry_on_intr(|| rustix::fs::syncfs(dir))?)
 }
@@ -191,8 +192,9 @@ fn is_at_least_5_8(release: &str) -> bool {
     (numbers.next(), numbers.next()) >= (Some(5), Some(8))
 }
 
-/// Returns a text with the ids of the boot and of the mount that holds `path`. It changes when the page cache may have lost
-/// writes to `path`, because no two mounts of a boot have the same id. Returns `None` if the system has no such ids.
+/// Returns a text with the ids of the boot and of the mount that holds `path`. It changes when the page cache may have
+/// lost writes to `path`, because no two mounts of a boot have the same id. Returns `None` if the system has no such
+/// ids.
 pub(crate) fn cache_identity(path: &Path) -> io::Result<Option<String>> {
     let unique_mount = StatxFlags::from_bits_retain(STATX_MNT_ID_UNIQUE);
     let stat = match rustix::fs::statx(rustix::fs::CWD, path, AtFlags::empty(), unique_mount) {

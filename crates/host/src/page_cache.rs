@@ -7,9 +7,9 @@ use std::os::fd::{AsRawFd as _, BorrowedFd};
 use rustix::fs::Advice;
 use rustix::io::{Errno, ReadWriteFlags};
 
-/// Returns how many of the `len` bytes from `position` are in the page cache, with one `cachestat` call (Linux 6.5 and later).
-/// Returns `None` if the kernel has no such call. A missing page counts as a whole, so the range is completely cached if and only
-/// if the result is `len`.
+/// Returns how many of the `len` bytes from `position` are in the page cache, with one `cachestat` call (Linux 6.5 and
+/// later). Returns `None` if the kernel has no such call. A missing page counts as a whole, so the range is completely
+/// cached if and only if the result is `len`.
 #[allow(unsafe_code)]
 pub(crate) fn cached_bytes(file: BorrowedFd<'_>, position: u64, len: u64) -> Option<u64> {
     // A length of 0 would mean everything up to the end of the file.
@@ -57,11 +57,11 @@ struct CachestatPages {
     recently_evicted: u64,
 }
 
-/// Fills `buffer` from the page cache with `preadv2`, and repeats the call if it reads less. Returns `false` if a part would have
-/// to come from the disk.
+/// Fills `buffer` from the page cache with `preadv2`, and repeats the call if it reads less. Returns `false` if a part
+/// would have to come from the disk.
 ///
-/// Returns `None` if the system can't tell, and also at the end of the file: Linux 5.9 and 5.10 may return 0 bytes before the end
-/// (see BUGS in the manual of `preadv2`), so only an ordinary read finds the end of a file.
+/// Returns `None` if the system can't tell, and also at the end of the file: Linux 5.9 and 5.10 may return 0 bytes
+/// before the end (see BUGS in the manual of `preadv2`), so only an ordinary read finds the end of a file.
 pub(crate) fn read_cached(file: BorrowedFd<'_>, mut buffer: &mut [u8], mut position: u64) -> Option<bool> {
     while !buffer.is_empty() {
         match rustix::io::preadv2(file, &mut [IoSliceMut::new(buffer)], position, ReadWriteFlags::NOWAIT) {
@@ -87,8 +87,8 @@ mod tests {
 
     const LEN: usize = 1 << 20;
 
-    /// Creates a file in `dir` and removes its content from the page cache. Returns `None` if that is impossible, because the
-    /// filesystem keeps files in memory only, like tmpfs.
+    /// Creates a file in `dir` and removes its content from the page cache. Returns `None` if that is impossible,
+    /// because the filesystem keeps files in memory only, like tmpfs.
     fn cold(dir: &Path) -> Option<File> {
         let path = dir.join("file");
         Disk::real().write_atomic(&path, &vec![7; LEN]).unwrap();
@@ -105,7 +105,8 @@ mod tests {
             testkit::cannot_run("the filesystem keeps files in memory only, or doesn't report its page cache");
         }
         let mut buffer = vec![0; 1000];
-        // Such a read makes the kernel ask the disk, and a fast disk sometimes has the bytes before the kernel would have to wait.
+        // Such a read makes the kernel ask the disk, and a fast disk sometimes has the bytes before the kernel would
+        // have to wait.
         let mut fails = || !cold(dir.path()).unwrap().read_cached_at(&mut buffer, 0).unwrap();
         assert!((0..100).any(|_| fails()));
         let file = cold(dir.path()).unwrap();

@@ -19,7 +19,8 @@ impl Rng {
         Rng(RngKind::Os)
     }
 
-    /// Returns a source whose random bytes follow from `seed` (SplitMix64). For simulations and tests, never for secrets.
+    /// Returns a source whose random bytes follow from `seed` (SplitMix64). For simulations and tests, never for
+    /// secrets.
     pub fn seeded(seed: u64) -> Rng {
         Rng(RngKind::Seeded(Arc::new(AtomicU64::new(seed))))
     }

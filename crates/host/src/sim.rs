@@ -1,8 +1,8 @@
 //! A filesystem in memory, with a page cache that a power failure loses.
 //!
-//! Every change is recorded as a value and applied twice: at once to what programs see, and when a sync covers it to what is
-//! durable. In between it is *pending*. A power failure keeps any subset of the pending changes that the [`CrashModel`] allows.
-//! So a test can enumerate the states in which a crash may leave a disk:
+//! Every change is recorded as a value and applied twice: at once to what programs see, and when a sync covers it to
+//! what is durable. In between it is *pending*. A power failure keeps any subset of the pending changes that the
+//! [`CrashModel`] allows. So a test can enumerate the states in which a crash may leave a disk:
 //!
 //! ```
 //! # use ottla_host as host;
@@ -102,8 +102,8 @@ impl SimDisk {
         self.state().history.len()
     }
 
-    /// Returns the disk as it was after its first `ops` operations, with all pending changes: the state after a process was
-    /// killed then. Open files, locks and faults are not copied.
+    /// Returns the disk as it was after its first `ops` operations, with all pending changes: the state after a process
+    /// was killed then. Open files, locks and faults are not copied.
     pub fn state_after(&self, ops: usize) -> SimDisk {
         let state = self.state();
         let mut cache = state.base.clone();
@@ -131,19 +131,20 @@ impl SimDisk {
         state.history.clear();
     }
 
-    /// Returns the disk that the next process finds if the present one is killed now. The page cache still has the writes that no
-    /// sync has covered.
+    /// Returns the disk that the next process finds if the present one is killed now. The page cache still has the
+    /// writes that no sync has covered.
     pub fn fork_after_process_crash(&self) -> SimDisk {
         SimDisk::from_cache(self.state().cache.clone())
     }
 
-    /// Returns the number of changes that no sync has covered yet. [`SurvivingChanges`] numbers them from 0, the oldest first.
+    /// Returns the number of changes that no sync has covered yet. [`SurvivingChanges`] numbers them from 0, the oldest
+    /// first.
     pub fn pending_count(&self) -> usize {
         self.state().cache.pending().len()
     }
 
-    /// Returns the subsets of pending changes that are worth testing in a power failure: none, all, each change alone, all but
-    /// each change, and `random` random ones with torn writes.
+    /// Returns the subsets of pending changes that are worth testing in a power failure: none, all, each change alone,
+    /// all but each change, and `random` random ones with torn writes.
     pub fn subsets(&self, random: u64) -> impl Iterator<Item = SurvivingChanges> + use<> {
         SurvivingChanges::menu(self.pending_count(), random)
     }
@@ -153,15 +154,15 @@ impl SimDisk {
         SimDisk::from_cache(self.state().cache.power_failure(subset))
     }
 
-    /// Returns how often calls of this kind were made on this disk, failed ones included. Calls on the disk that it was copied
-    /// from don't count.
+    /// Returns how often calls of this kind were made on this disk, failed ones included. Calls on the disk that it was
+    /// copied from don't count.
     pub fn call_count(&self, kind: OpKind) -> u64 {
         self.state().faults.calls(kind)
     }
 
-    /// Sets the disk space for the contents of all files that have a name. A disk that already holds more is full. Writes beyond
-    /// the space are short and then fail with `ENOSPC`. Reservations fail, too, and so do new names on a full disk. Copies after
-    /// a crash don't inherit the limit.
+    /// Sets the disk space for the contents of all files that have a name. A disk that already holds more is full.
+    /// Writes beyond the space are short and then fail with `ENOSPC`. Reservations fail, too, and so do new names on a
+    /// full disk. Copies after a crash don't inherit the limit.
     pub fn set_capacity(&self, bytes: u64) {
         self.state().capacity_bytes = bytes;
     }
@@ -171,8 +172,8 @@ impl SimDisk {
         self.state().faults.plan(fault);
     }
 
-    /// Locks the state of the disk, even a poisoned one: whatever can fail comes before [`SimState::perform`], so a panic never
-    /// leaves a change half done.
+    /// Locks the state of the disk, even a poisoned one: whatever can fail comes before [`SimState::perform`], so a
+    /// panic never leaves a change half done.
     fn state(&self) -> MutexGuard<'_, SimState> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -257,8 +258,8 @@ impl SimDisk {
         }
     }
 
-    /// Removes a directory with everything in it, one name per operation, the deepest first, as the operating system does. A
-    /// fault may stop it at any of them.
+    /// Removes a directory with everything in it, one name per operation, the deepest first, as the operating system
+    /// does. A fault may stop it at any of them.
     pub(crate) fn remove_dir_all(&self, path: &Path) -> io::Result<()> {
         let mut state = self.state();
         let dir = state.cache.visible().lookup_dir(path)?;
@@ -285,15 +286,16 @@ impl SimDisk {
         verdict
     }
 
-    /// Returns a text that identifies the simulated page cache. It changes with each power failure, which loses writes, but not
-    /// when the process dies.
+    /// Returns a text that identifies the simulated page cache. It changes with each power failure, which loses writes,
+    /// but not when the process dies.
     pub(crate) fn cache_identity(&self, path: &Path) -> io::Result<String> {
         let state = self.state();
         state.cache.visible().lookup(path)?;
         Ok(format!("boot {}", state.cache.boots()))
     }
 
-    /// Returns a number that depends on the content of the file or directory, because the simulated disk stores no times.
+    /// Returns a number that depends on the content of the file or directory, because the simulated disk stores no
+    /// times.
     pub(crate) fn fingerprint(&self, path: &Path) -> io::Result<u64> {
         let state = self.state();
         let tree = state.cache.visible();
@@ -368,8 +370,8 @@ impl SimState {
         if bytes > self.available_bytes() { Err(Errno::NOSPC.into()) } else { Ok(()) }
     }
 
-    /// Returns how many bytes of a write of `len` bytes at `position` fit on the disk, or `usize::MAX` if all do. Bytes within
-    /// the space that the file already takes always fit.
+    /// Returns how many bytes of a write of `len` bytes at `position` fit on the disk, or `usize::MAX` if all do. Bytes
+    /// within the space that the file already takes always fit.
     fn room_for_write(&self, inode: Inode, position: u64, len: u64) -> io::Result<usize> {
         let present = self.room_of(inode);
         let growth = position.saturating_add(len).saturating_sub(present);
@@ -381,8 +383,8 @@ impl SimState {
         if fits == 0 { Err(Errno::NOSPC.into()) } else { Ok(fits as usize) }
     }
 
-    /// Syncs the file or directory `inode`, unless a fault was planned for calls of this `kind`. Then the changes since the last
-    /// sync are lost at the next power failure, because the kernel marks the pages as clean all the same.
+    /// Syncs the file or directory `inode`, unless a fault was planned for calls of this `kind`. Then the changes since
+    /// the last sync are lost at the next power failure, because the kernel marks the pages as clean all the same.
     fn sync(&mut self, inode: Inode, kind: OpKind) -> io::Result<()> {
         let verdict = self.faults.check(kind);
         // A failed sync is recorded, too, because it changes what a power failure leaves.

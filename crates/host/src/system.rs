@@ -16,7 +16,8 @@ pub use sockets::{PortOwner, listener_on};
 /// The largest number of bytes that are read from a file in `/proc`.
 const READ_MAX: u64 = 4 << 20;
 
-/// Returns the text of a file that the system generates, such as those in `/proc`. Their lengths are unknown beforehand.
+/// Returns the text of a file that the system generates, such as those in `/proc`. Their lengths are unknown
+/// beforehand.
 pub fn read_text(path: &str) -> io::Result<String> {
     let mut bytes = Vec::new();
     fs::File::open(path)?.take(READ_MAX).read_to_end(&mut bytes)?;
@@ -72,8 +73,8 @@ pub fn open_files_limits() -> (Option<u64>, Option<u64>) {
     (limit.current, limit.maximum)
 }
 
-/// Returns the fields of `/proc/self/io` by name: bytes read and written through system calls (`rchar`, `wchar`), and those that
-/// reached the disk (`read_bytes`, `write_bytes`).
+/// Returns the fields of `/proc/self/io` by name: bytes read and written through system calls (`rchar`, `wchar`), and
+/// those that reached the disk (`read_bytes`, `write_bytes`).
 pub fn process_io() -> Vec<(String, u64)> {
     let text = read_text("/proc/self/io").unwrap_or_default();
     let field = |line: &str| {
@@ -124,8 +125,8 @@ pub fn mount_of(path: &Path) -> io::Result<Option<Mount>> {
     Ok(find_mount(&read_text("/proc/self/mountinfo")?, &path))
 }
 
-/// Returns the mount with the longest path that holds `path`, from `mountinfo`, the text of `/proc/self/mountinfo`. Of several
-/// with the same path the last one counts, because it hides the others.
+/// Returns the mount with the longest path that holds `path`, from `mountinfo`, the text of `/proc/self/mountinfo`. Of
+/// several with the same path the last one counts, because it hides the others.
 fn find_mount(mountinfo: &str, path: &Path) -> Option<Mount> {
     let parse = |line: &str| {
         let (left, right) = line.split_once(" - ")?;
@@ -139,8 +140,8 @@ fn find_mount(mountinfo: &str, path: &Path) -> Option<Mount> {
     mountinfo.lines().filter_map(parse).filter(holds).max_by_key(|mount| mount.point.len())
 }
 
-/// Checks whether this process may create files in the directory `path`, and returns an error if not. Asks the system, and
-/// creates none.
+/// Checks whether this process may create files in the directory `path`, and returns an error if not. Asks the system,
+/// and creates none.
 pub fn may_write(path: &Path) -> io::Result<()> {
     Ok(rustix::fs::access(path, Access::READ_OK | Access::WRITE_OK | Access::EXEC_OK)?)
 }
@@ -156,9 +157,8 @@ pub fn is_same(one: &Path, other: &Path) -> io::Result<bool> {
     Ok((one.dev(), one.ino()) == (other.dev(), other.ino()))
 }
 
-/// Returns the id of the process that locked a directory, with [`crate::Disk::lock_dir`] or as Apache Kafka does, or 0 if the system
-/// doesn't report it.
-/// Returns `None` if nobody holds the lock. Doesn't touch the lock.
+/// Returns the id of the process that locked a directory, with [`crate::Disk::lock_dir`] or as Apache Kafka does, or 0
+/// if the system doesn't report it. Returns `None` if nobody holds the lock. Doesn't touch the lock.
 pub fn lock_holder(dir: &Path) -> io::Result<Option<u32>> {
     let inode = match fs::metadata(dir.join(".lock")) {
         Ok(metadata) => format!(":{}", metadata.ino()),
@@ -181,14 +181,15 @@ pub fn command_line(pid: u32) -> String {
     line.replace('\0', " ").trim().chars().take(200).collect()
 }
 
-/// Returns the memory limit of this process's control group (version 1 or 2) in bytes, and the file that sets it. Returns `None`
-/// if there is no limit.
+/// Returns the memory limit of this process's control group (version 1 or 2) in bytes, and the file that sets it.
+/// Returns `None` if there is no limit.
 pub fn memory_limit() -> Option<(u64, PathBuf)> {
     memory_limit_below(Path::new("/sys/fs/cgroup"), &read_text("/proc/self/cgroup").ok()?)
 }
 
-/// Returns the smallest memory limit of the control groups in `memberships` and of all groups above them, with the file that sets
-/// the limit. `memberships` is the text of `/proc/self/cgroup`, with a line `id:controllers:path` for each hierarchy.
+/// Returns the smallest memory limit of the control groups in `memberships` and of all groups above them, with the file
+/// that sets the limit. `memberships` is the text of `/proc/self/cgroup`, with a line `id:controllers:path` for each
+/// hierarchy.
 fn memory_limit_below(mount: &Path, memberships: &str) -> Option<(u64, PathBuf)> {
     let files = |line: &str| {
         let (controllers, path) = line.split_once(':')?.1.split_once(':')?;

@@ -63,8 +63,8 @@ impl Pool {
         Ok(())
     }
 
-    /// Queues a task. Tasks start in the order in which they were queued. Blocks while [`Pool::QUEUED_MAX`] tasks are waiting.
-    /// Drops the task if the pool has stopped.
+    /// Queues a task. Tasks start in the order in which they were queued. Blocks while [`Pool::QUEUED_MAX`] tasks are
+    /// waiting. Drops the task if the pool has stopped.
     pub fn run(&self, task: Task) {
         match &self.0 {
             PoolKind::Threads { shared, .. } => shared.push(task),
@@ -72,8 +72,8 @@ impl Pool {
         }
     }
 
-    /// Stops the pool: runs all queued tasks, accepts no more, and returns when the threads have ended. Everything that the tasks
-    /// held is dropped by then. A task may call this or drop the pool; then its own thread is not waited for.
+    /// Stops the pool: runs all queued tasks, accepts no more, and returns when the threads have ended. Everything that
+    /// the tasks held is dropped by then. A task may call this or drop the pool; then its own thread is not waited for.
     pub fn stop(&self) {
         let PoolKind::Threads { shared, threads } = &self.0 else { return };
         shared.close();
@@ -145,7 +145,8 @@ impl SharedQueue {
         }
     }
 
-    /// Waits for the next task and removes it from the queue. Returns `None` once the pool has stopped and the queue is empty.
+    /// Waits for the next task and removes it from the queue. Returns `None` once the pool has stopped and the queue is
+    /// empty.
     fn pop(&self) -> Option<Task> {
         // A stopped pool still runs its queued tasks, so only an empty queue ends a thread.
         let idle = |queue: &mut TaskQueue| queue.tasks.is_empty() && !queue.closed;

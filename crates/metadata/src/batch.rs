@@ -1,4 +1,5 @@
-//! Batches of the metadata log, which are record batches in Kafka's format v2. A batch is applied as a whole or not at all.
+//! Batches of the metadata log, which are record batches in Kafka's format v2. A batch is applied as a whole or not at
+//! all.
 
 use record::{
     BatchBuilder, BatchHeader, Batches as RecordBatches, Compression, DecompressionLimits, HEADER_LEN, LeaderEpoch,
@@ -30,8 +31,8 @@ impl Default for LogEnd {
 
 /// The records that result from one decision of the controller, with their place in the metadata log.
 ///
-/// A batch only counts if `base_offset` is the end of the log when it is applied. A deposed controller may have decided from an
-/// outdated image; every node then ignores its batch.
+/// A batch only counts if `base_offset` is the end of the log when it is applied. A deposed controller may have decided
+/// from an outdated image; every node then ignores its batch.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Batch {
     /// The offset of the first record.
@@ -114,13 +115,14 @@ pub fn batches(bytes: &[u8]) -> Batches<'_> {
     Batches(record::batches(bytes))
 }
 
-/// An iterator over whole batches of the metadata log. It ends before an incomplete one, which the response to a fetch may have
-/// at its end, and after the first error.
+/// An iterator over whole batches of the metadata log. It ends before an incomplete one, which the response to a fetch
+/// may have at its end, and after the first error.
 #[derive(Debug, Clone)]
 pub struct Batches<'a>(RecordBatches<'a>);
 
 impl<'a> Batches<'a> {
-    /// Returns the bytes after the batches that the iterator has returned. At its end these are an incomplete batch, or none.
+    /// Returns the bytes after the batches that the iterator has returned. At its end these are an incomplete batch, or
+    /// none.
     pub fn rest(&self) -> &'a [u8] {
         self.0.rest()
     }

@@ -1,5 +1,5 @@
-//! Checkpoints of the metadata log, in Kafka's format: files `<end offset>-<epoch>.checkpoint` that replace the log up to that
-//! offset.
+//! Checkpoints of the metadata log, in Kafka's format: files `<end offset>-<epoch>.checkpoint` that replace the log up
+//! to that offset.
 //!
 //! ```text
 //! control batch    snapshot header, kraft.version, voters
@@ -54,7 +54,8 @@ pub fn file_name(end: LogEnd) -> String {
     format!("{:020}-{:010}.checkpoint", end.offset.0, end.epoch.0)
 }
 
-/// Returns the end of the log that a checkpoint replaces, from the name of its file; `None` for the names of other files.
+/// Returns the end of the log that a checkpoint replaces, from the name of its file; `None` for the names of other
+/// files.
 pub fn parse_file_name(name: &str) -> Option<LogEnd> {
     let (offset, epoch) = name.strip_suffix(".checkpoint")?.split_once('-')?;
     let digits = |text: &str, len| text.len() == len && text.bytes().all(|byte| byte.is_ascii_digit());

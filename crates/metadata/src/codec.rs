@@ -93,8 +93,8 @@ impl Writer {
     }
 }
 
-/// Decodes values that a [`Writer`] encoded. Invalid input causes a [`DecodeError`], and never an allocation larger than the
-/// input.
+/// Decodes values that a [`Writer`] encoded. Invalid input causes a [`DecodeError`], and never an allocation larger
+/// than the input.
 #[derive(Debug, Clone)]
 pub struct Reader<'a>(&'a [u8]);
 
@@ -205,8 +205,8 @@ impl<'a> Reader<'a> {
         mut read: impl FnMut(&mut Reader<'a>) -> Result<T, DecodeError>,
     ) -> Result<Vec<T>, DecodeError> {
         let count = self.u64()?;
-        // An item takes at least one byte, so a larger count than the remaining bytes is invalid. The list grows with the items,
-        // not by the count.
+        // An item takes at least one byte, so a larger count than the remaining bytes is invalid. The list grows with
+        // the items, not by the count.
         if count > self.0.len() as u64 {
             return Err(DecodeError::TooShort);
         }

@@ -1,8 +1,8 @@
-//! The decisions of the controller. From a request (an intent) and the current cluster metadata (an image) result records and a
-//! reply.
+//! The decisions of the controller. From a request (an intent) and the current cluster metadata (an image) result
+//! records and a reply.
 //!
-//! Only the leader of the metadata quorum makes decisions, one at a time. It commits the records as one [`crate::Batch`] whose
-//! base offset is [`crate::Image::end`] of that image, and replies when they are applied.
+//! Only the leader of the metadata quorum makes decisions, one at a time. It commits the records as one
+//! [`crate::Batch`] whose base offset is [`crate::Image::end`] of that image, and replies when they are applied.
 
 mod alter_configs;
 mod broker_epoch;
@@ -66,11 +66,11 @@ pub enum Intent {
     CreatePartitions(CreatePartitions),
     /// Deletes topics. The controller may refuse some of them and delete the others.
     DeleteTopics(DeleteTopics),
-    /// Changes the configs of topics, brokers and other resources. The controller may refuse this for some resources and do it
-    /// for the others.
+    /// Changes the configs of topics, brokers and other resources. The controller may refuse this for some resources
+    /// and do it for the others.
     AlterConfigs(AlterConfigs),
-    /// Changes the in-sync replicas of partitions, at the request of their leader. The controller may refuse this for some
-    /// partitions and do it for the others.
+    /// Changes the in-sync replicas of partitions, at the request of their leader. The controller may refuse this for
+    /// some partitions and do it for the others.
     AlterPartitions(AlterPartitions),
     /// Elects leaders of partitions. Some elections may fail while others succeed.
     ElectLeaders(ElectLeaders),
@@ -78,15 +78,15 @@ pub enum Intent {
     BalanceLeaders(BalanceLeaders),
     /// Elects leaders of partitions without a replica in sync, by the logs of their replicas.
     RecoverPartitions(RecoverPartitions),
-    /// Moves replicas of partitions to other brokers, or cancels that. The controller may refuse this for some partitions and do it
-    /// for the others.
+    /// Moves replicas of partitions to other brokers, or cancels that. The controller may refuse this for some
+    /// partitions and do it for the others.
     ReassignReplicas(ReassignReplicas),
     /// Begins to give the partitions of a topic more replicas.
     RaiseReplication(RaiseReplication),
     /// Changes the levels of features, all or none.
     UpdateFeatures(UpdateFeatures),
-    /// Sets and removes credentials of users who authenticate by SCRAM. The controller may refuse this for some users and do it for
-    /// the others.
+    /// Sets and removes credentials of users who authenticate by SCRAM. The controller may refuse this for some users
+    /// and do it for the others.
     AlterScramCredentials(AlterScramCredentials),
     /// Makes, renews or ends a delegation token.
     AlterDelegationToken(AlterDelegationToken),
@@ -129,7 +129,8 @@ pub enum Reply {
     DeleteTopics(Vec<TopicDeletion>),
     /// For each resource, success or the reason why its configs were not changed, in the order of the request.
     AlterConfigs(Vec<ConfigAlteration>),
-    /// For each partition, its new state or the reason why its in-sync replicas were not changed, in the order of the request.
+    /// For each partition, its new state or the reason why its in-sync replicas were not changed, in the order of the
+    /// request.
     AlterPartitions(Vec<Result<AlteredPartition, Refusal>>),
     /// For each partition, success or the reason why no leader was elected, in the order of the request.
     ElectLeaders(Vec<ElectionOutcome>),
@@ -175,8 +176,8 @@ pub enum Reply {
     DeleteAcls(Vec<Vec<Arc<Acl>>>),
 }
 
-/// Returns the records and the reply that result from `intent` for the cluster metadata in `image`. `defaults` are the settings of the
-/// controller's node for topics without own values. Equal arguments always give equal results.
+/// Returns the records and the reply that result from `intent` for the cluster metadata in `image`. `defaults` are the
+/// settings of the controller's node for topics without own values. Equal arguments always give equal results.
 pub fn decide(image: &Image, defaults: &ReplicaDefaults, intent: &Intent) -> Result<Decision<Reply>, Refusal> {
     match intent {
         Intent::CreateTopics(i) => create_topics::decide(image, i).map(|decision| decision.map(Reply::CreateTopics)),

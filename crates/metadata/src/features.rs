@@ -3,14 +3,14 @@
 use crate::Record;
 use crate::records::FeatureLevelRecord;
 
-/// The features of a new cluster with their levels. `metadata.version` 30 stands for the record formats of Apache Kafka 4.3,
-/// `group.version` 1 for the new protocol of consumer groups (KIP-848), and `transaction.version` 2 for transactions with epochs of
-/// their own (KIP-890).
+/// The features of a new cluster with their levels. `metadata.version` 30 stands for the record formats of Apache Kafka
+/// 4.3, `group.version` 1 for the new protocol of consumer groups (KIP-848), and `transaction.version` 2 for
+/// transactions with epochs of their own (KIP-890).
 pub const FOUNDING_FEATURES: &[(&str, i16)] =
     &[("metadata.version", 30), ("group.version", 1), ("transaction.version", 2)];
 
-/// The feature by which a broker of Ottla announces what it can do beyond Apache Kafka's protocol. It stands only in registrations and
-/// is never finalized, so brokers and controllers of Kafka can stay in the cluster or return to it.
+/// The feature by which a broker of Ottla announces what it can do beyond Apache Kafka's protocol. It stands only in
+/// registrations and is never finalized, so brokers and controllers of Kafka can stay in the cluster or return to it.
 pub const OTTLA_FEATURE: &str = "ottla.version";
 
 /// The level of [`OTTLA_FEATURE`] from which a broker takes part in quick failover and in the recovery of partitions.

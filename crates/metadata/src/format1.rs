@@ -1,5 +1,5 @@
-//! The metadata of data format 1, which releases wrote before the metadata log had Kafka's records. It can only be read, to
-//! convert it.
+//! The metadata of data format 1, which releases wrote before the metadata log had Kafka's records. It can only be
+//! read, to convert it.
 //!
 //! ```text
 //! batch  = index of the last batch that the controller knew (integer) | list of records
@@ -52,8 +52,8 @@ impl Image {
         self.applied
     }
 
-    /// Applies the batch at `index` of the log, and returns the ids of the topics that it deletes; `None` if the batch was
-    /// decided from other metadata and does not count.
+    /// Applies the batch at `index` of the log, and returns the ids of the topics that it deletes; `None` if the batch
+    /// was decided from other metadata and does not count.
     pub fn apply(&mut self, index: u64, batch: &[u8]) -> Result<Option<Vec<TopicId>>, ConvertError> {
         let mut r = Reader::new(batch);
         if r.u64()? != self.applied {
@@ -67,8 +67,8 @@ impl Image {
         Ok(Some(deleted))
     }
 
-    /// Returns the same cluster in the present format, with the features that a new cluster has. `end` is the end of the log that
-    /// begins with it; brokers keep their epochs, so its offset must exceed [`Image::applied`].
+    /// Returns the same cluster in the present format, with the features that a new cluster has. `end` is the end of
+    /// the log that begins with it; brokers keep their epochs, so its offset must exceed [`Image::applied`].
     pub fn convert(self, end: LogEnd) -> Result<crate::Image, ApplyError> {
         let mut image = self.image.at(end);
         let is_missing = |name: &str| image.feature(name) == 0;
@@ -126,8 +126,8 @@ impl Image {
         })
     }
 
-    /// Decodes the change of a partition, which has the epochs after the change. The returned record has the whole state instead,
-    /// because a change of the present format only raises the epochs.
+    /// Decodes the change of a partition, which has the epochs after the change. The returned record has the whole
+    /// state instead, because a change of the present format only raises the epochs.
     fn partition_change(&self, r: &mut Reader<'_>) -> Result<PartitionRecord, ConvertError> {
         let (topic_id, partition_id) = (r.uuid()?, PartitionIndex(r.i32()?));
         let topic = self.image.topic_by_id(topic_id).ok_or(ApplyError::UnknownTopicId(topic_id))?;
@@ -173,8 +173,8 @@ fn partition(r: &mut Reader<'_>) -> Result<PartitionRecord, DecodeError> {
     with_leader(r, PartitionRecord { topic_id, partition_id, replicas, isr, ..Default::default() })
 }
 
-/// Decodes the last fields of a partition, its leader and its epochs. The broker reports the log directories of its replicas when
-/// it registers.
+/// Decodes the last fields of a partition, its leader and its epochs. The broker reports the log directories of its
+/// replicas when it registers.
 fn with_leader(r: &mut Reader<'_>, partition: PartitionRecord) -> Result<PartitionRecord, DecodeError> {
     Ok(PartitionRecord {
         leader: r.option(Reader::broker)?.unwrap_or(BrokerId::NONE),

@@ -1,8 +1,8 @@
 //! The image: the cluster metadata at one offset of the metadata log.
 //!
-//! An image consists of a few `Arc`s and is cheap to clone. The first change of a part in a clone copies that part's map of
-//! `Arc`s, and the first change of a topic copies that topic. A controller clones the published image, applies a batch to the
-//! clone and publishes it, while readers keep the previous one.
+//! An image consists of a few `Arc`s and is cheap to clone. The first change of a part in a clone copies that part's
+//! map of `Arc`s, and the first change of a topic copies that topic. A controller clones the published image, applies a
+//! batch to the clone and publishes it, while readers keep the previous one.
 
 mod acls;
 mod broker;
@@ -65,7 +65,8 @@ impl RegisterControllerRecord {
 }
 
 impl Image {
-    /// Returns the metadata of a cluster whose log is empty. The id of the cluster is not in the log, as in Apache Kafka.
+    /// Returns the metadata of a cluster whose log is empty. The id of the cluster is not in the log, as in Apache
+    /// Kafka.
     pub fn new(cluster_id: Uuid) -> Image {
         Image {
             end: LogEnd::START,
@@ -93,13 +94,14 @@ impl Image {
         Ok(image)
     }
 
-    /// Returns the end of the part of the metadata log that the image contains. Its offset is the base offset of the next batch.
+    /// Returns the end of the part of the metadata log that the image contains. Its offset is the base offset of the
+    /// next batch.
     pub fn end(&self) -> LogEnd {
         self.end
     }
 
-    /// Returns the same metadata at another end of the log, which is right if the records between both ends change nothing. These
-    /// are those of an aborted transaction.
+    /// Returns the same metadata at another end of the log, which is right if the records between both ends change
+    /// nothing. These are those of an aborted transaction.
     pub fn at(self, end: LogEnd) -> Image {
         Image { end, ..self }
     }
@@ -221,8 +223,8 @@ impl Image {
         &self.quotas
     }
 
-    /// Returns the image after `batch`; `None` if the batch does not begin at the end of this image. It was then decided from
-    /// another image, and does not count.
+    /// Returns the image after `batch`; `None` if the batch does not begin at the end of this image. It was then
+    /// decided from another image, and does not count.
     pub fn after(&self, batch: &Batch) -> Result<Option<Image>, ApplyError> {
         if batch.base_offset != self.end.offset {
             return Ok(None);
@@ -234,8 +236,8 @@ impl Image {
         Ok(Some(next))
     }
 
-    /// Applies one record to the image. Fails without a change if the record refers to an object that does not exist; such a
-    /// record was not decided from this image. Control records and the limits of transactions change nothing.
+    /// Applies one record to the image. Fails without a change if the record refers to an object that does not exist;
+    /// such a record was not decided from this image. Control records and the limits of transactions change nothing.
     pub fn apply(&mut self, record: &Record) -> Result<(), ApplyError> {
         match record {
             Record::RegisterBroker(r) => {
@@ -336,8 +338,8 @@ pub enum ApplyError {
         /// The epoch of the broker's registration.
         current: i64,
     },
-    /// The record sets a config of a resource that this software does not know; the fields are the number of the resource's kind,
-    /// and its name.
+    /// The record sets a config of a resource that this software does not know; the fields are the number of the
+    /// resource's kind, and its name.
     #[error("a metadata record configures '{1}', a resource of the unknown kind {0}: upgrade this node first")]
     UnknownResource(i8, Arc<str>),
     /// The record refers to a topic id that does not exist.

@@ -2,15 +2,16 @@
 //!
 //! The crate is synchronous and has four parts:
 //!
-//! * a [`Record`] states one fact, such as "broker 2 leads partition 3 of this topic". Records have the encoding of Apache Kafka,
-//!   so its tools read the metadata log, and its brokers follow it;
+//! * a [`Record`] states one fact, such as "broker 2 leads partition 3 of this topic". Records have the encoding of
+//!   Apache Kafka, so its tools read the metadata log, and its brokers follow it;
 //! * a [`Batch`] is what one decision adds to the log, and a [`checkpoint`] replaces the beginning of the log;
 //! * an [`Image`] is the result of all records so far: an immutable snapshot that readers share in an `Arc`;
-//! * [`decide()`] turns an [`Intent`] and an image into records and a reply. It runs on the controller only, while every node
-//!   applies the records. The folders of [`mod@decide`] group the decisions: `topics/`, `leadership/`, `cluster/` and
-//!   `security/`.
+//! * [`decide()`] turns an [`Intent`] and an image into records and a reply. It runs on the controller only, while
+//!   every node applies the records. The folders of [`mod@decide`] group the decisions: `topics/`, `leadership/`,
+//!   `cluster/` and `security/`.
 //!
-//! The crate does no I/O and uses neither clocks nor random numbers. An intent contains everything that its decision needs.
+//! The crate does no I/O and uses neither clocks nor random numbers. An intent contains everything that its decision
+//! needs.
 
 #[cfg(test)]
 #[macro_use]

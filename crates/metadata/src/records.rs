@@ -1,13 +1,13 @@
-//! The records of the metadata log, which are those of Apache Kafka 4.3 in its encoding. The declaration of each struct is its
-//! schema (see [`wire::Message`]).
+//! The records of the metadata log, which are those of Apache Kafka 4.3 in its encoding. The declaration of each struct
+//! is its schema (see [`wire::Message`]).
 //!
 //! ```text
 //! metadata record   key null; value = 1 | type | version (unsigned varints) | the fields, in the flexible encoding (KIP-482)
 //! control record    key = version i16 | type i16; value = the fields, in the flexible encoding; only in control batches
 //! ```
 //!
-//! An unknown type or version stops the node, which must then be upgraded. If a node skipped a record, its metadata would differ
-//! from that of the others.
+//! An unknown type or version stops the node, which must then be upgraded. If a node skipped a record, its metadata
+//! would differ from that of the others.
 
 mod broker;
 mod cluster;
@@ -44,14 +44,15 @@ use crate::DecodeError;
 /// The first number in the value of a metadata record, which is the version of the framing.
 const FRAME_VERSION: u32 = 1;
 
-/// Generates the enum of all records, with their types and versions, from one table. `versions` are those that Apache Kafka 4.3
-/// decodes; the last one is that of `metadata.version` 30.
+/// Generates the enum of all records, with their types and versions, from one table. `versions` are those that Apache
+/// Kafka 4.3 decodes; the last one is that of `metadata.version` 30.
 macro_rules! records {
     (
         metadata { $($(#[$doc:meta])* $kind:literal => $name:ident($body:ident), versions $oldest:literal..=$newest:literal;)* }
         control { $($(#[$control_doc:meta])* $control_kind:literal => $control:ident($control_body:ident);)* }
     ) => {
-        /// One record of the metadata log. Most records change the cluster metadata; [`crate::Image::apply`] defines how.
+        /// One record of the metadata log. Most records change the cluster metadata; [`crate::Image::apply`] defines
+        /// how.
         #[derive(Debug, Clone, PartialEq)]
         pub enum Record {
             $($(#[$doc])* $name($body),)*
@@ -186,14 +187,14 @@ records! {
 }
 
 impl Record {
-    /// Returns whether this is a control record, which describes the log or a checkpoint, and not the cluster. Such records stand
-    /// in batches of their own.
+    /// Returns whether this is a control record, which describes the log or a checkpoint, and not the cluster. Such
+    /// records stand in batches of their own.
     pub fn is_control(&self) -> bool {
         self.control_kind().is_some()
     }
 
-    /// Replaces the contents of `value` by the encoded value of the record. Returns its key, which is null unless this is a
-    /// control record.
+    /// Replaces the contents of `value` by the encoded value of the record. Returns its key, which is null unless this
+    /// is a control record.
     pub(crate) fn encode(&self, value: &mut Vec<u8>) -> Option<[u8; 4]> {
         value.clear();
         let mut cuts = Vec::new();

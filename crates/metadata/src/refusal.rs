@@ -1,7 +1,7 @@
 //! The reasons for which the controller refuses requests.
 
-/// The reason for which the controller refused a request. The broker maps each variant to a Kafka error code and sends its text
-/// to the client.
+/// The reason for which the controller refused a request. The broker maps each variant to a Kafka error code and sends
+/// its text to the client.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
     /// INVALID_TOPIC_EXCEPTION: the topic name is invalid or collides with that of another topic.
@@ -25,8 +25,8 @@ pub enum Refusal {
     /// INVALID_CONFIG: the config does not exist, or its value is invalid.
     #[error("{0}")]
     InvalidConfig(String),
-    /// POLICY_VIOLATION: the request would change more than one batch of the metadata log may contain, create too many client
-    /// metrics subscriptions, or remove a broker that has partitions.
+    /// POLICY_VIOLATION: the request would change more than one batch of the metadata log may contain, create too many
+    /// client metrics subscriptions, or remove a broker that has partitions.
     #[error("{0}")]
     PolicyViolation(String),
     /// UNKNOWN_TOPIC_OR_PARTITION: there is no topic with the name in the field.
@@ -89,15 +89,15 @@ pub enum Refusal {
     /// NOT_LEADER_OR_FOLLOWER: the broker in the field has no replica of the partition.
     #[error("broker {0} has no replica of the partition")]
     NotReplica(record::BrokerId),
-    /// NOT_CONTROLLER: the request is based on a newer state of the partition than this controller has, so another controller is
-    /// probably active.
+    /// NOT_CONTROLLER: the request is based on a newer state of the partition than this controller has, so another
+    /// controller is probably active.
     #[error("the controller knows only an earlier state of the partition")]
     ControllerIsBehind,
     /// FENCED_LEADER_EPOCH: the leader of the partition has been elected again since the leader epoch in the request.
     #[error("the partition has a newer leader epoch")]
     FencedLeaderEpoch,
-    /// INELIGIBLE_REPLICA: the replica on the broker in the field cannot be in sync, because the broker is fenced, about to stop, or
-    /// has registered again.
+    /// INELIGIBLE_REPLICA: the replica on the broker in the field cannot be in sync, because the broker is fenced,
+    /// about to stop, or has registered again.
     #[error("the replica on broker {0} cannot be in sync now")]
     IneligibleReplica(record::BrokerId),
     /// NEW_LEADER_ELECTED: the in-sync replicas have changed, and with them the leader of the partition.

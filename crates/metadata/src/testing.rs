@@ -28,8 +28,8 @@ pub(crate) fn image(records: &[Record]) -> Image {
     Image::restore(uuid(40), END, records).expect("the records fit each other")
 }
 
-/// Returns the metadata of a cluster with the given broker ids. The epoch of each broker is its id plus 100, and its only log
-/// directory has the id `uuid(id + 200)`.
+/// Returns the metadata of a cluster with the given broker ids. The epoch of each broker is its id plus 100, and its
+/// only log directory has the id `uuid(id + 200)`.
 pub(crate) fn brokers(unfenced: &[i32], fenced: &[i32]) -> Image {
     let unfenced = unfenced.iter().map(|id| registration(*id, false));
     image(&unfenced.chain(fenced.iter().map(|id| registration(*id, true))).collect::<Vec<_>>())
@@ -46,8 +46,8 @@ fn registration(id: i32, fenced: bool) -> Record {
     })
 }
 
-/// Adds a topic to the cluster metadata. Each partition has replicas, in-sync replicas and a leader, with leader epoch 4 and
-/// partition epoch 9.
+/// Adds a topic to the cluster metadata. Each partition has replicas, in-sync replicas and a leader, with leader epoch
+/// 4 and partition epoch 9.
 pub(crate) fn add_topic(image: &mut Image, name: &str, id: TopicId, partitions: &[(&[i32], &[i32], Option<i32>)]) {
     let mut records: Vec<Record> = vec![TopicRecord { name: name.into(), topic_id: id }.into()];
     for (index, (replicas, isr, leader)) in (0..).zip(partitions) {
@@ -71,8 +71,8 @@ pub(crate) fn with_elr(image: &Image) -> Image {
     after(image, founding_records(&[("eligible.leader.replicas.version", 1)]))
 }
 
-/// Adds the topic `t` with the id `uuid(50)` to the cluster metadata. Each text describes a partition as [`described`] does; the epochs
-/// are always `@4/9`.
+/// Adds the topic `t` with the id `uuid(50)` to the cluster metadata. Each text describes a partition as [`described`]
+/// does; the epochs are always `@4/9`.
 pub(crate) fn add_described(image: &mut Image, partitions: &[&str]) {
     let mut records: Vec<Record> = vec![TopicRecord { name: "t".into(), topic_id: uuid(50) }.into()];
     records.extend((0..).zip(partitions).map(|(index, text)| partition_record(index, text).into()));
@@ -102,8 +102,9 @@ fn partition_record(index: i32, text: &str) -> PartitionRecord {
     }
 }
 
-/// Returns the state of a partition as text, such as `on 0,1,2 isr 0 leader 0 adding 2 removing 1 elr 1 last 0 recovers @4/9`. Lists
-/// without members are left out, except the in-sync replicas. The last two numbers are the leader epoch and the partition epoch.
+/// Returns the state of a partition as text, such as `on 0,1,2 isr 0 leader 0 adding 2 removing 1 elr 1 last 0 recovers
+/// @4/9`. Lists without members are left out, except the in-sync replicas. The last two numbers are the leader epoch
+/// and the partition epoch.
 pub(crate) fn described(partition: &Partition) -> String {
     let list = |ids: &[BrokerId]| ids.iter().map(BrokerId::to_string).collect::<Vec<_>>().join(",");
     let mut text = format!("on {} isr ", list(&partition.replicas));

@@ -2,8 +2,8 @@
 
 use std::borrow::Cow;
 
-/// The maximum length of a topic name in bytes. The directory of a partition has the topic name, a hyphen and the partition
-/// number, and may have 255 bytes.
+/// The maximum length of a topic name in bytes. The directory of a partition has the topic name, a hyphen and the
+/// partition number, and may have 255 bytes.
 pub const MAX_TOPIC_NAME_LEN: usize = 249;
 
 /// The reason why a topic name is invalid.
@@ -51,8 +51,8 @@ pub fn check_topic_name(name: &str) -> Result<(), NameError> {
     }
 }
 
-/// Returns a topic name with `_` for each `.`. Topics whose results are equal collide, because metric systems write both
-/// characters as `_`.
+/// Returns a topic name with `_` for each `.`. Topics whose results are equal collide, because metric systems write
+/// both characters as `_`.
 pub(crate) fn collision_form(name: &str) -> Cow<'_, str> {
     if name.contains('.') { Cow::Owned(name.replace('.', "_")) } else { Cow::Borrowed(name) }
 }

@@ -23,8 +23,8 @@ pub struct DenialCounters {
 }
 
 impl DenialCounters {
-    /// Counts a denial at the time `now` on the monotonic clock. Returns `None` if the log has had enough of them. Otherwise the denial
-    /// belongs into the log, and the number says how many before it are missing there.
+    /// Counts a denial at the time `now` on the monotonic clock. Returns `None` if the log has had enough of them.
+    /// Otherwise the denial belongs into the log, and the number says how many before it are missing there.
     pub fn count(&mut self, api: ApiKey, resource_type: &'static str, now: Duration) -> Option<u64> {
         *self.counts.entry((api, resource_type)).or_default() += 1;
         if now >= self.interval_end {

@@ -10,16 +10,16 @@ use coordinator::Record;
 pub struct GroupCounters {
     /// The number of offsets that groups have committed.
     pub offset_commits: AtomicU64,
-    /// The number of new assignments of partitions to members: generations of classic groups, and epochs of groups that use
-    /// KIP-848.
+    /// The number of new assignments of partitions to members: generations of classic groups, and epochs of groups that
+    /// use KIP-848.
     pub rebalances: AtomicU64,
     /// The number of times that the groups of one partition of `__consumer_offsets` were loaded from its log.
     pub loads: AtomicU64,
 }
 
 impl GroupCounters {
-    /// Adds to the metrics how many of `records`, which were appended to `__consumer_offsets`, commit an offset, and how many
-    /// begin a new assignment of partitions to the members of a group.
+    /// Adds to the metrics how many of `records`, which were appended to `__consumer_offsets`, commit an offset, and
+    /// how many begin a new assignment of partitions to the members of a group.
     pub fn appended(&self, records: &[Record]) {
         let count = |is: fn(&Record) -> bool| records.iter().filter(|record| is(record)).count() as u64;
         let commits = count(|record| matches!(record, Record::OffsetCommit { value: Some(_), .. }));

@@ -1,8 +1,11 @@
 //! The counters of the node, and their text for Prometheus.
 //!
-//! Requests only add to counters that one event loop owns ([`requests`]) or that belong to a partition ([`partition_traffic`]). Everything else is read when Prometheus scrapes the node, which crate `broker` serves in the format of [`prometheus_text`].
+//! Requests only add to counters that one event loop owns ([`requests`]) or that belong to a partition
+//! ([`partition_traffic`]). Everything else is read when Prometheus scrapes the node, which crate `broker` serves in
+//! the format of [`prometheus_text`].
 //!
-//! [`groups`] and [`replica_fetchers`] count the work of coordinators and followers, and [`page_cache`] measures how much of each log is in memory.
+//! [`groups`] and [`replica_fetchers`] count the work of coordinators and followers, and [`page_cache`] measures how
+//! much of each log is in memory.
 
 mod acl_denials;
 pub mod groups;
@@ -57,7 +60,8 @@ pub struct Metrics {
     pub followers: Arc<ReplicaFetcherCounters>,
     /// The counters of commits and rebalances of consumer groups.
     pub groups: Arc<GroupCounters>,
-    /// The number of partitions for which this node's controller has elected a leader that may lack acknowledged records.
+    /// The number of partitions for which this node's controller has elected a leader that may lack acknowledged
+    /// records.
     pub unclean_elections: AtomicU64,
     /// The number of log files that retention has deleted since the start of the process.
     pub retention_deleted_files: AtomicU64,
@@ -81,8 +85,8 @@ pub struct Metrics {
     recovery_ns: AtomicU64,
 }
 
-/// A guard that sets a flag of [`Metrics`] when it is dropped, so that health checks notice a thread that has ended, also by a
-/// panic.
+/// A guard that sets a flag of [`Metrics`] when it is dropped, so that health checks notice a thread that has ended,
+/// also by a panic.
 pub struct ThreadEndGuard {
     /// The metrics whose flag the guard sets when the thread ends.
     pub metrics: Arc<Metrics>,

@@ -1,8 +1,8 @@
 //! Measures how much of each log is in the page cache.
 //!
-//! Only a scrape queries the kernel, on its own thread. The kernel's work grows with the number of segments and of cached pages,
-//! so a scrape queries logs for a limited time. Logs that it does not reach keep their last figure, and the next scrape begins
-//! with them.
+//! Only a scrape queries the kernel, on its own thread. The kernel's work grows with the number of segments and of
+//! cached pages, so a scrape queries logs for a limited time. Logs that it does not reach keep their last figure, and
+//! the next scrape begins with them.
 
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicI64, AtomicUsize};
@@ -22,8 +22,8 @@ impl Default for CachedBytes {
 const UNKNOWN: i64 = -1;
 
 impl CachedBytes {
-    /// Returns the number of the log's bytes in the page cache; `None` before the first query, and where the operating system
-    /// does not report it.
+    /// Returns the number of the log's bytes in the page cache; `None` before the first query, and where the operating
+    /// system does not report it.
     pub fn known(&self) -> Option<u64> {
         u64::try_from(self.0.load(Relaxed)).ok()
     }
@@ -36,14 +36,14 @@ impl CachedBytes {
     }
 }
 
-/// The index of the log whose page cache use the next scrape queries first. Logs may come and go between scrapes, which shifts it
-/// a little.
+/// The index of the log whose page cache use the next scrape queries first. Logs may come and go between scrapes, which
+/// shifts it a little.
 #[derive(Debug, Default)]
 pub struct PageCacheQueryCursor(AtomicUsize);
 
 impl PageCacheQueryCursor {
-    /// Calls `query` for the items of `all`, beginning where the last call stopped and going on from the start after the end.
-    /// Stops when `is_over` returns true or each item was queried once, but queries at least one.
+    /// Calls `query` for the items of `all`, beginning where the last call stopped and going on from the start after
+    /// the end. Stops when `is_over` returns true or each item was queried once, but queries at least one.
     pub fn advance<T>(
         &self,
         all: impl ExactSizeIterator<Item = T> + Clone,

@@ -19,7 +19,8 @@ pub struct PartitionTraffic {
     /// The number of bytes that were copied from the partition's leader.
     pub bytes_copied: Counter,
     bytes_out: AtomicU64,
-    /// The number of committed records that the leader had and this replica lacked after the latest fetch; -1 if unknown.
+    /// The number of committed records that the leader had and this replica lacked after the latest fetch; -1 if
+    /// unknown.
     lag: AtomicI64,
 }
 
@@ -40,8 +41,8 @@ const UNKNOWN_LAG: i64 = -1;
 
 impl PartitionTraffic {
     /// Counts the records, batches and bytes that were appended to the partition. `outcomes` has the result for each of
-    /// `batches`; batches that were refused or duplicates don't count. The caller holds the lock of the log, so one thread at a
-    /// time counts.
+    /// `batches`; batches that were refused or duplicates don't count. The caller holds the lock of the log, so one
+    /// thread at a time counts.
     pub fn appended(&self, batches: &[ProducedBatch<'_>], outcomes: &[AppendOutcome]) {
         let (mut records, mut count, mut bytes) = (0, 0, 0);
         for (batch, outcome) in batches.iter().zip(outcomes) {
@@ -61,20 +62,20 @@ impl PartitionTraffic {
         self.bytes_copied.add(bytes);
     }
 
-    /// Stores how many committed records of the leader this replica lacks; `None` if that is unknown, or if there is no leader to copy
-    /// from.
+    /// Stores how many committed records of the leader this replica lacks; `None` if that is unknown, or if there is no
+    /// leader to copy from.
     pub fn set_lag(&self, records: Option<i64>) {
         self.lag.store(records.map_or(UNKNOWN_LAG, |records| records.max(0)), Relaxed);
     }
 
-    /// Returns the number of committed records that the leader had and this replica lacked after the latest fetch; `None` if that is
-    /// unknown, or if this node leads the partition.
+    /// Returns the number of committed records that the leader had and this replica lacked after the latest fetch;
+    /// `None` if that is unknown, or if this node leads the partition.
     pub fn lag(&self) -> Option<i64> {
         Some(self.lag.load(Relaxed)).filter(|lag| *lag != UNKNOWN_LAG)
     }
 
-    /// Counts the bytes of records that a fetch returned from the partition. Event loops share this counter: it costs one relaxed
-    /// atomic addition for each partition with records in a response.
+    /// Counts the bytes of records that a fetch returned from the partition. Event loops share this counter: it costs
+    /// one relaxed atomic addition for each partition with records in a response.
     pub fn fetched(&self, bytes: u64) {
         self.bytes_out.fetch_add(bytes, Relaxed);
     }

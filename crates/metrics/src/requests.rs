@@ -1,8 +1,8 @@
 //! Requests and their responses, counted by the event loop that handles them.
 //!
 //! Each event loop has its own counters, which a thread-local variable holds, so counting needs no lock and no atomic
-//! read-modify-write. Only a response with an error takes a lock, for which no thread but a scrape competes. The functions here
-//! do nothing on threads that are no event loops.
+//! read-modify-write. Only a response with an error takes a lock, for which no thread but a scrape competes. The
+//! functions here do nothing on threads that are no event loops.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -18,8 +18,8 @@ use wire::{ApiKey, ErrorCode};
 use crate::acl_denials::DenialCounters;
 use crate::histogram::Histogram;
 
-/// The number of APIs whose requests are counted. It lies above Kafka's highest API key and leaves room for Ottla's own APIs at
-/// the end.
+/// The number of APIs whose requests are counted. It lies above Kafka's highest API key and leaves room for Ottla's own
+/// APIs at the end.
 const APIS: usize = 128;
 
 thread_local! {
@@ -54,7 +54,8 @@ pub struct ApiCounters {
     pub request_bytes: Counter,
     /// The bytes of all responses.
     pub response_bytes: Counter,
-    /// The durations of the API's requests, from the time at which the request was read from the connection to the response.
+    /// The durations of the API's requests, from the time at which the request was read from the connection to the
+    /// response.
     pub seconds: Histogram,
     /// The number of requests that were parked.
     pub waits_begun: Counter,
@@ -76,8 +77,8 @@ impl EventLoopCounters {
         }
     }
 
-    /// Returns the counters of the API `key`; `None` for a key beyond the table. Kafka's keys are indexes from the start, Ottla's
-    /// own keys from the end.
+    /// Returns the counters of the API `key`; `None` for a key beyond the table. Kafka's keys are indexes from the
+    /// start, Ottla's own keys from the end.
     pub fn api(&self, key: i16) -> Option<&ApiCounters> {
         let index = usize::try_from(key).ok()?;
         let own = index.checked_sub(ApiKey::OWN_FROM as usize);
@@ -85,7 +86,8 @@ impl EventLoopCounters {
     }
 }
 
-/// Creates request counters for the calling thread, an event loop, and returns them; `None` when the thread has some already.
+/// Creates request counters for the calling thread, an event loop, and returns them; `None` when the thread has some
+/// already.
 pub fn install(clock: &Clock) -> Option<Arc<EventLoopCounters>> {
     COUNTERS.with_borrow_mut(|counters| {
         if counters.is_some() {
@@ -115,7 +117,8 @@ pub fn turn_began() {
     });
 }
 
-/// Returns the time at which the present turn began, on the monotonic clock. It counts as the arrival of the turn's requests.
+/// Returns the time at which the present turn began, on the monotonic clock. It counts as the arrival of the turn's
+/// requests.
 pub fn arrival() -> Duration {
     let mut began = Duration::ZERO;
     with_counters(|counters| began = Duration::from_nanos(counters.turn_began_ns.load(Relaxed)));
@@ -132,8 +135,8 @@ pub fn received(api_key: i16, bytes: usize) {
     });
 }
 
-/// Counts the response to a request that arrived at `arrival`, and its duration. `bytes` includes the size prefix, `errors` are
-/// those in the response.
+/// Counts the response to a request that arrived at `arrival`, and its duration. `bytes` includes the size prefix,
+/// `errors` are those in the response.
 pub fn answered(api_key: ApiKey, arrival: Duration, bytes: u64, errors: &[ErrorCode]) {
     with_counters(|counters| {
         if let Some(api) = counters.api(api_key.0) {
@@ -157,8 +160,8 @@ pub fn refused() {
     with_counters(|counters| counters.refused.add(1));
 }
 
-/// Counts an operation of the API `api` that ACLs deny, on a resource of the type `resource_type`. Returns `None` if the denial
-/// must not be logged, because too many were; otherwise the number of those that are missing in the log.
+/// Counts an operation of the API `api` that ACLs deny, on a resource of the type `resource_type`. Returns `None` if
+/// the denial must not be logged, because too many were; otherwise the number of those that are missing in the log.
 pub fn denied(api: ApiKey, resource_type: &'static str) -> Option<u64> {
     let mut unlogged = None;
     with_counters(|counters| {
@@ -168,8 +171,8 @@ pub fn denied(api: ApiKey, resource_type: &'static str) -> Option<u64> {
     unlogged
 }
 
-/// A request whose response has to wait, for example for records or for the disk. The metrics count the request as waiting until
-/// this value is dropped, which must happen on the same event loop.
+/// A request whose response has to wait, for example for records or for the disk. The metrics count the request as
+/// waiting until this value is dropped, which must happen on the same event loop.
 #[derive(Debug)]
 pub struct WaitingRequest(ApiKey);
 

@@ -2,10 +2,11 @@
 //!
 //! [`BlockingPool`] follows one rule for all kinds of work:
 //!
-//! * An event loop never waits. When the pool has no free place, the work waits in order of arrival, and its connection waits as
-//!   for any response.
+//! * An event loop never waits. When the pool has no free place, the work waits in order of arrival, and its connection
+//!   waits as for any response.
 //! * Work for a closed connection does not start. Work that has started runs to its end.
-//! * When the work panics, its thread goes on and the connection closes ([`BlockingWorkFailed`]), because the result is unknown.
+//! * When the work panics, its thread goes on and the connection closes ([`BlockingWorkFailed`]), because the result is
+//!   unknown.
 //! * When the node stops, queued work still runs, except for closed connections; later work fails.
 
 use std::future::Future;
@@ -16,12 +17,13 @@ use tokio::sync::{Semaphore, oneshot};
 
 use crate::{LateResponse, Outbox, PendingResponse};
 
-/// A limit on the calls of one kind of work, such as disk reads, that are queued or running in a thread pool. The limit is far
-/// above the number of threads, and a quarter of the pool's queue, so that there is room for other kinds of work.
+/// A limit on the calls of one kind of work, such as disk reads, that are queued or running in a thread pool. The limit
+/// is far above the number of threads, and a quarter of the pool's queue, so that there is room for other kinds of
+/// work.
 pub const BLOCKING_CALLS_MAX: usize = Pool::QUEUED_MAX / 4;
 
-/// A limited part of a thread pool, for one kind of work that may block, such as disk reads. A clone is another handle to the
-/// same part.
+/// A limited part of a thread pool, for one kind of work that may block, such as disk reads. A clone is another handle
+/// to the same part.
 #[derive(Clone, Debug)]
 pub struct BlockingPool(Arc<PoolWithPermits>);
 
@@ -44,14 +46,14 @@ impl BlockingWorkFailed {
 }
 
 impl BlockingPool {
-    /// Creates a part of `pool` in which at most `places` calls are queued or running; further calls wait. All parts of a pool
-    /// together must fit into its queue ([`Pool::QUEUED_MAX`]); a call that finds the queue full fails.
+    /// Creates a part of `pool` in which at most `places` calls are queued or running; further calls wait. All parts of
+    /// a pool together must fit into its queue ([`Pool::QUEUED_MAX`]); a call that finds the queue full fails.
     pub fn new(pool: &Arc<Pool>, places: usize) -> BlockingPool {
         BlockingPool(Arc::new(PoolWithPermits { pool: Arc::clone(pool), places: Arc::new(Semaphore::new(places)) }))
     }
 
-    /// Runs `work` on the pool and returns its result. Nothing happens until the future is polled. Work whose future is dropped
-    /// before the work starts never runs.
+    /// Runs `work` on the pool and returns its result. Nothing happens until the future is polled. Work whose future is
+    /// dropped before the work starts never runs.
     ///
     /// # Errors
     /// The work panicked, or the node is stopping.
@@ -80,8 +82,8 @@ impl BlockingPool {
         }
     }
 
-    /// Runs `work` on the pool. Returns the response to a parked request, which `write` makes of the result on the event loop. If
-    /// the work has no result, the connection closes.
+    /// Runs `work` on the pool. Returns the response to a parked request, which `write` makes of the result on the
+    /// event loop. If the work has no result, the connection closes.
     pub fn respond<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> T + Send + 'static,
@@ -96,8 +98,8 @@ impl BlockingPool {
         })
     }
 
-    /// Runs the queued work, then ends all threads of the pool, which its parts share. On return, everything that the work owned
-    /// is dropped.
+    /// Runs the queued work, then ends all threads of the pool, which its parts share. On return, everything that the
+    /// work owned is dropped.
     pub fn stop(&self) {
         self.0.pool.stop();
     }

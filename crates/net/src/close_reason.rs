@@ -3,8 +3,8 @@
 use std::borrow::Cow;
 use std::fmt;
 
-/// The reason for which a connection was closed, for the log. Control characters, which may come from the peer, are escaped when
-/// the reason is displayed.
+/// The reason for which a connection was closed, for the log. Control characters, which may come from the peer, are
+/// escaped when the reason is displayed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CloseReason(pub Cow<'static, str>);
 

@@ -9,19 +9,21 @@ pub struct Config {
     pub loops: usize,
     /// The largest accepted frame, in bytes without its size prefix (`socket.request.max.bytes`).
     pub max_frame_bytes: u32,
-    /// The largest accepted frame of a client that the service doesn't trust yet, in bytes (`sasl.server.max.receive.size`).
+    /// The largest accepted frame of a client that the service doesn't trust yet, in bytes
+    /// (`sasl.server.max.receive.size`).
     pub login_frame_bytes: u32,
-    /// The memory for partial frames of all connections, in bytes (`queued.max.request.bytes`). Frames above 1/32 of it share a
-    /// quarter, all others the rest. In each of these shares one frame, the oldest, may exceed the limit, so that progress never
-    /// stops. Responses that peers are slow to take may hold as much again. During a shortage the slowest peers are closed.
+    /// The memory for partial frames of all connections, in bytes (`queued.max.request.bytes`). Frames above 1/32 of it
+    /// share a quarter, all others the rest. In each of these shares one frame, the oldest, may exceed the limit, so
+    /// that progress never stops. Responses that peers are slow to take may hold as much again. During a shortage the
+    /// slowest peers are closed.
     pub budget_bytes: u64,
-    /// The time in which the peer of an encrypted listener must complete the TLS handshake. Until the service trusts the peer, the
-    /// connection lasts at most as long once more.
+    /// The time in which the peer of an encrypted listener must complete the TLS handshake. Until the service trusts
+    /// the peer, the connection lasts at most as long once more.
     pub handshake: Duration,
     /// The time after which a connection on which nothing is sent or received is closed (`connections.max.idle.ms`).
     pub idle: Duration,
-    /// The time after which a peer that takes no byte of a response is closed. A peer that has finished sending is closed if its
-    /// response is not ready by then.
+    /// The time after which a peer that takes no byte of a response is closed. A peer that has finished sending is
+    /// closed if its response is not ready by then.
     pub write_deadline: Duration,
     /// The longest time between two checks of the deadlines, and of the throughput of peers that hold memory.
     pub sweep: Duration,

@@ -1,8 +1,8 @@
 //! One connection: a task that takes turns until the peer, the service or a deadline ends it.
 //!
-//! A turn is one read, [`Service::turn`] over the complete frames, and one send. Received bytes lie in the read buffer of the
-//! event loop while the service handles them, so reading and handling happen within one poll. Only the bytes left over are
-//! copied.
+//! A turn is one read, [`Service::turn`] over the complete frames, and one send. Received bytes lie in the read buffer
+//! of the event loop while the service handles them, so reading and handling happen within one poll. Only the bytes
+//! left over are copied.
 
 #![expect(clippy::disallowed_types, reason = "crate `net` is the only user of sockets")]
 
@@ -78,12 +78,13 @@ enum ConnectionEnd {
     BadFrame(BadFrameSize),
     /// The service refused a request by closing the connection, which gives the client no reason. Logged as a warning.
     Refused(CloseReason),
-    /// Other connections waited for the memory that the peer held. Logged as a warning, because the peer may be an honest one.
+    /// Other connections waited for the memory that the peer held. Logged as a warning, because the peer may be an
+    /// honest one.
     TooSlow(SlowPeerReport),
     /// The TLS handshake with the peer of an encrypted listener failed. Logged as a warning.
     Handshake(TlsError),
-    /// The connection ended as expected, or by an I/O error. Logged only for debugging, unless this happened during the TLS
-    /// handshake.
+    /// The connection ended as expected, or by an I/O error. Logged only for debugging, unless this happened during the
+    /// TLS handshake.
     Closed(CloseReason),
 }
 
@@ -127,8 +128,8 @@ struct RegistryEntry {
 }
 
 impl RegistryEntry {
-    /// Creates the socket of a connection, and completes the TLS handshake if the listener is encrypted. Returns the user in the client's
-    /// certificate, too.
+    /// Creates the socket of a connection, and completes the TLS handshake if the listener is encrypted. Returns the
+    /// user in the client's certificate, too.
     async fn open(
         &self,
         stream: TcpStream,
@@ -150,8 +151,8 @@ impl RegistryEntry {
         Ok((socket, user))
     }
 
-    /// Runs `serving`, which serves the connection, until it ends or the event loop has a reason to close the connection, such as
-    /// a passed deadline. Returns the reason for the end.
+    /// Runs `serving`, which serves the connection, until it ends or the event loop has a reason to close the
+    /// connection, such as a passed deadline. Returns the reason for the end.
     async fn run(&self, mut serving: Pin<&mut impl Future<Output = ConnectionEnd>>) -> ConnectionEnd {
         self.context.stats.connections_opened.add(1);
         poll_fn(|cx| {
@@ -200,8 +201,8 @@ impl RegistryEntry {
         }
     }
 
-    /// Logs the warning `what` with the reason why the connection was closed. Logs only a debug message if the event loop has
-    /// logged too many warnings since it last checked all deadlines.
+    /// Logs the warning `what` with the reason why the connection was closed. Logs only a debug message if the event
+    /// loop has logged too many warnings since it last checked all deadlines.
     fn warn(&self, peer: SocketAddr, reason: &dyn fmt::Display, what: &'static str) {
         match self.context.warning_limit.allow(self.context.registry.tick()) {
             true => tracing::warn!(%peer, %reason, "{what}"),
@@ -220,8 +221,8 @@ impl RegistryEntry {
         }
     }
 
-    /// Charges `bytes` of responses, which the peer did not take at once, to the memory budget. If `unsent` has an earlier charge
-    /// for them, its number of bytes changes. Dropping the charge releases them.
+    /// Charges `bytes` of responses, which the peer did not take at once, to the memory budget. If `unsent` has an
+    /// earlier charge for them, its number of bytes changes. Dropping the charge releases them.
     fn charge_responses(&self, unsent: &mut Option<BudgetCharge>, received: &ReceiveBuffer, bytes: usize) {
         let throughput = &self.monitor.throughput;
         // The start of the measurement stays, or a peer that takes a few bytes at a time would never be judged.
@@ -253,10 +254,11 @@ struct Connection<'r, S: Service> {
     /// `false` until the client has logged in, if it has to.
     is_trusted: bool,
     max_frame_bytes: u32,
-    /// The responses that the connection has to send, in an outbox borrowed from the event loop; `None` without responses.
+    /// The responses that the connection has to send, in an outbox borrowed from the event loop; `None` without
+    /// responses.
     outbox: Option<Box<Outbox>>,
-    /// The memory of the responses in the outbox and of those already encrypted, charged to the budget while the peer does not
-    /// take them.
+    /// The memory of the responses in the outbox and of those already encrypted, charged to the budget while the peer
+    /// does not take them.
     unsent: Option<BudgetCharge>,
     /// The disk read that the next bytes of the outbox wait for; `None` if they can be sent.
     cold_read: Option<ColdRead>,
@@ -379,8 +381,8 @@ impl<'r, S: Service> Connection<'r, S> {
         yield_to_others(cx)
     }
 
-    /// Reads from the socket once: first the rest of the partial frame, as far as its buffer has room, then into `read_buffer`.
-    /// Returns the number of bytes in `read_buffer`.
+    /// Reads from the socket once: first the rest of the partial frame, as far as its buffer has room, then into
+    /// `read_buffer`. Returns the number of bytes in `read_buffer`.
     fn poll_receive(&mut self, cx: &mut Context<'_>, read_buffer: &mut [u8]) -> Poll<Result<usize, ConnectionEnd>> {
         if self.received.poll_grow(cx).is_pending() {
             // The broker is short of memory, which is no fault of the peer: no deadline runs.
@@ -418,14 +420,15 @@ impl<'r, S: Service> Connection<'r, S> {
         Poll::Ready(Ok(n.saturating_sub(room)))
     }
 
-    /// Returns whether the service must be called: the received bytes, the latest of which are in `fresh`, begin with a complete
-    /// frame or with an invalid size.
+    /// Returns whether the service must be called: the received bytes, the latest of which are in `fresh`, begin with a
+    /// complete frame or with an invalid size.
     fn has_frame(&self, fresh: &[u8]) -> bool {
         let max = self.max_frame_bytes;
         if self.received.is_empty() { !matches!(split(fresh, max), Ok(None)) } else { self.received.is_turn_ready() }
     }
 
-    /// Has the service handle the frames in the receive buffer and then those in `fresh`, and keeps the bytes left over.
+    /// Has the service handle the frames in the receive buffer and then those in `fresh`, and keeps the bytes left
+    /// over.
     fn handle_frames(&mut self, fresh: &[u8]) -> Result<TurnResult, ConnectionEnd> {
         let context = &self.registration.context;
         let outbox = self.outbox.get_or_insert_with(|| context.buffers.take_outbox());
@@ -452,8 +455,8 @@ impl<'r, S: Service> Connection<'r, S> {
         }
     }
 
-    /// Waits for the response to a parked request and writes it to the outbox. Fails if the connection ends before the response
-    /// comes.
+    /// Waits for the response to a parked request and writes it to the outbox. Fails if the connection ends before the
+    /// response comes.
     async fn wait_for_response(&mut self, mut response: PendingResponse) -> Result<(), ConnectionEnd> {
         self.registration.start_phase(ConnectionPhase::Waiting);
         let response = poll_fn(|cx| match response.as_mut().poll(cx) {
@@ -485,8 +488,8 @@ impl<'r, S: Service> Connection<'r, S> {
         }
     }
 
-    /// Lets the peer close the connection first, for a short time. A client that learns of the end together with the last response may
-    /// show its user only the end.
+    /// Lets the peer close the connection first, for a short time. A client that learns of the end together with the
+    /// last response may show its user only the end.
     async fn linger(&mut self) {
         let gone = poll_fn(|cx| self.socket.poll_gone(cx));
         // Boxed, because the timer would take memory in each idle connection.

@@ -7,7 +7,8 @@ use crate::CloseReason;
 
 /// The length of a frame's size prefix, in bytes.
 pub(crate) const PREFIX_LEN: usize = 4;
-/// The length of the shortest frame in bytes. Requests have at least 8, but old clients log in with frames that have no header.
+/// The length of the shortest frame in bytes. Requests have at least 8, but old clients log in with frames that have no
+/// header.
 const FRAME_LEN_MIN: i32 = 1;
 
 /// The complete request frames that a connection has received and the service has not handled yet, in order.
@@ -51,8 +52,8 @@ impl<'a> Frames<'a> {
         }
     }
 
-    /// Takes the next complete request frame, without its size prefix. Returns `None` when no frame is left or the outbox is over
-    /// its limit.
+    /// Takes the next complete request frame, without its size prefix. Returns `None` when no frame is left or the
+    /// outbox is over its limit.
     #[expect(clippy::should_implement_trait, reason = "frames are taken one by one, never through iterator adapters")]
     pub fn next(&mut self) -> Option<&'a [u8]> {
         let frame = self.peek()?;
@@ -81,12 +82,13 @@ pub(crate) struct UnhandledBytes {
     pub second: usize,
     /// The number of frames that the service took in the turn.
     pub taken: u64,
-    /// The invalid size prefix that ended the turn, and after which the connection must close; `None` if all sizes were valid.
+    /// The invalid size prefix that ended the turn, and after which the connection must close; `None` if all sizes were
+    /// valid.
     pub bad_size: Option<BadFrameSize>,
 }
 
-/// The first three bytes of a TLS handshake: the type of the record, and the first version of TLS. In place of a size prefix,
-/// they show that the peer uses TLS on an unencrypted listener.
+/// The first three bytes of a TLS handshake: the type of the record, and the first version of TLS. In place of a size
+/// prefix, they show that the peer uses TLS on an unencrypted listener.
 const TLS_HANDSHAKE: [u8; 3] = [0x16, 3, 1];
 
 /// The error for a frame whose size prefix no request can have, because it is too small or too large.

@@ -1,7 +1,7 @@
 //! A small HTTP/1.1 server for operators: GET and HEAD, with one response per connection.
 //!
-//! The server has its own thread and runtime, so it never delays an event loop. All of its resources are limited: the number of
-//! connections, the size of a request, and the time for a request and for its response.
+//! The server has its own thread and runtime, so it never delays an event loop. All of its resources are limited: the
+//! number of connections, the size of a request, and the time for a request and for its response.
 
 #![expect(clippy::disallowed_types, reason = "crate `net` is the only user of sockets")]
 
@@ -25,15 +25,16 @@ use request::Request;
 
 /// The largest number of open connections. A further one replaces the oldest whose peer is slow.
 const CONNECTIONS_MAX: usize = 16;
-/// The time after which an HTTP client that has not sent its whole request counts as slow. When all connections are in use, the
-/// oldest slow one is closed for a new one.
+/// The time after which an HTTP client that has not sent its whole request counts as slow. When all connections are in
+/// use, the oldest slow one is closed for a new one.
 const SLOW_REQUEST_AFTER: Duration = Duration::from_millis(250);
-/// The time after which an HTTP client that has not taken its whole response counts as slow. When all connections are in use, the
-/// oldest slow one is closed for a new one.
+/// The time after which an HTTP client that has not taken its whole response counts as slow. When all connections are
+/// in use, the oldest slow one is closed for a new one.
 const SLOW_RESPONSE_AFTER: Duration = Duration::from_secs(1);
 /// The pause between two searches for a slow peer while all connections of the HTTP server are in use.
 const PAUSE_WITHOUT_ROOM: Duration = Duration::from_millis(20);
-/// The body size above which an HTTP response counts as large, in bytes. Only a few large responses are sent at one time.
+/// The body size above which an HTTP response counts as large, in bytes. Only a few large responses are sent at one
+/// time.
 const LARGE_BODY_BYTES: usize = 64 << 10;
 /// The largest number of large responses that are sent at one time. Bytes that a peer does not take stay in memory.
 const LARGE_RESPONSES_MAX: usize = 4;
@@ -132,8 +133,8 @@ struct OpenConnection {
 }
 
 impl OpenConnection {
-    /// Returns whether the peer is slow to send its request or to read its response, so that its connection may be closed for
-    /// another one.
+    /// Returns whether the peer is slow to send its request or to read its response, so that its connection may be
+    /// closed for another one.
     fn is_slow(&self) -> bool {
         match *self.step.lock().unwrap_or_else(PoisonError::into_inner) {
             HttpPhase::ReceiveRequest(since) => since.elapsed() >= SLOW_REQUEST_AFTER,
@@ -144,8 +145,8 @@ impl OpenConnection {
     }
 }
 
-/// Waits until there is room for one more HTTP connection. Closes the first slow one of `open`, which are in order of age, if
-/// there are too many.
+/// Waits until there is room for one more HTTP connection. Closes the first slow one of `open`, which are in order of
+/// age, if there are too many.
 async fn make_room(open: &mut Vec<OpenConnection>) {
     loop {
         open.retain(|connection| !connection.task.is_finished());
@@ -183,8 +184,8 @@ async fn accept_forever(listener: tokio::net::TcpListener, handler: Handler) {
     }
 }
 
-/// Reads one HTTP request and sends its response. `large` limits the number of large responses at one time; `step` is updated for
-/// [`make_room`].
+/// Reads one HTTP request and sends its response. `large` limits the number of large responses at one time; `step` is
+/// updated for [`make_room`].
 async fn serve(mut stream: TcpStream, handler: &Handler, large: &Semaphore, step: &Mutex<HttpPhase>) -> io::Result<()> {
     let enter = |next| *step.lock().unwrap_or_else(PoisonError::into_inner) = next;
     let mut head = Vec::new();
@@ -249,8 +250,8 @@ fn reason(status: u16) -> &'static str {
     }
 }
 
-/// Sends a GET request to another [`HttpServer`] and returns the status and the body of its response. Blocks. `deadline` limits
-/// the whole exchange.
+/// Sends a GET request to another [`HttpServer`] and returns the status and the body of its response. Blocks.
+/// `deadline` limits the whole exchange.
 ///
 /// # Errors
 /// The server does not respond, or not with HTTP.

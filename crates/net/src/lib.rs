@@ -21,19 +21,20 @@
 //!
 //! # Memory
 //!
-//! A connection without a partial frame owns no buffer: it reads into a buffer of its event loop, and borrows an [`Outbox`] for
-//! the responses of a turn. The bytes of a partial frame lie in a `receive_buffer`. Its size follows the bytes that arrived,
-//! never the size that the peer declared, and is charged to the `budget` that all event loops share. During a shortage the
-//! slowest peers that hold memory are closed (`slow_peers`).
+//! A connection without a partial frame owns no buffer: it reads into a buffer of its event loop, and borrows an
+//! [`Outbox`] for the responses of a turn. The bytes of a partial frame lie in a `receive_buffer`. Its size follows the
+//! bytes that arrived, never the size that the peer declared, and is charged to the `budget` that all event loops
+//! share. During a shortage the slowest peers that hold memory are closed (`slow_peers`).
 //!
 //! # Invariants
 //!
-//! * In steady state a request costs `epoll_wait`, `recv` and `send` (with `sendfile` for large bodies), and neither a futex nor
-//!   an eventfd nor a timer. A peer that sends ahead is read without `epoll_wait` (`read_predictor`). One periodic sweep per
-//!   event loop checks all deadlines (`deadlines`).
-//! * Responses leave in the order of their requests. The service gets a frame only after the responses to earlier frames are in
-//!   the outbox.
-//! * Another thread wakes a task through the inbox of the task's event loop (`wake`), with at most one eventfd write per batch.
+//! * In steady state a request costs `epoll_wait`, `recv` and `send` (with `sendfile` for large bodies), and neither a
+//!   futex nor an eventfd nor a timer. A peer that sends ahead is read without `epoll_wait` (`read_predictor`). One
+//!   periodic sweep per event loop checks all deadlines (`deadlines`).
+//! * Responses leave in the order of their requests. The service gets a frame only after the responses to earlier
+//!   frames are in the outbox.
+//! * Another thread wakes a task through the inbox of the task's event loop (`wake`), with at most one eventfd write
+//!   per batch.
 
 mod admission;
 mod blocking_pool;

@@ -1,4 +1,5 @@
-//! Listening sockets, and the tasks that accept connections on event loop 0 and hand each to the event loop that will serve it.
+//! Listening sockets, and the tasks that accept connections on event loop 0 and hand each to the event loop that will
+//! serve it.
 
 #![expect(clippy::disallowed_types, reason = "crate `net` is the only user of sockets")]
 
@@ -26,7 +27,8 @@ use crate::{ConnectionLimits, Service};
 
 /// The number of connections that the kernel keeps until they are accepted.
 const BACKLOG: i32 = 1024;
-/// The pause after a failed accept. The usual cause, too few file descriptors, lasts a while, and retries would keep a core busy.
+/// The pause after a failed accept. The usual cause, too few file descriptors, lasts a while, and retries would keep a
+/// core busy.
 const PAUSE_AFTER_ERROR: Duration = Duration::from_millis(100);
 
 /// Opens a non-blocking socket that listens on `addr`. After a restart the address can be used again at once.
@@ -96,7 +98,8 @@ pub(crate) struct PreparedListener {
 }
 
 impl PreparedListener {
-    /// Sets the socket options for accepted connections on the listener itself, which saves the system calls for each connection.
+    /// Sets the socket options for accepted connections on the listener itself, which saves the system calls for each
+    /// connection.
     pub fn new(listener: Listener) -> io::Result<PreparedListener> {
         let Listener { socket: listener, tls } = listener;
         listener.set_nonblocking(true)?;
@@ -155,7 +158,8 @@ async fn sample_forever(placement: Rc<RefCell<LoopPlacement>>) {
 
 #[allow(unsafe_code)]
 fn register(listener: TcpListener) -> io::Result<AsyncFd<TcpListener>> {
-    // SAFETY: a `TcpListener` owns its descriptor, returns the same one for as long as it lives, and is only borrowed from here on.
+    // SAFETY: a `TcpListener` owns its descriptor, returns the same one for as long as it lives, and is only borrowed
+    // from here on.
     Ok(unsafe { AsyncFd::register_with_interest(listener, Interest::READABLE) }?)
 }
 

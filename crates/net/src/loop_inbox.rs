@@ -15,16 +15,16 @@ thread_local! {
     static CURRENT: RefCell<Option<Arc<LoopInbox>>> = const { RefCell::new(None) };
 }
 
-/// A queue of messages from other threads to one event loop, which takes all of them at once. Only the first message after that
-/// wakes the event loop.
+/// A queue of messages from other threads to one event loop, which takes all of them at once. Only the first message
+/// after that wakes the event loop.
 #[derive(Debug, Default)]
 pub(crate) struct LoopInbox(Mutex<InboxState>);
 
 #[derive(Debug, Default)]
 struct InboxState {
     messages: InboxMessages,
-    /// `true` if a message has woken the event loop and the loop has not taken the messages yet. Further messages need not wake
-    /// it.
+    /// `true` if a message has woken the event loop and the loop has not taken the messages yet. Further messages need
+    /// not wake it.
     is_loop_woken: bool,
     reader: Option<Waker>,
     is_closed: bool,
@@ -43,7 +43,8 @@ pub(crate) struct InboxMessages {
     pub pings: Vec<oneshot::Sender<()>>,
 }
 
-/// Starts the tasks that accept connections, on the thread of the event loop. Aborting the returned tasks closes the listeners.
+/// Starts the tasks that accept connections, on the thread of the event loop. Aborting the returned tasks closes the
+/// listeners.
 pub(crate) type StartAccepting = Box<dyn FnOnce() -> Vec<AbortHandle> + Send>;
 
 /// The way in which an event loop ends. A later message replaces an earlier one.
@@ -81,8 +82,8 @@ impl LoopInbox {
         drop(left);
     }
 
-    /// Has `add` put messages into the queue, and wakes the event loop, unless earlier messages have woken it and still wait in
-    /// the queue.
+    /// Has `add` put messages into the queue, and wakes the event loop, unless earlier messages have woken it and still
+    /// wait in the queue.
     pub fn post(&self, add: impl FnOnce(&mut InboxMessages)) {
         let mut queue = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if queue.is_closed {
@@ -105,8 +106,8 @@ impl LoopInbox {
         }
     }
 
-    /// Waits for messages from other threads and swaps them into `messages`, which must be empty. So the memory of its vectors is
-    /// used again.
+    /// Waits for messages from other threads and swaps them into `messages`, which must be empty. So the memory of its
+    /// vectors is used again.
     pub fn poll_take(&self, cx: &Context<'_>, messages: &mut InboxMessages) -> Poll<()> {
         let mut queue = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if !queue.is_loop_woken {

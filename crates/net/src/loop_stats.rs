@@ -14,8 +14,9 @@ impl Counter {
         self.0.load(Relaxed)
     }
 
-    /// Adds `n` to the counter. Only one thread at a time may call this, usually that of the event loop; of two simultaneous
-    /// additions one may be lost. So a load and a store suffice, without a locked instruction in the hot path.
+    /// Adds `n` to the counter. Only one thread at a time may call this, usually that of the event loop; of two
+    /// simultaneous additions one may be lost. So a load and a store suffice, without a locked instruction in the hot
+    /// path.
     #[inline]
     pub fn add(&self, n: u64) {
         self.0.store(self.0.load(Relaxed).wrapping_add(n), Relaxed);
@@ -44,7 +45,8 @@ pub struct LoopStats {
     pub connections_opened: Counter,
     /// The number of connections of this event loop that have ended.
     pub connections_closed: Counter,
-    /// The number of connections that were closed because their peers were too slow for the memory that others waited for.
+    /// The number of connections that were closed because their peers were too slow for the memory that others waited
+    /// for.
     pub connections_too_slow: Counter,
     /// The number of completed TLS handshakes.
     pub handshakes: Counter,
@@ -66,7 +68,7 @@ pub struct LoopStats {
     pub wakes_from_outside: Counter,
     /// The number of replies to [`LoopObserver::ping`](crate::LoopObserver::ping).
     pub pongs: Counter,
-    /// The number of batches of messages from other threads, such as wake-ups and new connections. Each costs at most one write
-    /// to an eventfd.
+    /// The number of batches of messages from other threads, such as wake-ups and new connections. Each costs at most
+    /// one write to an eventfd.
     pub inbox_batches: Counter,
 }

@@ -13,8 +13,8 @@ use wire::RecordsHole;
 use crate::CloseReason;
 use crate::outbox::page_cache_probe::PageCacheProbe;
 
-/// The size up to which the body of a response is copied from its file behind the header, in bytes; a larger one is sent by
-/// `sendfile`. Below about 32 KiB one `pread` and a single `send` cost less than `send` and `sendfile`.
+/// The size up to which the body of a response is copied from its file behind the header, in bytes; a larger one is
+/// sent by `sendfile`. Below about 32 KiB one `pread` and a single `send` cost less than `send` and `sendfile`.
 const COPY_MAX: usize = 32 << 10;
 /// The number of encoded bytes in an outbox above which no further request is handled until they are sent.
 const ENCODED_BYTES_MAX: usize = 1 << 20;
@@ -22,12 +22,12 @@ const ENCODED_BYTES_MAX: usize = 1 << 20;
 const BODIES_MAX: usize = 1024;
 /// The memory that an empty outbox may keep for later responses, in bytes.
 const KEPT_BYTES_MAX: usize = 2 * ENCODED_BYTES_MAX;
-/// The number of bytes that are checked for, or read into, the page cache at a time: enough for few, large, sequential reads, and
-/// little enough to be still cached when they are sent.
+/// The number of bytes that are checked for, or read into, the page cache at a time: enough for few, large, sequential
+/// reads, and little enough to be still cached when they are sent.
 const WINDOW_BYTES: u32 = 1 << 20;
 
-/// The responses of one connection that are to be sent, in order. A connection borrows an outbox from its event loop while it has
-/// responses to send.
+/// The responses of one connection that are to be sent, in order. A connection borrows an outbox from its event loop
+/// while it has responses to send.
 #[derive(Default)]
 pub struct Outbox {
     encoded: Vec<u8>,
@@ -36,8 +36,8 @@ pub struct Outbox {
     bodies: VecDeque<ResponseFileRange>,
     /// The number of bytes at the start of the first file range that are known to be in the page cache.
     cached: u32,
-    /// The number of bytes that were missing from the page cache when the start of the next file range to send was last checked.
-    /// Counters of disk reads need it.
+    /// The number of bytes that were missing from the page cache when the start of the next file range to send was last
+    /// checked. Counters of disk reads need it.
     missing: u32,
     /// `true` if file bytes were sent since the page cache was last checked or filled from the disk. Only then does
     /// [`Outbox::recheck_page_cache`] cause a new check, so that a slow peer gets some bytes between two disk reads.
@@ -59,21 +59,24 @@ pub struct Outbox {
 struct ResponseFileRange {
     at: usize,
     slice: FileSlice,
-    /// `true` if the range was missing from the page cache when it was to be copied, so that it must be read from the disk.
+    /// `true` if the range was missing from the page cache when it was to be copied, so that it must be read from the
+    /// disk.
     is_cold: bool,
 }
 
 /// The next part of the responses to send: bytes in memory or a file range.
 pub(crate) enum OutboxPart<'a> {
-    /// Encoded bytes that lie in memory. If a file range follows them, `is_before_file` is `true`, and both may share a packet.
+    /// Encoded bytes that lie in memory. If a file range follows them, `is_before_file` is `true`, and both may share a
+    /// packet.
     Bytes { bytes: &'a [u8], is_before_file: bool },
     /// The part of a file range that is not sent yet.
     File(&'a FileSlice),
 }
 
 impl Outbox {
-    /// Adds one response. `encode` appends the whole frame to the `Vec` and one cut for each gap that it leaves for a body.
-    /// `files` are the bodies for these gaps, in order and of the same lengths. A body that cannot be read closes the connection.
+    /// Adds one response. `encode` appends the whole frame to the `Vec` and one cut for each gap that it leaves for a
+    /// body. `files` are the bodies for these gaps, in order and of the same lengths. A body that cannot be read closes
+    /// the connection.
     ///
     /// # Panics If cuts and files do not match.
     pub fn push(
@@ -93,8 +96,8 @@ impl Outbox {
         self.is_full.set(is_over_limits || !self.pause.is_zero());
     }
 
-    /// Adds a response that another node has encoded, without its size field. Returns the index of the response in the `Vec` of
-    /// [`Outbox::push`].
+    /// Adds a response that another node has encoded, without its size field. Returns the index of the response in the
+    /// `Vec` of [`Outbox::push`].
     pub fn push_frame(&mut self, response: &[u8]) -> usize {
         let size = i32::try_from(response.len()).expect("a response is smaller than 2 GiB");
         let encode = |encoded: &mut Vec<u8>, _: &mut Vec<RecordsHole>| {
@@ -105,14 +108,16 @@ impl Outbox {
         self.encoded.len() - response.len()
     }
 
-    /// Stores that the latest response has the field `throttle_time_ms` at the index `at` of the `Vec` of [`Outbox::push`], so that
-    /// [`Outbox::pause_client`] can tell the client about a pause. `None` if the response has no such field.
+    /// Stores that the latest response has the field `throttle_time_ms` at the index `at` of the `Vec` of
+    /// [`Outbox::push`], so that [`Outbox::pause_client`] can tell the client about a pause. `None` if the response has
+    /// no such field.
     pub fn set_throttle_time_at(&mut self, at: Option<usize>) {
         self.throttle_time_at = at;
     }
 
-    /// Lets the client pause, because it has used up a quota: the connection sends the responses so far, and then reads no request for this
-    /// time. The latest response tells the client about the pause. Returns the time by which the pause is longer than before.
+    /// Lets the client pause, because it has used up a quota: the connection sends the responses so far, and then reads
+    /// no request for this time. The latest response tells the client about the pause. Returns the time by which the
+    /// pause is longer than before.
     pub fn pause_client(&mut self, pause: Duration) -> Duration {
         if pause.is_zero() {
             return pause;
@@ -194,8 +199,8 @@ impl Outbox {
         }
     }
 
-    /// Returns whether the next file range must be read from the disk before it can be sent. Asks the kernel once for each part
-    /// of at most `WINDOW_BYTES`.
+    /// Returns whether the next file range must be read from the disk before it can be sent. Asks the kernel once for
+    /// each part of at most `WINDOW_BYTES`.
     pub(crate) fn needs_disk_read(&mut self, page_cache: &PageCacheProbe) -> bool {
         let Some(ResponseFileRange { slice, .. }) = self.bodies.front() else { return false };
         let window = slice.len.min(WINDOW_BYTES);
@@ -208,8 +213,8 @@ impl Outbox {
         self.cached == 0
     }
 
-    /// Returns how many of the next bytes to send from a file, at most 1 MiB, were missing from the page cache when that was last
-    /// checked. The metrics count them as read from the disk.
+    /// Returns how many of the next bytes to send from a file, at most 1 MiB, were missing from the page cache when
+    /// that was last checked. The metrics count them as read from the disk.
     pub(crate) fn missing(&self) -> u32 {
         self.missing
     }
@@ -219,17 +224,17 @@ impl Outbox {
         self.cached
     }
 
-    /// Has the page cache checked again before the next send, because the kernel may evict the file's bytes while the peer takes
-    /// nothing. Bytes of which none was sent since the last check or disk read are sent without a new check; otherwise a slow
-    /// enough reader would wait for the disk forever.
+    /// Has the page cache checked again before the next send, because the kernel may evict the file's bytes while the
+    /// peer takes nothing. Bytes of which none was sent since the last check or disk read are sent without a new check;
+    /// otherwise a slow enough reader would wait for the disk forever.
     pub(crate) fn recheck_page_cache(&mut self) {
         if self.has_sent_cached {
             self.cached = 0;
         }
     }
 
-    /// Returns the next part of the file range to send, at most [`WINDOW_BYTES`] long; `None` when encoded bytes come first or
-    /// nothing is left.
+    /// Returns the next part of the file range to send, at most [`WINDOW_BYTES`] long; `None` when encoded bytes come
+    /// first or nothing is left.
     pub(crate) fn window(&self) -> Option<FileSlice> {
         let Some(OutboxPart::File(slice)) = self.segment() else { return None };
         Some(FileSlice { len: slice.len.min(WINDOW_BYTES), ..slice.clone() })
@@ -268,11 +273,11 @@ impl Outbox {
         assert!(files.next().is_none(), "every file has its cut");
     }
 
-    /// Completes a response that is being added: copies its small file ranges between the encoded bytes and queues the large
-    /// ones.
+    /// Completes a response that is being added: copies its small file ranges between the encoded bytes and queues the
+    /// large ones.
     ///
-    /// The encoded bytes are extended once and moved from the back to the front. So each byte moves at most once, and no second
-    /// buffer is needed.
+    /// The encoded bytes are extended once and moved from the back to the front. So each byte moves at most once, and
+    /// no second buffer is needed.
     fn insert_new_bodies(&mut self) {
         let mut from_end = self.encoded.len();
         let copied: usize = self.new_bodies.iter().filter(|body| body.is_copied()).map(ResponseFileRange::len).sum();
@@ -301,8 +306,8 @@ impl Outbox {
         self.bodies.extend(self.new_bodies.drain(..).filter(|body| !body.is_copied()));
     }
 
-    /// Removes the unused part `from..to` of the encoded bytes, which was meant for file ranges that turned out to be missing
-    /// from the page cache.
+    /// Removes the unused part `from..to` of the encoded bytes, which was meant for file ranges that turned out to be
+    /// missing from the page cache.
     fn remove_unused_room(&mut self, from: usize, to: usize) {
         let len = to - from;
         if len == 0 || self.failure.is_some() {
@@ -318,8 +323,8 @@ impl ResponseFileRange {
         self.slice.len as usize
     }
 
-    /// Returns whether the file range is copied between the encoded bytes instead of sent by `sendfile`: a small one in the page
-    /// cache, or one of a file without a descriptor, as on the simulated disk.
+    /// Returns whether the file range is copied between the encoded bytes instead of sent by `sendfile`: a small one in
+    /// the page cache, or one of a file without a descriptor, as on the simulated disk.
     fn is_copied(&self) -> bool {
         (self.len() <= COPY_MAX && !self.is_cold) || self.slice.file.fd().is_none()
     }

@@ -1,14 +1,15 @@
-//! Connections that this process opens to brokers: those of the client library, and those between the nodes of a cluster.
+//! Connections that this process opens to brokers: those of the client library, and those between the nodes of a
+//! cluster.
 //!
 //! ```text
 //! Links --by node id--> Link --opens, and opens again after a failure--> Connection --> one socket
 //! ```
 //!
-//! A [`Connection`] serves until it fails. A [`Link`] lasts as long as the two nodes belong to one cluster: it connects when a
-//! request needs a connection, pauses after a failed attempt, and remembers why the attempt failed.
+//! A [`Connection`] serves until it fails. A [`Link`] lasts as long as the two nodes belong to one cluster: it connects
+//! when a request needs a connection, pauses after a failed attempt, and remembers why the attempt failed.
 //!
-//! All work runs on the tokio runtime of the caller, which may have a single thread. Nothing blocks. Queues have a limit, and the
-//! memory for a response grows with the bytes that arrive, not with the size that the peer declares.
+//! All work runs on the tokio runtime of the caller, which may have a single thread. Nothing blocks. Queues have a
+//! limit, and the memory for a response grows with the bytes that arrive, not with the size that the peer declares.
 
 mod address;
 mod backoff;

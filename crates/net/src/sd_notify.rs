@@ -4,8 +4,8 @@ use std::io;
 use std::os::linux::net::SocketAddrExt as _;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
 
-/// Sends `state` (`READY=1`, `STOPPING=1`) to `socket`, the name that the service manager gives in `NOTIFY_SOCKET`. A name that
-/// begins with `@` is in the abstract namespace.
+/// Sends `state` (`READY=1`, `STOPPING=1`) to `socket`, the name that the service manager gives in `NOTIFY_SOCKET`. A
+/// name that begins with `@` is in the abstract namespace.
 ///
 /// # Errors
 /// The name is invalid, or no process receives the datagram.

@@ -15,8 +15,8 @@ use crate::memory::budget::MemoryBudget;
 use crate::server::event_loop::LoopHandle;
 use crate::{Config, LoopObserver, LoopStats, Service};
 
-/// A running server with its event loops. Dropping it closes all connections at once; [`Server::shutdown`] sends pending
-/// responses first.
+/// A running server with its event loops. Dropping it closes all connections at once; [`Server::shutdown`] sends
+/// pending responses first.
 #[derive(Debug)]
 pub struct Server {
     loops: Vec<LoopHandle>,
@@ -24,8 +24,8 @@ pub struct Server {
 }
 
 impl Server {
-    /// Starts the event loops and accepts connections on `listeners` (see [`bind`](crate::bind)). `service` handles their
-    /// requests.
+    /// Starts the event loops and accepts connections on `listeners` (see [`bind`](crate::bind)). `service` handles
+    /// their requests.
     ///
     /// # Errors
     /// The system refuses a thread, a runtime or a socket option.
@@ -70,8 +70,8 @@ impl Server {
         self.loops.iter().map(observer).collect()
     }
 
-    /// Stops accepting connections, sends pending responses for at most [`Config::drain`], closes all connections and joins the
-    /// threads.
+    /// Stops accepting connections, sends pending responses for at most [`Config::drain`], closes all connections and
+    /// joins the threads.
     pub fn shutdown(mut self) {
         self.end(ShutdownMode::Drain);
     }

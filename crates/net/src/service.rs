@@ -10,19 +10,20 @@ use tls::PrincipalError;
 
 use crate::{CloseReason, ConnectionLimits, Frames, Outbox};
 
-/// A handler for the request frames of connections, which writes the responses. All methods run on the connection's event loop
-/// and must not block.
+/// A handler for the request frames of connections, which writes the responses. All methods run on the connection's
+/// event loop and must not block.
 pub trait Service: Send + Sync + 'static {
     /// The service's own state for one connection. It never leaves the connection's event loop.
     type Session;
 
-    /// Returns the limits on connections that apply now. The event loop that accepts connections calls this for each one.
+    /// Returns the limits on connections that apply now. The event loop that accepts connections calls this for each
+    /// one.
     fn connection_limits(&self) -> Arc<ConnectionLimits> {
         Arc::default()
     }
 
-    /// Counts a new connection from `address`. Returns the time after which the connection is closed, because the address opens too many;
-    /// `None` to serve the connection. The event loop that accepts connections calls this.
+    /// Counts a new connection from `address`. Returns the time after which the connection is closed, because the
+    /// address opens too many; `None` to serve the connection. The event loop that accepts connections calls this.
     fn excess_connection(&self, _address: IpAddr) -> Option<Duration> {
         None
     }
@@ -30,18 +31,19 @@ pub trait Service: Send + Sync + 'static {
     /// Creates the state of a new connection from `peer`.
     fn connect(&self, peer: Peer) -> Self::Session;
 
-    /// Notes that the client at `address` could not complete the TLS handshake at the listener with the index `listener`. The connection is
-    /// closed.
+    /// Notes that the client at `address` could not complete the TLS handshake at the listener with the index
+    /// `listener`. The connection is closed.
     fn handshake_failed(&self, _address: SocketAddr, _listener: usize, _reason: &str) {}
 
     /// Returns whether the client of a connection may send large requests and take its time. Others are limited by
-    /// [`Config::login_frame_bytes`](crate::Config) and [`Config::handshake`](crate::Config), until the service trusts them.
+    /// [`Config::login_frame_bytes`](crate::Config) and [`Config::handshake`](crate::Config), until the service trusts
+    /// them.
     fn is_trusted(&self, _session: &Self::Session) -> bool {
         true
     }
 
-    /// Handles the request frames of one turn in order, and writes their responses to `outbox`. Returns when no frame is left,
-    /// when a response has to be waited for, or when the connection must close.
+    /// Handles the request frames of one turn in order, and writes their responses to `outbox`. Returns when no frame
+    /// is left, when a response has to be waited for, or when the connection must close.
     fn turn(&self, session: &mut Self::Session, frames: &mut Frames<'_>, outbox: &mut Outbox) -> TurnResult;
 }
 
@@ -50,10 +52,11 @@ pub trait Service: Send + Sync + 'static {
 pub struct Peer {
     /// The address and port from which the client has connected.
     pub address: SocketAddr,
-    /// The index of the listener that accepted the connection, in the order given to [`Server::start`](crate::Server::start).
+    /// The index of the listener that accepted the connection, in the order given to
+    /// [`Server::start`](crate::Server::start).
     pub listener: usize,
-    /// The name of the user in the client's certificate, by the rules of the listener. `None` for an unencrypted connection, and for a
-    /// client without a certificate.
+    /// The name of the user in the client's certificate, by the rules of the listener. `None` for an unencrypted
+    /// connection, and for a client without a certificate.
     pub certified_user: Result<Option<String>, PrincipalError>,
 }
 
@@ -61,16 +64,16 @@ pub struct Peer {
 pub enum TurnResult {
     /// All frames were handled: [`Frames::next`] returned `None`.
     Done,
-    /// The last frame that was taken gets its response later. The connection handles no further frames until then, as Kafka mutes
-    /// the channel.
+    /// The last frame that was taken gets its response later. The connection handles no further frames until then, as
+    /// Kafka mutes the channel.
     Parked(PendingResponse),
     /// The connection closes after the responses in the outbox have left.
     Close(CloseReason),
 }
 
-/// The future response to a parked request, such as a fetch that waits for records or the creation of a topic. The connection's
-/// event loop polls it. A peer that has finished sending still gets the response, as from Kafka, if it comes within
-/// [`Config::write_deadline`](crate::Config). The future is dropped when the peer resets the connection.
+/// The future response to a parked request, such as a fetch that waits for records or the creation of a topic. The
+/// connection's event loop polls it. A peer that has finished sending still gets the response, as from Kafka, if it
+/// comes within [`Config::write_deadline`](crate::Config). The future is dropped when the peer resets the connection.
 pub type PendingResponse = Pin<Box<dyn Future<Output = LateResponse>>>;
 
 /// The response to a parked request, or the reason why there is none.

@@ -1,8 +1,8 @@
 //! One client's socket on its event loop: decides when to call the stream, so that few system calls are in vain.
 //!
-//! The runtime reports readiness edge-triggered. A short read or write shows that the socket is drained or full; clearing the
-//! readiness then saves the call that would only return `EAGAIN`. A peer that has probably sent its next request already is read
-//! again without waiting for an event ([`ReadPredictor`]).
+//! The runtime reports readiness edge-triggered. A short read or write shows that the socket is drained or full;
+//! clearing the readiness then saves the call that would only return `EAGAIN`. A peer that has probably sent its next
+//! request already is read again without waiting for an event ([`ReadPredictor`]).
 
 mod byte_queue;
 pub(crate) mod plain_stream;
@@ -78,12 +78,14 @@ impl Socket {
         self.stream.is_flushed()
     }
 
-    /// Returns the number of bytes that the stream accepted for sending and holds in memory, because the kernel did not take them.
+    /// Returns the number of bytes that the stream accepted for sending and holds in memory, because the kernel did not
+    /// take them.
     pub fn unsent_len(&self) -> usize {
         self.stream.unsent_len()
     }
 
-    /// Receives bytes with one read, which fills `first`, then `second`, and returns their number; 0 when the peer has closed.
+    /// Receives bytes with one read, which fills `first`, then `second`, and returns their number; 0 when the peer has
+    /// closed.
     pub fn poll_recv(&mut self, cx: &mut Context<'_>, first: &mut [u8], second: &mut [u8]) -> Poll<io::Result<usize>> {
         loop {
             let is_early =
@@ -115,8 +117,8 @@ impl Socket {
         }
     }
 
-    /// Waits until the connection is reset or closed, while no request is read. Makes one system call per event, otherwise none.
-    /// After a peer has finished sending, the kernel reports its close only in reply to sent bytes: see
+    /// Waits until the connection is reset or closed, while no request is read. Makes one system call per event,
+    /// otherwise none. After a peer has finished sending, the kernel reports its close only in reply to sent bytes: see
     /// [`Socket::has_peer_finished_sending`].
     pub fn poll_gone(&mut self, cx: &mut Context<'_>) -> Poll<()> {
         while !self.has_peer_finished_sending
@@ -134,14 +136,14 @@ impl Socket {
         Poll::Pending
     }
 
-    /// Returns whether [`Socket::poll_gone`] found that the peer sends nothing more. Such a peer may have closed the connection
-    /// or may wait for its response; the kernel reports both alike.
+    /// Returns whether [`Socket::poll_gone`] found that the peer sends nothing more. Such a peer may have closed the
+    /// connection or may wait for its response; the kernel reports both alike.
     pub fn has_peer_finished_sending(&self) -> bool {
         self.has_peer_finished_sending
     }
 
-    /// Calls `send`, which sends a part of the responses, whenever the socket takes bytes, until it returns [`SendStep::Done`] or
-    /// an error.
+    /// Calls `send`, which sends a part of the responses, whenever the socket takes bytes, until it returns
+    /// [`SendStep::Done`] or an error.
     pub fn poll_send(
         &mut self,
         cx: &mut Context<'_>,

@@ -32,8 +32,8 @@ const PATIENCE: Duration = Duration::from_secs(20);
 
 /// A service for tests, whose request frames begin with a command letter. Its responses are frames too.
 ///
-/// `e`: echo. `n`: no response. `c`: close. `w`: echo after the gate opens. `o`: open the gate, then echo. `f`: a list of
-/// (position, length); the response has these bytes of the file, each range between `<` and `>`.
+/// `e`: echo. `n`: no response. `c`: close. `w`: echo after the gate opens. `o`: open the gate, then echo. `f`: a list
+/// of (position, length); the response has these bytes of the file, each range between `<` and `>`.
 #[derive(Default)]
 struct TestService {
     gate: Arc<ResponseGate>,
@@ -191,8 +191,8 @@ impl TestServer {
     }
 }
 
-/// Returns a request frame with its size prefix. The command letter is repeated to the length of the shortest header, and `body`
-/// follows.
+/// Returns a request frame with its size prefix. The command letter is repeated to the length of the shortest header,
+/// and `body` follows.
 fn frame(command: u8, body: &[u8]) -> Vec<u8> {
     let mut frame = vec![command; 8];
     frame.extend(body);

@@ -1,8 +1,8 @@
 //! Waking a task of another event loop through that loop's inbox.
 //!
-//! Within one event loop, a wake-up is a push to the runtime's own queue. From another thread, every `Waker::wake` would write
-//! the runtime's eventfd, which costs about 1 us here and a wake-up there. The inbox gathers wake-ups, so only the first of a
-//! batch does.
+//! Within one event loop, a wake-up is a push to the runtime's own queue. From another thread, every `Waker::wake`
+//! would write the runtime's eventfd, which costs about 1 us here and a wake-up there. The inbox gathers wake-ups, so
+//! only the first of a batch does.
 
 use std::sync::Arc;
 use std::task::{Context, Waker};
@@ -18,7 +18,8 @@ pub struct Wake {
 }
 
 impl Wake {
-    /// Creates a waker for the task that is being polled with `cx`. On a thread without an event loop it acts as the plain waker.
+    /// Creates a waker for the task that is being polled with `cx`. On a thread without an event loop it acts as the
+    /// plain waker.
     pub fn of(cx: &Context<'_>) -> Wake {
         Wake { waker: cx.waker().clone(), inbox: LoopInbox::current() }
     }

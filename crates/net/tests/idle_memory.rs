@@ -1,5 +1,5 @@
-//! Tests the memory that connections cost: idle peers, and peers that declare large frames, cost little. The test has a process
-//! of its own, because it reads the process's resident size.
+//! Tests the memory that connections cost: idle peers, and peers that declare large frames, cost little. The test has a
+//! process of its own, because it reads the process's resident size.
 
 #![expect(clippy::disallowed_types, clippy::disallowed_methods, reason = "plain blocking clients; /proc is read")]
 

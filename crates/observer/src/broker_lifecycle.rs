@@ -1,4 +1,5 @@
-//! The lifecycle of a broker as the controllers see it: registration, heartbeats, fencing and the controlled stop (KIP-631).
+//! The lifecycle of a broker as the controllers see it: registration, heartbeats, fencing and the controlled stop
+//! (KIP-631).
 //!
 //! ```text
 //! register --> fenced <--> unfenced --> permission to stop
@@ -6,8 +7,8 @@
 //!     '-----------+------------'   the controllers don't know the epoch any more
 //! ```
 //!
-//! The broker asks to be unfenced when its logs are open and the metadata that it has applied include its own registration. A
-//! node that sees older metadata doesn't know which partitions it has.
+//! The broker asks to be unfenced when its logs are open and the metadata that it has applied include its own
+//! registration. A node that sees older metadata doesn't know which partitions it has.
 
 mod registration_error;
 
@@ -160,8 +161,8 @@ enum LifecycleState {
 }
 
 impl LifecycleStateMachine {
-    /// Begins the lifecycle of a process with the random id `incarnation`. `previous_epoch` is the epoch of the process before it,
-    /// if that stopped in order (`.kafka_cleanshutdown`), otherwise -1.
+    /// Begins the lifecycle of a process with the random id `incarnation`. `previous_epoch` is the epoch of the process
+    /// before it, if that stopped in order (`.kafka_cleanshutdown`), otherwise -1.
     pub fn new(
         node: BrokerId,
         incarnation: Uuid,
@@ -222,8 +223,8 @@ impl LifecycleStateMachine {
         self.next_at = self.next_at.min(now);
     }
 
-    /// Begins the controlled stop: the controllers move all leaderships away. The lifecycle ends when that is done, or when no
-    /// controller responds.
+    /// Begins the controlled stop: the controllers move all leaderships away. The lifecycle ends when that is done, or
+    /// when no controller responds.
     pub fn stop(&mut self, now: Duration) {
         match self.stage {
             // A broker that isn't registered has no leaderships to hand over.
@@ -240,14 +241,14 @@ impl LifecycleStateMachine {
         matches!(self.stage, LifecycleState::Registered { .. }).then_some(self.epoch)
     }
 
-    /// Returns whether the applied metadata include the registration of this process. Before that, a log without a partition in
-    /// the metadata may belong to a partition that the node hasn't heard of, so it must stay where it is.
+    /// Returns whether the applied metadata include the registration of this process. Before that, a log without a
+    /// partition in the metadata may belong to a partition that the node hasn't heard of, so it must stay where it is.
     pub fn registration_applied(&self) -> bool {
         self.epoch() == Some(self.applied.1)
     }
 
-    /// Returns the time from which the broker is fenced, as far as it can know: the end of its session, unless another heartbeat is accepted
-    /// before.
+    /// Returns the time from which the broker is fenced, as far as it can know: the end of its session, unless another
+    /// heartbeat is accepted before.
     pub fn fenced_from(&self) -> Duration {
         match self.stage {
             LifecycleState::Registered { is_fenced: false } => self.accepted_at + self.timing.session_timeout,
@@ -342,7 +343,8 @@ impl LifecycleStateMachine {
         self.next_at = now + if waits { IMPATIENT } else { self.timing.heartbeat_interval };
     }
 
-    /// Registers again, because the controllers don't know this registration. A broker that stops has nothing left to hand over.
+    /// Registers again, because the controllers don't know this registration. A broker that stops has nothing left to
+    /// hand over.
     fn forgotten(&mut self, now: Duration) {
         self.stage = match self.stopping_since {
             Some(_) => LifecycleState::Ended(LifecycleOutcome::Stopped { is_permitted: false }),

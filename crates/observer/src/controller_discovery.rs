@@ -1,7 +1,8 @@
 //! The search for the active controller.
 //!
-//! Any controller tells who is active, in the response to a request with an old epoch or to the wrong controller. So a search is
-//! a row of ordinary requests. It goes through the bootstrap servers and the members of the quorum, which the log names.
+//! Any controller tells who is active, in the response to a request with an old epoch or to the wrong controller. So a
+//! search is a row of ordinary requests. It goes through the bootstrap servers and the members of the quorum, which the
+//! log names.
 
 use std::time::Duration;
 
@@ -86,8 +87,8 @@ impl ControllerDiscovery {
         self.voters = addresses.filter(|address| !self.bootstrap.contains(address)).collect();
     }
 
-    /// Evaluates who responded. Returns `true` if the active controller did, so that the rest of the response counts, and `false`
-    /// if the next request goes to the controller that the response names.
+    /// Evaluates who responded. Returns `true` if the active controller did, so that the rest of the response counts,
+    /// and `false` if the next request goes to the controller that the response names.
     pub(crate) fn answered(
         &mut self,
         error_code: i16,

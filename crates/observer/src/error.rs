@@ -33,7 +33,8 @@ pub enum FatalFetchError {
     },
 }
 
-/// The reason why a request brought nothing. The observer tries again, with another controller and after a growing pause.
+/// The reason why a request brought nothing. The observer tries again, with another controller and after a growing
+/// pause.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum RetriableError {
     /// The controller didn't respond.

@@ -45,7 +45,8 @@ pub enum FetchTarget {
     Log {
         /// The end of the records that the observer has (`fetch_offset` and `last_fetched_epoch`).
         end: LogEnd,
-        /// The high watermark of the last response, -1 if there was none. The controller responds at once if it has a greater one.
+        /// The high watermark of the last response, -1 if there was none. The controller responds at once if it has a
+        /// greater one.
         high_watermark: Offset,
     },
     /// A part of a checkpoint, by a FetchSnapshot request.
@@ -71,7 +72,8 @@ pub enum FetchResult<'a> {
 /// The active controller, as far as a response names it (`current_leader` and `node_endpoints`).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReportedLeader {
-    /// The node id of the active controller; [`BrokerId::NONE`] if there is none, or if the controller that responds knows none.
+    /// The node id of the active controller; [`BrokerId::NONE`] if there is none, or if the controller that responds
+    /// knows none.
     pub id: BrokerId,
     /// The epoch of the active controller; [`LeaderEpoch::NONE`] if the response has none.
     pub epoch: LeaderEpoch,
@@ -90,7 +92,8 @@ pub struct FetchAnswer<'a> {
     pub high_watermark: Offset,
     /// The end of the log below which the controller's log can agree with the observer's, if the two have diverged.
     pub diverging_epoch: Option<LogEnd>,
-    /// The id of the checkpoint with which the observer must begin, if the controller no longer has the requested records.
+    /// The id of the checkpoint with which the observer must begin, if the controller no longer has the requested
+    /// records.
     pub snapshot_id: Option<LogEnd>,
     /// The fetched batches. The last one may be incomplete.
     pub records: &'a [u8],

@@ -1,12 +1,13 @@
 //! Connects a node to the active controller, which is another node of Ottla or of Apache Kafka.
 //!
-//! * An [`Observer`] follows the metadata log: it finds the active controller, fetches records and checkpoints, and returns an
-//!   [`Image`](metadata::Image) of the cluster metadata whenever that has changed.
+//! * An [`Observer`] follows the metadata log: it finds the active controller, fetches records and checkpoints, and
+//!   returns an [`Image`](metadata::Image) of the cluster metadata whenever that has changed.
 //! * A [`LifecycleStateMachine`] registers the broker, sends its heartbeats, and asks for permission to stop.
 //!
-//! Both are state machines without I/O, clocks and threads. The caller sends the request that they return, and passes them the
-//! response or the failure, with the time since an arbitrary start. Each has one request in flight. They need no file: after a
-//! restart, the observer begins with the newest checkpoint of the controllers, and the broker with a new registration.
+//! Both are state machines without I/O, clocks and threads. The caller sends the request that they return, and passes
+//! them the response or the failure, with the time since an arbitrary start. Each has one request in flight. They need
+//! no file: after a restart, the observer begins with the newest checkpoint of the controllers, and the broker with a
+//! new registration.
 //!
 //! [`replay`] builds the image from a metadata log that stopped controllers have left on a disk.
 

@@ -5,8 +5,8 @@
 //! FetchSnapshot  CheckpointDownload --(complete)--------------------------------------------------------> Image
 //! ```
 //!
-//! The observer returns an image only when that has all records below the high watermark. Nobody sees the past that a replay goes
-//! through, such as a topic that was deleted long ago.
+//! The observer returns an image only when that has all records below the high watermark. Nobody sees the past that a
+//! replay goes through, such as a topic that was deleted long ago.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -28,8 +28,8 @@ use crate::uncommitted_batches::UncommittedBatches;
 /// The high watermark before any response has one.
 const UNKNOWN: Offset = Offset(-1);
 
-/// A follower of the metadata log. It has one request in flight: the caller sends [`Observer::next_request`] and passes the
-/// response to [`Observer::receive`].
+/// A follower of the metadata log. It has one request in flight: the caller sends [`Observer::next_request`] and passes
+/// the response to [`Observer::receive`].
 #[derive(Debug)]
 pub struct Observer {
     discovery: ControllerDiscovery,
@@ -49,8 +49,8 @@ pub struct Observer {
 pub struct ImageUpdate {
     /// The new cluster metadata, if the response changed it.
     pub image: Option<Arc<Image>>,
-    /// The ids of the topics that the log deletes before the end of `image`, as far as the observer has read their deletions. Those before a
-    /// checkpoint are unknown.
+    /// The ids of the topics that the log deletes before the end of `image`, as far as the observer has read their
+    /// deletions. Those before a checkpoint are unknown.
     pub removed_topics: Vec<Uuid>,
     /// The reason why the observer must ask again, for the log of this node.
     pub setback: Option<RetriableError>,
@@ -145,7 +145,8 @@ impl Observer {
         if self.tail.end() == before { Err(RetriableError::NoProgress(before.offset).into()) } else { Ok(()) }
     }
 
-    /// Applies the stored batches below the high watermark, all at once, because each new image costs a copy of its changed parts.
+    /// Applies the stored batches below the high watermark, all at once, because each new image costs a copy of its
+    /// changed parts.
     fn apply(&mut self) -> Result<(), FatalFetchError> {
         // Only committed batches are decoded. Those above the high watermark may still be truncated.
         while let Some(bytes) = self.tail.take(self.high_watermark) {

@@ -16,7 +16,8 @@ pub enum ReplayError {
     /// A record of the log is damaged or unknown, or contradicts the records before it.
     #[error(transparent)]
     Log(#[from] FatalFetchError),
-    /// A controller stopped between the first and the last record of a transaction (KIP-868). The next one must end the transaction.
+    /// A controller stopped between the first and the last record of a transaction (KIP-868). The next one must end the
+    /// transaction.
     #[error("the log ends within a transaction: start the controllers once more, and stop them")]
     Unfinished,
     /// The log lacks the records that follow the checkpoint, or its first ones.
@@ -24,8 +25,8 @@ pub enum ReplayError {
     Missing(i64),
 }
 
-/// Returns the cluster metadata at the end of a log. `start` has the newest checkpoint of the log and the place where it lies; `None` if
-/// there is none. `log` has the batches that follow it.
+/// Returns the cluster metadata at the end of a log. `start` has the newest checkpoint of the log and the place where
+/// it lies; `None` if there is none. `log` has the batches that follow it.
 ///
 /// # Errors
 /// The metadata are damaged or incomplete.

@@ -1,7 +1,7 @@
 //! Committed records that wait for the end of their transaction (KIP-868).
 //!
-//! A controller that needs several batches for one decision encloses them in the records BeginTransaction and EndTransaction. They
-//! take effect together, or never if AbortTransaction follows.
+//! A controller that needs several batches for one decision encloses them in the records BeginTransaction and
+//! EndTransaction. They take effect together, or never if AbortTransaction follows.
 
 use metadata::records::NoOpRecord;
 use metadata::{Batch, LogEnd, Record};

@@ -7,7 +7,8 @@ use record::{LeaderEpoch, Offset};
 
 use crate::error::RetriableError;
 
-/// The size in bytes from which no more batches are stored. A controller that can't commit must not fill the memory of others.
+/// The size in bytes from which no more batches are stored. A controller that can't commit must not fill the memory of
+/// others.
 const MAX_BYTES: usize = 64 << 20;
 
 /// The batches after `start`, which is the end of those that were taken out.
@@ -40,8 +41,8 @@ impl UncommittedBatches {
         self.batches.back().map_or(self.start, |last| last.end)
     }
 
-    /// Stores the whole batches in `records`, which a controller of epoch `leader_epoch` sent. Ignores those that are stored
-    /// already.
+    /// Stores the whole batches in `records`, which a controller of epoch `leader_epoch` sent. Ignores those that are
+    /// stored already.
     pub(crate) fn append(&mut self, records: &[u8], leader_epoch: LeaderEpoch) -> Result<(), RetriableError> {
         let before = self.end();
         for batch in record::batches(records) {
@@ -73,8 +74,9 @@ impl UncommittedBatches {
         }
     }
 
-    /// Removes the batches that the controller's log doesn't have, which ends epoch `diverging.epoch` at `diverging.offset`.
-    /// Returns the offset to truncate to as an error if that is below [`UncommittedBatches::start`].
+    /// Removes the batches that the controller's log doesn't have, which ends epoch `diverging.epoch` at
+    /// `diverging.offset`. Returns the offset to truncate to as an error if that is below
+    /// [`UncommittedBatches::start`].
     pub(crate) fn truncate(&mut self, diverging: LogEnd) -> Result<(), Offset> {
         let common = self.batches.iter().rev().map(|batch| batch.end).find(|end| end.epoch <= diverging.epoch);
         // The logs agree at most up to the earlier of the two ends of that epoch (KIP-101).

@@ -1,4 +1,5 @@
-//! The connections for requests to other brokers: to transaction coordinators, to leaders of partitions, and to replicas that repair a log.
+//! The connections for requests to other brokers: to transaction coordinators, to leaders of partitions, and to
+//! replicas that repair a log.
 
 use std::sync::Arc;
 use std::time::Duration;

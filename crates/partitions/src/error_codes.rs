@@ -7,8 +7,8 @@ use wire::{ErrorCode, KafkaError};
 
 use crate::partition::{DeleteRecordsError, MarkerAppendError, PartitionAppendError};
 
-/// Returns whether the response to a Produce request contains the message that [`invalid_batch`] returns for the error `invalid`.
-/// For most errors Apache Kafka sends only the code, and clients show a message of their own.
+/// Returns whether the response to a Produce request contains the message that [`invalid_batch`] returns for the error
+/// `invalid`. For most errors Apache Kafka sends only the code, and clients show a message of their own.
 pub fn sends_message(invalid: &InvalidBatch) -> bool {
     let only_in_ottla = matches!(
         invalid,
@@ -21,8 +21,8 @@ pub fn sends_message(invalid: &InvalidBatch) -> bool {
     only_in_ottla || also_in_kafka || matches!(invalid.kind(), InvalidBatchKind::InvalidTimestamp)
 }
 
-/// Returns the error for a client whose batch was invalid and wasn't appended. `faults` are the invalid records, if the error is
-/// about single records.
+/// Returns the error for a client whose batch was invalid and wasn't appended. `faults` are the invalid records, if the
+/// error is about single records.
 pub fn invalid_batch(invalid: &InvalidBatch, faults: &[InvalidRecordReport]) -> KafkaError {
     let code = match invalid.kind() {
         InvalidBatchKind::CorruptMessage => ErrorCode::CORRUPT_MESSAGE,
@@ -124,7 +124,8 @@ pub fn read_failure(error: &ReadError) -> ErrorCode {
     }
 }
 
-/// Returns the error for a client whose change of the cluster metadata the controller refused, with the reason as the message.
+/// Returns the error for a client whose change of the cluster metadata the controller refused, with the reason as the
+/// message.
 pub fn refusal_error(refusal: &Refusal) -> KafkaError {
     match refusal {
         Refusal::UnknownTopic(_) => refusal_code(refusal).into(),

@@ -1,6 +1,8 @@
 //! Partition reads for fetches, and fetch sessions (KIP-227).
 //!
-//! [`PartitionRead`] is one attempt to read a partition. [`FetchSessions`] caches the sessions, and [`SessionPartitions`] knows which partitions of a session have changed. The Fetch handler of crate `api` builds on them.
+//! [`PartitionRead`] is one attempt to read a partition. [`FetchSessions`] caches the sessions, and
+//! [`SessionPartitions`] knows which partitions of a session have changed. The Fetch handler of crate `api` builds on
+//! them.
 
 mod limits;
 mod partition_read;

@@ -1,5 +1,5 @@
-//! Opens a log for each partition of which the cluster metadata assigns a replica to this node, applies changes of leaders, and
-//! takes the logs of deleted topics and of replicas that have moved to other brokers out of service.
+//! Opens a log for each partition of which the cluster metadata assigns a replica to this node, applies changes of
+//! leaders, and takes the logs of deleted topics and of replicas that have moved to other brokers out of service.
 
 mod log_dir_move;
 mod log_opener;
@@ -50,12 +50,13 @@ pub struct HostedLogs {
     broker: BrokerId,
     /// The topic settings from the configuration file. They apply to topics that do not set a key themselves.
     static_defaults: TopicConfig,
-    /// The topic settings that apply to topics without own values: the configuration file, overridden by changes at run time.
+    /// The topic settings that apply to topics without own values: the configuration file, overridden by changes at run
+    /// time.
     defaults: TopicConfig,
     /// The value of `cordoned.log.dirs` from the configuration file: the log directories that take no new partitions.
     static_cordoned: Vec<String>,
-    /// The threads that flush logs: a pool for each log directory, so that a slow disk delays only its own logs. They end when
-    /// all logs are closed and this value is dropped.
+    /// The threads that flush logs: a pool for each log directory, so that a slow disk delays only its own logs. They
+    /// end when all logs are closed and this value is dropped.
     flush_pools: Vec<Arc<Pool>>,
     /// One queue for each log directory.
     flush_queues: Vec<FlushQueue<Partition>>,
@@ -63,16 +64,17 @@ pub struct HostedLogs {
     trash: Trash,
     /// `true` once [`HostedLogs::compare_with_metadata`] has sorted the logs on disk. No log may be opened before.
     is_compared: bool,
-    /// `true` once the partitions that existed at the start are open. Partitions that come later are new and have no log yet.
+    /// `true` once the partitions that existed at the start are open. Partitions that come later are new and have no
+    /// log yet.
     is_started: bool,
-    /// The logs on disk that [`HostedLogs::compare_with_metadata`] has found, for the first [`HostedLogs::open`], which then need not
-    /// search for them.
+    /// The logs on disk that [`HostedLogs::compare_with_metadata`] has found, for the first [`HostedLogs::open`], which
+    /// then need not search for them.
     listed: ListedLogs,
 }
 
 impl HostedLogs {
-    /// Creates the part of the thread `hosting` that opens the logs of `broker`; no log is open yet. `defaults` and `cordoned` come
-    /// from the configuration file. `flush_pools` has a pool for each log directory.
+    /// Creates the part of the thread `hosting` that opens the logs of `broker`; no log is open yet. `defaults` and
+    /// `cordoned` come from the configuration file. `flush_pools` has a pool for each log directory.
     pub fn new(
         opener: LogOpener,
         broker: BrokerId,
@@ -100,10 +102,11 @@ impl HostedLogs {
         }
     }
 
-    /// Compares the logs on disk with the metadata: removes logs of deleted topics and of partitions that have moved to other
-    /// brokers, renames logs that belong to no partition, and restores logs that an earlier start renamed and whose topic exists
-    /// again. Must run before the first [`HostedLogs::open`], which then need not list the directories again. Before this, a start has changed
-    /// nothing in the log directories, so that it can be given up without any trace.
+    /// Compares the logs on disk with the metadata: removes logs of deleted topics and of partitions that have moved to
+    /// other brokers, renames logs that belong to no partition, and restores logs that an earlier start renamed and
+    /// whose topic exists again. Must run before the first [`HostedLogs::open`], which then need not list the
+    /// directories again. Before this, a start has changed nothing in the log directories, so that it can be given up
+    /// without any trace.
     ///
     /// # Errors
     /// A log lies in two directories, and neither is known to be the older one.
@@ -143,8 +146,9 @@ impl HostedLogs {
         Ok(())
     }
 
-    /// Returns the names of the logs in `dir` that belong to partitions, with their topic ids. Renames all other logs, and adds
-    /// them to `leftovers`, together with the deleted logs, unfinished copies and strays that the directory had before.
+    /// Returns the names of the logs in `dir` that belong to partitions, with their topic ids. Renames all other logs,
+    /// and adds them to `leftovers`, together with the deleted logs, unfinished copies and strays that the directory
+    /// had before.
     fn sort_logs(
         &self,
         dir: &LogDir,
@@ -157,7 +161,8 @@ impl HostedLogs {
         let (mut served, mut gone, mut strays) = (Vec::with_capacity(logs.len()), Vec::new(), Vec::new());
         for (name, id) in logs.iter().zip(ids) {
             let Some(id) = id? else {
-                // The log belongs to the partition of its name. If that is gone, a crash has interrupted the creation of the log.
+                // The log belongs to the partition of its name. If that is gone, a crash has interrupted the creation
+                // of the log.
                 if !known.hosts(name) && dir.has_no_segment(name)? {
                     gone.push(name.as_str());
                 }
@@ -183,9 +188,9 @@ impl HostedLogs {
         Ok(served)
     }
 
-    /// Replaces the log of a partition by its copy in another log directory. Returns the topic with the partition in its new
-    /// directory; `None` when the move was cancelled, or the partition is no longer open in `view`, the present view of the
-    /// cluster.
+    /// Replaces the log of a partition by its copy in another log directory. Returns the topic with the partition in
+    /// its new directory; `None` when the move was cancelled, or the partition is no longer open in `view`, the present
+    /// view of the cluster.
     pub fn replace_log(&mut self, view: &View, finished: FinishedFutureLog, now: Duration) -> Option<HostedTopic> {
         let FinishedFutureLog { log_dir_move, copy, truncations } = finished;
         let (partition, index) = (&log_dir_move.partition, log_dir_move.partition.index());
@@ -197,7 +202,8 @@ impl HostedLogs {
             copy.abandon();
             return None;
         };
-        // From here on the log takes no append and no truncation, so the count below is final and the copy can catch up.
+        // From here on the log takes no append and no truncation, so the count below is final and the copy can catch
+        // up.
         let Some(log) = partition.retire_to_move() else {
             tracing::error!(
                 topic = &*hosted.name,
@@ -249,13 +255,13 @@ impl HostedLogs {
         Some(HostedTopic { name: Arc::clone(&hosted.name), id: hosted.id, partitions })
     }
 
-    /// Opens the replicas that `image`, the newest cluster metadata, assigns to this node and that are not open in `view`, which
-    /// request handlers use. Returns the topics that are new or whose replicas have changed, for the next view. Partitions that are
-    /// open stay as they are.
+    /// Opens the replicas that `image`, the newest cluster metadata, assigns to this node and that are not open in
+    /// `view`, which request handlers use. Returns the topics that are new or whose replicas have changed, for the next
+    /// view. Partitions that are open stay as they are.
     ///
     /// # Panics
-    /// [`HostedLogs::compare_with_metadata`] has not run. An older image could name another topic than the log on disk belongs to, and
-    /// the log would be taken for a stray.
+    /// [`HostedLogs::compare_with_metadata`] has not run. An older image could name another topic than the log on disk
+    /// belongs to, and the log would be taken for a stray.
     pub fn open(&mut self, view: &View, image: &Image) -> Vec<HostedTopic> {
         assert!(self.is_compared, "the logs on disk are compared with the metadata before one is opened");
         let topics = image.topics().iter().map(|topic| (topic, view.topic_by_id(topic.id)));
@@ -270,8 +276,8 @@ impl HostedLogs {
         opened
     }
 
-    /// Returns whether `hosted` has a replica of exactly those partitions that the metadata of `topic` assigns to this node, open or
-    /// not.
+    /// Returns whether `hosted` has a replica of exactly those partitions that the metadata of `topic` assigns to this
+    /// node, open or not.
     fn hosts_all(&self, hosted: &HostedTopic, topic: &Topic) -> bool {
         let is_here = hosted.partitions.iter().map(|one| !matches!(one, HostedPartition::Elsewhere));
         is_here.eq(topic.partitions.iter().map(|partition| self.has_replica(partition)))
@@ -281,9 +287,10 @@ impl HostedLogs {
         partition.replicas.contains(&self.broker)
     }
 
-    /// Applies the leaders, epochs and replicas in `next`, the view that was just published in place of `before`, to the open partitions,
-    /// and has this node copy those that other brokers lead. Wakes the requests that wait for a partition with a new leader; they find
-    /// the leader's address in `next`. Looks only at partitions of topics that have changed.
+    /// Applies the leaders, epochs and replicas in `next`, the view that was just published in place of `before`, to
+    /// the open partitions, and has this node copy those that other brokers lead. Wakes the requests that wait for a
+    /// partition with a new leader; they find the leader's address in `next`. Looks only at partitions of topics that
+    /// have changed.
     pub fn follow_leaders(&self, before: &View, next: &View) {
         let mut followed = Vec::new();
         for hosted in next.topics() {
@@ -306,7 +313,8 @@ impl HostedLogs {
                 // Before `follow`, which raises the high watermark by this rule.
                 partition.count_like_controllers(metadata, next.image());
                 partition.follow(metadata, self.broker, self.opener.clock.monotonic());
-                // The leader may know the end of a log that has only moved to another directory, and relies on it for the whole epoch.
+                // The leader may know the end of a log that has only moved to another directory, and relies on it for
+                // the whole epoch.
                 if before.is_none_or(is_new_epoch) {
                     let due = self.opener.clock.monotonic() + partition.file_delete_delay();
                     let damaged = partition.drop_damage(metadata, self.broker);
@@ -324,8 +332,8 @@ impl HostedLogs {
         self.replication.followers.follow(followed);
     }
 
-    /// Tries again to open partitions that could not be opened before, for example for lack of file descriptors or disk space.
-    /// Returns the topics of these partitions for the next view of the cluster.
+    /// Tries again to open partitions that could not be opened before, for example for lack of file descriptors or disk
+    /// space. Returns the topics of these partitions for the next view of the cluster.
     pub fn open_offline(&mut self, view: &View) -> Vec<HostedTopic> {
         if self.opener.dirs.working().next().is_none() {
             return Vec::new();
@@ -337,9 +345,9 @@ impl HostedLogs {
         self.open_topics(view, topics, false, &ListedLogs::default())
     }
 
-    /// Opens those replicas of this node in `topics` that are not open yet. Each topic comes with its partitions in `view`, the view
-    /// of the cluster that request handlers use, or with `None` if `view` lacks the topic. With `is_new`, the replicas that `view`
-    /// lacks were assigned to this node just now, so they have no logs yet.
+    /// Opens those replicas of this node in `topics` that are not open yet. Each topic comes with its partitions in
+    /// `view`, the view of the cluster that request handlers use, or with `None` if `view` lacks the topic. With
+    /// `is_new`, the replicas that `view` lacks were assigned to this node just now, so they have no logs yet.
     fn open_topics(
         &self,
         view: &View,
@@ -396,8 +404,8 @@ impl HostedLogs {
         counts
     }
 
-    /// Puts an opened log in service as a partition. Logs the error when the log could not be opened; the partition is offline then.
-    /// `moved` is the partition that had the log in another log directory until now.
+    /// Puts an opened log in service as a partition. Logs the error when the log could not be opened; the partition is
+    /// offline then. `moved` is the partition that had the log in another log directory until now.
     fn partition(
         &self,
         topic: &Topic,
@@ -432,8 +440,8 @@ impl HostedLogs {
         log.map_or(HostedPartition::Offline, open)
     }
 
-    /// Makes the records durable that the node recovered at its start, with one sync of the filesystem for each log directory.
-    /// Clients use the logs meanwhile. If the sync fails, the next checkpoint flushes each log.
+    /// Makes the records durable that the node recovered at its start, with one sync of the filesystem for each log
+    /// directory. Clients use the logs meanwhile. If the sync fails, the next checkpoint flushes each log.
     pub fn flush_recovered(&self, view: &View) {
         for (at, dir) in self.opener.dirs.working() {
             let partitions = view.topics().flat_map(|topic| topic.open_partitions());
@@ -457,8 +465,8 @@ impl HostedLogs {
         }
     }
 
-    /// Applies the topic settings and cordoned directories of the metadata `image` to the open partitions of `view`. Returns
-    /// whether the settings of any partition changed.
+    /// Applies the topic settings and cordoned directories of the metadata `image` to the open partitions of `view`.
+    /// Returns whether the settings of any partition changed.
     pub fn configure(&mut self, view: &View, image: &Image) -> bool {
         let own = image.broker_configs(self.broker).and_then(|configs| configs.value(cordon::KEY));
         let entries = own.map_or_else(|| self.static_cordoned.clone(), cordon::entries);
@@ -496,8 +504,8 @@ impl HostedLogs {
         SyncedTopics { by_default, exceptions: exceptions.map(|topic| topic.id).collect() }
     }
 
-    /// Returns the settings for topics without own values: the configuration file, overridden by the dynamic configs of all
-    /// brokers, overridden by those of this broker.
+    /// Returns the settings for topics without own values: the configuration file, overridden by the dynamic configs of
+    /// all brokers, overridden by those of this broker.
     fn defaults_of(&self, image: &Image) -> TopicConfig {
         let own = image.broker_configs(self.broker).map(|configs| &**configs);
         let defaults = in_force::topic_defaults(&self.static_defaults, pairs(image.default_broker_configs()));
@@ -519,8 +527,8 @@ impl HostedLogs {
         config
     }
 
-    /// Takes partitions in `view` out of service that this node no longer hosts in the metadata `image`: those of deleted topics, and
-    /// those that now have other replicas.
+    /// Takes partitions in `view` out of service that this node no longer hosts in the metadata `image`: those of
+    /// deleted topics, and those that now have other replicas.
     ///
     /// # Panics
     /// `image` is older than that of `view`. The topics that it lacks would be new ones, and their logs have live data.
@@ -549,7 +557,8 @@ impl HostedLogs {
         self.delete(retired, now);
     }
 
-    /// Renames the logs of these partitions, which are out of service. The files are removed after `file.delete.delay.ms`.
+    /// Renames the logs of these partitions, which are out of service. The files are removed after
+    /// `file.delete.delay.ms`.
     fn delete(&mut self, partitions: Vec<(&HostedTopic, &Arc<Partition>, RetiredLog)>, now: Duration) {
         let dirs = Arc::clone(&self.opener.dirs);
         let mut shares: Vec<(Vec<Log>, Vec<_>)> = dirs.all().iter().map(|_| Default::default()).collect();
@@ -594,8 +603,8 @@ impl HostedLogs {
         &self.defaults
     }
 
-    /// Closes the logs of all partitions in `view`. A log directory gets the mark of a clean shutdown if all of its logs were
-    /// closed without an error.
+    /// Closes the logs of all partitions in `view`. A log directory gets the mark of a clean shutdown if all of its
+    /// logs were closed without an error.
     pub fn close(&mut self, view: &View) {
         let dirs: &LogDirs = &self.opener.dirs;
         let mut closing: Vec<DirShutdown<'_>> = dirs.all().iter().map(|dir| DirShutdown::new(dir)).collect();

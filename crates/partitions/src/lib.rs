@@ -1,13 +1,17 @@
 //! The partitions of which a node has replicas, and all work on their logs.
 //!
-//! A [`partition`] is a log with its lock, its role and the requests that wait for it. The [`view`] finds partitions by name or id.
+//! A [`partition`] is a log with its lock, its role and the requests that wait for it. The [`view`] finds partitions by
+//! name or id.
 //!
-//! - [`fetch`] reads partitions for consumers and followers, and [`replica_fetcher`] copies them from their leaders, both within the rates of [`replication_throttle`].
+//! - [`fetch`] reads partitions for consumers and followers, and [`replica_fetcher`] copies them from their leaders,
+//!   both within the rates of [`replication_throttle`].
 //! - [`hosting`] opens and retires logs to match the cluster metadata, in the directories that [`log_dirs`] chooses.
 //! - [`maintenance`] applies retention, compacts logs and repairs damage.
-//! - [`error_codes`] converts errors to Kafka's codes, [`internal_topics`] describes the topics that only brokers write, and [`broker_connections`] reaches other brokers.
+//! - [`error_codes`] converts errors to Kafka's codes, [`internal_topics`] describes the topics that only brokers
+//!   write, and [`broker_connections`] reaches other brokers.
 //!
-//! Not in this crate: the files of one log (`storage`), the rules of replication (`replica`), and request handlers (`api`).
+//! Not in this crate: the files of one log (`storage`), the rules of replication (`replica`), and request handlers
+//! (`api`).
 
 pub mod broker_connections;
 pub mod error_codes;

@@ -1,6 +1,8 @@
-//! Keeps the log directories of a node, all entries of `log.dirs`: finds the directory of a log, and chooses one for a new log.
+//! Keeps the log directories of a node, all entries of `log.dirs`: finds the directory of a log, and chooses one for a
+//! new log.
 //!
-//! Each directory has its own lock, checkpoints and state. A directory that fails or is full affects its own partitions only.
+//! Each directory has its own lock, checkpoints and state. A directory that fails or is full affects its own partitions
+//! only.
 
 mod preferred_dirs;
 mod trash;
@@ -18,13 +20,15 @@ use storage::{LeftoverDir, LeftoverKind, LogDir};
 use preferred_dirs::PreferredDirs;
 pub use trash::Trash;
 
-/// The log directories of a node; none if the node is only a controller. Other code refers to a directory by its index in `log.dirs`.
+/// The log directories of a node; none if the node is only a controller. Other code refers to a directory by its index
+/// in `log.dirs`.
 #[derive(Debug)]
 pub struct LogDirs {
     dirs: Vec<Arc<LogDir>>,
     /// The `directory.id` of each log directory, in the same order; `None` for one that couldn't be read at the start.
     ids: Vec<Option<Uuid>>,
-    /// The index of the log directory that also holds the metadata log; `None` when that log lies in a directory of its own.
+    /// The index of the log directory that also holds the metadata log; `None` when that log lies in a directory of its
+    /// own.
     metadata: Option<usize>,
     /// `true` when a directory that this node used before is not among `dirs`. Logs that are not found may lie there.
     is_dir_missing: bool,
@@ -48,15 +52,15 @@ pub enum NoDirForNewLogs {
 pub enum LogLocation {
     /// The log directory with this index has the log.
     Found(usize),
-    /// The log directory with this index has a log of the right name, but without a topic id, because a crash interrupted its
-    /// creation. Creating the log again completes it.
+    /// The log directory with this index has a log of the right name, but without a topic id, because a crash
+    /// interrupted its creation. Creating the log again completes it.
     FoundWithoutId(usize),
     /// No working log directory has the log.
     NotFound,
 }
 
-/// The logs that a start has listed: for each log directory their names, in ascending order, with their topic ids. The list is
-/// valid until a log is created, renamed or removed.
+/// The logs that a start has listed: for each log directory their names, in ascending order, with their topic ids. The
+/// list is valid until a log is created, renamed or removed.
 #[derive(Debug, Default)]
 pub struct ListedLogs(pub Vec<Vec<(String, Uuid)>>);
 
@@ -69,16 +73,17 @@ impl ListedLogs {
 }
 
 impl LogDirs {
-    /// Creates the set of log directories in `dirs`, which are in the order of `log.dirs`. `metadata` is the index of the one
-    /// that holds the metadata log. `is_dir_missing` says that a directory which this node used before is missing.
+    /// Creates the set of log directories in `dirs`, which are in the order of `log.dirs`. `metadata` is the index of
+    /// the one that holds the metadata log. `is_dir_missing` says that a directory which this node used before is
+    /// missing.
     pub fn new(dirs: Vec<Arc<LogDir>>, metadata: Option<usize>, is_dir_missing: bool) -> LogDirs {
         assert!(!dirs.is_empty(), "the configuration refuses an empty list of directories");
         let ids = vec![None; dirs.len()];
         LogDirs { dirs, ids, metadata, is_dir_missing, cordoned: Mutex::default(), preferred: Mutex::default() }
     }
 
-    /// Returns the log directories of a node that is only a controller. It leaves logs on its disks alone, because they belong to the
-    /// broker that the node was before, and may be again.
+    /// Returns the log directories of a node that is only a controller. It leaves logs on its disks alone, because they
+    /// belong to the broker that the node was before, and may be again.
     pub fn none() -> LogDirs {
         LogDirs {
             dirs: Vec::new(),
@@ -121,8 +126,8 @@ impl LogDirs {
         self.lock_cordoned().iter().filter_map(|index| self.ids[*index]).collect()
     }
 
-    /// Returns the epoch in which the last broker with these log directories was registered, if it closed all logs (KIP-966). Returns
-    /// -1 if any log may lack records that the broker had.
+    /// Returns the epoch in which the last broker with these log directories was registered, if it closed all logs
+    /// (KIP-966). Returns -1 if any log may lack records that the broker had.
     pub fn last_broker_epoch(&self) -> i64 {
         let epoch = self.dirs.first().map_or(-1, |dir| dir.last_broker_epoch());
         let is_whole = !self.is_dir_missing && self.dirs.iter().all(|dir| dir.last_broker_epoch() == epoch);
@@ -134,20 +139,21 @@ impl LogDirs {
         self.dirs.iter().enumerate().filter(|(_, dir)| !dir.failed())
     }
 
-    /// Returns the log directory with this absolute path, and its index in `log.dirs`; `None` if the node has no such directory.
+    /// Returns the log directory with this absolute path, and its index in `log.dirs`; `None` if the node has no such
+    /// directory.
     pub fn find_path(&self, path: &str) -> Option<(usize, &Arc<LogDir>)> {
         self.dirs.iter().enumerate().find(|(_, dir)| absolute(dir.path()) == path)
     }
 
-    /// Returns whether failed log directories keep the node from serving: all have failed, or the one that holds the metadata
-    /// log.
+    /// Returns whether failed log directories keep the node from serving: all have failed, or the one that holds the
+    /// metadata log.
     pub fn have_failed(&self) -> bool {
         let have_all_failed = !self.dirs.is_empty() && self.working().next().is_none();
         have_all_failed || self.metadata.is_some_and(|index| self.dirs[index].failed())
     }
 
-    /// Checks whether any log directory takes new logs. Looks again at the disks of directories that were full. Passes when all
-    /// directories have failed: the creation of the log then reports the failure.
+    /// Checks whether any log directory takes new logs. Looks again at the disks of directories that were full. Passes
+    /// when all directories have failed: the creation of the log then reports the failure.
     ///
     /// # Errors
     /// All working directories are cordoned or full.
@@ -171,9 +177,9 @@ impl LogDirs {
         self.is_dir_missing || self.dirs.iter().any(|dir| dir.failed())
     }
 
-    /// Finds the log directory with the log `name` of the topic `id`. A log in `listed` needs no access to the disk. Logs of that
-    /// name that belong to other topics are renamed as strays; the next start removes them if the metadata log recorded the
-    /// deletion of their topic.
+    /// Finds the log directory with the log `name` of the topic `id`. A log in `listed` needs no access to the disk.
+    /// Logs of that name that belong to other topics are renamed as strays; the next start removes them if the metadata
+    /// log recorded the deletion of their topic.
     ///
     /// # Errors
     /// The log was not found, and a directory could not be searched.
@@ -200,9 +206,10 @@ impl LogDirs {
     /// Returns the index of the log directory for the new log `name`; `None` when all have failed. `log_counts` has the
     /// number of logs in each directory.
     ///
-    /// A directory that a client chose comes first, even a cordoned one. Otherwise it is the one with the fewest logs (as in
-    /// Kafka's `LogManager.nextLogDirs`) among those that work. Full directories come later, and cordoned ones last: the
-    /// controller has assigned the replica to this node, for example before its disk was replaced, so it needs a log.
+    /// A directory that a client chose comes first, even a cordoned one. Otherwise it is the one with the fewest logs
+    /// (as in Kafka's `LogManager.nextLogDirs`) among those that work. Full directories come later, and cordoned ones
+    /// last: the controller has assigned the replica to this node, for example before its disk was replaced, so it
+    /// needs a log.
     pub fn choose(&self, name: &str, log_counts: &[usize]) -> Option<usize> {
         let preferred = self.lock_preferred().take(name).filter(|index| !self.dirs[*index].failed());
         if preferred.is_some() {
@@ -230,8 +237,8 @@ impl LogDirs {
         self.cordoned.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Stores a client's choice: the log `name`, which does not exist yet, is to be created in the directory with this index.
-    /// Only the latest choices are kept, because some logs are never created.
+    /// Stores a client's choice: the log `name`, which does not exist yet, is to be created in the directory with this
+    /// index. Only the latest choices are kept, because some logs are never created.
     pub fn prefer(&self, name: String, index: usize) {
         self.lock_preferred().add(name, index);
     }
@@ -240,10 +247,10 @@ impl LogDirs {
         self.preferred.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Finds logs that lie in two log directories. If a crash interrupted the move of such a log, renames the older one, and
-    /// returns it with the index of its directory. Must run before logs are opened. While a log directory is missing or has
-    /// failed, the others mark their logs as possibly newer, so that neither log is removed when that directory comes back with
-    /// one of the same name.
+    /// Finds logs that lie in two log directories. If a crash interrupted the move of such a log, renames the older
+    /// one, and returns it with the index of its directory. Must run before logs are opened. While a log directory is
+    /// missing or has failed, the others mark their logs as possibly newer, so that neither log is removed when that
+    /// directory comes back with one of the same name.
     ///
     /// # Errors
     /// A log lies in two directories, and neither is known to be the older one.
@@ -260,8 +267,8 @@ impl LogDirs {
         self.working().try_fold(false, |found, (_, dir)| Ok(found || dir.has(name)?))
     }
 
-    /// Returns whether the logs of this node may be older than others of the same names in a log directory that could not be
-    /// searched at the start. Such a log must not be moved, because the move would remove the mark that says so.
+    /// Returns whether the logs of this node may be older than others of the same names in a log directory that could
+    /// not be searched at the start. Such a log must not be moved, because the move would remove the mark that says so.
     pub fn may_be_older(&self) -> bool {
         self.dirs.iter().any(|dir| dir.claims_logs())
     }
@@ -290,7 +297,8 @@ impl LogDirs {
                     );
                     let aside = self.dirs[older].set_all_aside(&[&log], kind)?;
                     set_aside.extend(aside.into_iter().map(|leftover| (older, leftover)));
-                    // The mark goes last: after a crash before the rename, it must still say which log is the newer one.
+                    // The mark goes last: after a crash before the rename, it must still say which log is the newer
+                    // one.
                     self.dirs[newer].forget_move(&log)?;
                     seen.insert(log, newer);
                 }
@@ -335,7 +343,8 @@ pub enum DuplicateLogError {
     Io(#[from] io::Error),
 }
 
-/// Returns whether the log directory `dir` has the log `name` of the topic `id`. A log of another topic is renamed as a stray.
+/// Returns whether the log directory `dir` has the log `name` of the topic `id`. A log of another topic is renamed as a
+/// stray.
 fn has_log_of(dir: &LogDir, name: &str, id: Uuid) -> io::Result<bool> {
     match dir.settled_topic_id(name, |known| known == id)? {
         Some(found) if found == id => Ok(true),
@@ -352,8 +361,8 @@ fn has_log_of(dir: &LogDir, name: &str, id: Uuid) -> io::Result<bool> {
     }
 }
 
-/// Calls `work` for each item on a thread of its own, so that no disk waits for another. Returns the results in the order of
-/// `items`.
+/// Calls `work` for each item on a thread of its own, so that no disk waits for another. Returns the results in the
+/// order of `items`.
 pub fn in_parallel<T: Send, R: Send>(items: Vec<T>, work: impl Fn(T) -> R + Sync) -> Vec<R> {
     if items.len() <= 1 {
         return items.into_iter().map(work).collect();

@@ -1,10 +1,13 @@
 //! One partition of which this node has a replica: its log, its high watermark, and the requests that wait for either.
 //!
-//! The partition stays the same object while its leader changes. `leader` applies the roles that the metadata gives to this node, and `follower` applies the responses of another leader. Only the leader takes records from producers.
+//! The partition stays the same object while its leader changes. `leader` applies the roles that the metadata gives to
+//! this node, and `follower` applies the responses of another leader. Only the leader takes records from producers.
 //!
-//! With a single replica, the high watermark is an end of the log. With several, the partition has a `replication` state, too.
+//! With a single replica, the high watermark is an end of the log. With several, the partition has a `replication`
+//! state, too.
 //!
-//! Event loops share a partition behind an `Arc`. An append holds the lock of the log (`log_lock`), never across an `await`; readers take no lock. A flush syncs without that lock, on a thread of the [`FlushQueue`].
+//! Event loops share a partition behind an `Arc`. An append holds the lock of the log (`log_lock`), never across an
+//! `await`; readers take no lock. A flush syncs without that lock, on a thread of the [`FlushQueue`].
 //!
 //! The order of locks is: `syncing`, the log, the leader's state in `replication`.
 
@@ -73,18 +76,18 @@ pub struct Partition {
     log: LogLock,
     reader: LogReader,
     dir: Arc<LogDir>,
-    /// The requests that wait until the high watermark rises: consumers' fetches, and requests whose records must reach all replicas
-    /// in sync.
+    /// The requests that wait until the high watermark rises: consumers' fetches, and requests whose records must reach
+    /// all replicas in sync.
     fetch_waiters: Waiters,
     /// The produce requests and the requests to coordinators that wait until their records are on disk.
     flush_waiters: Waiters,
     flush_queue: FlushQueue<Partition>,
     flush_state: FlushState,
-    /// The lock that is held while the log's files are synced. The kernel reports a write error to one sync only, so a second
-    /// sync at the same time could miss it and call the records durable.
+    /// The lock that is held while the log's files are synced. The kernel reports a write error to one sync only, so a
+    /// second sync at the same time could miss it and call the records durable.
     syncing: Mutex<()>,
-    /// The log end offset of the partition at its latest failed flush. Records below this offset that were not on disk then can
-    /// never count as durable.
+    /// The log end offset of the partition at its latest failed flush. Records below this offset that were not on disk
+    /// then can never count as durable.
     flush_failed_below: AtomicI64,
     /// The number of times that records were removed from the end of the log, because the leader doesn't have them.
     truncations: AtomicU64,
@@ -123,8 +126,8 @@ impl TopicSettings {
 }
 
 impl Partition {
-    /// Puts `log` in service as partition `index` of a topic. The partition serves nobody until [`Partition::follow`] has applied its
-    /// metadata.
+    /// Puts `log` in service as partition `index` of a topic. The partition serves nobody until [`Partition::follow`]
+    /// has applied its metadata.
     pub fn new(
         index: PartitionIndex,
         topic_id: TopicId,
@@ -182,19 +185,20 @@ impl Partition {
         self.leadership.load().is_here
     }
 
-    /// Checks that this node leads the partition, in the leader epoch that a client knows (KIP-320). An epoch of -1 matches every
-    /// other.
+    /// Checks that this node leads the partition, in the leader epoch that a client knows (KIP-320). An epoch of -1
+    /// matches every other.
     ///
     /// # Errors
-    /// FENCED_LEADER_EPOCH when the client's metadata is older than the broker's, UNKNOWN_LEADER_EPOCH when it is newer, and
-    /// NOT_LEADER_OR_FOLLOWER when another broker leads the partition, or none.
+    /// FENCED_LEADER_EPOCH when the client's metadata is older than the broker's, UNKNOWN_LEADER_EPOCH when it is
+    /// newer, and NOT_LEADER_OR_FOLLOWER when another broker leads the partition, or none.
     pub fn check_leader(&self, known: LeaderEpoch) -> Result<(), ErrorCode> {
         let leadership = self.leadership.load();
         leadership.check_epoch(known)?;
         leadership.is_here.then_some(()).ok_or(ErrorCode::NOT_LEADER_OR_FOLLOWER)
     }
 
-    /// Checks that the partition is in the leader epoch that a client knows, whoever leads it. An epoch of -1 matches every other.
+    /// Checks that the partition is in the leader epoch that a client knows, whoever leads it. An epoch of -1 matches
+    /// every other.
     ///
     /// # Errors
     /// FENCED_LEADER_EPOCH or UNKNOWN_LEADER_EPOCH, as for [`Partition::check_leader`].
@@ -212,7 +216,8 @@ impl Partition {
         self.settings.load().topic.cleanup
     }
 
-    /// Returns the topic's rules for a batch that is produced at `now`, such as the largest size and the allowed timestamps.
+    /// Returns the topic's rules for a batch that is produced at `now`, such as the largest size and the allowed
+    /// timestamps.
     pub fn rules(&self, now: Timestamp) -> ProduceRules {
         let settings = self.settings.load();
         let topic = &settings.topic;
@@ -229,9 +234,9 @@ impl Partition {
         }
     }
 
-    /// Appends `batches` in order, with one write, and adds the outcome of each to `outcomes`. Requests a flush where an
-    /// acknowledgement guarantees that records are on disk. Returns the state that the partition must reach before any of the batches
-    /// is acknowledged; see [`Partition::acknowledgement`].
+    /// Appends `batches` in order, with one write, and adds the outcome of each to `outcomes`. Requests a flush where
+    /// an acknowledgement guarantees that records are on disk. Returns the state that the partition must reach before
+    /// any of the batches is acknowledged; see [`Partition::acknowledgement`].
     ///
     /// # Errors
     /// This node doesn't lead the partition, or the log took no batch.
@@ -243,7 +248,8 @@ impl Partition {
     ) -> Result<AckPoint, PartitionAppendError> {
         let decided = outcomes.len();
         let (appended, tenure) = self.log.with(|log| {
-            // Loaded under the lock of the log, which `follow` holds too, so that no batch gets an epoch that has ended.
+            // Loaded under the lock of the log, which `follow` holds too, so that no batch gets an epoch that has
+            // ended.
             let Leadership { epoch, is_here } = self.leadership.load();
             if !is_here {
                 return Err(PartitionAppendError::NotLeader);
@@ -260,8 +266,8 @@ impl Partition {
         Ok(self.ack_point_in(tenure))
     }
 
-    /// Returns the state that the partition must reach before a client may learn of its present records. Requests a flush if one is
-    /// needed for that.
+    /// Returns the state that the partition must reach before a client may learn of its present records. Requests a
+    /// flush if one is needed for that.
     pub fn ack_point(self: &Arc<Self>) -> AckPoint {
         self.ack_point_in(self.leadership.tenure())
     }
@@ -318,8 +324,8 @@ impl Partition {
         self.syncing.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Begins a flush of the log that a sync of the whole filesystem completes; `None` when the log has nothing to sync. Pass the
-    /// result to [`Partition::end_flush`] after that sync.
+    /// Begins a flush of the log that a sync of the whole filesystem completes; `None` when the log has nothing to
+    /// sync. Pass the result to [`Partition::end_flush`] after that sync.
     pub fn begin_common_flush(&self) -> Option<Flush> {
         self.log.with(|log| log.is_unflushed().then(|| log.begin_common_flush())).ok().flatten()
     }
@@ -330,8 +336,8 @@ impl Partition {
         let _ = self.log.with(|log| log.end_flush(flush));
     }
 
-    /// Requests a flush if the log has begun a new segment since the last one, so that recovery after a crash can skip the older
-    /// segments: it skips only segments that are on disk.
+    /// Requests a flush if the log has begun a new segment since the last one, so that recovery after a crash can skip
+    /// the older segments: it skips only segments that are on disk.
     pub fn flush_rolled(self: &Arc<Self>) {
         self.flush_if(Log::has_unflushed_roll);
     }
@@ -349,7 +355,8 @@ impl Partition {
 
     /// Applies changed settings of the topic, from the next batch on.
     pub fn set_config(&self, settings: Arc<TopicSettings>) {
-        // With `flush.messages=1` the high watermark is the durable end. It must never go back, so the log is made durable first.
+        // With `flush.messages=1` the high watermark is the durable end. It must never go back, so the log is made
+        // durable first.
         let becomes_durable = settings.log.flush_messages == 1 && self.settings.load().log.flush_messages != 1;
         // Other changes need not wait for a flush that is running.
         let syncing = becomes_durable.then(|| self.lock_syncing());
@@ -380,8 +387,9 @@ impl Partition {
         let _ = self.log.with(|log| log.expire_producers(now));
     }
 
-    /// Returns the high watermark, the first offset that consumers may not read yet. A single replica decides alone: its high watermark
-    /// is the log end offset, or the durable end if an acknowledgement guarantees that records are on disk.
+    /// Returns the high watermark, the first offset that consumers may not read yet. A single replica decides alone:
+    /// its high watermark is the log end offset, or the durable end if an acknowledgement guarantees that records are
+    /// on disk.
     pub fn high_watermark(&self) -> LogPosition {
         match self.replication.get() {
             None => self.reader.visible_end(&self.settings.load().log),
@@ -403,8 +411,8 @@ impl Partition {
         self.reader.log_start_offset()
     }
 
-    /// Returns the reader of the partition's log. It reads up to the log end; for consumers, the caller must stop at the high
-    /// watermark.
+    /// Returns the reader of the partition's log. It reads up to the log end; for consumers, the caller must stop at
+    /// the high watermark.
     pub fn reader(&self) -> &LogReader {
         &self.reader
     }
@@ -419,8 +427,8 @@ impl Partition {
         &self.cached_bytes
     }
 
-    /// Returns the registrations of fetches that wait until `end` rises. Those of followers are woken also when the high watermark
-    /// rises. Returns `None` for followers of a partition that has none.
+    /// Returns the registrations of fetches that wait until `end` rises. Those of followers are woken also when the
+    /// high watermark rises. Returns `None` for followers of a partition that has none.
     pub fn waiters(&self, end: ReadUpperBound) -> Option<&Waiters> {
         match end {
             ReadUpperBound::HighWatermark | ReadUpperBound::LastStable => Some(&self.fetch_waiters),
@@ -428,7 +436,8 @@ impl Partition {
         }
     }
 
-    /// Returns the registrations of requests that wait until followers have a higher log start offset; `None` without followers.
+    /// Returns the registrations of requests that wait until followers have a higher log start offset; `None` without
+    /// followers.
     pub fn start_waiters(&self) -> Option<&Waiters> {
         self.replication.get().map(|replication| &replication.start_waiters)
     }
@@ -438,8 +447,8 @@ impl Partition {
         self.log.with(|log| log.active_producers().collect())
     }
 
-    /// Takes the partition out of service, because its topic is deleted or the node is stopping. Wakes every request that waits
-    /// for the partition, which then fails.
+    /// Takes the partition out of service, because its topic is deleted or the node is stopping. Wakes every request
+    /// that waits for the partition, which then fails.
     pub fn retire(&self) -> RetiredLog {
         // The state changes before the wake-up, so that a woken request fails instead of waiting again.
         let retired = self.log.retire(LogState::Retired);
@@ -447,17 +456,17 @@ impl Partition {
         retired
     }
 
-    /// Takes the partition out of service, because now only other brokers have replicas of it. Wakes every request that waits for
-    /// the partition; clients then refresh their metadata and find the partition there.
+    /// Takes the partition out of service, because now only other brokers have replicas of it. Wakes every request that
+    /// waits for the partition; clients then refresh their metadata and find the partition there.
     pub fn retire_replica(&self) -> RetiredLog {
         let retired = self.log.retire(LogState::Moved);
         self.wake_all();
         retired
     }
 
-    /// Takes the partition out of service and returns its log, to be replaced by the copy in another log directory. Wakes every
-    /// request that waits for the partition; clients then refresh their metadata and find the partition again. Returns `None`,
-    /// and changes nothing, when the log is broken or already taken away.
+    /// Takes the partition out of service and returns its log, to be replaced by the copy in another log directory.
+    /// Wakes every request that waits for the partition; clients then refresh their metadata and find the partition
+    /// again. Returns `None`, and changes nothing, when the log is broken or already taken away.
     pub fn retire_to_move(&self) -> Option<Log> {
         // First, because only a log in use notes its high watermark.
         self.note_high_watermark();
@@ -487,7 +496,8 @@ impl Partition {
         self.log.state().error()
     }
 
-    /// Returns whether the partition is out of service: its topic is deleted, its log was moved, or the node is stopping.
+    /// Returns whether the partition is out of service: its topic is deleted, its log was moved, or the node is
+    /// stopping.
     pub fn is_retired(&self) -> bool {
         self.log.state().is_retired()
     }

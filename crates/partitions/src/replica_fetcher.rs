@@ -14,8 +14,8 @@
 //! | `requests` | the requests to leaders |
 //! | `appender` | applies responses to the logs |
 //!
-//! The records of a response go from the buffer in which it arrived to the log, without another copy. One response of each leader is in
-//! memory at a time, two for a moment after partitions have come.
+//! The records of a response go from the buffer in which it arrived to the log, without another copy. One response of
+//! each leader is in memory at a time, two for a moment after partitions have come.
 //!
 //! A partition leaves its task without a message: its leader epoch, or its log, no longer fits.
 
@@ -76,8 +76,8 @@ impl ReplicaFetchers {
         ReplicaFetchers(Arc::new(FetcherThreadPool { context: Arc::new(context), threads: Mutex::new(Some(threads)) }))
     }
 
-    /// Copies these partitions from their leaders, from now on. Doesn't wait. A partition that has another leader or epoch now replaces
-    /// its earlier state.
+    /// Copies these partitions from their leaders, from now on. Doesn't wait. A partition that has another leader or
+    /// epoch now replaces its earlier state.
     pub fn follow(&self, partitions: Vec<FollowedPartition>) {
         if partitions.is_empty() {
             return;

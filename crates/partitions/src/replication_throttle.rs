@@ -1,8 +1,8 @@
-//! Limits the rate at which throttled replicas are copied, so that a reassignment leaves clients enough of disks and network
-//! (KIP-73).
+//! Limits the rate at which throttled replicas are copied, so that a reassignment leaves clients enough of disks and
+//! network (KIP-73).
 //!
-//! `kafka-reassign-partitions.sh --throttle` sets the rates in the configs of brokers, and lists the replicas in those of topics.
-//! Replicas in sync are never throttled: they would fall out of sync.
+//! `kafka-reassign-partitions.sh --throttle` sets the rates in the configs of brokers, and lists the replicas in those
+//! of topics. Replicas in sync are never throttled: they would fall out of sync.
 
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
@@ -19,7 +19,8 @@ pub struct ReplicationThrottles {
     pub follower: Throttle,
 }
 
-/// A limit on bytes per second. Bytes are counted after they were sent, so a large response is followed by a long pause.
+/// A limit on bytes per second. Bytes are counted after they were sent, so a large response is followed by a long
+/// pause.
 #[derive(Debug)]
 pub struct Throttle {
     /// The largest number of bytes per second.

@@ -1,7 +1,8 @@
-//! Gives request handlers a consistent view of the cluster: the metadata image together with the open partitions of that image.
+//! Gives request handlers a consistent view of the cluster: the metadata image together with the open partitions of
+//! that image.
 //!
-//! The thread `hosting` publishes a new view after each change. A request keeps its view, so the state doesn't change while it is
-//! handled.
+//! The thread `hosting` publishes a new view after each change. A request keeps its view, so the state doesn't change
+//! while it is handled.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -45,15 +46,16 @@ pub struct HostedTopic {
 pub enum HostedPartition {
     /// A partition of which this node has a replica with an open log. The partition knows whether this node leads it.
     Open(Arc<Partition>),
-    /// A partition of which this node has a replica whose log could not be opened. The node tries again from time to time.
+    /// A partition of which this node has a replica whose log could not be opened. The node tries again from time to
+    /// time.
     Offline,
     /// A partition of which only other brokers have replicas.
     Elsewhere,
 }
 
 impl View {
-    /// Returns a view without topics, in which `authorizer` decides what clients may do. The views that follow it have the ACLs of
-    /// their images.
+    /// Returns a view without topics, in which `authorizer` decides what clients may do. The views that follow it have
+    /// the ACLs of their images.
     pub fn restricted(authorizer: Authorizer) -> View {
         View { authorizer: Some(Arc::new(authorizer)), ..View::default() }
     }
@@ -63,7 +65,8 @@ impl View {
         self.authorizer.as_ref()
     }
 
-    /// Returns this view with the delegation tokens of `delegation`. The views that follow it have the tokens of their images.
+    /// Returns this view with the delegation tokens of `delegation`. The views that follow it have the tokens of their
+    /// images.
     pub fn with_delegation(self, delegation: Option<TokenSecrets>) -> View {
         View { delegation: delegation.map(Arc::new), ..self }
     }
@@ -121,8 +124,8 @@ impl View {
         partitions.filter(|hosted| matches!(hosted, HostedPartition::Offline)).count()
     }
 
-    /// Returns the view that follows this one, for the metadata `image`. `opened` are the topics that are new or have changed;
-    /// topics that `image` lacks are left out.
+    /// Returns the view that follows this one, for the metadata `image`. `opened` are the topics that are new or have
+    /// changed; topics that `image` lacks are left out.
     pub fn next(&self, image: Arc<Image>, opened: Vec<HostedTopic>) -> View {
         let mut next = self.clone();
         next.by_id.retain(|id, _| image.topic_by_id(*id).is_some());
@@ -175,7 +178,8 @@ impl HostedTopic {
     /// Returns the partition with this index, which this node leads.
     ///
     /// # Errors
-    /// NOT_LEADER_OR_FOLLOWER when another broker leads the partition, or none. Otherwise those of [`HostedTopic::replica`].
+    /// NOT_LEADER_OR_FOLLOWER when another broker leads the partition, or none. Otherwise those of
+    /// [`HostedTopic::replica`].
     pub fn partition(&self, index: PartitionIndex) -> Result<&Arc<Partition>, KafkaError> {
         let partition = self.replica(index)?;
         if partition.is_led_here() { Ok(partition) } else { Err(ErrorCode::NOT_LEADER_OR_FOLLOWER.into()) }
@@ -184,8 +188,8 @@ impl HostedTopic {
     /// Returns the partition with this index, whether this node leads it or not.
     ///
     /// # Errors
-    /// UNKNOWN_TOPIC_OR_PARTITION, KAFKA_STORAGE_ERROR when its log could not be opened, or NOT_LEADER_OR_FOLLOWER when only other
-    /// brokers have replicas.
+    /// UNKNOWN_TOPIC_OR_PARTITION, KAFKA_STORAGE_ERROR when its log could not be opened, or NOT_LEADER_OR_FOLLOWER when
+    /// only other brokers have replicas.
     pub fn replica(&self, index: PartitionIndex) -> Result<&Arc<Partition>, KafkaError> {
         match self.hosted(index) {
             Some(HostedPartition::Open(partition)) => Ok(partition),

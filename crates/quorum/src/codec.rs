@@ -1,5 +1,5 @@
-//! Encodes the log entries and votes of the Raft engine for files and messages. The engine's own protobuf encoding would tie the
-//! files to a version of that library.
+//! Encodes the log entries and votes of the Raft engine for files and messages. The engine's own protobuf encoding
+//! would tie the files to a version of that library.
 
 use metadata::codec::{DecodeError, Reader, Writer};
 use raft::eraftpb::{ConfState, Entry, EntryType, HardState};
@@ -65,12 +65,14 @@ pub(crate) fn conf_state(r: &mut Reader<'_>) -> Result<ConfState, DecodeError> {
     })
 }
 
-/// Returns the content of a file that is always replaced as a whole: a magic number, the CRC-32C of the body, and the body.
+/// Returns the content of a file that is always replaced as a whole: a magic number, the CRC-32C of the body, and the
+/// body.
 pub(crate) fn checked(magic: [u8; 4], body: &[u8]) -> Vec<u8> {
     [&magic[..], &record::crc32c(body).to_be_bytes(), body].concat()
 }
 
-/// Returns the body of a file that [`checked`] created; `None` if the file is damaged or begins with another magic number.
+/// Returns the body of a file that [`checked`] created; `None` if the file is damaged or begins with another magic
+/// number.
 pub(crate) fn check(magic: [u8; 4], file: &[u8]) -> Option<&[u8]> {
     let (found, rest) = file.split_first_chunk::<4>()?;
     let (crc, body) = rest.split_first_chunk::<4>()?;

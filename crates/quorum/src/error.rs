@@ -11,7 +11,8 @@ use record::BrokerId;
 
 use crate::membership::member::MemberId;
 
-/// The reason why the cluster metadata could not be opened. All files are unchanged, so that the operator can examine them.
+/// The reason why the cluster metadata could not be opened. All files are unchanged, so that the operator can examine
+/// them.
 #[derive(Debug, thiserror::Error)]
 pub enum OpenError {
     /// A file or directory could not be read or written.
@@ -60,8 +61,8 @@ pub enum OpenError {
     Quorum(#[from] QuorumError),
 }
 
-/// An error after which the node stops taking part in the quorum until it is restarted. The disk may lack data that the node has
-/// acknowledged to others.
+/// An error after which the node stops taking part in the quorum until it is restarted. The disk may lack data that the
+/// node has acknowledged to others.
 #[derive(Debug, thiserror::Error)]
 pub enum QuorumError {
     /// A write to or a sync of a file of the cluster metadata failed.
@@ -114,7 +115,8 @@ pub enum SnapshotError {
     /// The checkpoint, which contains the records of the cluster metadata, is damaged or contradicts itself.
     #[error(transparent)]
     Checkpoint(#[from] CheckpointError),
-    /// The records of an older version, which stored cluster metadata in another format, are damaged or contradict each other.
+    /// The records of an older version, which stored cluster metadata in another format, are damaged or contradict each
+    /// other.
     #[error(transparent)]
     Convert(#[from] ConvertError),
     /// The converted records contradict each other.
@@ -157,8 +159,8 @@ pub enum ChangeError {
     /// The change would remove the leader, which must first transfer its leadership. The field has the leader's id.
     #[error("node {0} is the leader: transfer the leadership before you remove it")]
     LeaderLeaves(BrokerId),
-    /// The node already votes with another directory, for example one that it has lost. The field has the member with that
-    /// directory, which must be removed first.
+    /// The node already votes with another directory, for example one that it has lost. The field has the member with
+    /// that directory, which must be removed first.
     #[error("node {0} already votes: remove that member before you add another one with the same node id")]
     NodeVotes(MemberId),
     /// The change removes or updates a member that the quorum does not have. The field has the identity of that member.
@@ -186,8 +188,8 @@ pub enum RecoverError {
 /// The reason why a message from another node was rejected. The receiver continues to work.
 #[derive(Debug, thiserror::Error)]
 pub enum RaftMessageError {
-    /// The message is addressed to another member, whose identity is in the field. After the loss of its directory, a node rejects
-    /// all messages to the member that it was before.
+    /// The message is addressed to another member, whose identity is in the field. After the loss of its directory, a
+    /// node rejects all messages to the member that it was before.
     #[error("the message is for node {0}")]
     NotForMe(MemberId),
     /// The sender, whose identity is in the field, is known at another address. It may run on a copy of the member's
@@ -197,8 +199,8 @@ pub enum RaftMessageError {
     /// The sender, whose identity is in the field, leads or asks for votes by a list of voters that doesn't count here.
     #[error("node {0} has another list of voters")]
     NoVoter(MemberId),
-    /// The disk has no space for the entries or the snapshot in the message. The sender sends them again, so the member catches up
-    /// when there is space.
+    /// The disk has no space for the entries or the snapshot in the message. The sender sends them again, so the member
+    /// catches up when there is space.
     #[error("no room is left on the disk for the cluster metadata that another node sends")]
     StorageFull,
     /// The free space on the disk could not be determined.

@@ -1,9 +1,9 @@
 //! The consensus on the metadata log: a thin adapter for the `raft` crate, the Raft engine of TiKV.
 //!
-//! A [`Quorum`] is synchronous and has no threads, timers or sockets. The thread `controller` owns it. That thread proposes batches of
-//! records, reports ticks and messages from other nodes, and calls [`Quorum::ready`]. That method makes changes durable, applies
-//! committed batches and returns the messages to send. A single node is a quorum of one and uses the same code; it commits a
-//! batch with one `propose`, one `ready` and one sync.
+//! A [`Quorum`] is synchronous and has no threads, timers or sockets. The thread `controller` owns it. That thread
+//! proposes batches of records, reports ticks and messages from other nodes, and calls [`Quorum::ready`]. That method
+//! makes changes durable, applies committed batches and returns the messages to send. A single node is a quorum of one
+//! and uses the same code; it commits a batch with one `propose`, one `ready` and one sync.
 //!
 //! ```text
 //! cluster-metadata/journal    entries, terms and votes since the state
@@ -11,9 +11,10 @@
 //! cluster-metadata/snapshot   a guard that keeps older versions from opening the directory
 //! ```
 //!
-//! The Raft log and the metadata log differ. An entry of the Raft log that changes the cluster metadata is one finished record batch
-//! in Kafka's format, with its base offset, epoch and timestamp. The metadata log consists of these batches alone, so it has equal
-//! bytes on all members. [`Quorum::committed_from`] returns them to a caller that stores the metadata log for others to read.
+//! The Raft log and the metadata log differ. An entry of the Raft log that changes the cluster metadata is one finished
+//! record batch in Kafka's format, with its base offset, epoch and timestamp. The metadata log consists of these
+//! batches alone, so it has equal bytes on all members. [`Quorum::committed_from`] returns them to a caller that stores
+//! the metadata log for others to read.
 //!
 //! | folder | content |
 //! |---|---|

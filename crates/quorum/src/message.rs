@@ -16,8 +16,8 @@ use crate::membership::member::MemberId;
 /// [`crate::Quorum::report_snapshot`] is called.
 #[derive(Debug, Clone, PartialEq)]
 pub struct RaftMessage {
-    /// The member that sends the message, with its present endpoints. A new member doesn't know the others yet and responds to
-    /// these.
+    /// The member that sends the message, with its present endpoints. A new member doesn't know the others yet and
+    /// responds to these.
     pub(crate) sender: Arc<Voter>,
     pub(crate) receiver: Arc<Voter>,
     pub(crate) inner: eraftpb::Message,
@@ -34,8 +34,8 @@ impl RaftMessage {
         &self.sender
     }
 
-    /// Returns whether the message contains a snapshot, which is a copy of the cluster metadata. The caller must report with
-    /// [`crate::Quorum::report_snapshot`] whether such a message arrived.
+    /// Returns whether the message contains a snapshot, which is a copy of the cluster metadata. The caller must report
+    /// with [`crate::Quorum::report_snapshot`] whether such a message arrived.
     pub fn is_snapshot(&self) -> bool {
         self.inner.msg_type == MessageType::MsgSnapshot
     }
@@ -108,8 +108,9 @@ fn snapshot(r: &mut Reader<'_>) -> Result<Snapshot, DecodeError> {
     Ok(snapshot)
 }
 
-/// Decodes the type of a message between nodes. Accepts only types that nodes send each other: with the engine's local types a
-/// peer could control this node, and proposals from followers would not be decided from the leader's cluster metadata.
+/// Decodes the type of a message between nodes. Accepts only types that nodes send each other: with the engine's local
+/// types a peer could control this node, and proposals from followers would not be decided from the leader's cluster
+/// metadata.
 fn message_type(id: u8) -> Result<MessageType, DecodeError> {
     use MessageType::*;
     let sent = [

@@ -58,7 +58,8 @@ fn disk() -> SimDisk {
     sim
 }
 
-/// Returns a record that sets the cluster's feature named `level` to the value `level`. Tests recognize the record by this value.
+/// Returns a record that sets the cluster's feature named `level` to the value `level`. Tests recognize the record by
+/// this value.
 fn level(level: i16) -> Vec<Record> {
     vec![FeatureLevelRecord { name: "level".into(), feature_level: level }.into()]
 }

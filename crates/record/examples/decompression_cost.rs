@@ -1,12 +1,13 @@
-//! Measures the time to read the timestamps of compressed records, compared with the checks that every batch gets: `cargo run
-//! --release -p ottla-record --example decompression_cost`
+//! Measures the time to read the timestamps of compressed records, compared with the checks that every batch gets:
+//! `cargo run --release -p ottla-record --example decompression_cost`
 
 #![expect(clippy::print_stdout, reason = "a program that prints its figures")]
 
 use ottla_record as record;
 use record::{BatchBuilder, Compression, ProduceRules, Timestamp};
 
-/// The total uncompressed size in bytes of the batches that one measurement checks, except for batches of a single record.
+/// The total uncompressed size in bytes of the batches that one measurement checks, except for batches of a single
+/// record.
 const BYTES: usize = 1 << 30;
 
 fn main() -> std::io::Result<()> {

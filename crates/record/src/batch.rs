@@ -1,7 +1,7 @@
 //! A record batch as a view of borrowed bytes.
 //!
-//! The modules below have the format: the header, the records with their varints, and transaction markers. `builder` writes new
-//! batches, and `remove_records` rewrites stored ones for a compaction.
+//! The modules below have the format: the header, the records with their varints, and transaction markers. `builder`
+//! writes new batches, and `remove_records` rewrites stored ones for a compaction.
 
 pub(crate) mod builder;
 pub(crate) mod header;
@@ -64,8 +64,8 @@ impl<'a> Batch<'a> {
         self.computed_crc() == self.header.crc
     }
 
-    /// Returns an iterator over the records, those of control batches too. Compressed records are decompressed into `scratch`,
-    /// whose old contents are lost, and may not exceed `limits`. Others are borrowed from the batch.
+    /// Returns an iterator over the records, those of control batches too. Compressed records are decompressed into
+    /// `scratch`, whose old contents are lost, and may not exceed `limits`. Others are borrowed from the batch.
     ///
     /// Check [`Batch::crc_ok`] first: a damaged batch can still contain well-formed records.
     pub fn records<'s>(
@@ -114,8 +114,8 @@ pub fn batches(bytes: &[u8]) -> Batches<'_> {
     Batches { rest: bytes }
 }
 
-/// An iterator over complete batches. It ends before an incomplete one, which a Fetch response may have at its end. It returns
-/// any other error once, and then ends.
+/// An iterator over complete batches. It ends before an incomplete one, which a Fetch response may have at its end. It
+/// returns any other error once, and then ends.
 #[derive(Clone, Debug)]
 pub struct Batches<'a> {
     rest: &'a [u8],

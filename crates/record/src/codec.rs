@@ -1,4 +1,5 @@
-//! Compression and decompression of record batches, in the formats of Kafka's clients, with limits against decompression bombs.
+//! Compression and decompression of record batches, in the formats of Kafka's clients, with limits against
+//! decompression bombs.
 
 mod compression;
 mod error;
@@ -18,22 +19,24 @@ pub(crate) use stream::Decompressor;
 pub struct DecompressionLimits {
     /// The largest size of the decompressed data, in bytes.
     pub max_decompressed_bytes: usize,
-    /// The largest ratio of decompressed to compressed bytes. Up to `ratio_free_bytes` of decompressed data may exceed it.
+    /// The largest ratio of decompressed to compressed bytes. Up to `ratio_free_bytes` of decompressed data may exceed
+    /// it.
     pub max_ratio: usize,
     /// The number of decompressed bytes up to which any ratio is allowed.
     pub ratio_free_bytes: usize,
 }
 
 impl Default for DecompressionLimits {
-    /// Returns the default limits: 128 MiB of decompressed data, and above 1 MiB no more than 1,000 times the compressed size.
+    /// Returns the default limits: 128 MiB of decompressed data, and above 1 MiB no more than 1,000 times the
+    /// compressed size.
     fn default() -> DecompressionLimits {
         DecompressionLimits { max_decompressed_bytes: 128 << 20, max_ratio: 1_000, ratio_free_bytes: 1 << 20 }
     }
 }
 
 impl DecompressionLimits {
-    /// Returns the limits for batches from a log: the default size, with any ratio. A broker stores batches that shrink by
-    /// any ratio, and the size alone bounds the memory.
+    /// Returns the limits for batches from a log: the default size, with any ratio. A broker stores batches that shrink
+    /// by any ratio, and the size alone bounds the memory.
     pub fn any_ratio() -> DecompressionLimits {
         DecompressionLimits { max_ratio: usize::MAX, ..DecompressionLimits::default() }
     }
@@ -81,8 +84,8 @@ pub fn compress(codec: Compression, input: &[u8], out: &mut Vec<u8>) {
 pub struct CompressionSetting {
     /// The codec that compresses the batches.
     pub compression: Compression,
-    /// The compression level: 1 to 9 for gzip, -131072 to 22 for zstd (KIP-780); `None` for the default of the codec. Snappy has
-    /// no levels, and LZ4 is always written at its fast one.
+    /// The compression level: 1 to 9 for gzip, -131072 to 22 for zstd (KIP-780); `None` for the default of the codec.
+    /// Snappy has no levels, and LZ4 is always written at its fast one.
     pub level: Option<i32>,
 }
 

@@ -28,8 +28,8 @@ mod tests {
         !crc
     }
 
-    /// The optimised checksum is that of the definition for every length of the input. The code uses different loops for
-    /// different lengths.
+    /// The optimised checksum is that of the definition for every length of the input. The code uses different loops
+    /// for different lengths.
     #[test]
     fn every_length_agrees_with_the_definition() {
         let bytes: Vec<u8> = (0..1_200u32).map(|i| (i.wrapping_mul(2_654_435_761) >> 24) as u8).collect();

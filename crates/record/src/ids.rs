@@ -31,7 +31,8 @@ id! {
 }
 
 id! {
-    /// The number of a leadership of a partition. It grows with each change of the leader. The default is [`LeaderEpoch::NONE`].
+    /// The number of a leadership of a partition. It grows with each change of the leader. The default is
+    /// [`LeaderEpoch::NONE`].
     LeaderEpoch(i32), default = -1
 }
 
@@ -46,8 +47,8 @@ id! {
 }
 
 id! {
-    /// The epoch of a producer id. A new instance of the producer gets a higher one, and brokers reject requests with an older
-    /// one. The default is [`ProducerEpoch::NONE`].
+    /// The epoch of a producer id. A new instance of the producer gets a higher one, and brokers reject requests with
+    /// an older one. The default is [`ProducerEpoch::NONE`].
     ProducerEpoch(i16), default = -1
 }
 

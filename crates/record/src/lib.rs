@@ -1,9 +1,9 @@
 //! Offsets, ids and record batches (format v2): borrow, check, iterate, build, compress.
 //!
-//! The crate works on bytes that the caller owns. A [`Batch`] borrows them, [`validate()`] checks whether a producer may append
-//! them, [`stamp`] returns the only 16 bytes that a broker changes as a rule, and [`BatchBuilder`] builds new batches.
-//! [`ReplicatedBatches`] checks what a follower gets from its leader. The crate does no I/O, and a number in the input never decides
-//! how much memory it allocates.
+//! The crate works on bytes that the caller owns. A [`Batch`] borrows them, [`validate()`] checks whether a producer
+//! may append them, [`stamp`] returns the only 16 bytes that a broker changes as a rule, and [`BatchBuilder`] builds
+//! new batches. [`ReplicatedBatches`] checks what a follower gets from its leader. The crate does no I/O, and a number
+//! in the input never decides how much memory it allocates.
 //!
 //! | module | holds |
 //! |---|---|

@@ -1,7 +1,7 @@
 //! Bugs that the cluster simulator plants in one thread, to prove that it finds them. Each takes one fix or check out.
 //!
-//! The module lies in this crate because all others use it. Only the simulator switches on the feature `planted`. Without it [`is`]
-//! is constant, so releases contain none of the bugs.
+//! The module lies in this crate because all others use it. Only the simulator switches on the feature `planted`.
+//! Without it [`is`] is constant, so releases contain none of the bugs.
 
 /// A bug that the simulator can plant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

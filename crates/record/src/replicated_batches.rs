@@ -1,15 +1,16 @@
 //! Replicated batches: those that a leader has appended to its log and sends to its followers.
 //!
-//! A follower stores them byte for byte. So [`ReplicatedBatches::check`] finds everything that could harm its log: damage on the way,
-//! and offsets or leader epochs in the wrong order. It looks at no records, and thus takes control batches, compressed and
-//! transactional ones alike. Compaction leaves gaps between the batches and within them, and even batches without records.
+//! A follower stores them byte for byte. So [`ReplicatedBatches::check`] finds everything that could harm its log:
+//! damage on the way, and offsets or leader epochs in the wrong order. It looks at no records, and thus takes control
+//! batches, compressed and transactional ones alike. Compaction leaves gaps between the batches and within them, and
+//! even batches without records.
 
 use crate::batch::header::BatchHeader;
 use crate::batch::{Batch, BatchError, batches};
 use crate::ids::{LeaderEpoch, Offset};
 
-/// The whole batches in the records field of a Fetch response. Their checksums are right, their offsets ascend, and their leader
-/// epochs never fall.
+/// The whole batches in the records field of a Fetch response. Their checksums are right, their offsets ascend, and
+/// their leader epochs never fall.
 #[derive(Clone, Copy, Debug)]
 pub struct ReplicatedBatches<'a> {
     bytes: &'a [u8],

@@ -11,11 +11,12 @@ pub struct EpochEnd {
     pub end: Offset,
 }
 
-/// Returns the diverging epoch in the leader's response to a fetch; `None` if the follower's log is the beginning of the leader's.
+/// Returns the diverging epoch in the leader's response to a fetch; `None` if the follower's log is the beginning of
+/// the leader's.
 ///
-/// `fetched` is the epoch of the follower's last record, with the end of its log. `own` is the end of the same epoch in the leader's
-/// log, or that of the largest epoch before it; `None` if the leader's log has only older epochs. `latest` is the epoch of the
-/// leader's last record, with the end of its log.
+/// `fetched` is the epoch of the follower's last record, with the end of its log. `own` is the end of the same epoch in
+/// the leader's log, or that of the largest epoch before it; `None` if the leader's log has only older epochs. `latest`
+/// is the epoch of the leader's last record, with the end of its log.
 pub fn divergence(fetched: EpochEnd, own: Option<EpochEnd>, latest: EpochEnd) -> Option<EpochEnd> {
     // A follower without records has nothing that could differ.
     if fetched.epoch == LeaderEpoch::NONE {
@@ -31,11 +32,12 @@ pub fn divergence(fetched: EpochEnd, own: Option<EpochEnd>, latest: EpochEnd) ->
     (own.epoch < fetched.epoch || own.end < fetched.end).then_some(own)
 }
 
-/// Returns the offset to which a follower must truncate its log before it fetches again, if the leader's response has a diverging
-/// epoch. The log may still differ afterwards, and then the next response says so.
+/// Returns the offset to which a follower must truncate its log before it fetches again, if the leader's response has a
+/// diverging epoch. The log may still differ afterwards, and then the next response says so.
 ///
-/// `leaders` is the diverging epoch in the response. `own` is the end of the same epoch in the follower's log, or that of the
-/// largest epoch before it; `None` if the log has no such epoch. `own_end` is the log end offset of the follower.
+/// `leaders` is the diverging epoch in the response. `own` is the end of the same epoch in the follower's log, or that
+/// of the largest epoch before it; `None` if the log has no such epoch. `own_end` is the log end offset of the
+/// follower.
 pub fn truncation(leaders: EpochEnd, own: Option<EpochEnd>, own_end: Offset) -> Offset {
     let end = match own {
         // The leader has no records of the follower's epochs after `own.epoch`. The next fetch compares `own.epoch`.
@@ -51,15 +53,16 @@ pub fn truncation(leaders: EpochEnd, own: Option<EpochEnd>, own_end: Offset) -> 
 pub enum OutOfRangeAction {
     /// Remove the records from this offset on: the leader was elected without them (`unclean.leader.election.enable`).
     TruncateTo(Offset),
-    /// Remove all records and continue at this offset: the leader has deleted everything that the follower could continue with.
+    /// Remove all records and continue at this offset: the leader has deleted everything that the follower could
+    /// continue with.
     RestartAt(Offset),
     /// Change nothing and fetch again: the leader's log has changed since the response.
     Nothing,
 }
 
 impl OutOfRangeAction {
-    /// Returns the change for a follower whose log ends at `own_end`. The leader's log begins at `leaders_start` and ends at
-    /// `leaders_end`.
+    /// Returns the change for a follower whose log ends at `own_end`. The leader's log begins at `leaders_start` and
+    /// ends at `leaders_end`.
     pub fn new(own_end: Offset, leaders_start: Offset, leaders_end: Offset) -> OutOfRangeAction {
         if leaders_end < own_end {
             OutOfRangeAction::TruncateTo(leaders_end)

@@ -7,7 +7,8 @@ use storage::LogPosition;
 
 use crate::compaction_gaps::DELETIONS_WAIT;
 
-/// A follower's fetch, after the leader has read its log for the response. It acknowledges all records before its offset.
+/// A follower's fetch, after the leader has read its log for the response. It acknowledges all records before its
+/// offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FollowerFetch {
     /// The broker that has the follower.
@@ -28,7 +29,8 @@ pub enum FetchError {
     /// The sender has no replica of the partition, as far as the leader knows: UNKNOWN_LEADER_EPOCH.
     #[error("the broker has no replica of the partition")]
     UnknownFollower,
-    /// The broker has registered again since it sent the request, and may have lost records: NOT_LEADER_OR_FOLLOWER (KIP-903).
+    /// The broker has registered again since it sent the request, and may have lost records: NOT_LEADER_OR_FOLLOWER
+    /// (KIP-903).
     #[error("the broker has registered again since it sent the request")]
     StaleBrokerEpoch,
     /// The follower claims to have records that the leader doesn't have: OFFSET_OUT_OF_RANGE.
@@ -45,16 +47,17 @@ pub struct FollowerProgress {
     pub end: Option<Offset>,
     /// The first offset of the follower's log; `None` if it has not fetched in this leader epoch.
     pub log_start: Option<Offset>,
-    /// The last time at which the follower is known to have had all records of the leader, or at which it began to count as in
-    /// sync; `None` if there was none in this leader epoch. A follower whose log ends with that of the leader has caught up now.
+    /// The last time at which the follower is known to have had all records of the leader, or at which it began to
+    /// count as in sync; `None` if there was none in this leader epoch. A follower whose log ends with that of the
+    /// leader has caught up now.
     pub caught_up_at: Option<Duration>,
     /// `true` if the follower is in sync, as the controller has committed it.
     pub is_in_sync: bool,
 }
 
 impl FollowerProgress {
-    /// Returns the time since the follower had all records of the leader, whose log ends at `leader_end`; `None` if that is unknown. `now`
-    /// is the time on the monotonic clock.
+    /// Returns the time since the follower had all records of the leader, whose log ends at `leader_end`; `None` if
+    /// that is unknown. `now` is the time on the monotonic clock.
     pub fn time_behind(&self, leader_end: Offset, now: Duration) -> Option<Duration> {
         match self.end {
             Some(end) if end >= leader_end => Some(Duration::ZERO),
@@ -75,8 +78,8 @@ pub(crate) struct Follower {
     /// The time of the latest fetch, and the end of the leader's log at that time.
     latest_fetch: Option<(Duration, Offset)>,
     caught_up_at: Option<Duration>,
-    /// `true` if the follower had all records when it was last judged, and has not fetched since. In a fetch session (KIP-227) it
-    /// only fetches partitions with new records.
+    /// `true` if the follower had all records when it was last judged, and has not fetched since. In a fetch session
+    /// (KIP-227) it only fetches partitions with new records.
     is_idle: bool,
     /// `true` if the follower has not caught up for `replica.lag.time.max.ms`.
     pub(crate) is_late: bool,
@@ -98,7 +101,8 @@ pub(crate) struct Follower {
 }
 
 impl Follower {
-    /// Creates the state of a follower that has not fetched yet. One that is in sync has time to catch up from `now` on.
+    /// Creates the state of a follower that has not fetched yet. One that is in sync has time to catch up from `now`
+    /// on.
     pub(crate) fn new(id: BrokerId, in_sync_since: Option<Duration>) -> Follower {
         Follower {
             id,
@@ -120,8 +124,9 @@ impl Follower {
 
     /// Notes a fetch of the follower at `now`. One that is older than another, but has arrived later, changes nothing.
     ///
-    /// A fetch without a broker epoch changes nothing either. A broker of Apache Kafka sends such fetches until it has registered. Nobody
-    /// knows whether the present process has sent one, or an earlier process whose records are lost. Apache Kafka counts them.
+    /// A fetch without a broker epoch changes nothing either. A broker of Apache Kafka sends such fetches until it has
+    /// registered. Nobody knows whether the present process has sent one, or an earlier process whose records are lost.
+    /// Apache Kafka counts them.
     pub(crate) fn fetched(&mut self, fetch: &FollowerFetch, now: Duration) -> Result<(), FetchError> {
         if fetch.broker_epoch == -1 {
             return Ok(());
@@ -135,16 +140,16 @@ impl Follower {
             return Err(FetchError::BeyondEnd);
         }
         let is_same_process = fetch.broker_epoch == self.broker_epoch;
-        // A lower offset comes from an older fetch that has arrived later, for example over a connection that the follower has given up.
-        // While a process follows one leader epoch, the offsets of its log only rise. A log loses records when a process opens it, and
-        // where it diverges from the leader's, but a fetch from beyond such a place is never noted. Apache Kafka does note lower offsets.
-        // It can, because there each fetch of a session repeats the offsets of all its partitions. Here a follower that has all records
-        // tells its offsets only once.
+        // A lower offset comes from an older fetch that has arrived later, for example over a connection that the
+        // follower has given up. While a process follows one leader epoch, the offsets of its log only rise. A log
+        // loses records when a process opens it, and where it diverges from the leader's, but a fetch from beyond such
+        // a place is never noted. Apache Kafka does note lower offsets. It can, because there each fetch of a session
+        // repeats the offsets of all its partitions. Here a follower that has all records tells its offsets only once.
         if is_same_process && self.end.is_some_and(|noted| end < noted.offset) {
             return Ok(());
         }
-        // Under load the leader's log grows between two fetches. A follower that has all records of the time of its previous fetch
-        // was caught up then.
+        // Under load the leader's log grows between two fetches. A follower that has all records of the time of its
+        // previous fetch was caught up then.
         let caught_up_at = match self.latest_fetch {
             _ if end == fetch.leader_end => Some(now),
             Some((at, leader_end)) if end >= leader_end => Some(at),
@@ -173,8 +178,8 @@ impl Follower {
         }
     }
 
-    /// Decides whether the follower is late, and whether it may become in sync. `registered_epoch` is the epoch of its broker if that
-    /// is neither fenced nor about to stop.
+    /// Decides whether the follower is late, and whether it may become in sync. `registered_epoch` is the epoch of its
+    /// broker if that is neither fenced nor about to stop.
     pub(crate) fn judge(
         &mut self,
         leader_end: Offset,

@@ -23,10 +23,11 @@ pub enum IsrAlterationOutcome {
         /// The partition epoch after the change.
         partition_epoch: i32,
     },
-    /// The controller has not changed the set and never will because of this request: INELIGIBLE_REPLICA, INVALID_REQUEST or
-    /// OPERATION_NOT_ATTEMPTED.
+    /// The controller has not changed the set and never will because of this request: INELIGIBLE_REPLICA,
+    /// INVALID_REQUEST or OPERATION_NOT_ATTEMPTED.
     NotApplied,
-    /// The request came too late or too early, such as INVALID_UPDATE_VERSION. The cluster metadata will contain the result.
+    /// The request came too late or too early, such as INVALID_UPDATE_VERSION. The cluster metadata will contain the
+    /// result.
     Unknown,
     /// No controller has responded, or none could decide. The leader must send the request again.
     Retry,

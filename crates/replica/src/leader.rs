@@ -24,7 +24,8 @@ pub struct PartitionState {
     pub isr: Vec<BrokerId>,
 }
 
-/// The leader of a partition in one leader epoch: the progress of its followers, the high watermark and the in-sync set.
+/// The leader of a partition in one leader epoch: the progress of its followers, the high watermark and the in-sync
+/// set.
 #[derive(Debug)]
 pub struct Leader {
     own: BrokerId,
@@ -57,7 +58,8 @@ struct PendingAlteration {
 }
 
 impl Leader {
-    /// Creates the state of the new leader on the broker `own`. Its log ends at `end`, and as a follower it knew `high_watermark`.
+    /// Creates the state of the new leader on the broker `own`. Its log ends at `end`, and as a follower it knew
+    /// `high_watermark`.
     pub fn new(
         own: BrokerId,
         term: PartitionState,
@@ -81,8 +83,8 @@ impl Leader {
         if term.leader_epoch != self.term.leader_epoch || term.partition_epoch < self.term.partition_epoch {
             return;
         }
-        // The controller applies a request only to the partition epoch that the request names. With the same epoch, the metadata
-        // say nothing about a request that is in flight.
+        // The controller applies a request only to the partition epoch that the request names. With the same epoch, the
+        // metadata say nothing about a request that is in flight.
         if term.partition_epoch > self.term.partition_epoch {
             self.request = None;
         }
@@ -122,14 +124,17 @@ impl Leader {
         self.followers.iter().any(|follower| follower.catching_up.is_some())
     }
 
-    /// Returns the high watermark, below which all records are committed. It never goes back. `own_end` is the end of the own log,
-    /// or its durable end if acknowledged records must be on disk. `min_in_sync` is the topic's `min.insync.replicas`.
+    /// Returns the high watermark, below which all records are committed. It never goes back. `own_end` is the end of
+    /// the own log, or its durable end if acknowledged records must be on disk. `min_in_sync` is the topic's
+    /// `min.insync.replicas`.
     ///
-    /// Records are committed when all replicas have them that are in sync, or will be if the controller accepts the requested
-    /// change. The high watermark also waits for followers that have caught up and are about to join: under load they would never
-    /// reach it otherwise. It doesn't move while fewer than `min_in_sync` replicas are in sync (KIP-966).
+    /// Records are committed when all replicas have them that are in sync, or will be if the controller accepts the
+    /// requested change. The high watermark also waits for followers that have caught up and are about to join: under
+    /// load they would never reach it otherwise. It doesn't move while fewer than `min_in_sync` replicas are in sync
+    /// (KIP-966).
     pub fn high_watermark(&mut self, own_end: LogPosition, min_in_sync: usize) -> LogPosition {
-        // With too few replicas in sync nothing is committed. So those that have left still have all committed records (KIP-966).
+        // With too few replicas in sync nothing is committed. So those that have left still have all committed records
+        // (KIP-966).
         if self.term.isr.len() >= min_in_sync.min(self.term.replicas.len()) {
             let counting = self.followers.iter().filter(|follower| self.counts(follower));
             // A follower that has not fetched may have nothing.
@@ -152,8 +157,8 @@ impl Leader {
             || !follower.is_late && follower.may_join()
     }
 
-    /// Returns the end of the log at the beginning of the leader epoch. While the high watermark is below it, the latest offset is
-    /// not available to clients (KIP-207).
+    /// Returns the end of the log at the beginning of the leader epoch. While the high watermark is below it, the
+    /// latest offset is not available to clients (KIP-207).
     pub fn epoch_start(&self) -> Offset {
         self.epoch_start
     }
@@ -188,11 +193,12 @@ impl Leader {
         };
     }
 
-    /// Returns the change of the in-sync set that the caller must request from the controller now. At most one is in flight. Pass its
-    /// result to [`Leader::altered`]. The high watermark may rise afterwards, because late followers no longer count.
+    /// Returns the change of the in-sync set that the caller must request from the controller now. At most one is in
+    /// flight. Pass its result to [`Leader::altered`]. The high watermark may rise afterwards, because late followers
+    /// no longer count.
     ///
-    /// `own_end` is the end of the own log. `may_join` returns the registered epoch of a broker that is neither fenced nor about to
-    /// stop, and `None` for others. `max_lag` is `replica.lag.time.max.ms`.
+    /// `own_end` is the end of the own log. `may_join` returns the registered epoch of a broker that is neither fenced
+    /// nor about to stop, and `None` for others. `max_lag` is `replica.lag.time.max.ms`.
     pub fn alteration(
         &mut self,
         own_end: Offset,
@@ -249,7 +255,8 @@ impl Leader {
                 }
                 self.request = None;
             }
-            // An earlier copy of the request may have been applied. Its replicas count until the metadata tell the result.
+            // An earlier copy of the request may have been applied. Its replicas count until the metadata tell the
+            // result.
             IsrAlterationOutcome::Accepted { .. } | IsrAlterationOutcome::Unknown => {}
             IsrAlterationOutcome::Retry => request.is_sent = false,
         }
@@ -283,8 +290,8 @@ impl Leader {
         }
     }
 
-    /// Returns the in-sync set without this leader, if it wants to resign. Waits for the followers that are not late, so that no record is
-    /// lost that a producer with `acks=1` takes for safe.
+    /// Returns the in-sync set without this leader, if it wants to resign. Waits for the followers that are not late,
+    /// so that no record is lost that a producer with `acks=1` takes for safe.
     fn successors(&self, own_end: Offset) -> Option<Vec<BrokerId>> {
         let in_sync = |follower: &&Follower| self.term.isr.contains(&follower.id) && !follower.is_late;
         let successors: Vec<&Follower> = self.followers.iter().filter(in_sync).collect();
@@ -310,9 +317,9 @@ impl Leader {
 
     /// Returns the follower that is the next one to become in sync; `None` if no follower is ready.
     ///
-    /// A follower needs all records below the high watermark, and below the start of the leader epoch: some of these may be
-    /// committed although the new leader doesn't know that yet. The controller may refuse one follower again and again. The others
-    /// then take turns with it.
+    /// A follower needs all records below the high watermark, and below the start of the leader epoch: some of these
+    /// may be committed although the new leader doesn't know that yet. The controller may refuse one follower again and
+    /// again. The others then take turns with it.
     fn isr_candidate(&self) -> Option<BrokerId> {
         let needed = self.high_watermark.offset.max(self.epoch_start);
         let is_ready = |follower: &&Follower| {

@@ -8,17 +8,19 @@
 //! cluster metadata ----> Leader::update
 //! ```
 //!
-//! * A [`Leader`] exists for one leader epoch. It knows how far each follower has copied the log, computes the high watermark, and
-//!   proposes changes of the in-sync set (ISR). Only the controller changes that set.
-//! * A follower whose log differs from that of its leader removes the difference: see [`divergence`], [`truncation`] and
-//!   [`OutOfRangeAction`].
-//! * A follower that may have missed tombstones of a compacted log copies it anew: see [`has_gap`] and [`CopyFromStart`].
+//! * A [`Leader`] exists for one leader epoch. It knows how far each follower has copied the log, computes the high
+//!   watermark, and proposes changes of the in-sync set (ISR). Only the controller changes that set.
+//! * A follower whose log differs from that of its leader removes the difference: see [`divergence`], [`truncation`]
+//!   and [`OutOfRangeAction`].
+//! * A follower that may have missed tombstones of a compacted log copies it anew: see [`has_gap`] and
+//!   [`CopyFromStart`].
 //!
-//! The rules are those of Apache Kafka: KIP-101, KIP-279, KIP-497, KIP-841, KIP-903 and KIP-966. Together with the controller they
-//! guarantee that no acknowledged record is lost as long as fewer than `min.insync.replicas` replicas lose records.
+//! The rules are those of Apache Kafka: KIP-101, KIP-279, KIP-497, KIP-841, KIP-903 and KIP-966. Together with the
+//! controller they guarantee that no acknowledged record is lost as long as fewer than `min.insync.replicas` replicas
+//! lose records.
 //!
-//! The crate does no I/O and has neither threads nor clocks. The caller passes the time since an arbitrary start, and holds a lock
-//! where several threads use one [`Leader`].
+//! The crate does no I/O and has neither threads nor clocks. The caller passes the time since an arbitrary start, and
+//! holds a lock where several threads use one [`Leader`].
 
 #![forbid(unsafe_code)]
 

@@ -11,7 +11,8 @@ use crate::mechanism::ScramHash;
 use crate::password::Password;
 use crate::scram::credential::{ITERATIONS_DEFAULT, SALT_RANDOM_LEN, ScramAccount, ScramCredential};
 
-/// The secret key from which the passwords of all delegation tokens of a cluster follow. It gives the same passwords as Kafka.
+/// The secret key from which the passwords of all delegation tokens of a cluster follow. It gives the same passwords as
+/// Kafka.
 #[derive(Clone)]
 pub struct DelegationTokenSecret(hmac::Key);
 
@@ -26,8 +27,8 @@ impl DelegationTokenSecret {
         hmac::sign(&self.0, token_id.as_bytes()).as_ref().to_vec()
     }
 
-    /// Returns the account with which a client logs in that has the token with this id. Its password is the Base64 text of the token's
-    /// secret.
+    /// Returns the account with which a client logs in that has the token with this id. Its password is the Base64 text
+    /// of the token's secret.
     pub fn account(&self, hash: ScramHash, token_id: &str) -> ScramAccount {
         let password = Password::new(STANDARD.encode(self.hmac(token_id)));
         let salt = self.hmac(&format!("\0salt\0{token_id}"));
@@ -36,7 +37,8 @@ impl DelegationTokenSecret {
     }
 }
 
-/// A digest of a token's secret, by which a server finds the token. The time of a search reveals nothing about the secret.
+/// A digest of a token's secret, by which a server finds the token. The time of a search reveals nothing about the
+/// secret.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct DelegationTokenDigest([u8; 32]);
 

@@ -1,5 +1,5 @@
-//! Counts the work of logins: tests compare that for users who exist with that for other names, because a clock would not show a small
-//! difference.
+//! Counts the work of logins: tests compare that for users who exist with that for other names, because a clock would
+//! not show a small difference.
 
 use std::cell::Cell;
 

@@ -5,8 +5,8 @@
 //! org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="secret" user_alice="hers";
 //! ```
 //!
-//! The texts follow Java's `StreamTokenizer`, as in Kafka: quotes are double or single, a backslash protects the next character, and
-//! comments begin with a slash.
+//! The texts follow Java's `StreamTokenizer`, as in Kafka: quotes are double or single, a backslash protects the next
+//! character, and comments begin with a slash.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -33,8 +33,8 @@ pub struct LoginModule {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LoginSections(Vec<(String, Vec<LoginModule>)>);
 
-/// The reason why a login configuration can't be read. The text names only options that a login has, because any other word may be a
-/// part of a password.
+/// The reason why a login configuration can't be read. The text names only options that a login has, because any other
+/// word may be a part of a password.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum JaasError {
     /// The text has no login module.
@@ -105,7 +105,8 @@ impl LoginModule {
         }
     }
 
-    /// Returns the value of an option, such as `username`; `None` if it isn't set. The last value of a repeated option counts.
+    /// Returns the value of an option, such as `username`; `None` if it isn't set. The last value of a repeated option
+    /// counts.
     pub fn option(&self, name: &str) -> Option<&str> {
         self.options.iter().rev().find(|(other, _)| other == name).map(|(_, value)| value.as_str())
     }
@@ -235,8 +236,8 @@ fn quoted(rest: &mut Peekable<Chars<'_>>, quote: char) -> Result<String, JaasErr
     }
 }
 
-/// Reads the characters after a backslash: a letter such as `n`, up to three octal digits, or any other character, which stands for
-/// itself.
+/// Reads the characters after a backslash: a letter such as `n`, up to three octal digits, or any other character,
+/// which stands for itself.
 fn escaped(rest: &mut Peekable<Chars<'_>>) -> Option<char> {
     let first = rest.next()?;
     let Some(mut code) = first.to_digit(8) else {

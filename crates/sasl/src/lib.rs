@@ -20,7 +20,8 @@
 //! - No password, key or token is in a `Debug` text or in an error.
 //! - Damaged messages give errors, never a panic.
 //!
-//! Time and random bytes are arguments. This crate also reads the login configurations of Java ([`jaas`]), which Kafka's settings contain.
+//! Time and random bytes are arguments. This crate also reads the login configurations of Java ([`jaas`]), which
+//! Kafka's settings contain.
 
 #![forbid(unsafe_code)]
 

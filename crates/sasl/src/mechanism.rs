@@ -58,7 +58,8 @@ impl ScramHash {
     /// Both hash functions of SCRAM, in the order of Kafka's numbers.
     pub const ALL: [ScramHash; 2] = [ScramHash::Sha256, ScramHash::Sha512];
 
-    /// Returns the hash function of the mechanism that has this number in Kafka's messages; `None` for an unknown number.
+    /// Returns the hash function of the mechanism that has this number in Kafka's messages; `None` for an unknown
+    /// number.
     pub fn from_number(number: i8) -> Option<ScramHash> {
         ScramHash::ALL.into_iter().find(|hash| hash.number() == number)
     }

@@ -39,8 +39,8 @@ impl PlainUsers {
         self.0.is_empty()
     }
 
-    /// Checks the client's only message, and returns the name of the user. A user who doesn't exist costs as much time as a wrong
-    /// password.
+    /// Checks the client's only message, and returns the name of the user. A user who doesn't exist costs as much time
+    /// as a wrong password.
     pub(crate) fn check(&self, message: &[u8]) -> Result<String, CredentialError> {
         let text = String::from_utf8_lossy(message);
         let parts: Vec<&str> = text.splitn(4, '\0').collect();

@@ -1,8 +1,8 @@
 //! Checks names and passwords of new users with SASLprep (RFC 4013).
 //!
-//! RFC 5802 demands that both sides prepare a password: similar characters become the same one. Kafka's own clients don't do that,
-//! nor do librdkafka and franz-go, but others do. So a password that the preparation changes would work with some clients only.
-//! Nobody can choose such a password here; everybody else hashes the same bytes.
+//! RFC 5802 demands that both sides prepare a password: similar characters become the same one. Kafka's own clients
+//! don't do that, nor do librdkafka and franz-go, but others do. So a password that the preparation changes would work
+//! with some clients only. Nobody can choose such a password here; everybody else hashes the same bytes.
 
 /// The reason why a name or a password isn't taken for a new user.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]

@@ -54,8 +54,8 @@ enum ServerState {
 pub enum ServerStep {
     /// The client has to answer this message.
     Continue(Vec<u8>),
-    /// The client is refused for this reason. It gets this message, and has to acknowledge it before the authentication fails. Many clients
-    /// close the connection instead.
+    /// The client is refused for this reason. It gets this message, and has to acknowledge it before the authentication
+    /// fails. Many clients close the connection instead.
     Refuse(Vec<u8>, JwtError),
     /// The client is known.
     Done(AuthenticatedUser),
@@ -90,8 +90,8 @@ impl Server {
         self.claimed.as_deref()
     }
 
-    /// Returns the token in the client's first message by OAUTHBEARER; `None` for other messages and mechanisms. So the caller can get
-    /// the key that has signed it.
+    /// Returns the token in the client's first message by OAUTHBEARER; `None` for other messages and mechanisms. So the
+    /// caller can get the key that has signed it.
     pub fn token<'m>(&self, message: &'m [u8]) -> Option<&'m str> {
         let is_first = matches!((&self.state, self.mechanism), (ServerState::First(_), Mechanism::OauthBearer));
         is_first.then(|| BearerMessage::parse(message).ok().map(|first| first.token)).flatten()

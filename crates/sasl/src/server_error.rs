@@ -43,8 +43,8 @@ pub enum CredentialError {
 }
 
 impl CredentialError {
-    /// Returns the text for the client, which is Kafka's where Kafka has one. `during` is `authentication` or `re-authentication`. The text doesn't tell
-    /// whether a user exists.
+    /// Returns the text for the client, which is Kafka's where Kafka has one. `during` is `authentication` or
+    /// `re-authentication`. The text doesn't tell whether a user exists.
     pub fn text_for_client(&self, mechanism: Mechanism, during: &str) -> String {
         match self {
             CredentialError::PlainParts(parts) => {

@@ -6,8 +6,8 @@
 //!                    '--> a queue of limited length --> thread `audit-topic` --> a partition of TOPIC
 //! ```
 //!
-//! Requests never wait for either. If lines come faster than they can be written, lines are missing, and a metric counts them. Lines are
-//! also missing when one client would fill more than its share of the log ([`client_limits`]).
+//! Requests never wait for either. If lines come faster than they can be written, lines are missing, and a metric
+//! counts them. Lines are also missing when one client would fill more than its share of the log ([`client_limits`]).
 
 mod change;
 mod client_limits;
@@ -34,8 +34,8 @@ pub use file::AuditFileThread;
 
 /// The longest text of a client in a line, in bytes.
 const TEXT_BYTES_MAX: usize = 1024;
-/// The number of bytes of changes that count as much as one byte of other lines. Changes are slower than denied requests, and the log
-/// should have all of them.
+/// The number of bytes of changes that count as much as one byte of other lines. Changes are slower than denied
+/// requests, and the log should have all of them.
 const CHANGE_DISCOUNT: usize = 10;
 
 /// The audit log of a node, as the event loops use it.
@@ -162,8 +162,8 @@ impl AuditDestinations {
 }
 
 impl AuditedClient<'_> {
-    /// Returns the text by which lines of the same client are counted: its principal, or its address if it has proved no name. All addresses
-    /// of an IPv6 network (`/64`) count as one.
+    /// Returns the text by which lines of the same client are counted: its principal, or its address if it has proved
+    /// no name. All addresses of an IPv6 network (`/64`) count as one.
     fn source(&self) -> String {
         match self.address.to_canonical() {
             _ if self.principal != Principal::anonymous().as_str() => self.principal.to_owned(),

@@ -1,9 +1,12 @@
 //! [`ClientAuthorization`]: what the client of a request may do. Handlers ask before they do or show anything.
 //!
-//! - [`ClientAuthorization::check`] is for what the client has asked for. It returns the error code for the response, and operators hear of a denial.
-//! - [`ClientAuthorization::may`] is for what a response leaves out silently, such as the topics that a client must not know.
+//! - [`ClientAuthorization::check`] is for what the client has asked for. It returns the error code for the response,
+//!   and operators hear of a denial.
+//! - [`ClientAuthorization::may`] is for what a response leaves out silently, such as the topics that a client must not
+//!   know.
 //!
-//! An API that needs one operation on the cluster names it in `cluster_authorization.rs` of the crate `api`, and its handler need not ask.
+//! An API that needs one operation on the cluster names it in `cluster_authorization.rs` of the crate `api`, and its
+//! handler need not ask.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -26,7 +29,8 @@ const GROUP_CONFIGS: i8 = 32;
 #[derive(Clone, Debug, Default)]
 pub struct ClientAuthorization(Option<CheckedClient>);
 
-/// A client for which ACLs decide, or whose changes are written down. Without an audit log it needs no memory of its own.
+/// A client for which ACLs decide, or whose changes are written down. Without an audit log it needs no memory of its
+/// own.
 #[derive(Clone, Debug)]
 struct CheckedClient {
     /// The authorizer; `None` if all clients may do everything.
@@ -49,8 +53,9 @@ struct AuditedRequest {
 }
 
 impl ClientAuthorization {
-    /// Returns the authorization of the client `principal`, which has sent a request of `api` from the address `host`. Without an `authorizer`,
-    /// all clients may do everything. `audit` gets the denials, and the changes that the client makes.
+    /// Returns the authorization of the client `principal`, which has sent a request of `api` from the address `host`.
+    /// Without an `authorizer`, all clients may do everything. `audit` gets the denials, and the changes that the
+    /// client makes.
     #[inline]
     pub fn new(
         authorizer: Option<&Arc<Authorizer>>,
@@ -75,7 +80,8 @@ impl ClientAuthorization {
     /// Checks that the client may use `operation` on `resource`. Counts a denial, and logs it if there aren't too many.
     ///
     /// # Errors
-    /// The error code for the response, such as TOPIC_AUTHORIZATION_FAILED. It is the same whether the resource exists or not.
+    /// The error code for the response, such as TOPIC_AUTHORIZATION_FAILED. It is the same whether the resource exists
+    /// or not.
     #[inline]
     pub fn check(&self, operation: Operation, resource: Resource<'_>) -> Result<(), ErrorCode> {
         match &self.0 {
@@ -84,8 +90,8 @@ impl ClientAuthorization {
         }
     }
 
-    /// Checks that the client may use `operation` on the topic `name`, like [`ClientAuthorization::check`]. Permission to use the operation on the cluster
-    /// is enough.
+    /// Checks that the client may use `operation` on the topic `name`, like [`ClientAuthorization::check`]. Permission
+    /// to use the operation on the cluster is enough.
     pub fn check_topic_or_cluster(&self, operation: Operation, name: &str) -> Result<(), ErrorCode> {
         let Some(client) = &self.0 else { return Ok(()) };
         // `decide`, not `check`: a denial on the cluster doesn't count while the topic's ACLs may allow the operation.
@@ -99,7 +105,8 @@ impl ClientAuthorization {
         }
     }
 
-    /// Checks that the client may use `operation` on the configs of a resource. `kind` is Apache Kafka's number for its type in requests.
+    /// Checks that the client may use `operation` on the configs of a resource. `kind` is Apache Kafka's number for its
+    /// type in requests.
     ///
     /// # Errors
     /// The error for the client, as in [`ClientAuthorization::check`].
@@ -112,7 +119,8 @@ impl ClientAuthorization {
         self.check(operation, resource).map_err(|code| KafkaError::new(code, code.message()))
     }
 
-    /// Writes to the audit log that the client has used `operation` on `resource`, or could not. Call this where no ACL decides.
+    /// Writes to the audit log that the client has used `operation` on `resource`, or could not. Call this where no ACL
+    /// decides.
     pub fn note(&self, operation: Operation, resource: Resource<'_>, is_allowed: bool, reason: &str) {
         if let Some(audit) = self.audit() {
             audit.note(operation, resource, is_allowed, reason.to_owned());
@@ -126,7 +134,8 @@ impl ClientAuthorization {
         changes.for_each(|change| audit.log.changed(who, audit.api, &change));
     }
 
-    /// Writes the denials so far to the audit log, with one line for each operation. Without a call, that happens when the last clone of the authorization is dropped.
+    /// Writes the denials so far to the audit log, with one line for each operation. Without a call, that happens when
+    /// the last clone of the authorization is dropped.
     pub fn write_denials(&self) {
         self.audit().into_iter().for_each(AuditedRequest::write_denials);
     }
@@ -141,15 +150,16 @@ impl ClientAuthorization {
         self.0.as_ref().is_none_or(|client| client.decide(operation, resource).is_allowed())
     }
 
-    /// Returns whether the client may use `operation` on at least one resource of the type `kind`, without counting a denial.
+    /// Returns whether the client may use `operation` on at least one resource of the type `kind`, without counting a
+    /// denial.
     pub fn may_any(&self, operation: Operation, kind: ResourceType) -> bool {
         let Some(client) = &self.0 else { return true };
         let authorizer = client.authorizer.as_ref();
         authorizer.is_none_or(|authorizer| authorizer.decide_any(&client.client(), operation, kind).is_allowed())
     }
 
-    /// Returns the bits of the operations that the client may use on `resource` (KIP-430). If the client hasn't requested them, returns
-    /// `i32::MIN`, as Apache Kafka does.
+    /// Returns the bits of the operations that the client may use on `resource` (KIP-430). If the client hasn't
+    /// requested them, returns `i32::MIN`, as Apache Kafka does.
     pub fn operations(&self, is_requested: bool, resource: Resource<'_>) -> i32 {
         if !is_requested {
             return i32::MIN;
@@ -158,8 +168,8 @@ impl ClientAuthorization {
         operations.filter(|operation| self.may(**operation, resource)).fold(0, |bits, one| bits | one.bit())
     }
 
-    /// Returns the bits of the operations that the client may use on the cluster, like [`ClientAuthorization::operations`]. A client that may not
-    /// describe the cluster gets none.
+    /// Returns the bits of the operations that the client may use on the cluster, like
+    /// [`ClientAuthorization::operations`]. A client that may not describe the cluster gets none.
     pub fn operations_on_cluster(&self, is_requested: bool) -> i32 {
         match is_requested && !self.may(Operation::Describe, Resource::CLUSTER) {
             true => 0,
@@ -180,7 +190,8 @@ impl CheckedClient {
         }
     }
 
-    /// Notes a denial or a change of the cluster for the audit log. Reads and writes of records that are allowed are left out.
+    /// Notes a denial or a change of the cluster for the audit log. Reads and writes of records that are allowed are
+    /// left out.
     fn write_down(&self, operation: Operation, resource: Resource<'_>, decision: &Decision<'_>) {
         let Some(audit) = &self.audit else { return };
         let is_change = matches!(

@@ -20,8 +20,8 @@ pub fn addresses() -> Vec<String> {
     v4.iter().map(ToString::to_string).chain(v6.iter().map(ToString::to_string)).collect()
 }
 
-/// Returns the IPv4 addresses of this machine from `text`, the content of `/proc/net/fib_trie`. Each stands in a line before one
-/// with `host LOCAL`.
+/// Returns the IPv4 addresses of this machine from `text`, the content of `/proc/net/fib_trie`. Each stands in a line
+/// before one with `host LOCAL`.
 fn local_v4(text: &str) -> Vec<Ipv4Addr> {
     let mut found = Vec::new();
     let mut last: Option<Ipv4Addr> = None;
@@ -37,8 +37,8 @@ fn local_v4(text: &str) -> Vec<Ipv4Addr> {
     found
 }
 
-/// Returns the IPv6 addresses of this machine from `text`, the content of `/proc/net/if_inet6`, whose lines begin with 32 hex
-/// digits.
+/// Returns the IPv6 addresses of this machine from `text`, the content of `/proc/net/if_inet6`, whose lines begin with
+/// 32 hex digits.
 fn local_v6(text: &str) -> Vec<Ipv6Addr> {
     let parse = |line: &str| u128::from_str_radix(line.split(' ').next()?, 16).ok().map(Ipv6Addr::from);
     text.lines().filter_map(parse).filter(|address| !address.is_unicast_link_local()).collect()

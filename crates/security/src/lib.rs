@@ -5,7 +5,8 @@
 //! - [`authorization`] and [`audit`]: the check of each operation against the ACLs, and the log of denials and changes.
 //! - [`quotas`]: limits on bytes, time and changes of the metadata.
 //!
-//! The mechanisms themselves are in the crates `sasl`, `tls` and `access`. This crate applies the settings and the cluster metadata to them.
+//! The mechanisms themselves are in the crates `sasl`, `tls` and `access`. This crate applies the settings and the
+//! cluster metadata to them.
 
 pub mod audit;
 pub mod authentication;

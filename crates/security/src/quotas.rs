@@ -1,5 +1,5 @@
-//! Limits what clients use by the quotas of the cluster: bytes, the time of event loops, and changes of the metadata (KIP-13, KIP-546,
-//! KIP-599).
+//! Limits what clients use by the quotas of the cluster: bytes, the time of event loops, and changes of the metadata
+//! (KIP-13, KIP-546, KIP-599).
 //!
 //! ```text
 //! ClientQuotas in the metadata --of_client--> QuotaAllowance, shared by all clients of one quota
@@ -7,8 +7,8 @@
 //! Connection --limits--> ClientLimits ------------'
 //! ```
 //!
-//! A client that has used up a quota gets its response at once, with the time for which it must pause. The connection reads no request in
-//! this time (KIP-219). A fetch gets no records meanwhile, on whichever connection it comes.
+//! A client that has used up a quota gets its response at once, with the time for which it must pause. The connection
+//! reads no request in this time (KIP-219). A fetch gets no records meanwhile, on whichever connection it comes.
 
 mod allowance;
 mod client_limits;
@@ -32,7 +32,8 @@ pub use client_limits::{CachedLimits, ClientLimits};
 pub use forwarded_throttle::throttle_time;
 pub use mutations::MutationQuota;
 
-/// The number of allowances above which unused ones are removed, as soon as there are twice as many as at the last removal.
+/// The number of allowances above which unused ones are removed, as soon as there are twice as many as at the last
+/// removal.
 const KEPT_MIN: usize = 1024;
 /// The longest time between two removals of unused allowances while clients come.
 const REMOVAL_INTERVAL: Duration = Duration::from_secs(600);
@@ -56,7 +57,8 @@ struct AllowanceTable {
     removed_at: Duration,
 }
 
-/// The clients that share an allowance: those of one user, with one client id, or both. An IP address stands in place of the client id.
+/// The clients that share an allowance: those of one user, with one client id, or both. An IP address stands in place
+/// of the client id.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 struct QuotaEntity {
     key: &'static str,
@@ -88,8 +90,8 @@ impl Quotas {
         limits.has_any().then(|| Arc::new(limits))
     }
 
-    /// Counts a new connection from `address`. Returns the time after which it is closed, if the address has used up its quota on new
-    /// connections (KIP-612); `None` to serve it.
+    /// Counts a new connection from `address`. Returns the time after which it is closed, if the address has used up
+    /// its quota on new connections (KIP-612); `None` to serve it.
     pub fn excess_connection(&self, quotas: &ClientQuotas, address: IpAddr) -> Option<Duration> {
         if quotas.is_empty() {
             return None;
@@ -107,7 +109,8 @@ impl Quotas {
         (!pause.is_zero()).then(|| pause.min(REFUSAL_DELAY_MAX))
     }
 
-    /// Returns the allowance for the quota `key` that a client shares with others; `None` if the client has no such quota.
+    /// Returns the allowance for the quota `key` that a client shares with others; `None` if the client has no such
+    /// quota.
     fn allowance(
         &self,
         quotas: &ClientQuotas,
@@ -135,8 +138,8 @@ impl Quotas {
 }
 
 impl AllowanceTable {
-    /// Removes the allowances that no connection uses, except those with which clients have used more than their limit lately. Does nothing
-    /// if the last removal was a short time ago and few allowances have been added since.
+    /// Removes the allowances that no connection uses, except those with which clients have used more than their limit
+    /// lately. Does nothing if the last removal was a short time ago and few allowances have been added since.
     fn remove_unused(&mut self, now: Duration) {
         let is_due = now.saturating_sub(self.removed_at) >= REMOVAL_INTERVAL;
         if !is_due && self.by_owner.len() < 2 * self.left.max(KEPT_MIN) {

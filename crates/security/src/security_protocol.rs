@@ -1,4 +1,5 @@
-//! Converts the protection of connections to Kafka's security protocol, by which brokers tell each other's listeners apart.
+//! Converts the protection of connections to Kafka's security protocol, by which brokers tell each other's listeners
+//! apart.
 
 use metadata::SecurityProtocol;
 use net::outgoing::ConnectOptions;

@@ -6,19 +6,21 @@
 //!                                   offsets: KeyMap         committed, stable, durable or old enough
 //! ```
 //!
-//! A compaction reads the dirty part twice: first for its keys, then, together with everything before, to write segments without the
-//! records that are no longer the last ones of their keys. If there are more keys than the memory holds, it ends at the last one that
-//! fits, and the next compaction continues there.
+//! A compaction reads the dirty part twice: first for its keys, then, together with everything before, to write
+//! segments without the records that are no longer the last ones of their keys. If there are more keys than the memory
+//! holds, it ends at the last one that fits, and the next compaction continues there.
 //!
 //! - Batches that lose nothing are copied byte for byte, and segments that lose nothing stay as they are.
 //! - A batch that loses records keeps its offsets and the sequence numbers of its producer.
-//! - Tombstones and the markers of transactions stay for `delete.retention.ms` after the first compaction that has read them (KIP-534).
+//! - Tombstones and the markers of transactions stay for `delete.retention.ms` after the first compaction that has read
+//!   them (KIP-534).
 //! - No compacted segment replaces others before it is durable, and no record goes because of one that is not durable.
 //!
 //! Everything here runs without the lock on the log. Appends and readers don't wait for it ([`segment_swap`]).
 //!
-//! `dirty_part` decides what to compact, `key_map` holds the keys, and `record_filter` decides on each batch. `segment_reader` and
-//! `segment_writer` copy what stays, and `segment_swap` puts the new segment in the place of the old ones.
+//! `dirty_part` decides what to compact, `key_map` holds the keys, and `record_filter` decides on each batch.
+//! `segment_reader` and `segment_writer` copy what stays, and `segment_swap` puts the new segment in the place of the
+//! old ones.
 
 mod dirty_part;
 mod error;
@@ -122,8 +124,8 @@ impl Compaction {
     /// [`LogDir::write_checkpoints`] stores it.
     ///
     /// # Errors
-    /// The log is complete after any error, and the next compaction begins where this one did. After an error of a write the log
-    /// directory has failed.
+    /// The log is complete after any error, and the next compaction begins where this one did. After an error of a
+    /// write the log directory has failed.
     pub fn run(&self, run: &CompactionOptions<'_>) -> Result<CompactionOutcome, CompactionError> {
         match self.run_with(run, Self::listed_aborted) {
             // An index has lost an abort, so aborted records would count as committed. The batches have the truth.
@@ -169,8 +171,9 @@ impl Compaction {
         Ok(outcome)
     }
 
-    /// Makes durable what the log's records will no longer tell once some are gone: the leader epochs, and the producers at `end`. Also
-    /// notes that the log may have gaps below `end`. Returns the number of truncations of the log so far.
+    /// Makes durable what the log's records will no longer tell once some are gone: the leader epochs, and the
+    /// producers at `end`. Also notes that the log may have gaps below `end`. Returns the number of truncations of the
+    /// log so far.
     fn begin(&self, end: Offset) -> Result<u64, CompactionError> {
         let (disk, files) = (self.dir.disk(), self.files());
         // Recovery rebuilds epochs and producers from the batches, which is impossible once batches are gone.
@@ -207,8 +210,8 @@ impl Compaction {
         Arc::clone(self.reader.segment_list().all()[0].files())
     }
 
-    /// Returns the offset of the first batch that a compaction may rewrite. It is below the log start offset if that lies inside of a
-    /// segment, and the transactions in between count like all others.
+    /// Returns the offset of the first batch that a compaction may rewrite. It is below the log start offset if that
+    /// lies inside of a segment, and the transactions in between count like all others.
     fn first_offset(&self, list: &SegmentList) -> Offset {
         list.from(self.reader.log_start_offset())[0].base_offset
     }
@@ -220,8 +223,8 @@ impl Compaction {
         Ok(self.reader.aborted_in(&list, start, &(start..end), ReadMode::MayBlock)?)
     }
 
-    /// Returns the aborted transactions with records below `end` from the batches, because an index lacks one. The indexes of sealed
-    /// segments then count as these batches say, and the next start rebuilds the files.
+    /// Returns the aborted transactions with records below `end` from the batches, because an index lacks one. The
+    /// indexes of sealed segments then count as these batches say, and the next start rebuilds the files.
     fn find_aborted(&self, end: Offset) -> Result<Vec<AbortedTransaction>, CompactionError> {
         let list = self.reader.segment_list();
         let start = self.first_offset(&list);
@@ -261,7 +264,8 @@ impl Compaction {
         Ok(mapped)
     }
 
-    /// Checks that the transactions that count as committed, and whose markers are at the offset `from` or later, were not aborted.
+    /// Checks that the transactions that count as committed, and whose markers are at the offset `from` or later, were
+    /// not aborted.
     ///
     /// # Errors
     /// `UnlistedAbort` if the index of aborted transactions lacks one.
@@ -338,8 +342,8 @@ impl Compaction {
         Ok(MappedKeys { keys, end })
     }
 
-    /// Writes a segment with what is left of those in `group`, and puts it in their place. Returns its size; `None` if the group is a
-    /// single segment that loses nothing.
+    /// Writes a segment with what is left of those in `group`, and puts it in their place. Returns its size; `None` if
+    /// the group is a single segment that loses nothing.
     fn compact(
         &self,
         group: &[Arc<Segment>],

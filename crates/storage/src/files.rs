@@ -1,7 +1,8 @@
 //! The names of the files in a partition's directory, and how they are replaced.
 //!
-//! The modules below have the formats of small files (`checkpoint`, `partition_metadata`, `offset_gaps`), the segment files that are
-//! opened on first use, with a limit for each log directory (`open_files`), and the kinds of I/O errors (`io_errors`).
+//! The modules below have the formats of small files (`checkpoint`, `partition_metadata`, `offset_gaps`), the segment
+//! files that are opened on first use, with a limit for each log directory (`open_files`), and the kinds of I/O errors
+//! (`io_errors`).
 
 pub(crate) mod checkpoint;
 pub(crate) mod io_errors;
@@ -20,7 +21,8 @@ pub(crate) const LOG: &str = "log";
 pub(crate) const OFFSET_INDEX: &str = "index";
 pub(crate) const TIME_INDEX: &str = "timeindex";
 pub(crate) const SNAPSHOT: &str = "snapshot";
-/// The extension of files with the last batches of each producer, an addition to Kafka's snapshot, which has only the last one.
+/// The extension of files with the last batches of each producer, an addition to Kafka's snapshot, which has only the
+/// last one.
 pub(crate) const WINDOWS: &str = "windows";
 /// The extension of Kafka's index of a segment's aborted transactions.
 pub(crate) const TXN_INDEX: &str = "txnindex";
@@ -37,11 +39,12 @@ pub(crate) const EPOCHS: &str = "leader-epoch-checkpoint";
 /// The name of the file with the times at which the records of a log were written; written by Ottla only.
 pub(crate) const APPEND_TIMES: &str = "append-times";
 
-/// The name of the empty file in the directory of a log whose offsets may have gaps, because a leader's log has them; written by
-/// Ottla only.
+/// The name of the empty file in the directory of a log whose offsets may have gaps, because a leader's log has them;
+/// written by Ottla only.
 pub(crate) const OFFSET_GAPS: &str = "offset-gaps";
 
-/// The kinds of files that a segment keeps open. The type takes one byte, because there is one value per file of each segment.
+/// The kinds of files that a segment keeps open. The type takes one byte, because there is one value per file of each
+/// segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum SegmentFileKind {
     Log,
@@ -83,8 +86,8 @@ pub(crate) enum Durable {
     No,
 }
 
-/// Replaces the content of the file `path` by `bytes`. If the process dies, the file has the old or the new content. The same
-/// holds for a power failure if `durable` is [`Durable::Yes`]; otherwise the file may contain anything.
+/// Replaces the content of the file `path` by `bytes`. If the process dies, the file has the old or the new content.
+/// The same holds for a power failure if `durable` is [`Durable::Yes`]; otherwise the file may contain anything.
 pub(crate) fn replace(disk: &Disk, path: &Path, bytes: &[u8], durable: Durable) -> io::Result<()> {
     if durable == Durable::Yes {
         return disk.write_atomic(path, bytes);
@@ -114,8 +117,8 @@ pub(crate) fn read_if_there(disk: &Disk, path: &Path) -> io::Result<Option<Vec<u
     }
 }
 
-/// Returns the offset in `name`, the name of a segment's file with this extension. Returns `None` for other names, and for an
-/// offset so large that the offsets of its segment would overflow: Ottla never writes such a file.
+/// Returns the offset in `name`, the name of a segment's file with this extension. Returns `None` for other names, and
+/// for an offset so large that the offsets of its segment would overflow: Ottla never writes such a file.
 pub(crate) fn offset_of(name: &str, extension: &str) -> Option<Offset> {
     let digits = name.strip_suffix(extension)?.strip_suffix('.')?;
     let is_number = digits.len() == 20 && digits.bytes().all(|byte| byte.is_ascii_digit());

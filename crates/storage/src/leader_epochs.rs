@@ -1,9 +1,10 @@
-//! The leader epochs of a log and the offsets at which they begin: the file `leader-epoch-checkpoint` and its copy in memory.
+//! The leader epochs of a log and the offsets at which they begin: the file `leader-epoch-checkpoint` and its copy in
+//! memory.
 //!
-//! An epoch is written to the file before its first batch is written to the log, so the file never lacks an epoch. Neither write
-//! is synced: otherwise the first append after a start would wait for the disk in each of thousands of logs. After a power
-//! failure the file may therefore be older than the log, which recovery notices from the batches. A missing or damaged file is
-//! rebuilt from the batch headers. A log without batches needs none.
+//! An epoch is written to the file before its first batch is written to the log, so the file never lacks an epoch.
+//! Neither write is synced: otherwise the first append after a start would wait for the disk in each of thousands of
+//! logs. After a power failure the file may therefore be older than the log, which recovery notices from the batches. A
+//! missing or damaged file is rebuilt from the batch headers. A log without batches needs none.
 
 use std::io;
 use std::path::Path;
@@ -30,7 +31,8 @@ impl LeaderEpochs {
         Some(LeaderEpochs(starts)).filter(LeaderEpochs::is_ascending)
     }
 
-    /// Reads the checkpoint of leader epochs in `dir`, the directory of a log. Returns `None` if it is missing or malformed.
+    /// Reads the checkpoint of leader epochs in `dir`, the directory of a log. Returns `None` if it is missing or
+    /// malformed.
     pub(crate) fn load(disk: &Disk, dir: &Path) -> io::Result<Option<LeaderEpochs>> {
         let bytes = files::read_if_there(disk, &dir.join(files::EPOCHS))?;
         let starts = bytes.and_then(|bytes| checkpoint::decode(&bytes, EpochStart::parse));
@@ -55,7 +57,8 @@ impl LeaderEpochs {
         &self.0
     }
 
-    /// Returns the leader epoch of the record at `offset`, or [`LeaderEpoch::NONE`] if the offset is below all known epochs.
+    /// Returns the leader epoch of the record at `offset`, or [`LeaderEpoch::NONE`] if the offset is below all known
+    /// epochs.
     pub(crate) fn at(&self, offset: Offset) -> LeaderEpoch {
         let after = self.0.partition_point(|start| start.start_offset <= offset);
         after.checked_sub(1).map_or(LeaderEpoch::NONE, |index| self.0[index].epoch)
@@ -85,8 +88,8 @@ impl LeaderEpochs {
         shorter
     }
 
-    /// Removes the leader epochs of which no record is left at or above the log start offset. The first remaining epoch then
-    /// begins at that offset.
+    /// Removes the leader epochs of which no record is left at or above the log start offset. The first remaining epoch
+    /// then begins at that offset.
     pub(crate) fn truncate_below(&mut self, log_start_offset: Offset) {
         let below = self.0.partition_point(|start| start.start_offset <= log_start_offset);
         if let Some(last) = below.checked_sub(1) {
@@ -95,9 +98,9 @@ impl LeaderEpochs {
         }
     }
 
-    /// Returns the epoch with which a follower in `epoch` should compare its log, and the end offset of that epoch in a log that
-    /// ends at `log_end_offset` (KIP-101, KIP-279; Kafka's `LeaderEpochFileCache.endOffsetFor`). An epoch below all epochs of the
-    /// log ends where the log begins. Returns `None` if `epoch` is above all epochs of the log.
+    /// Returns the epoch with which a follower in `epoch` should compare its log, and the end offset of that epoch in a
+    /// log that ends at `log_end_offset` (KIP-101, KIP-279; Kafka's `LeaderEpochFileCache.endOffsetFor`). An epoch
+    /// below all epochs of the log ends where the log begins. Returns `None` if `epoch` is above all epochs of the log.
     pub(crate) fn end_of(&self, epoch: LeaderEpoch, log_end_offset: Offset) -> Option<(LeaderEpoch, Offset)> {
         if epoch == LeaderEpoch::NONE {
             return None;

@@ -7,10 +7,11 @@
 //!   +-- shared by all its logs             +-- roll, close --> snapshots     LogReader (no lock) ---> host::FileSlice
 //! ```
 //!
-//! A [`Log`] appends batches of producers ([`Log::append`]) or those of a leader ([`Log::append_as_follower`]), makes them durable ([`Log::begin_flush`]), raises the log start offset
-//! ([`Log::advance_start`], [`Log::expire_to`]) and truncates the end ([`Log::truncate_to`]). A [`LogReader`] reads by offset and
-//! by timestamp, and computes what has expired ([`LogReader::retained_from`]). The caller decides when: this crate has no clock
-//! and no threads, except that [`LogDir::open_logs`] opens logs on several threads.
+//! A [`Log`] appends batches of producers ([`Log::append`]) or those of a leader ([`Log::append_as_follower`]), makes
+//! them durable ([`Log::begin_flush`]), raises the log start offset ([`Log::advance_start`], [`Log::expire_to`]) and
+//! truncates the end ([`Log::truncate_to`]). A [`LogReader`] reads by offset and by timestamp, and computes what has
+//! expired ([`LogReader::retained_from`]). The caller decides when: this crate has no clock and no threads, except that
+//! [`LogDir::open_logs`] opens logs on several threads.
 //!
 //! | module | holds |
 //! |---|---|
@@ -29,18 +30,19 @@
 //! | `files/` | names of files, atomic replacement, formats of small files, the limit of open files |
 //! | `planted_bugs` | bugs that tests switch on to prove that they find them; in no release |
 //!
-//! All files are in Apache Kafka's formats, byte for byte. What Ottla stores in addition lies in separate files: `.windows`
-//! beside each producer snapshot, `.damage` beside a damaged segment, `.aborted` beside an index of aborted transactions, `append-times` and
-//! `partition.metadata.copy` in the directory of a log; `quarantine/`, `.ottla-session`, `.ottla-closed-logs`, `.ottla-log-start-offsets` and
-//! `.ottla-scrubbed` in the log directory.
-//! A batch is stored as the producer sent it, except for the base offset and leader epoch that [`record::stamp`] puts in front.
-//! Reads look at batch headers only. Only lookups by timestamp, compactions and repairs decode the records of producers.
+//! All files are in Apache Kafka's formats, byte for byte. What Ottla stores in addition lies in separate files:
+//! `.windows` beside each producer snapshot, `.damage` beside a damaged segment, `.aborted` beside an index of aborted
+//! transactions, `append-times` and `partition.metadata.copy` in the directory of a log; `quarantine/`,
+//! `.ottla-session`, `.ottla-closed-logs`, `.ottla-log-start-offsets` and `.ottla-scrubbed` in the log directory. A
+//! batch is stored as the producer sent it, except for the base offset and leader epoch that [`record::stamp`] puts in
+//! front. Reads look at batch headers only. Only lookups by timestamp, compactions and repairs decode the records of
+//! producers.
 //!
-//! An idle log has no open files: a segment opens its files on first use, and beyond a limit per [`LogDir`] the least recently
-//! used ones are closed.
+//! An idle log has no open files: a segment opens its files on first use, and beyond a limit per [`LogDir`] the least
+//! recently used ones are closed.
 //!
-//! A full disk refuses what needs room and hinders nothing else ([`AppendError::StorageFull`]). After any other I/O error of a
-//! write or sync the [`LogDir`] refuses everything that would write.
+//! A full disk refuses what needs room and hinders nothing else ([`AppendError::StorageFull`]). After any other I/O
+//! error of a write or sync the [`LogDir`] refuses everything that would write.
 //!
 //! This crate never opens a socket, never waits for an event, has no `async`, and never retries a failed write or sync.
 

@@ -4,8 +4,8 @@
 //! - State: `last_shutdown` tells how the last process stopped, `closed_logs` describes the logs that it closed, and
 //!   `replica_durability` says which replicas have lost nothing. `free_space` handles a full disk.
 //! - Checkpoints: `offset_checkpoints` has the four files with one offset for each log.
-//! - Directories: `leftover_dirs` are those of deleted, unfinished and stray logs. `move_marker` marks the newer one of two logs, and
-//!   `old_message_format` finds logs that only Kafka reads.
+//! - Directories: `leftover_dirs` are those of deleted, unfinished and stray logs. `move_marker` marks the newer one of
+//!   two logs, and `old_message_format` finds logs that only Kafka reads.
 
 pub(crate) mod closed_logs;
 mod free_space;
@@ -52,8 +52,8 @@ pub struct LogDir {
     open_files: Arc<OpenFiles>,
     producer_ids: Arc<DirProducerIdCount>,
     failed: AtomicBool,
-    /// `true` if the next start can rely on the page cache if this process dies, and so has little to verify. The session file in
-    /// the directory tells it.
+    /// `true` if the next start can rely on the page cache if this process dies, and so has little to verify. The
+    /// session file in the directory tells it.
     is_trusted: AtomicBool,
     /// `true` if the last user of the directory was another program, such as Apache Kafka.
     is_foreign: AtomicBool,
@@ -61,10 +61,11 @@ pub struct LogDir {
     last_broker_epoch: AtomicI64,
     /// The epoch in which this process's broker is registered, -1 without a registration.
     broker_epoch: AtomicI64,
-    /// `true` if each log that is opened gets the mark that it counts even if another log directory, which is missing now, has a
-    /// log of the same name.
+    /// `true` if each log that is opened gets the mark that it counts even if another log directory, which is missing
+    /// now, has a log of the same name.
     pub(crate) claims_logs: AtomicBool,
-    /// The names of logs that could not be opened, and so were not closed. If there are any, a stop is not marked as clean.
+    /// The names of logs that could not be opened, and so were not closed. If there are any, a stop is not marked as
+    /// clean.
     unopened: Mutex<BTreeSet<String>>,
     /// The paths of the logs from whose end recovery has removed bytes.
     cut: Mutex<BTreeSet<PathBuf>>,
@@ -80,7 +81,8 @@ pub struct LogDir {
     closing: Mutex<BTreeMap<String, ClosedLog>>,
 }
 
-/// The error of writing to a log directory that had an I/O error earlier. The directory is read-only until the next start.
+/// The error of writing to a log directory that had an I/O error earlier. The directory is read-only until the next
+/// start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the log directory failed earlier and accepts no writes")]
 pub struct LogDirFailed;
@@ -114,7 +116,8 @@ impl LogDir {
         }
     }
 
-    /// Returns a log directory that can't be used, because of `error`. It counts as failed, and nothing in it is touched.
+    /// Returns a log directory that can't be used, because of `error`. It counts as failed, and nothing in it is
+    /// touched.
     pub fn unusable(disk: Disk, path: PathBuf, error: &io::Error) -> LogDir {
         tracing::error!(dir = %path.display(), %error,
             "the log directory cannot be used; its partitions are offline until the next start");
@@ -136,21 +139,21 @@ impl LogDir {
         LogDir { producer_ids: Arc::new(DirProducerIdCount::with_max(max)), ..self }
     }
 
-    /// Sets how many bytes of the filesystem appends leave free, so that deleting records still works on a full disk; 16 MiB by
-    /// default.
+    /// Sets how many bytes of the filesystem appends leave free, so that deleting records still works on a full disk;
+    /// 16 MiB by default.
     #[must_use]
     pub fn with_reserve_bytes(self, bytes: u64) -> LogDir {
         LogDir { room: FreeSpaceReserve::with_reserve(bytes), ..self }
     }
 
-    /// Returns whether the disk counts as full: an append was refused for want of room, and there has been no room since. Does no
-    /// I/O.
+    /// Returns whether the disk counts as full: an append was refused for want of room, and there has been no room
+    /// since. Does no I/O.
     pub fn is_full(&self) -> bool {
         self.room.is_full()
     }
 
-    /// Returns whether appends are still refused because the disk is full. Asks the filesystem for its free space only if they
-    /// were.
+    /// Returns whether appends are still refused because the disk is full. Asks the filesystem for its free space only
+    /// if they were.
     pub fn check_room(&self) -> io::Result<bool> {
         if self.is_full() {
             self.room.note_available(&self.path, self.disk.available_bytes(&self.path)?);
@@ -209,8 +212,8 @@ impl LogDir {
         &self.path
     }
 
-    /// Returns whether the log directory has failed, by an I/O error of a write or sync. Nothing is written to it after that,
-    /// until the next start.
+    /// Returns whether the log directory has failed, by an I/O error of a write or sync. Nothing is written to it after
+    /// that, until the next start.
     pub fn failed(&self) -> bool {
         self.failed.load(Ordering::Acquire)
     }
@@ -219,8 +222,8 @@ impl LogDir {
         if self.failed() { Err(LogDirFailed) } else { Ok(()) }
     }
 
-    /// Returns `result`, the result of a write, unchanged. An error fails the log directory, unless the disk is full or the
-    /// process has no descriptor left.
+    /// Returns `result`, the result of a write, unchanged. An error fails the log directory, unless the disk is full or
+    /// the process has no descriptor left.
     pub(crate) fn watch<T>(&self, result: io::Result<T>) -> io::Result<T> {
         match result {
             Err(error) if is_storage_full(&error) => Err(error),
@@ -228,9 +231,9 @@ impl LogDir {
         }
     }
 
-    /// Returns `result` unchanged: the result of a sync, or of a change that must not stop halfway. Every error fails the log
-    /// directory, even a full disk: a sync that finds no room has lost what was written. The only exception is a lack of
-    /// descriptors.
+    /// Returns `result` unchanged: the result of a sync, or of a change that must not stop halfway. Every error fails
+    /// the log directory, even a full disk: a sync that finds no room has lost what was written. The only exception is
+    /// a lack of descriptors.
     pub(crate) fn watch_sync<T>(&self, result: io::Result<T>) -> io::Result<T> {
         result.inspect_err(|error| {
             if !is_out_of_descriptors(error) {
@@ -243,29 +246,31 @@ impl LogDir {
     pub(crate) fn fail(&self, error: &io::Error) {
         // Only the first of several threads reports the failure.
         if !self.failed.swap(true, Ordering::AcqRel) {
-            // The page cache may hold writes that never reach the disk, so the next start must not rely on it. An error here is ignored: the first error is the one to report.
+            // The page cache may hold writes that never reach the disk, so the next start must not rely on it. An error
+            // here is ignored: the first error is the one to report.
             let _ = last_shutdown::forget(&self.disk, &self.path);
             tracing::error!(dir = %self.path.display(), %error,
                 "the log directory failed after an I/O error; nothing is written to it until the next start");
         }
     }
 
-    /// Finds out how the log directory was used last, without changing anything. From now on [`LogDir::last_broker_epoch`] is known.
+    /// Finds out how the log directory was used last, without changing anything. From now on
+    /// [`LogDir::last_broker_epoch`] is known.
     pub fn last_use(&self) -> io::Result<LastDirUse> {
         let last = self.watch(last_shutdown::last_use(&self.disk, &self.path))?;
         self.last_broker_epoch.store(last.broker_epoch, Ordering::Release);
         Ok(last)
     }
 
-    /// Begins to use the log directory, and returns how the last process stopped. Must be called once, before anything is
-    /// written. Removes the mark of a clean stop, durably, so that the next start notices a crash. Also stores the file by which
-    /// the next start distinguishes the death of this process from a power failure.
+    /// Begins to use the log directory, and returns how the last process stopped. Must be called once, before anything
+    /// is written. Removes the mark of a clean stop, durably, so that the next start notices a crash. Also stores the
+    /// file by which the next start distinguishes the death of this process from a power failure.
     ///
-    /// After [`LastShutdown::PowerFailure`] and [`LastShutdown::Unknown`] a crash of this process counts as the same kind of stop, until
-    /// [`LogDir::recovery_is_complete`] is called.
+    /// After [`LastShutdown::PowerFailure`] and [`LastShutdown::Unknown`] a crash of this process counts as the same
+    /// kind of stop, until [`LogDir::recovery_is_complete`] is called.
     ///
-    /// If another program, such as Apache Kafka, has used the directory last, its checkpoints count, and older copies of them that Ottla
-    /// has left are removed.
+    /// If another program, such as Apache Kafka, has used the directory last, its checkpoints count, and older copies
+    /// of them that Ottla has left are removed.
     pub fn begin_session(&self) -> io::Result<LastShutdown> {
         let last = self.last_use()?;
         // Before `last_shutdown::begin`, whose sync of the directory makes the removal durable.
@@ -285,20 +290,20 @@ impl LogDir {
         Ok(last.stop)
     }
 
-    /// Returns the epoch of the broker that closed all logs of the directory before this process started; -1 if none did, or if
-    /// the broker wasn't registered.
+    /// Returns the epoch of the broker that closed all logs of the directory before this process started; -1 if none
+    /// did, or if the broker wasn't registered.
     pub fn last_broker_epoch(&self) -> i64 {
         self.last_broker_epoch.load(Ordering::Acquire)
     }
 
-    /// Sets the epoch in which the broker is registered. The mark of a clean stop contains it, and proves to the controllers that the
-    /// next process has all records of this one (KIP-966).
+    /// Sets the epoch in which the broker is registered. The mark of a clean stop contains it, and proves to the
+    /// controllers that the next process has all records of this one (KIP-966).
     pub fn set_broker_epoch(&self, epoch: i64) {
         self.broker_epoch.store(epoch, Ordering::Release);
     }
 
-    /// Returns what the last process has noted about its replicas; `None` if it has noted nothing. A note that can't be read vouches
-    /// for nothing.
+    /// Returns what the last process has noted about its replicas; `None` if it has noted nothing. A note that can't be
+    /// read vouches for nothing.
     pub fn replicas_note(&self) -> Option<ReplicaDurabilityNote> {
         match self.failed() {
             true => Some(ReplicaDurabilityNote::VOID),
@@ -306,8 +311,8 @@ impl LogDir {
         }
     }
 
-    /// Replaces the note for the next process, durably. Without room for it, the old note is voided. Other errors fail the directory,
-    /// after which no note counts.
+    /// Replaces the note for the next process, durably. Without room for it, the old note is voided. Other errors fail
+    /// the directory, after which no note counts.
     pub fn store_replicas_note(&self, note: &ReplicaDurabilityNote) {
         if !self.failed() && self.watch(note.write(&self.disk, &self.path)).is_err() {
             let _ = self.watch_sync(ReplicaDurabilityNote::clear(&self.disk, &self.path));
@@ -333,13 +338,13 @@ impl LogDir {
         self.is_foreign.load(Ordering::Acquire) && !self.is_trusted()
     }
 
-    /// Notes that every log in the directory was opened. If this process dies later, the next start relies on the page cache and
-    /// has little to verify. [`LogDir::open_logs`] calls this if it has opened all logs.
+    /// Notes that every log in the directory was opened. If this process dies later, the next start relies on the page
+    /// cache and has little to verify. [`LogDir::open_logs`] calls this if it has opened all logs.
     pub fn recovery_is_complete(&self) -> io::Result<()> {
         self.check().map_err(io::Error::other)?;
         if !self.is_trusted() {
-            // A session file promises that an Ottla process wrote everything above the recovery points, so these must be stored
-            // first.
+            // A session file promises that an Ottla process wrote everything above the recovery points, so these must
+            // be stored first.
             self.watch(self.recovery_points.ensure(&self.disk, &self.path))?;
             self.watch(last_shutdown::trust(&self.disk, &self.path))?;
             self.is_trusted.store(true, Ordering::Release);
@@ -378,8 +383,8 @@ impl LogDir {
         lock(&self.closing).insert(name.to_owned(), log);
     }
 
-    /// Removes and returns the description that the last process stored when it closed the log `name`, if the log's files are
-    /// unchanged.
+    /// Removes and returns the description that the last process stored when it closed the log `name`, if the log's
+    /// files are unchanged.
     pub(crate) fn take_closed_log(&self, name: &str) -> Option<ClosedLog> {
         self.closed.take(&self.disk, &self.path, name)
     }
@@ -399,8 +404,8 @@ impl LogDir {
         }
     }
 
-    /// Writes the checkpoints that have changed: the log start offsets, the recovery points (the offsets below which logs are
-    /// durable), the high watermarks, and the offsets up to which logs are compacted.
+    /// Writes the checkpoints that have changed: the log start offsets, the recovery points (the offsets below which
+    /// logs are durable), the high watermarks, and the offsets up to which logs are compacted.
     ///
     /// # Errors
     /// On a full disk the old checkpoints stay. That doesn't fail the directory.
@@ -415,8 +420,8 @@ impl LogDir {
         self.watch(file.store(&self.disk, &self.path))
     }
 
-    /// Returns the offset below which the log `name` is durable. A log that is younger than the checkpoint has no line in it; the
-    /// offset is then 0. Returns `None` if this process found no checkpoint.
+    /// Returns the offset below which the log `name` is durable. A log that is younger than the checkpoint has no line
+    /// in it; the offset is then 0. Returns `None` if this process found no checkpoint.
     pub(crate) fn recovery_point(&self, name: &str) -> io::Result<Option<Offset>> {
         let noted = self.recovery_points.find(&self.disk, &self.path, name)?;
         Ok(noted.or(self.recovery_points.was_found(&self.disk, &self.path)?.then_some(Offset(0))))
@@ -426,23 +431,26 @@ impl LogDir {
         self.recovery_points.note(&self.disk, &self.path, name, offset)
     }
 
-    /// Returns the log start offset that this process or an earlier one has stored last for the log `name`, or 0 if there is
-    /// none.
+    /// Returns the log start offset that this process or an earlier one has stored last for the log `name`, or 0 if
+    /// there is none.
     pub fn log_start_offset(&self, name: &str) -> io::Result<Offset> {
         Ok(self.log_start_offsets.find(&self.disk, &self.path, name)?.unwrap_or_default())
     }
 
-    /// Stores the log start offset of the log `name` as [`LogDir::note_log_start_offset`] does, unless a higher one is stored.
+    /// Stores the log start offset of the log `name` as [`LogDir::note_log_start_offset`] does, unless a higher one is
+    /// stored.
     pub fn raise_log_start_offset(&self, name: &str, offset: Offset) -> io::Result<()> {
         self.log_start_offsets.raise(&self.disk, &self.path, name, offset)
     }
 
-    /// Stores the log start offset of the log `name` in memory. The next [`LogDir::write_checkpoints`] writes it to disk.
+    /// Stores the log start offset of the log `name` in memory. The next [`LogDir::write_checkpoints`] writes it to
+    /// disk.
     pub fn note_log_start_offset(&self, name: &str, offset: Offset) -> io::Result<()> {
         self.log_start_offsets.note(&self.disk, &self.path, name, offset)
     }
 
-    /// Returns the high watermark that this process or an earlier one has stored last for the log `name`, if there is one.
+    /// Returns the high watermark that this process or an earlier one has stored last for the log `name`, if there is
+    /// one.
     pub fn high_watermark(&self, name: &str) -> io::Result<Option<Offset>> {
         self.high_watermarks.find(&self.disk, &self.path, name)
     }
@@ -457,13 +465,14 @@ impl LogDir {
         self.compacted.find(&self.disk, &self.path, name)
     }
 
-    /// Stores in memory the offset up to which the log `name` is compacted. The next [`LogDir::write_checkpoints`] writes it to disk.
+    /// Stores in memory the offset up to which the log `name` is compacted. The next [`LogDir::write_checkpoints`]
+    /// writes it to disk.
     pub(crate) fn note_compacted_to(&self, name: &str, offset: Offset) -> io::Result<()> {
         self.compacted.note(&self.disk, &self.path, name, offset)
     }
 
-    /// Lowers in memory the offset up to which the log `name` is compacted, because the log is truncated to `end`. Returns whether it was
-    /// higher.
+    /// Lowers in memory the offset up to which the log `name` is compacted, because the log is truncated to `end`.
+    /// Returns whether it was higher.
     pub(crate) fn lower_compacted_to(&self, name: &str, end: Offset) -> io::Result<bool> {
         let is_higher = self.compacted_to(name)?.is_some_and(|offset| offset > end);
         if is_higher {
@@ -472,8 +481,8 @@ impl LogDir {
         Ok(is_higher)
     }
 
-    /// Removes logs from all checkpoints, on disk too, before they are created or deleted: a later log of that name has other
-    /// records.
+    /// Removes logs from all checkpoints, on disk too, before they are created or deleted: a later log of that name has
+    /// other records.
     pub(crate) fn forget<'a>(&self, names: impl IntoIterator<Item = &'a str> + Clone) -> io::Result<()> {
         for file in [&self.recovery_points, &self.log_start_offsets, &self.high_watermarks, &self.compacted] {
             self.watch(file.forget(&self.disk, &self.path, names.clone()))?;
@@ -481,8 +490,8 @@ impl LogDir {
         Ok(())
     }
 
-    /// Removes deleted logs from all checkpoints. A full disk is no error, because deleting logs is what frees it. The logs then
-    /// stay in the checkpoints, and creating a log of such a name removes them.
+    /// Removes deleted logs from all checkpoints. A full disk is no error, because deleting logs is what frees it. The
+    /// logs then stay in the checkpoints, and creating a log of such a name removes them.
     pub(crate) fn forget_deleted<'a>(&self, names: impl IntoIterator<Item = &'a str> + Clone) -> io::Result<()> {
         match self.forget(names) {
             Err(error) if is_storage_full(&error) => {
@@ -494,15 +503,15 @@ impl LogDir {
         }
     }
 
-    /// Returns the topic id in the file `partition.metadata` of the log `name`. Returns `None` if the log or the file doesn't
-    /// exist, or the file is malformed.
+    /// Returns the topic id in the file `partition.metadata` of the log `name`. Returns `None` if the log or the file
+    /// doesn't exist, or the file is malformed.
     pub fn topic_id(&self, name: &str) -> io::Result<Option<Uuid>> {
         let bytes = files::read_if_there(&self.disk, &self.path.join(name).join(files::PARTITION_METADATA))?;
         Ok(bytes.and_then(|bytes| partition_metadata::decode(&bytes)))
     }
 
-    /// Returns the topic id of the log `name`. If `is_known` is `false` for the id in `partition.metadata`, the disk may have
-    /// changed the file. Then the copy with a checksum decides, and the file is written again.
+    /// Returns the topic id of the log `name`. If `is_known` is `false` for the id in `partition.metadata`, the disk
+    /// may have changed the file. Then the copy with a checksum decides, and the file is written again.
     pub fn settled_topic_id(&self, name: &str, is_known: impl Fn(Uuid) -> bool) -> io::Result<Option<Uuid>> {
         let closed = self.closed.topic_id(&self.disk, &self.path, name);
         let found = if closed.is_some() { closed } else { self.topic_id(name)? };

@@ -6,8 +6,9 @@
 //! /a/orders-3.<32 hex digits>-delete/     the log that was moved
 //! ```
 //!
-//! The copy gets its final name, durably, after everything in it is durable and before the original loses its name. So a crash
-//! leaves the old log, the new one, or both and the mark that tells which one counts. If both have the mark, nobody can tell.
+//! The copy gets its final name, durably, after everything in it is durable and before the original loses its name. So
+//! a crash leaves the old log, the new one, or both and the mark that tells which one counts. If both have the mark,
+//! nobody can tell.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -31,7 +32,8 @@ use crate::shared_log::CompactionPause;
 /// The number of bytes that are copied with one read and one write while a log is moved.
 const CHUNK_BYTES: u64 = 1 << 20;
 
-/// The copy of a log in another log directory, which will replace the log. Remove it with [`FutureLog::abandon`] if it shall not.
+/// The copy of a log in another log directory, which will replace the log. Remove it with [`FutureLog::abandon`] if it
+/// shall not.
 #[derive(Debug)]
 pub struct FutureLog {
     from: Arc<LogDir>,
@@ -57,20 +59,21 @@ pub struct MoveResult {
     pub log: Result<Log, OpenError>,
     /// The reason why the log is still in the old directory; `None` if it was moved.
     pub error: Option<io::Error>,
-    /// The directory that is no longer used: that of the old log, or that of the copy if the move failed. The caller removes it
-    /// with [`host::Disk::remove_dir_all`].
+    /// The directory that is no longer used: that of the old log, or that of the copy if the move failed. The caller
+    /// removes it with [`host::Disk::remove_dir_all`].
     pub set_aside: Option<PathBuf>,
 }
 
 impl FutureLog {
-    /// Begins a copy in `to` of the log `name` in `from`, which `reader` reads. Removes what an earlier, interrupted copy left.
+    /// Begins a copy in `to` of the log `name` in `from`, which `reader` reads. Removes what an earlier, interrupted
+    /// copy left.
     pub fn begin(from: &Arc<LogDir>, to: &Arc<LogDir>, name: &str, reader: LogReader) -> io::Result<FutureLog> {
         from.check().and(to.check()).map_err(io::Error::other)?;
         if to.has(name)? {
             return Err(io::ErrorKind::AlreadyExists.into());
         }
-        // `from` may have a mark from an earlier move. The place that the log came from has nothing left, and two marks would
-        // prove nothing.
+        // `from` may have a mark from an earlier move. The place that the log came from has nothing left, and two marks
+        // would prove nothing.
         from.forget_move(name)?;
         let path = to.future_path(name, from.topic_id(name)?.unwrap_or_default());
         if to.disk().exists(&path)? {
@@ -94,12 +97,12 @@ impl FutureLog {
         })
     }
 
-    /// Copies to the new log directory what was appended to the log since the last call, while appends go on. Returns the number
-    /// of copied bytes. Returns `None` if a segment was removed before it was copied; then call this again.
+    /// Copies to the new log directory what was appended to the log since the last call, while appends go on. Returns
+    /// the number of copied bytes. Returns `None` if a segment was removed before it was copied; then call this again.
     ///
     /// # Errors
-    /// `StorageFull` if the copy would use disk space that appends must leave free, `Interrupted` once `is_wanted` returns
-    /// `false`.
+    /// `StorageFull` if the copy would use disk space that appends must leave free, `Interrupted` once `is_wanted`
+    /// returns `false`.
     pub fn catch_up(&mut self, is_wanted: &dyn Fn() -> bool) -> io::Result<Option<u64>> {
         // The end is loaded first: the writer publishes a segment before an end in it, so the list has that segment.
         let (end, list) = (self.reader.end(), self.reader.segment_list());
@@ -156,7 +159,8 @@ impl FutureLog {
             Ok(moved) => MoveResult { log: Ok(moved), error: None, set_aside: self.set_aside(log) },
             Err(error) => {
                 drop(log);
-                // The copy must lose the name before the original takes appends again, or a start could choose the copy.
+                // The copy must lose the name before the original takes appends again, or a start could choose the
+                // copy.
                 let given_back = self.give_back();
                 let set_aside = given_back.as_ref().ok().cloned().flatten();
                 let log = given_back.and_then(|_| self.open(&self.from, config, stop));
@@ -207,9 +211,9 @@ impl FutureLog {
         self.to.watch_sync(self.to.disk().sync_dir(self.to.path()))
     }
 
-    /// Gives up a copy that has, or may have, the name of the log: renames it and returns its new directory. If that fails, the
-    /// original also gets the file `partition.moved`, which marks the valid log: a start that finds two marks refuses to choose,
-    /// and never takes the older log for the newer one.
+    /// Gives up a copy that has, or may have, the name of the log: renames it and returns its new directory. If that
+    /// fails, the original also gets the file `partition.moved`, which marks the valid log: a start that finds two
+    /// marks refuses to choose, and never takes the older log for the newer one.
     fn give_back(&self) -> Result<Option<PathBuf>, OpenError> {
         if !self.to.has(&self.name).unwrap_or(true) {
             return Ok(None);
@@ -221,8 +225,8 @@ impl FutureLog {
         Ok(None)
     }
 
-    /// Renames the old directory of a log that was moved, and returns the new path. If the old log directory fails in the
-    /// meantime, the file `partition.moved` in the new one tells that the new one counts.
+    /// Renames the old directory of a log that was moved, and returns the new path. If the old log directory fails in
+    /// the meantime, the file `partition.moved` in the new one tells that the new one counts.
     fn set_aside(&self, log: Log) -> Option<PathBuf> {
         let deleted = log.quarantine_previous().and_then(|kept| {
             if let Some(kept) = kept {
@@ -243,8 +247,8 @@ impl FutureLog {
         }
     }
 
-    /// Removes the segments below the offset `first` from the copy of the log, because they have left the log since they were
-    /// copied.
+    /// Removes the segments below the offset `first` from the copy of the log, because they have left the log since
+    /// they were copied.
     fn retire_below(&mut self, first: Offset) -> io::Result<()> {
         if self.copied.first_key_value().is_none_or(|(base, _)| *base >= first) {
             return Ok(());
@@ -282,8 +286,8 @@ impl FutureLog {
         Ok(at - from)
     }
 
-    /// Copies, durably, those files of the log that hold no batches and for whose name `wanted` returns `true`, unless they are
-    /// copied already.
+    /// Copies, durably, those files of the log that hold no batches and for whose name `wanted` returns `true`, unless
+    /// they are copied already.
     fn copy_beside(&mut self, wanted: &dyn Fn(&str) -> bool) -> io::Result<()> {
         let source = self.from.path().join(&self.name);
         for entry in self.from.disk().read_dir(&source)? {
@@ -320,8 +324,8 @@ impl LogDir {
     }
 }
 
-/// Returns whether a file of this name in a log's directory is copied as a whole. That is true for all files except those of
-/// batches, unfinished and deleted ones, and the mark of a move.
+/// Returns whether a file of this name in a log's directory is copied as a whole. That is true for all files except
+/// those of batches, unfinished and deleted ones, and the mark of a move.
 fn is_beside(name: &str) -> bool {
     let passing = [files::DELETED, ".tmp", ".swap", ".cleaned", ".log", MOVED];
     !passing.iter().any(|end| name.ends_with(end))

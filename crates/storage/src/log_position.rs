@@ -15,14 +15,15 @@ pub struct LogPosition {
     pub position: u32,
 }
 
-/// A [`LogPosition`] that one thread stores and many threads load without a lock. As in a sequence lock, a load that overlaps a
-/// store is repeated, so that offset, segment and position always belong together.
+/// A [`LogPosition`] that one thread stores and many threads load without a lock. As in a sequence lock, a load that
+/// overlaps a store is repeated, so that offset, segment and position always belong together.
 ///
-/// A thread that loads a position also sees everything that the writer wrote to the files before it stored the position.
+/// A thread that loads a position also sees everything that the writer wrote to the files before it stored the
+/// position.
 #[derive(Debug)]
 pub struct PositionCell {
-    /// The number of stores of a position, counted twice: odd while a store is in progress. With it, a load notices that it
-    /// overlaps a store.
+    /// The number of stores of a position, counted twice: odd while a store is in progress. With it, a load notices
+    /// that it overlaps a store.
     version: AtomicU64,
     offset: AtomicI64,
     segment: AtomicI64,
@@ -43,7 +44,8 @@ impl PositionCell {
     /// Returns the position that was stored last.
     pub fn load(&self) -> LogPosition {
         loop {
-            // Pairs with the last store in `store`: the fields, and the writes to files before them, are at least this new.
+            // Pairs with the last store in `store`: the fields, and the writes to files before them, are at least this
+            // new.
             let before = self.version.load(Ordering::Acquire);
             let end = LogPosition {
                 offset: Offset(self.offset.load(Ordering::Relaxed)),
@@ -59,8 +61,8 @@ impl PositionCell {
         }
     }
 
-    /// Stores a new position for all threads that load it. Stores must not overlap: the owner of the [`crate::Log`] or a lock
-    /// ensures that.
+    /// Stores a new position for all threads that load it. Stores must not overlap: the owner of the [`crate::Log`] or
+    /// a lock ensures that.
     pub fn store(&self, end: LogPosition) {
         // Relaxed is enough, because stores never overlap.
         let version = self.version.load(Ordering::Relaxed);

@@ -12,8 +12,8 @@ pub(crate) enum PlantedBug {
     AckBeforeWrite,
     /// A bug that tests plant on purpose: the names of a new segment's files are not made durable.
     SkipDirectoryFsync,
-    /// A bug that tests plant on purpose: only the last four batches of a producer, not five, are recognised when they are sent
-    /// again.
+    /// A bug that tests plant on purpose: only the last four batches of a producer, not five, are recognised when they
+    /// are sent again.
     DedupWindowOffByOne,
 }
 

@@ -1,4 +1,5 @@
-//! The state of idempotent producers (KIP-98): it tells whether a batch is the next one of its producer, or was appended before.
+//! The state of idempotent producers (KIP-98): it tells whether a batch is the next one of its producer, or was
+//! appended before.
 //!
 //! Nothing here does I/O.
 
@@ -31,8 +32,8 @@ pub(crate) enum SequenceCheck {
 /// The reason why the batch of an idempotent producer is rejected.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SequenceError {
-    /// Earlier batches of the producer are missing in the log, or the batch was appended so long ago that the log no longer knows
-    /// it.
+    /// Earlier batches of the producer are missing in the log, or the batch was appended so long ago that the log no
+    /// longer knows it.
     #[error("out of order sequence number of producer {producer_id}: got {base_sequence}, expected {expected}")]
     OutOfOrder {
         /// The id of the producer that sent the batch.
@@ -52,8 +53,8 @@ pub enum SequenceError {
         /// The newest epoch of the producer in the log.
         current: ProducerEpoch,
     },
-    /// The batch belongs to a transaction, but the producer's coordinator has not confirmed that the transaction has records in this
-    /// log.
+    /// The batch belongs to a transaction, but the producer's coordinator has not confirmed that the transaction has
+    /// records in this log.
     #[error("producer {producer_id} has no transaction in this partition")]
     NotVerified {
         /// The id of the producer that sent the batch.
@@ -121,7 +122,8 @@ struct AppendedBatch {
     timestamp: Timestamp,
 }
 
-/// The last batch of each producer in a log. A compaction keeps it, because it tells the producer's epoch and sequence number.
+/// The last batch of each producer in a log. A compaction keeps it, because it tells the producer's epoch and sequence
+/// number.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct LastProducerBatches(BTreeMap<ProducerId, LastBatch>);
 
@@ -130,13 +132,14 @@ pub(crate) struct LastProducerBatches(BTreeMap<ProducerId, LastBatch>);
 enum LastBatch {
     /// The batch with the producer's last sequence number, which ends at this offset.
     Sequenced(Offset),
-    /// The last marker of a producer without sequence numbers in its newest epoch, such as one that commits only offsets of groups.
-    /// Snapshots don't have the offset of a marker, but its time.
+    /// The last marker of a producer without sequence numbers in its newest epoch, such as one that commits only
+    /// offsets of groups. Snapshots don't have the offset of a marker, but its time.
     Marker(ProducerEpoch, Timestamp),
 }
 
 impl LastProducerBatches {
-    /// Returns whether the batch with this header is the last one of its producer. Markers of the same millisecond all count as the last.
+    /// Returns whether the batch with this header is the last one of its producer. Markers of the same millisecond all
+    /// count as the last.
     pub(crate) fn has(&self, header: &BatchHeader) -> bool {
         match self.0.get(&header.producer_id) {
             Some(&LastBatch::Sequenced(last_offset)) => header.last_offset() == last_offset,
@@ -148,8 +151,8 @@ impl LastProducerBatches {
     }
 }
 
-/// The number of batches per producer that are recognised when they are sent again. A producer has up to five requests in flight
-/// and may repeat any of them.
+/// The number of batches per producer that are recognised when they are sent again. A producer has up to five requests
+/// in flight and may repeat any of them.
 const WINDOW_BATCHES: usize = 5;
 
 impl ProducerStates {
@@ -165,7 +168,8 @@ impl ProducerStates {
     pub(crate) fn check(&self, header: &BatchHeader) -> SequenceCheck {
         match self.0.get(&header.producer_id) {
             Some(producer) if !header.attributes.is_control() => producer.check(header),
-            // Kafka accepts any sequence number from a producer that the log doesn't know (KIP-360), and markers have none.
+            // Kafka accepts any sequence number from a producer that the log doesn't know (KIP-360), and markers have
+            // none.
             _ => SequenceCheck::Next,
         }
     }
@@ -211,14 +215,15 @@ impl ProducerStates {
         }
     }
 
-    /// Updates the state of the producer for its batch at `base_offset`, which was appended or found in the log. Returns the effect
-    /// on the producer's transaction.
+    /// Updates the state of the producer for its batch at `base_offset`, which was appended or found in the log.
+    /// Returns the effect on the producer's transaction.
     pub(crate) fn update(&mut self, header: &BatchHeader, base_offset: Offset) -> TransactionChange {
         if header.producer_id < ProducerId(0) {
             return TransactionChange::None;
         }
         let producer = self.0.entry(header.producer_id).or_insert_with(|| ProducerState::new(header.producer_epoch));
-        // Sequence numbers begin again in each epoch. An open transaction stays until its marker, which may have the new epoch.
+        // Sequence numbers begin again in each epoch. An open transaction stays until its marker, which may have the
+        // new epoch.
         if header.producer_epoch > producer.epoch {
             let ProducerState { transaction_start, coordinator_epoch, .. } = *producer;
             *producer =
@@ -227,8 +232,8 @@ impl ProducerStates {
         producer.update(header, base_offset)
     }
 
-    /// Updates the state of the producer for its batch at `base_offset`, which was found in the log, like [`ProducerStates::update`]. Keeps
-    /// not many more than [`id_limit::LOG_IDS_MAX`] producers.
+    /// Updates the state of the producer for its batch at `base_offset`, which was found in the log, like
+    /// [`ProducerStates::update`]. Keeps not many more than [`id_limit::LOG_IDS_MAX`] producers.
     pub(crate) fn replay(&mut self, header: &BatchHeader, base_offset: Offset) -> TransactionChange {
         let len_before = self.len();
         let change = self.update(header, base_offset);
@@ -272,8 +277,8 @@ impl ProducerStates {
         });
     }
 
-    /// If there are more than `max` producers, removes those that appended nothing for the longest time, except those with an open
-    /// transaction. Makes room for `max / 8` new ones, and returns the number of removed ones.
+    /// If there are more than `max` producers, removes those that appended nothing for the longest time, except those
+    /// with an open transaction. Makes room for `max / 8` new ones, and returns the number of removed ones.
     pub(crate) fn forget_idle(&mut self, max: usize) -> usize {
         let len_before = self.len();
         if len_before <= max {
@@ -304,8 +309,9 @@ impl ProducerState {
         self.last_offset().map_or(LastBatch::Marker(self.epoch, self.timestamp), LastBatch::Sequenced)
     }
 
-    /// Returns a value by which the producers of a log are ordered, the one that was idle the longest first. Timestamps would not do:
-    /// clients choose them. A producer that has only a marker in its epoch is last, because its transactional id is in use.
+    /// Returns a value by which the producers of a log are ordered, the one that was idle the longest first. Timestamps
+    /// would not do: clients choose them. A producer that has only a marker in its epoch is last, because its
+    /// transactional id is in use.
     fn last_use(&self, id: ProducerId) -> (Offset, ProducerId) {
         (self.last_offset().unwrap_or(Offset(i64::MAX)), id)
     }
@@ -372,8 +378,8 @@ impl BatchWindow {
         })
     }
 
-    /// Returns whether both lists of a producer's last batches end with the same batch, so that they describe the same state of
-    /// the producer.
+    /// Returns whether both lists of a producer's last batches end with the same batch, so that they describe the same
+    /// state of the producer.
     fn has_same_end(&self, other: &BatchWindow) -> bool {
         let end = |window: &BatchWindow| window.0.last().map(|batch| (batch.last_sequence, batch.last_offset));
         end(self) == end(other)

@@ -38,8 +38,8 @@ pub struct ReadOptions {
     pub max_bytes: u32,
     /// Set if the read must return the first batch even if that is larger than `max_bytes`.
     pub at_least_one_batch: bool,
-    /// The position of a batch known from before, such as the end of the log at which a parked fetch waits. If that batch is
-    /// still there, the read searches from there on and needs no index.
+    /// The position of a batch known from before, such as the end of the log at which a parked fetch waits. If that
+    /// batch is still there, the read searches from there on and needs no index.
     pub hint: Option<LogPosition>,
     /// The choice whether the read may block on the disk.
     pub mode: ReadMode,
@@ -76,8 +76,8 @@ impl LogReader {
         self.shared.log_start_offset()
     }
 
-    /// Returns the end of the log: the offset of the next record, with its segment and position. The three always belong
-    /// together.
+    /// Returns the end of the log: the offset of the next record, with its segment and position. The three always
+    /// belong together.
     pub fn end(&self) -> LogPosition {
         self.shared.end.load()
     }
@@ -87,20 +87,20 @@ impl LogReader {
         self.shared.durable_end.load()
     }
 
-    /// Returns the position up to which consumers may read. With `flush.messages` = 1 that is the durable end, so that no
-    /// consumer reads what a power failure can take back.
+    /// Returns the position up to which consumers may read. With `flush.messages` = 1 that is the durable end, so that
+    /// no consumer reads what a power failure can take back.
     pub fn visible_end(&self, config: &LogConfig) -> LogPosition {
         if config.flush_messages == 1 { self.durable_end() } else { self.end() }
     }
 
-    /// Returns the log start offset that `retention.ms` and `retention.bytes` ask for at `now`, or the present one if nothing has
-    /// expired. Only records below `upper` expire.
+    /// Returns the log start offset that `retention.ms` and `retention.bytes` ask for at `now`, or the present one if
+    /// nothing has expired. Only records below `upper` expire.
     ///
-    /// `retention.bytes` removes whole segments as long as the rest is at least that large. `retention.ms` removes whole segments
-    /// whose largest timestamp has expired. It removes a single record earlier than its segment if both its timestamp and the
-    /// time at which it was written have expired. `written_before` is the result of [`crate::Log::note_written`]: records from
-    /// that offset on count as written just now. A record never expires before the records in front of it, so a timestamp in the
-    /// future keeps the records after it.
+    /// `retention.bytes` removes whole segments as long as the rest is at least that large. `retention.ms` removes
+    /// whole segments whose largest timestamp has expired. It removes a single record earlier than its segment if both
+    /// its timestamp and the time at which it was written have expired. `written_before` is the result of
+    /// [`crate::Log::note_written`]: records from that offset on count as written just now. A record never expires
+    /// before the records in front of it, so a timestamp in the future keeps the records after it.
     pub fn retained_from(
         &self,
         config: &LogConfig,
@@ -129,11 +129,12 @@ impl LogReader {
         timestamp_lookup::first_unexpired(segments, cutoff, &(start..upper), end)
     }
 
-    /// Returns the bytes from the batch that holds `from` up to `options.upper`, at most `options.max_bytes` of them. They lie in
-    /// one segment; the last batch may be cut.
+    /// Returns the bytes from the batch that holds `from` up to `options.upper`, at most `options.max_bytes` of them.
+    /// They lie in one segment; the last batch may be cut.
     ///
-    /// Returns `None` if `from` is at or above the upper position but within the log, or if the first batch is larger than
-    /// `options.max_bytes` and [`ReadOptions::at_least_one_batch`] is not set. Reads batch headers only, no records.
+    /// Returns `None` if `from` is at or above the upper position but within the log, or if the first batch is larger
+    /// than `options.max_bytes` and [`ReadOptions::at_least_one_batch`] is not set. Reads batch headers only, no
+    /// records.
     ///
     /// # Errors
     /// [`ReadError::NotCached`] if the read would block on the disk and [`ReadOptions::mode`] forbids that.
@@ -141,10 +142,11 @@ impl LogReader {
         Ok(self.read_at(from, options)?.map(|(_, slice)| slice))
     }
 
-    /// Returns the same bytes as [`LogReader::read`], and the position in the log at which they begin. The position has the
-    /// smaller one of `from` and the first offset of the batch there, as that of [`LogReader::position_of`].
+    /// Returns the same bytes as [`LogReader::read`], and the position in the log at which they begin. The position has
+    /// the smaller one of `from` and the first offset of the batch there, as that of [`LogReader::position_of`].
     pub fn read_at(&self, from: Offset, options: ReadOptions) -> Result<Option<(LogPosition, FileSlice)>, ReadError> {
-        // The segments are loaded before the log start offset: a segment that leaves the log in between is still in this list.
+        // The segments are loaded before the log start offset: a segment that leaves the log in between is still in
+        // this list.
         self.read_among(&self.shared.segments.load(), from, options)
     }
 
@@ -167,12 +169,13 @@ impl LogReader {
         }
     }
 
-    /// Returns the position of the batch that holds `offset`, or of the next one if none does. The position has the smaller one of
-    /// `offset` and the first offset of that batch. Returns the end of the log if `offset` is there or above.
+    /// Returns the position of the batch that holds `offset`, or of the next one if none does. The position has the
+    /// smaller one of `offset` and the first offset of that batch. Returns the end of the log if `offset` is there or
+    /// above.
     ///
     /// # Errors
-    /// `OffsetOutOfRange` if `offset` is below the log start offset. [`ReadError::NotCached`] if the search would block on the disk
-    /// and `mode` forbids that.
+    /// `OffsetOutOfRange` if `offset` is below the log start offset. [`ReadError::NotCached`] if the search would block
+    /// on the disk and `mode` forbids that.
     pub fn position_of(&self, offset: Offset, mode: ReadMode) -> Result<LogPosition, ReadError> {
         // The end first, then the segments, then the start. The list then has every segment between the two.
         let end = self.end();
@@ -209,7 +212,8 @@ impl LogReader {
         if upper.offset > end.offset { end } else { upper }
     }
 
-    /// Returns whether `from` is below `upper`, so that there are records to read. An offset outside of the log is an error.
+    /// Returns whether `from` is below `upper`, so that there are records to read. An offset outside of the log is an
+    /// error.
     fn has_below(&self, from: Offset, upper: LogPosition) -> Result<bool, ReadError> {
         let log_start_offset = self.log_start_offset();
         if from >= log_start_offset && from < upper.offset {
@@ -222,8 +226,8 @@ impl LogReader {
         Ok(false)
     }
 
-    /// Returns the first record below `upper` whose timestamp is at least `timestamp`, as offset and timestamp. Returns `None` if
-    /// there is no such record.
+    /// Returns the first record below `upper` whose timestamp is at least `timestamp`, as offset and timestamp. Returns
+    /// `None` if there is no such record.
     pub fn offset_for_timestamp(
         &self,
         timestamp: Timestamp,
@@ -235,8 +239,8 @@ impl LogReader {
         timestamp_lookup::earliest_at_or_after(list.all(), timestamp, &(self.log_start_offset()..upper), end)
     }
 
-    /// Returns the record below `upper` with the largest timestamp, the first one if there are several (KIP-734). Returns `None`
-    /// if there are no records, or none with a timestamp.
+    /// Returns the record below `upper` with the largest timestamp, the first one if there are several (KIP-734).
+    /// Returns `None` if there are no records, or none with a timestamp.
     pub fn max_timestamp(&self, upper: Offset) -> Result<Option<(Offset, Timestamp)>, ReadError> {
         // The end is loaded first, so that the list has its segment.
         let end = self.end();
@@ -257,8 +261,8 @@ impl LogReader {
     }
 }
 
-/// Returns the bytes that a read from `from` with `options` gets: a slice of the first of `segments` that has a batch at or after
-/// `from`, and its position in the log.
+/// Returns the bytes that a read from `from` with `options` gets: a slice of the first of `segments` that has a batch
+/// at or after `from`, and its position in the log.
 fn read_in(
     segments: &[Arc<Segment>],
     from: Offset,
@@ -278,15 +282,15 @@ fn read_in(
     Ok(None)
 }
 
-/// Returns the position of `batch`, which was found by a search for `offset`. If there are no records between the two, the position
-/// has `offset`.
+/// Returns the position of `batch`, which was found by a search for `offset`. If there are no records between the two,
+/// the position has `offset`.
 fn position_at(segment: &Segment, batch: &LocatedBatch, offset: Offset) -> LogPosition {
     let offset = offset.min(batch.header.base_offset);
     LogPosition { offset, segment: segment.base_offset, position: batch.position }
 }
 
-/// Returns the batch that holds `from`, or the next one if compaction removed that batch or somebody removed its segment's file.
-/// Fails with [`ReadError::Corrupt`] if the batch is damaged.
+/// Returns the batch that holds `from`, or the next one if compaction removed that batch or somebody removed its
+/// segment's file. Fails with [`ReadError::Corrupt`] if the batch is damaged.
 fn find(segment: &Segment, from: Offset, end: u32, options: &ReadOptions) -> Result<Option<LocatedBatch>, ReadError> {
     let mode = options.mode;
     let hinted = options.hint.and_then(|hint| scan_from(segment, &hint, from, end, mode));
@@ -303,8 +307,8 @@ fn find(segment: &Segment, from: Offset, end: u32, options: &ReadOptions) -> Res
     }
 }
 
-/// Returns an iterator over the segment's batches from the position of `hint` on, if a batch with the hint's offset is still
-/// there. Any error gives `None`: the search without a hint meets it again.
+/// Returns an iterator over the segment's batches from the position of `hint` on, if a batch with the hint's offset is
+/// still there. Any error gives `None`: the search without a hint meets it again.
 fn scan_from<'a>(
     segment: &'a Segment,
     hint: &LogPosition,

@@ -3,28 +3,28 @@
 //! How much is verified depends on how the last process stopped ([`LastShutdown`]):
 //!
 //! - After a clean stop the files are as they were closed. Only the end of the last segment is looked up.
-//! - After the death of the process the page cache still has all writes. Only the batches after the last index entry are
-//!   verified.
+//! - After the death of the process the page cache still has all writes. Only the batches after the last index entry
+//!   are verified.
 //! - After a power failure, or if the files contradict each other, everything from the recovery point on is verified.
 //!
 //! What recovery does with its findings:
 //!
-//! - Bytes after the last valid batch of the log come from a write that was cut short, and are removed. After a power failure
-//!   that may affect whole segments, because writes that were not synced reach the disk in any order. What lay behind such a gap
-//!   is then in `quarantine/`.
-//! - Bytes that are no valid batch although valid batches follow are [`Damage`]. They stay in the log, and reading them is an
-//!   error. Nothing else in the log is given up for them.
+//! - Bytes after the last valid batch of the log come from a write that was cut short, and are removed. After a power
+//!   failure that may affect whole segments, because writes that were not synced reach the disk in any order. What lay
+//!   behind such a gap is then in `quarantine/`.
+//! - Bytes that are no valid batch although valid batches follow are [`Damage`]. They stay in the log, and reading them
+//!   is an error. Nothing else in the log is given up for them.
 //! - Indexes are completed or rebuilt.
-//! - Everything that remains is made durable before anybody sees it, names of files included. So a second crash takes nothing
-//!   that was read after the first one. [`RecoverySyncMode`] tells who does that. The exception is the death of a process when nobody asked
-//!   for flushes: then the log is as before, in the page cache above its recovery point.
+//! - Everything that remains is made durable before anybody sees it, names of files included. So a second crash takes
+//!   nothing that was read after the first one. [`RecoverySyncMode`] tells who does that. The exception is the death of
+//!   a process when nobody asked for flushes: then the log is as before, in the page cache above its recovery point.
 //!
-//! The log starts at the offset in the checkpoint, or at its first segment if that begins above. As in Kafka, a start beyond the
-//! end leaves an empty log that begins there: a power failure took records that were deleted anyway, and their offsets must not
-//! be assigned twice. Segments below the start stay until retention looks at them.
+//! The log starts at the offset in the checkpoint, or at its first segment if that begins above. As in Kafka, a start
+//! beyond the end leaves an empty log that begins there: a power failure took records that were deleted anyway, and
+//! their offsets must not be assigned twice. Segments below the start stay until retention looks at them.
 //!
-//! The steps are `file_listing`, `unfinished_files`, `last_segment`, `sealed_segments` and `producers_and_epochs`. `closed_log` skips
-//! them for a log that a clean stop has described.
+//! The steps are `file_listing`, `unfinished_files`, `last_segment`, `sealed_segments` and `producers_and_epochs`.
+//! `closed_log` skips them for a log that a clean stop has described.
 
 mod closed_log;
 mod context;
@@ -85,8 +85,9 @@ pub enum OpenError {
     Io(#[from] io::Error),
 }
 
-/// Opens the files of the log `name` for [`crate::Log::open`], and repairs them if necessary. With [`RecoverySyncMode::PerFile`] the log is
-/// then durable and its recovery point stored, unless the [`Durability`] in the result says otherwise.
+/// Opens the files of the log `name` for [`crate::Log::open`], and repairs them if necessary. With
+/// [`RecoverySyncMode::PerFile`] the log is then durable and its recovery point stored, unless the [`Durability`] in
+/// the result says otherwise.
 pub(crate) fn open(
     dir: &LogDir,
     name: &str,
@@ -133,7 +134,8 @@ fn try_open(
     dir.claim_if_asked(name)?;
     // Many logs may be opened before the first one is used.
     recovered.segments.iter().for_each(|segment| segment.close_files());
-    // With `RecoverySyncMode::ByCaller` the log isn't durable yet, so the caller notes the recovery point after its sync.
+    // With `RecoverySyncMode::ByCaller` the log isn't durable yet, so the caller notes the recovery point after its
+    // sync.
     if syncs == RecoverySyncMode::PerFile {
         dir.note_recovery_point(name, recovered.recovery_point())?;
     }
@@ -165,15 +167,16 @@ pub(crate) fn create(dir: &LogDir, name: &str, config: &LogConfig) -> io::Result
 const START_MAX: Offset = Offset(i64::MAX - (1 << 33));
 
 impl RecoveryContext<'_> {
-    /// Opens the log without syncs if that risks no record that was durable. That is so if only the process died, the settings
-    /// ask for no flushes, and the recovery point is known. Otherwise opens the log durably.
+    /// Opens the log without syncs if that risks no record that was durable. That is so if only the process died, the
+    /// settings ask for no flushes, and the recovery point is known. Otherwise opens the log durably.
     fn open_soon_or_safely(self, stop: LastShutdown, recovery_point: Option<Offset>) -> io::Result<RecoveredLog> {
         if stop == LastShutdown::ProcessCrash
             && self.config.leaves_syncs_to_kernel()
             && let Some(point) = recovery_point
         {
             let recovered = RecoveryContext { syncs: RecoverySyncMode::Deferred, ..self }.open(stop, point)?;
-            // A recovery point above the end means that synced records are missing. The log is then opened again, with syncs.
+            // A recovery point above the end means that synced records are missing. The log is then opened again, with
+            // syncs.
             if point <= recovered.next_offset {
                 return Ok(RecoveredLog { durability: Durability::Below(point), ..recovered });
             }
@@ -210,8 +213,8 @@ impl RecoveryContext<'_> {
             self.dir.watch_sync(self.disk().sync_dir(self.path))?;
             self.dir.watch_sync(self.disk().sync_dir(self.dir.path()))?;
         }
-        // If only the process died and the recovery point is the end of the log, all records were durable. That doesn't prove
-        // that the name of an empty last segment was.
+        // If only the process died and the recovery point is the end of the log, all records were durable. That doesn't
+        // prove that the name of an empty last segment was.
         let was_durable = stop == LastShutdown::ProcessCrash
             && recovery_point == recovered.next_offset
             && !recovered.active.is_empty();
@@ -219,8 +222,8 @@ impl RecoveryContext<'_> {
         Ok(RecoveredLog { durability: if needs_sync { Durability::AfterSync } else { Durability::All }, ..recovered })
     }
 
-    /// Opens a log that the last process closed, without verifying its batches. Returns `None` if the files show that the log
-    /// wasn't closed.
+    /// Opens a log that the last process closed, without verifying its batches. Returns `None` if the files show that
+    /// the log wasn't closed.
     fn open_clean(self, listing: &LogFileListing) -> io::Result<Option<RecoveredLog>> {
         let Some((last, sealed)) = listing.logs.split_last() else { return Ok(None) };
         let Some(last) = last_segment::resume(self, listing, *last)? else { return Ok(None) };

@@ -5,9 +5,9 @@
 //! - Its timestamp and the time at which it was written are both older than `retention.ms`.
 //! - Apache Kafka would delete its whole segment, because the largest timestamp there is older than `retention.ms`.
 //!
-//! So old records that are copied into a new topic stay as long as in Apache Kafka. And a record that is old in both senses
-//! doesn't stay longer because its segment has younger ones. A record without a timestamp is as old as the time at which it was
-//! written, and a segment without any timestamp as old as its file.
+//! So old records that are copied into a new topic stay as long as in Apache Kafka. And a record that is old in both
+//! senses doesn't stay longer because its segment has younger ones. A record without a timestamp is as old as the time
+//! at which it was written, and a segment without any timestamp as old as its file.
 
 pub(crate) mod append_times;
 
@@ -32,14 +32,14 @@ pub(crate) struct RetentionCutoff {
 pub(crate) struct SegmentAge {
     /// The offset after the segment's last record.
     pub(crate) end: Offset,
-    /// The largest timestamp of the segment. If it has none, the time of the last write to its file, or `None` if that is
-    /// unknown, too.
+    /// The largest timestamp of the segment. If it has none, the time of the last write to its file, or `None` if that
+    /// is unknown, too.
     pub(crate) youngest: Option<Timestamp>,
 }
 
 impl RetentionCutoff {
-    /// Returns the offset below which whole segments expire: the oldest ones up to the first that Apache Kafka would keep
-    /// (`UnifiedLog.deleteRetentionMsBreachedSegments`). Segments that reach beyond `log.end` stay.
+    /// Returns the offset below which whole segments expire: the oldest ones up to the first that Apache Kafka would
+    /// keep (`UnifiedLog.deleteRetentionMsBreachedSegments`). Segments that reach beyond `log.end` stay.
     pub(crate) fn whole_segments<E>(
         self,
         log: &Range<Offset>,
@@ -57,16 +57,17 @@ impl RetentionCutoff {
         Ok(start)
     }
 
-    /// Returns whether only the timestamps of the batch's records decide if they expire: the records are known to have been
-    /// written more than `retention.ms` ago, or their timestamps are the times of the append.
+    /// Returns whether only the timestamps of the batch's records decide if they expire: the records are known to have
+    /// been written more than `retention.ms` ago, or their timestamps are the times of the append.
     pub(crate) fn is_written_before(self, batch: &BatchHeader) -> bool {
         // With `LogAppendTime` the timestamp is the time at which the record was written.
         batch.last_offset() < self.written_before || batch.attributes.is_log_append_time()
     }
 }
 
-/// Returns the log start offset that `retention.bytes` asks for. As in Kafka, the oldest segments expire as long as the others
-/// together have at least that many bytes. Segments that reach beyond `upper` stay. A negative value means no limit.
+/// Returns the log start offset that `retention.bytes` asks for. As in Kafka, the oldest segments expire as long as the
+/// others together have at least that many bytes. Segments that reach beyond `upper` stay. A negative value means no
+/// limit.
 pub(crate) fn by_size(
     segments: &[Arc<Segment>],
     bytes: impl Fn(&Segment) -> u32,

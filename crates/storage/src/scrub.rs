@@ -9,9 +9,11 @@
 //!
 //! - Only sealed segments are checked, and only if they are on disk.
 //! - Nothing that can be read is given up, and no damaged file is deleted.
-//! - Replicas are compared by offsets, not by bytes, because each of them is compacted on its own ([`restore_records`]).
+//! - Replicas are compared by offsets, not by bytes, because each of them is compacted on its own
+//!   ([`restore_records`]).
 //! - No deleted key comes back, even if no replica has its tombstone any more ([`deleted_keys`]).
-//! - The files are replaced as by a compaction ([`crate::compaction::segment_swap`]), so a crash leaves the damaged segment or the repaired one.
+//! - The files are replaced as by a compaction ([`crate::compaction::segment_swap`]), so a crash leaves the damaged
+//!   segment or the repaired one.
 //!
 //! Everything here runs without the lock on the log. Appends, readers, retention and moves don't wait for it.
 
@@ -93,11 +95,11 @@ impl LogReader {
 }
 
 impl Scrub {
-    /// Reads the segment at `base_offset` from the disk, and verifies its batches. Returns `None` if they are valid, or if the segment has
-    /// left the log.
+    /// Reads the segment at `base_offset` from the disk, and verifies its batches. Returns `None` if they are valid, or
+    /// if the segment has left the log.
     ///
-    /// From then on, reading lost records fails with [`crate::ReadError::Corrupt`]. The list of them is empty if the page cache still has
-    /// what the disk has lost. In any case [`Scrub::repair`] is the next step.
+    /// From then on, reading lost records fails with [`crate::ReadError::Corrupt`]. The list of them is empty if the
+    /// page cache still has what the disk has lost. In any case [`Scrub::repair`] is the next step.
     pub fn check(&self, base_offset: Offset, pace: IoThrottle<'_>) -> io::Result<Option<Vec<LostRecords>>> {
         let Some((segment, end)) = self.find(base_offset) else { return Ok(None) };
         let DamageSurvey { mut on_disk, lost } = match self.survey(&segment, end, pace) {
@@ -112,8 +114,8 @@ impl Scrub {
         Ok((!on_disk.is_empty() && self.mark(&segment, &lost)).then_some(lost))
     }
 
-    /// Writes the segment at `base_offset` anew: with all batches that can still be read, and those of another replica in place of the
-    /// lost ones. Returns the path of the damaged file, which is kept in the directory `quarantine`.
+    /// Writes the segment at `base_offset` anew: with all batches that can still be read, and those of another replica
+    /// in place of the lost ones. Returns the path of the damaged file, which is kept in the directory `quarantine`.
     ///
     /// # Errors
     /// The segment is as before after any error. After an error of a write the log directory has failed.
@@ -139,7 +141,8 @@ impl Scrub {
             .run()
     }
 
-    /// Returns the sealed segment at `base_offset` with the base offset of the next one, if all its records are on disk.
+    /// Returns the sealed segment at `base_offset` with the base offset of the next one, if all its records are on
+    /// disk.
     fn find(&self, base_offset: Offset) -> Option<(Arc<Segment>, Offset)> {
         let list = self.reader.segment_list();
         let pair = list.all().windows(2).find(|pair| pair[0].base_offset == base_offset)?;
@@ -147,7 +150,8 @@ impl Scrub {
         (end <= self.reader.durable_end().offset).then(|| (Arc::clone(&pair[0]), end))
     }
 
-    /// Finds the damaged parts of a segment that ends at the offset `end`. Returns `None` if the segment has left the log.
+    /// Finds the damaged parts of a segment that ends at the offset `end`. Returns `None` if the segment has left the
+    /// log.
     fn survey(&self, segment: &Arc<Segment>, end: Offset, pace: IoThrottle<'_>) -> io::Result<Option<DamageSurvey>> {
         let (disk, log) = (self.dir.disk(), segment.files().dir());
         let file = {
@@ -162,8 +166,8 @@ impl Scrub {
         DamageSurvey::of(segment, end, &file, may_have_gaps, pace).map(Some)
     }
 
-    /// Notes which records of a segment are lost, for readers and for the next start. Returns `false` if the segment has left the log
-    /// meanwhile, so that its bytes may have changed while they were read.
+    /// Notes which records of a segment are lost, for readers and for the next start. Returns `false` if the segment
+    /// has left the log meanwhile, so that its bytes may have changed while they were read.
     fn mark(&self, segment: &Arc<Segment>, lost: &[LostRecords]) -> bool {
         let damage = |LostRecords { positions, .. }: &LostRecords| Damage {
             segment: segment.base_offset,

@@ -1,10 +1,11 @@
 //! One segment of a log: a file of batches and its two indexes.
 //!
-//! - Writing: `active` stores the `pending_batches` of an append with one write. `roll` decides when the segment is full, and
-//!   `indexer` which batches get entries in an `index`.
-//! - Reading: `offset_lookup` finds a position in the index, and `header_scan` reads the batch headers from there. `header_replay`
-//!   does that across segments.
-//! - Leaving the log: `retirement` renames the files, and `removed_batches` keeps the batches that a truncation must not lose.
+//! - Writing: `active` stores the `pending_batches` of an append with one write. `roll` decides when the segment is
+//!   full, and `indexer` which batches get entries in an `index`.
+//! - Reading: `offset_lookup` finds a position in the index, and `header_scan` reads the batch headers from there.
+//!   `header_replay` does that across segments.
+//! - Leaving the log: `retirement` renames the files, and `removed_batches` keeps the batches that a truncation must
+//!   not lose.
 
 pub(crate) mod active;
 pub(crate) mod header_replay;
@@ -30,8 +31,8 @@ use crate::read_error::{ReadError, ScanError};
 use crate::transactions::TransactionIndex;
 use index::{OffsetEntry, SparseIndex, TimeEntry};
 
-/// A segment of a log, shared by the writer and all readers. It doesn't know its size while it is the active one: readers take
-/// that from the end of the log. Its files are opened on first use.
+/// A segment of a log, shared by the writer and all readers. It doesn't know its size while it is the active one:
+/// readers take that from the end of the log. Its files are opened on first use.
 #[derive(Debug)]
 pub(crate) struct Segment {
     pub(crate) base_offset: Offset,
@@ -44,11 +45,11 @@ pub(crate) struct Segment {
     damage: Box<[Damage]>,
     /// The size of the segment's file of batches in bytes, set when the segment is sealed.
     size: OnceLock<u32>,
-    /// The largest timestamp of a sealed segment, set by the first lookup that needs it; `None` in it means that no record has a
-    /// timestamp.
+    /// The largest timestamp of a sealed segment, set by the first lookup that needs it; `None` in it means that no
+    /// record has a timestamp.
     pub(crate) largest: OnceLock<Option<LargestTimestamp>>,
-    /// `true` if a compaction has written the segment while its log was open. Positions in the segments that it replaced may still be
-    /// around.
+    /// `true` if a compaction has written the segment while its log was open. Positions in the segments that it
+    /// replaced may still be around.
     is_compacted: bool,
 }
 
@@ -71,16 +72,16 @@ pub(crate) struct LargestTimestamp {
     pub(crate) position: u32,
 }
 
-/// Bytes of a segment that are no valid batch although valid batches follow, there or in the next segment. Reading an offset in them
-/// fails with [`crate::ReadError::Corrupt`].
+/// Bytes of a segment that are no valid batch although valid batches follow, there or in the next segment. Reading an
+/// offset in them fails with [`crate::ReadError::Corrupt`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Damage {
     /// The base offset of the damaged segment.
     pub segment: Offset,
     /// The number of bytes in the segment before the damage.
     pub position: u32,
-    /// The number of damaged bytes. It is 0 if a power failure took the batches at the end of the segment, so that the file ends
-    /// before them.
+    /// The number of damaged bytes. It is 0 if a power failure took the batches at the end of the segment, so that the
+    /// file ends before them.
     pub len: u32,
 }
 
@@ -92,13 +93,14 @@ impl Damage {
 }
 
 impl Segment {
-    /// Returns the first offset that is too large for this segment: the indexes store the distance from the base offset in 31
-    /// bits.
+    /// Returns the first offset that is too large for this segment: the indexes store the distance from the base offset
+    /// in 31 bits.
     pub(crate) fn offset_limit(&self) -> Offset {
         self.base_offset + (i64::from(i32::MAX) + 1)
     }
 
-    /// Creates the files of a new segment that begins at `base_offset`. Their names are durable after a sync of the directory.
+    /// Creates the files of a new segment that begins at `base_offset`. Their names are durable after a sync of the
+    /// directory.
     pub(crate) fn create(files: &Arc<LogFiles>, base_offset: Offset) -> io::Result<Segment> {
         let segment = Segment::open(files, base_offset)?;
         let log = segment.log.create()?;
@@ -128,8 +130,8 @@ impl Segment {
         })
     }
 
-    /// Returns the segment that `closed` describes, without looking at its files. The caller must still seal it if it takes no
-    /// more batches.
+    /// Returns the segment that `closed` describes, without looking at its files. The caller must still seal it if it
+    /// takes no more batches.
     pub(crate) fn closed(files: &Arc<LogFiles>, closed: &ClosedSegment) -> Segment {
         let base_offset = closed.base_offset;
         Segment {
@@ -153,14 +155,14 @@ impl Segment {
         segment
     }
 
-    /// Returns whether a compaction has written the segment while its log was open. A position that was noted before means nothing in
-    /// it.
+    /// Returns whether a compaction has written the segment while its log was open. A position that was noted before
+    /// means nothing in it.
     pub(crate) fn is_compacted(&self) -> bool {
         self.is_compacted
     }
 
-    /// Opens the files of the segment and keeps them open as long as somebody uses the segment. Must be called before other files get
-    /// their names.
+    /// Opens the files of the segment and keeps them open as long as somebody uses the segment. Must be called before
+    /// other files get their names.
     pub(crate) fn pin_files(&self) -> io::Result<()> {
         self.log.pin()?;
         self.offset_index.pin()?;
@@ -216,8 +218,8 @@ impl Segment {
         self.transactions.close();
     }
 
-    /// Notes that the segment leaves the log. Must be called before its files are renamed with `.deleted` appended: from then on
-    /// they are opened under those names only. Files that are open stay usable.
+    /// Notes that the segment leaves the log. Must be called before its files are renamed with `.deleted` appended:
+    /// from then on they are opened under those names only. Files that are open stay usable.
     pub(crate) fn mark_retired(&self) {
         self.log.mark_retired();
         self.offset_index.mark_retired();
@@ -274,8 +276,8 @@ impl Segment {
         }
     }
 
-    /// Returns an offset behind the batches that end at or before `position`, and not far behind them. Returns `None` if the index
-    /// has no entry there.
+    /// Returns an offset behind the batches that end at or before `position`, and not far behind them. Returns `None`
+    /// if the index has no entry there.
     pub(crate) fn offset_behind(&self, position: u32) -> io::Result<Option<Offset>> {
         let entry = self.offset_index.first_where_not(|entry| entry.position < position)?;
         Ok(entry.map(|entry| self.base_offset + i64::from(entry.relative_offset)))

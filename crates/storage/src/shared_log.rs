@@ -1,5 +1,5 @@
-//! The state of a log that its writer publishes and its readers load without a lock: the segments, the end and the log start
-//! offset.
+//! The state of a log that its writer publishes and its readers load without a lock: the segments, the end and the log
+//! start offset.
 
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -12,7 +12,8 @@ use crate::log_position::{LogPosition, PositionCell};
 use crate::segment::Segment;
 use crate::transactions::UnstableTransactions;
 
-/// The state that the writer and the readers of a log share. The writer publishes a new segment before an end that lies in it.
+/// The state that the writer and the readers of a log share. The writer publishes a new segment before an end that lies
+/// in it.
 #[derive(Debug)]
 pub(crate) struct SharedLog {
     pub(crate) segments: ArcSwap<SegmentList>,
@@ -27,12 +28,12 @@ pub(crate) struct SharedLog {
 
 /// The lock on the names of a log's sealed segments, and what a compaction must know before it replaces any of them.
 ///
-/// A compaction holds the lock while it renames files, and the writer of the log while segments leave the log or are cut. Appends and
-/// readers never take it. Whoever also needs the lock on the log takes that first.
+/// A compaction holds the lock while it renames files, and the writer of the log while segments leave the log or are
+/// cut. Appends and readers never take it. Whoever also needs the lock on the log takes that first.
 #[derive(Debug, Default)]
 pub(crate) struct SealedSegmentsLock {
-    /// The number of times that records were removed from the end of the log. A compaction that began before must end: it may have
-    /// dropped records because of later ones that are gone.
+    /// The number of times that records were removed from the end of the log. A compaction that began before must end:
+    /// it may have dropped records because of later ones that are gone.
     pub(crate) truncations: u64,
     /// The number of copies of the log that are being made. Segments must not change meanwhile.
     pub(crate) copies: u32,
@@ -82,8 +83,8 @@ impl SharedLog {
         self.sealed.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Sets the position below which the log is durable to the start of the segment that holds `recovery_point`, or of the first
-    /// segment.
+    /// Sets the position below which the log is durable to the start of the segment that holds `recovery_point`, or of
+    /// the first segment.
     pub(crate) fn begin_durable_at(&self, recovery_point: Offset) {
         let list = self.segments.load();
         // A recovery point has no position. The start of its segment is on disk as well, and needs no read.
@@ -125,7 +126,8 @@ impl SegmentList {
         SegmentList::new(self.segments.iter().cloned().chain([segment]).collect())
     }
 
-    /// Returns a copy of the list with `segment` in place of those in `replaced`, or `None` if one of these is not in the list any more.
+    /// Returns a copy of the list with `segment` in place of those in `replaced`, or `None` if one of these is not in
+    /// the list any more.
     pub(crate) fn replacing(&self, replaced: &[Arc<Segment>], segment: &Arc<Segment>) -> Option<SegmentList> {
         // Compared by identity, because a truncation or a compaction puts another segment at the same base offset.
         let at = self.segments.iter().position(|one| Arc::ptr_eq(one, &replaced[0]))?;

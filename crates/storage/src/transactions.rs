@@ -1,5 +1,5 @@
-//! The transactions in a log (KIP-98): those that hold back the last stable offset, those that were aborted, and the producers
-//! that may begin one.
+//! The transactions in a log (KIP-98): those that hold back the last stable offset, those that were aborted, and the
+//! producers that may begin one.
 
 mod aborted_index;
 mod end_marker;

@@ -9,7 +9,8 @@
 //! Other nodes of a cluster have `ca.pem` without the key, and `node.pem` in place of `server.pem`
 //! ([`IssuedNodeCertificate`](crate::IssuedNodeCertificate)).
 //!
-//! Only the owner can read the files with keys. Each file is replaced as a whole, so a crash leaves the old or the new one.
+//! Only the owner can read the files with keys. Each file is replaced as a whole, so a crash leaves the old or the new
+//! one.
 
 pub(crate) mod node_certificate;
 
@@ -49,7 +50,8 @@ pub(crate) const SERVER_SUBJECT: &str = "ottla";
 /// The subject of an invitation.
 pub(crate) const INVITATION_SUBJECT: &str = "ottla invitation";
 
-/// A private certificate authority, which signs the certificates of one server and its clients. Its files lie in one directory.
+/// A private certificate authority, which signs the certificates of one server and its clients. Its files lie in one
+/// directory.
 #[derive(Debug)]
 pub struct Authority {
     disk: Disk,
@@ -116,8 +118,8 @@ pub enum AuthorityError {
 }
 
 impl Authority {
-    /// Opens the authority in the directory `dir`, or makes a new one there. `now_ms` is the present time in milliseconds since
-    /// 1970.
+    /// Opens the authority in the directory `dir`, or makes a new one there. `now_ms` is the present time in
+    /// milliseconds since 1970.
     pub fn open(disk: &Disk, dir: &Path, now_ms: i64) -> Result<Authority, AuthorityError> {
         let file = dir.join(CA_KEY);
         let io = |file: &Path| {
@@ -163,8 +165,9 @@ impl Authority {
         self.dir.join(CA)
     }
 
-    /// Makes a certificate for the server if there is none for exactly `names`, or if it ends within 30 days. Returns whether a
-    /// new one was made, which [`Listener::reload`](crate::Listener::reload) then finds. Names are host names and IP addresses.
+    /// Makes a certificate for the server if there is none for exactly `names`, or if it ends within 30 days. Returns
+    /// whether a new one was made, which [`Listener::reload`](crate::Listener::reload) then finds. Names are host names
+    /// and IP addresses.
     ///
     /// To be called at the start of the server and once a day.
     pub fn renew_server(&self, names: &[String], now_ms: i64) -> Result<bool, AuthorityError> {
@@ -195,7 +198,8 @@ impl Authority {
         self.sign(SERVER_SUBJECT, params, key)
     }
 
-    /// Returns the settings of a listener that presents the server's certificate and trusts the clients of this authority.
+    /// Returns the settings of a listener that presents the server's certificate and trusts the clients of this
+    /// authority.
     pub fn server_settings(&self) -> Settings {
         Authority::server_settings_in(&self.dir)
     }
@@ -210,8 +214,8 @@ impl Authority {
         }
     }
 
-    /// Makes a private key and a certificate for the client `name`, valid for `valid_days`. Brokers then know the client as
-    /// `User:CN=name`.
+    /// Makes a private key and a certificate for the client `name`, valid for `valid_days`. Brokers then know the
+    /// client as `User:CN=name`.
     ///
     /// # Errors
     /// The name is that of nodes or of invitations. Case doesn't count, because rules for principals may change it.
@@ -228,8 +232,8 @@ impl Authority {
     }
 
     /// Makes an invitation: a private key and a certificate with which a new node gets its own one from the cluster
-    /// ([`CertificateRequest`](crate::CertificateRequest)). It is valid for `valid_days`, and for no host. The certificate of the
-    /// authority follows in the PEM text, so that the new node knows whom to trust.
+    /// ([`CertificateRequest`](crate::CertificateRequest)). It is valid for `valid_days`, and for no host. The
+    /// certificate of the authority follows in the PEM text, so that the new node knows whom to trust.
     pub fn new_invitation(&self, valid_days: u32, now_ms: i64) -> Result<ClientCertificate, AuthorityError> {
         let params = node_params(params(INVITATION_SUBJECT, &[])?);
         let made = self.sign_new_key(INVITATION_SUBJECT, params, valid_days, now_ms)?;
@@ -275,7 +279,8 @@ impl ClientCertificate {
     }
 }
 
-/// Returns whether the certificate of a server is for exactly `names`, signed by `authority`, and doesn't end within 30 days.
+/// Returns whether the certificate of a server is for exactly `names`, signed by `authority`, and doesn't end within 30
+/// days.
 pub(crate) fn is_current(own: &Certificate, names: &[String], authority: &Certificate, now_ms: i64) -> bool {
     let wanted: BTreeSet<SubjectAltName> = names.iter().map(|name| to_name(name)).collect();
     own.names == wanted && own.issuer_der == authority.subject_der && own.days_left(now_ms) >= RENEW_DAYS
@@ -290,7 +295,8 @@ pub(crate) fn new_key() -> Result<KeyPair, rcgen::Error> {
     KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)
 }
 
-/// Makes the private key and the certificate of a new authority, which may sign other certificates, and returns both in PEM.
+/// Makes the private key and the certificate of a new authority, which may sign other certificates, and returns both in
+/// PEM.
 fn new_authority(now_ms: i64) -> Result<Secret, AuthorityError> {
     let refused = |error: rcgen::Error| refused("the authority", &error);
     let key = new_key().map_err(refused)?;
@@ -303,8 +309,8 @@ fn new_authority(now_ms: i64) -> Result<Secret, AuthorityError> {
     Ok(to_pem(&key, &certificate))
 }
 
-/// Returns the parameters of an authority's certificate. `subject` is its distinguished name: `CN=` and a text without special
-/// characters.
+/// Returns the parameters of an authority's certificate. `subject` is its distinguished name: `CN=` and a text without
+/// special characters.
 fn authority_params(subject: &str) -> CertificateParams {
     let mut params = CertificateParams::default();
     params.distinguished_name = common_name(subject.strip_prefix("CN=").unwrap_or(subject));

@@ -51,8 +51,8 @@ pub struct Certificate {
     pub(crate) signed: IssuerSignature,
     /// The encoded distinguished name of the certificate's owner.
     pub(crate) subject_der: Vec<u8>,
-    /// The encoded distinguished name of the authority that signed the certificate: the `subject_der` of the next one in the
-    /// chain.
+    /// The encoded distinguished name of the authority that signed the certificate: the `subject_der` of the next one
+    /// in the chain.
     pub(crate) issuer_der: Vec<u8>,
     /// The certificate's public key with its algorithm, encoded (`SubjectPublicKeyInfo`).
     pub(crate) public_key: Vec<u8>,
@@ -96,7 +96,8 @@ pub enum SubjectAltName {
     Dns(String),
     /// An IP address for which the certificate is valid.
     Ip(IpAddr),
-    /// Any other kind of name, such as an email address or a URI, with the number of its kind in RFC 5280 and its bytes.
+    /// Any other kind of name, such as an email address or a URI, with the number of its kind in RFC 5280 and its
+    /// bytes.
     Other(u8, Vec<u8>),
 }
 
@@ -133,8 +134,8 @@ impl Certificate {
         pem::write("CERTIFICATE", &self.der)
     }
 
-    /// Returns the number of whole days from `now_ms`, in milliseconds since 1970, until the certificate ends; negative after its
-    /// end.
+    /// Returns the number of whole days from `now_ms`, in milliseconds since 1970, until the certificate ends; negative
+    /// after its end.
     pub fn days_left(&self, now_ms: i64) -> i64 {
         (self.not_after_ms - now_ms).div_euclid(24 * 60 * 60 * 1000)
     }

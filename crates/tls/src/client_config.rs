@@ -14,10 +14,11 @@ use crate::settings::config_warning::Warning;
 use crate::trust::Truststore;
 use crate::trust::verifiers::ServerVerifier;
 
-/// Reads the keystore and truststore that `settings` name, and returns the TLS configuration of a client, with warnings to log.
+/// Reads the keystore and truststore that `settings` name, and returns the TLS configuration of a client, with warnings
+/// to log.
 ///
-/// Without a truststore the client trusts the public authorities that the system trusts. Without a keystore it presents no
-/// certificate.
+/// Without a truststore the client trusts the public authorities that the system trusts. Without a keystore it presents
+/// no certificate.
 pub fn client(settings: &Settings, disk: &Disk) -> Result<(Arc<ClientConfig>, Vec<Warning>), ConfigError> {
     let files = StoreFiles::read(settings, disk)?;
     let trusted = match files.trusted(settings)? {
@@ -41,8 +42,8 @@ pub fn client(settings: &Settings, disk: &Disk) -> Result<(Arc<ClientConfig>, Ve
     Ok((config, warnings))
 }
 
-/// Returns the TLS configuration of a client that presents the certificates of the keystore in `files`, if there is one, and
-/// accepts servers that `trust` trusts.
+/// Returns the TLS configuration of a client that presents the certificates of the keystore in `files`, if there is
+/// one, and accepts servers that `trust` trusts.
 pub(crate) fn client_config(
     settings: &Settings,
     files: &StoreFiles,

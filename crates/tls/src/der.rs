@@ -1,7 +1,8 @@
 //! A reader of ASN.1 in DER and BER, the encodings of certificates, private keys and PKCS#12 stores.
 //!
-//! [`Reader`] borrows its input and allocates only for strings that BER splits into parts. Every length is checked against the
-//! bytes that remain. BER's indefinite lengths are accepted because Windows and Bouncy Castle write PKCS#12 stores with them.
+//! [`Reader`] borrows its input and allocates only for strings that BER splits into parts. Every length is checked
+//! against the bytes that remain. BER's indefinite lengths are accepted because Windows and Bouncy Castle write PKCS#12
+//! stores with them.
 
 use std::borrow::Cow;
 
@@ -154,8 +155,8 @@ fn split_element(bytes: &[u8], depth: u32) -> Result<(Element<'_>, &[u8]), Malfo
     Ok((Element { tag, content, whole: &bytes[..bytes.len() - rest.len()] }, rest))
 }
 
-/// Splits `bytes` into the first element and the rest. Two zero bytes mark the end of this element, which has no length (BER).
-/// `after` are the bytes that follow its tag and the missing length.
+/// Splits `bytes` into the first element and the rest. Two zero bytes mark the end of this element, which has no length
+/// (BER). `after` are the bytes that follow its tag and the missing length.
 fn split_indefinite<'a>(
     bytes: &'a [u8],
     tag: u8,

@@ -1,7 +1,7 @@
 //! [`Keystore`]: the private keys and certificates of one keystore or truststore.
 //!
-//! The content decides how a store is read, as in Java, where the type name often doesn't fit the file: PEM, PKCS#12, JKS, or a
-//! single certificate in DER.
+//! The content decides how a store is read, as in Java, where the type name often doesn't fit the file: PEM, PKCS#12,
+//! JKS, or a single certificate in DER.
 
 pub(crate) mod cert_resolver;
 pub(crate) mod store_files;
@@ -64,8 +64,8 @@ impl Keystore {
         if store.identities.is_empty() { Err(StoreError::NoKey) } else { Ok(store) }
     }
 
-    /// Reads the trusted certificates of a truststore in any supported format. As in Java, the certificate of each private key in
-    /// it is trusted too.
+    /// Reads the trusted certificates of a truststore in any supported format. As in Java, the certificate of each
+    /// private key in it is trusted too.
     ///
     /// # Errors
     /// The store cannot be read, or has no trusted certificate.
@@ -126,8 +126,8 @@ fn signing_key(key: &PrivateKeyDer<'_>) -> Result<Arc<dyn SigningKey>, StoreErro
     any_supported_type(key).map_err(|_| StoreError::UnsupportedKey)
 }
 
-/// Returns the certificate of the private key `key`, followed by that of its issuer, and so on, as far as they are among `known`;
-/// `None` if the key has no certificate there.
+/// Returns the certificate of the private key `key`, followed by that of its issuer, and so on, as far as they are
+/// among `known`; `None` if the key has no certificate there.
 fn chain_of(key: &dyn SigningKey, known: &[&Certificate]) -> Option<Vec<Certificate>> {
     let public_key = key.public_key()?;
     // Paired by the public key, because PEM has no aliases.

@@ -7,10 +7,9 @@
 //! CertificateRequest            --> the certificate of another server, which the Authority signs
 //! ```
 //!
-//! `rustls` does the encryption and verifies the usual certificates, and `x509-parser` reads them. This crate reads
-//! the stores that Kafka's users have (PEM, PKCS#12,
-//! JKS), understands Java's names, and follows Kafka's rules for principals and for certificates that change while a broker
-//! runs.
+//! `rustls` does the encryption and verifies the usual certificates, and `x509-parser` reads them. This crate reads the
+//! stores that Kafka's users have (PEM, PKCS#12, JKS), understands Java's names, and follows Kafka's rules for
+//! principals and for certificates that change while a broker runs.
 //!
 //! | folder | holds |
 //! |---|---|
@@ -22,8 +21,8 @@
 //! | `listener` | the configuration of a listener, and its replacement at run time |
 //! | `authority` | the private CA, and the certificates that it signs for nodes |
 //!
-//! Nothing here opens a socket, logs, or reads a clock: warnings are returned as values and times are arguments. Passwords and
-//! keys are in no error and no `Debug` text.
+//! Nothing here opens a socket, logs, or reads a clock: warnings are returned as values and times are arguments.
+//! Passwords and keys are in no error and no `Debug` text.
 
 #[cfg(test)]
 #[macro_use]

@@ -36,7 +36,8 @@ struct ReloadState {
     settings: Settings,
     /// The hash of the keystore and truststore at the last attempt to use them, successful or not.
     hash: [u8; 32],
-    /// The client with which the next replacement is tested; `None` if it need not be trusted. The client accepts every host name.
+    /// The client with which the next replacement is tested; `None` if it need not be trusted. The client accepts every
+    /// host name.
     tester: Option<Arc<ClientConfig>>,
 }
 
@@ -78,7 +79,8 @@ pub enum ReplaceError {
     /// The new settings name a truststore, but the listener had none when it started.
     #[error("a truststore cannot be added to a listener that started without one; a restart allows it")]
     TruststoreAdded,
-    /// The truststore does not trust the listener's certificate, although brokers connect to each other through the listener.
+    /// The truststore does not trust the listener's certificate, although brokers connect to each other through the
+    /// listener.
     #[error(
         "brokers could not connect to each other: {0}; the truststore must trust both the old and the new certificate"
     )]
@@ -86,10 +88,11 @@ pub enum ReplaceError {
 }
 
 impl Listener {
-    /// Reads the keystore and truststore that `settings` name, and returns the listener's configuration with warnings to log.
+    /// Reads the keystore and truststore that `settings` name, and returns the listener's configuration with warnings
+    /// to log.
     ///
-    /// `is_own_client` is for the listener through which brokers connect to each other: its truststore must trust its own
-    /// certificate, now and after each replacement.
+    /// `is_own_client` is for the listener through which brokers connect to each other: its truststore must trust its
+    /// own certificate, now and after each replacement.
     pub fn open(
         settings: Settings,
         disk: Disk,
@@ -107,8 +110,9 @@ impl Listener {
         Ok((Listener { disk, current: ArcSwap::from_pointee(server), client, replacing, is_own_client }, warnings))
     }
 
-    /// Returns the newest TLS configuration with which a broker connects to the same listener of another broker: it presents the
-    /// certificate of this listener, and trusts its truststore. Returns `None` if the listener has no truststore.
+    /// Returns the newest TLS configuration with which a broker connects to the same listener of another broker: it
+    /// presents the certificate of this listener, and trusts its truststore. Returns `None` if the listener has no
+    /// truststore.
     pub fn client(&self) -> Option<Arc<ClientConfig>> {
         self.client.load_full()
     }
@@ -118,8 +122,8 @@ impl Listener {
         self.current.load_full()
     }
 
-    /// Reads the keystore and truststore again and uses them if their content has changed. Returns `None` if it has not changed
-    /// since the last call.
+    /// Reads the keystore and truststore again and uses them if their content has changed. Returns `None` if it has not
+    /// changed since the last call.
     ///
     /// Files that cannot be used are reported once, not at every call.
     pub fn reload(&self, now_ms: i64) -> Option<Result<Vec<Warning>, ReplaceError>> {
@@ -149,8 +153,8 @@ impl Listener {
         self.prepare(&replacing, settings, &files, now_ms).map(drop)
     }
 
-    /// Uses `settings` for new connections from now on, if Kafka's rules for changes while running allow it. Returns warnings to
-    /// log.
+    /// Uses `settings` for new connections from now on, if Kafka's rules for changes while running allow it. Returns
+    /// warnings to log.
     pub fn replace(&self, settings: Settings, now_ms: i64) -> Result<Vec<Warning>, ReplaceError> {
         let mut replacing = self.replacing.lock().unwrap_or_else(PoisonError::into_inner);
         let files = StoreFiles::read(&settings, &self.disk)?;
@@ -224,8 +228,8 @@ fn canonical(distinguished_name: &str) -> String {
     distinguished_name.to_lowercase().split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
-/// Returns the TLS configuration with which a broker connects to another one that has the same keystore and truststore. With
-/// `is_host_checked`, the settings decide whether the certificate of the other broker must have its host name.
+/// Returns the TLS configuration with which a broker connects to another one that has the same keystore and truststore.
+/// With `is_host_checked`, the settings decide whether the certificate of the other broker must have its host name.
 fn own_client(
     settings: &Settings,
     files: &StoreFiles,

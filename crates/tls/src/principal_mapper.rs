@@ -14,7 +14,8 @@ const RULE: &str = r"(DEFAULT)|RULE:((?:\\.|[^\\/])*)/((?:\\.|[^\\/])*)/([LU]?).
 /// The name that a client without a certificate gets as its principal.
 const ANONYMOUS: &str = "ANONYMOUS";
 
-/// The rules of `ssl.principal.mapping.rules`. The first one that matches the whole distinguished name gives the principal.
+/// The rules of `ssl.principal.mapping.rules`. The first one that matches the whole distinguished name gives the
+/// principal.
 #[derive(Clone, Debug)]
 pub struct PrincipalMapper {
     rules: Vec<MappingRule>,
@@ -91,8 +92,8 @@ impl PrincipalMapper {
         Ok(PrincipalMapper { rules: found })
     }
 
-    /// Returns the principal's name for a certificate's distinguished name, which is written as Java writes it. The first rule
-    /// that matches decides.
+    /// Returns the principal's name for a certificate's distinguished name, which is written as Java writes it. The
+    /// first rule that matches decides.
     pub fn name(&self, distinguished_name: &str) -> Result<String, PrincipalError> {
         for rule in &self.rules {
             match rule {
@@ -147,8 +148,8 @@ impl MappingRule {
 }
 
 impl ReplacementRule {
-    /// Applies the rule to a distinguished name. Returns the principal's name, or `None` if the pattern does not match the whole
-    /// of `text`.
+    /// Applies the rule to a distinguished name. Returns the principal's name, or `None` if the pattern does not match
+    /// the whole of `text`.
     fn apply(&self, text: &str) -> Result<Option<String>, PrincipalError> {
         let effort = |_| PrincipalError::Effort(text.to_owned());
         if !self.whole.is_match(text).map_err(effort)? {
@@ -162,8 +163,8 @@ impl ReplacementRule {
         }))
     }
 
-    /// Replaces every match of the pattern as Java's `String.replaceAll` does: an empty match right after another one counts too,
-    /// so `.*` matches twice.
+    /// Replaces every match of the pattern as Java's `String.replaceAll` does: an empty match right after another one
+    /// counts too, so `.*` matches twice.
     fn replace_all(&self, text: &str) -> Result<String, PrincipalError> {
         let template = escape_missing_groups(&self.template, self.pattern.captures_len() - 1);
         let mut replaced = String::new();
@@ -186,8 +187,9 @@ impl ReplacementRule {
         Ok(replaced)
     }
 
-    /// Appends the replacement for one match to `output`, in the syntax of Java's `Matcher.appendReplacement`: `$1` and `${name}`
-    /// are groups, a backslash takes the next character as it is. Returns `None` for a group that the pattern lacks.
+    /// Appends the replacement for one match to `output`, in the syntax of Java's `Matcher.appendReplacement`: `$1` and
+    /// `${name}` are groups, a backslash takes the next character as it is. Returns `None` for a group that the pattern
+    /// lacks.
     fn expand(&self, template: &str, groups: &Captures<'_, str>, output: &mut String) -> Option<()> {
         let mut rest = template.chars();
         while let Some(c) = rest.next() {
@@ -223,8 +225,8 @@ impl ReplacementRule {
 
 /// Puts a backslash before each `$` whose group the pattern lacks, so that it stands for itself.
 ///
-/// Kafka looks for the places in the original text although each insertion moves them, and so do we: a replacement with two
-/// missing groups is as wrong as in Kafka.
+/// Kafka looks for the places in the original text although each insertion moves them, and so do we: a replacement with
+/// two missing groups is as wrong as in Kafka.
 fn escape_missing_groups(template: &str, groups: usize) -> String {
     if groups == 0 {
         return template.to_owned();
@@ -247,7 +249,8 @@ fn escape_missing_groups(template: &str, groups: usize) -> String {
     escaped
 }
 
-/// The classes of characters that have only ASCII characters in Java's regular expressions, with their members in Rust's syntax.
+/// The classes of characters that have only ASCII characters in Java's regular expressions, with their members in
+/// Rust's syntax.
 const ASCII_CLASSES: &[(&str, &str)] = &[
     ("w", "a-zA-Z0-9_"),
     ("d", "0-9"),
@@ -267,8 +270,8 @@ const ASCII_CLASSES: &[(&str, &str)] = &[
     ("p{Space}", r" \t\n\x0b\f\r"),
 ];
 
-/// Translates a regular expression from Java to Rust. Rewrites the parts that have another meaning in Java: classes of ASCII
-/// characters, `\Q..\E`, and `.`, which matches no line end of any kind.
+/// Translates a regular expression from Java to Rust. Rewrites the parts that have another meaning in Java: classes of
+/// ASCII characters, `\Q..\E`, and `.`, which matches no line end of any kind.
 fn translate(pattern: &str) -> String {
     let mut translated = String::with_capacity(pattern.len());
     let mut depth = 0_usize;
@@ -292,8 +295,8 @@ fn translate(pattern: &str) -> String {
     translated
 }
 
-/// Rewrites an escape sequence of a regular expression, given without its backslash at the start of `rest`. Returns the text
-/// after the sequence.
+/// Rewrites an escape sequence of a regular expression, given without its backslash at the start of `rest`. Returns the
+/// text after the sequence.
 fn translate_escape<'a>(rest: &'a str, translated: &mut String) -> &'a str {
     if let Some(quoted) = rest.strip_prefix('Q') {
         let (quoted, after) = quoted.split_once(r"\E").unwrap_or((quoted, ""));

@@ -29,10 +29,11 @@ pub struct Server {
 }
 
 impl Server {
-    /// Reads the keystore and truststore that `settings` name, and returns the listener's configuration with warnings to log.
+    /// Reads the keystore and truststore that `settings` name, and returns the listener's configuration with warnings
+    /// to log.
     ///
-    /// `now_ms` is the present time in milliseconds since 1970. A certificate that is not valid then gets a warning, not an
-    /// error, as in Kafka.
+    /// `now_ms` is the present time in milliseconds since 1970. A certificate that is not valid then gets a warning,
+    /// not an error, as in Kafka.
     pub fn new(settings: &Settings, disk: &Disk, now_ms: i64) -> Result<(Server, Vec<Warning>), ConfigError> {
         Server::from_files(settings, &StoreFiles::read(settings, disk)?, now_ms)
     }

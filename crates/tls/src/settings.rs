@@ -19,8 +19,8 @@ const JAVA_ONLY: &[&str] = &[
     "security.providers",
 ];
 
-/// The values of Kafka's keys `ssl.*`, for a listener or a client. Each field has the name of its key without `ssl.`, and
-/// [`Settings::default`] has Kafka's defaults.
+/// The values of Kafka's keys `ssl.*`, for a listener or a client. Each field has the name of its key without `ssl.`,
+/// and [`Settings::default`] has Kafka's defaults.
 ///
 /// `ssl.keystore.type` and `ssl.truststore.type` are missing on purpose: the content of a store decides how it is read.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -72,8 +72,8 @@ pub enum ClientAuth {
 }
 
 impl Settings {
-    /// Reads the settings from all keys `ssl.*` that `value_of` has a value for; missing ones keep Kafka's defaults. Keys that
-    /// concern only Java give warnings.
+    /// Reads the settings from all keys `ssl.*` that `value_of` has a value for; missing ones keep Kafka's defaults.
+    /// Keys that concern only Java give warnings.
     ///
     /// # Errors
     /// A value is one that Kafka refuses too, or `ssl.engine.factory.class` is set, which names a class of Java.
@@ -112,8 +112,8 @@ impl Settings {
         Ok((settings, java_only))
     }
 
-    /// Returns these settings with another keystore and truststore: each key that names or holds one, or its password, gets the
-    /// value that `value_of` returns. `None` keeps the present value, and an empty text removes it.
+    /// Returns these settings with another keystore and truststore: each key that names or holds one, or its password,
+    /// gets the value that `value_of` returns. `None` keeps the present value, and an empty text removes it.
     #[must_use]
     pub fn with_stores(self, value_of: impl Fn(&str) -> Option<String>) -> Settings {
         let secret = |key: &str, present: Option<Secret>| match value_of(key) {

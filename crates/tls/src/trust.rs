@@ -21,7 +21,8 @@ use crate::certificate::{Certificate, PeerRole};
 use crate::settings::config_warning::{HOW_TO_SIGN, Warning};
 use crate::trust::legacy_chains::LegacyChainVerifier;
 
-/// The reason why a peer's certificate is refused, if `rustls` has no error of its own for it. Found in [`rustls::OtherError`].
+/// The reason why a peer's certificate is refused, if `rustls` has no error of its own for it. Found in
+/// [`rustls::OtherError`].
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PeerCertificateError {
     /// The peer's certificate has version 1 of X.509, which has no host names.

@@ -29,7 +29,8 @@ impl fmt::Display for Versions {
     }
 }
 
-/// The properties of one of Kafka's APIs: its name, its versions, and the first of them with the flexible encoding (KIP-482).
+/// The properties of one of Kafka's APIs: its name, its versions, and the first of them with the flexible encoding
+/// (KIP-482).
 struct ApiDefinition {
     name: &'static str,
     versions: Versions,
@@ -47,8 +48,8 @@ impl ApiKey {
         self.definition().map(|definition| definition.versions).filter(|versions| versions.min <= versions.max)
     }
 
-    /// Returns whether messages of this API and version have compact lengths and tagged fields (KIP-482); `false` for an unknown
-    /// API.
+    /// Returns whether messages of this API and version have compact lengths and tagged fields (KIP-482); `false` for
+    /// an unknown API.
     pub fn is_flexible(self, version: i16) -> bool {
         self.definition().is_some_and(|definition| version >= definition.flexible)
     }
@@ -79,8 +80,8 @@ impl fmt::Debug for ApiKey {
     }
 }
 
-/// Declares a table of APIs, one row for each, in the order of their keys and without gaps: the versions, and the first flexible
-/// one. Removed APIs have the range `0..=-1`.
+/// Declares a table of APIs, one row for each, in the order of their keys and without gaps: the versions, and the first
+/// flexible one. Removed APIs have the range `0..=-1`.
 macro_rules! api_keys {
     ($table:ident: $($key:literal $constant:ident $name:literal $min:literal..=$max:literal $flexible:expr;)*) => {
         impl ApiKey {

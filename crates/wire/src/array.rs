@@ -1,5 +1,5 @@
-//! The arrays in messages. An array is a view of checked bytes in a decoded message, and a slice or a vector in a message to
-//! encode.
+//! The arrays in messages. An array is a view of checked bytes in a decoded message, and a slice or a vector in a
+//! message to encode.
 
 use std::fmt;
 use std::marker::PhantomData;
@@ -8,8 +8,8 @@ use crate::{DecodeError, DecodeErrorKind, Field, Nullable, Reader, Writer};
 
 /// The elements of an array in a message.
 ///
-/// Decoding returns `Wire`. All elements were decoded once to check them, so iteration, which decodes them again, cannot fail and
-/// allocates nothing. To build a message, use a `Slice` or a `Vec`. All three have the same encoding.
+/// Decoding returns `Wire`. All elements were decoded once to check them, so iteration, which decodes them again,
+/// cannot fail and allocates nothing. To build a message, use a `Slice` or a `Vec`. All three have the same encoding.
 #[derive(Clone)]
 pub enum Array<'a, T> {
     /// The encoded elements of an array in a received message.

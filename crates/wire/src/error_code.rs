@@ -28,8 +28,8 @@ impl ErrorCode {
         self.definition().message
     }
 
-    /// Returns whether the request can succeed if the client sends it again, perhaps to another broker or after a metadata
-    /// update.
+    /// Returns whether the request can succeed if the client sends it again, perhaps to another broker or after a
+    /// metadata update.
     pub fn is_retriable(self) -> bool {
         self.definition().retriable
     }
@@ -72,8 +72,8 @@ impl fmt::Debug for ErrorCode {
 /// The error code in the first row of the table of error codes; each further row has the next code.
 const FIRST: i32 = -1;
 
-/// Declares Kafka's error codes, one row for each, in ascending order without gaps. Errors marked `retriable` can disappear with
-/// a retry.
+/// Declares Kafka's error codes, one row for each, in ascending order without gaps. Errors marked `retriable` can
+/// disappear with a retry.
 macro_rules! error_codes {
     ($($code:literal $name:ident $($retriable:ident)? => $message:literal;)*) => {
         impl ErrorCode {

@@ -6,8 +6,8 @@ use crate::{DecodeError, DecodeErrorKind, ErrorCode, Message, Reader, Writer};
 
 /// A type that a field of a Kafka message, or an element of an array in it, can have, with its encoding.
 pub trait Field<'a>: Sized {
-    /// The size in bytes of an encoded value, for types whose values all have the same size and accept any bytes, such as
-    /// integers; 0 for all other types.
+    /// The size in bytes of an encoded value, for types whose values all have the same size and accept any bytes, such
+    /// as integers; 0 for all other types.
     const FIXED_LEN: usize = 0;
 
     /// Reads a value of this type, as `version` of the message encodes it.
@@ -42,8 +42,8 @@ impl<'a> Reader<'a> {
         T::read(self, version).map_err(|error| error.in_field(name))
     }
 
-    /// Reads the value of a field that is nullable in some versions. `allowed` is `true` if the field may be null in this
-    /// version.
+    /// Reads the value of a field that is nullable in some versions. `allowed` is `true` if the field may be null in
+    /// this version.
     ///
     /// # Errors
     /// The bytes are not a valid value, or they are null although that is not allowed.
@@ -69,8 +69,8 @@ impl Writer<'_> {
         self.end_tagged(tagged);
     }
 
-    /// Appends the value of a field that is nullable in some versions. `allowed` is `true` if the field may be null in this
-    /// version.
+    /// Appends the value of a field that is nullable in some versions. `allowed` is `true` if the field may be null in
+    /// this version.
     ///
     /// # Panics
     /// If the value is null although that is not allowed.

@@ -15,8 +15,8 @@ pub fn decode_body<'a, M: Message<'a>>(mut r: Reader<'a>, version: i16) -> Resul
     Ok(message)
 }
 
-/// Decodes the body of a client's request. Bytes after it are ignored, as in Apache Kafka: librdkafka 2.16 sends three extra
-/// bytes with a Metadata request for all topics.
+/// Decodes the body of a client's request. Bytes after it are ignored, as in Apache Kafka: librdkafka 2.16 sends three
+/// extra bytes with a Metadata request for all topics.
 ///
 /// # Errors
 /// The body is malformed, or the message does not have this version.
@@ -24,9 +24,9 @@ pub fn decode_request<'a, M: Request + Message<'a>>(mut r: Reader<'a>, version: 
     M::decode(&mut r, version)
 }
 
-/// Appends a complete response to `out`: the 4-byte size, the header and the body, without the record data that the sender
-/// inserts later (`Records::Hole`). The size counts this data too. Appends the places for the data to `cuts` in order, as
-/// indexes in `out`.
+/// Appends a complete response to `out`: the 4-byte size, the header and the body, without the record data that the
+/// sender inserts later (`Records::Hole`). The size counts this data too. Appends the places for the data to `cuts` in
+/// order, as indexes in `out`.
 ///
 /// # Panics
 /// If [`Message::encode`] does, or if the frame is longer than 2^31 - 1 bytes.
@@ -76,8 +76,8 @@ fn encode_request_frame(out: &mut Vec<u8>, header: &RequestHeader<'_>, encode_bo
     assert!(cuts.is_empty(), "a request cannot hold a hole");
 }
 
-/// Appends a frame to `out`: its 4-byte size, and what `encode` writes. The size is written last, because it includes the record
-/// data that the sender inserts later.
+/// Appends a frame to `out`: its 4-byte size, and what `encode` writes. The size is written last, because it includes
+/// the record data that the sender inserts later.
 fn encode_frame(
     out: &mut Vec<u8>,
     cuts: &mut Vec<RecordsHole>,

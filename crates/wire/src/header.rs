@@ -15,11 +15,11 @@ pub struct RequestHeader<'a> {
     pub client_id: Option<Text<'a>>,
 }
 
-/// Decodes the header of a request. `frame` does not include the 4-byte size. The returned reader is at the start of the body,
-/// and set to its encoding.
+/// Decodes the header of a request. `frame` does not include the 4-byte size. The returned reader is at the start of
+/// the body, and set to its encoding.
 ///
-/// An ApiVersions request may have any version, because clients send it to learn the supported ones. The encoding of an unknown
-/// version is unknown too, so the reader is then directly after the client id.
+/// An ApiVersions request may have any version, because clients send it to learn the supported ones. The encoding of an
+/// unknown version is unknown too, so the reader is then directly after the client id.
 ///
 /// # Errors
 /// The header is malformed, or Kafka does not have the API or the version.
@@ -51,8 +51,8 @@ fn is_known(r: &Reader<'_>, key: ApiKey, version: i16) -> Result<bool, DecodeErr
     }
 }
 
-/// Decodes the header of the response to a request of `key` and `version`. `frame` does not include the 4-byte size. Returns the
-/// correlation id, and a reader at the start of the body that is set to its encoding.
+/// Decodes the header of the response to a request of `key` and `version`. `frame` does not include the 4-byte size.
+/// Returns the correlation id, and a reader at the start of the body that is set to its encoding.
 ///
 /// # Errors
 /// The header is malformed.
@@ -83,8 +83,8 @@ pub(crate) fn encode_response_header(w: &mut Writer<'_>, correlation_id: i32, ke
     w.tag_count(0);
 }
 
-/// Returns whether the response header has tagged fields. That of ApiVersions never has, because the client may not know the
-/// version that the broker chose (KIP-511).
+/// Returns whether the response header has tagged fields. That of ApiVersions never has, because the client may not
+/// know the version that the broker chose (KIP-511).
 fn is_response_header_flexible(key: ApiKey, version: i16) -> bool {
     key != ApiKey::API_VERSIONS && key.is_flexible(version)
 }

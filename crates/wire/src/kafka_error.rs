@@ -5,13 +5,14 @@ use std::fmt;
 
 use crate::ErrorCode;
 
-/// An error for a client: Apache Kafka's error code, and a message for the client's user. Many responses have no field for the
-/// message.
+/// An error for a client: Apache Kafka's error code, and a message for the client's user. Many responses have no field
+/// for the message.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KafkaError {
     /// Apache Kafka's code for the error, which the response to the client contains.
     pub code: ErrorCode,
-    /// The message for the client's user, with details beyond the meaning of the error code; `None` when there are none.
+    /// The message for the client's user, with details beyond the meaning of the error code; `None` when there are
+    /// none.
     pub message: Option<Cow<'static, str>>,
 }
 
@@ -26,8 +27,8 @@ impl KafkaError {
     }
 }
 
-/// The longest error message in a response, in bytes. Messages repeat strings from requests, which may be long, and a response
-/// may have a message for each of many partitions.
+/// The longest error message in a response, in bytes. Messages repeat strings from requests, which may be long, and a
+/// response may have a message for each of many partitions.
 pub const MESSAGE_BYTES_MAX: usize = 1024;
 
 /// Cuts an error message between two characters if it exceeds [`MESSAGE_BYTES_MAX`].

@@ -1,9 +1,9 @@
 //! The Kafka protocol: frames, headers, error codes, and every message as one Rust struct.
 //!
-//! A message is a plain struct with `#[derive(Message)]`, and its declaration is the schema. Decoding borrows from the frame and
-//! allocates nothing: an array becomes a lazy view ([`Array`]) whose elements were all checked, so that iteration cannot fail.
-//! Encoding appends to a buffer of the caller. It can leave out record data ([`Records::Hole`]) and return the position as a
-//! [`RecordsHole`], so that the sender inserts the data from a file.
+//! A message is a plain struct with `#[derive(Message)]`, and its declaration is the schema. Decoding borrows from the
+//! frame and allocates nothing: an array becomes a lazy view ([`Array`]) whose elements were all checked, so that
+//! iteration cannot fail. Encoding appends to a buffer of the caller. It can leave out record data ([`Records::Hole`])
+//! and return the position as a [`RecordsHole`], so that the sender inserts the data from a file.
 //!
 //! Deliberately absent: I/O, the meaning of any field, and the choice of the versions that a broker supports.
 

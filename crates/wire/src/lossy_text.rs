@@ -5,12 +5,12 @@ use std::fmt;
 
 use crate::{DecodeError, DecodeErrorKind, Field, Nullable, Reader, Writer};
 
-/// A string that the broker stores or displays but never compares with another one, such as a client id, the metadata of a
-/// committed offset, or the reason why a member leaves.
+/// A string that the broker stores or displays but never compares with another one, such as a client id, the metadata
+/// of a committed offset, or the reason why a member leaves.
 ///
-/// All bytes are accepted, because some clients send Latin-1 or binary data in such fields and Apache Kafka accepts that.
-/// [`Text::to_str`] returns the string that Apache Kafka would decode. Keys, such as the names of topics and groups, are `&str`
-/// and must be UTF-8, because replaced bytes could make two keys equal.
+/// All bytes are accepted, because some clients send Latin-1 or binary data in such fields and Apache Kafka accepts
+/// that. [`Text::to_str`] returns the string that Apache Kafka would decode. Keys, such as the names of topics and
+/// groups, are `&str` and must be UTF-8, because replaced bytes could make two keys equal.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 pub struct Text<'a>(&'a [u8]);
 
@@ -20,8 +20,8 @@ impl<'a> Text<'a> {
         std::str::from_utf8(self.0).ok()
     }
 
-    /// Returns the string with U+FFFD in place of each sequence of bytes that is not UTF-8, as in a Java string. Memory is
-    /// allocated only in this case.
+    /// Returns the string with U+FFFD in place of each sequence of bytes that is not UTF-8, as in a Java string. Memory
+    /// is allocated only in this case.
     pub fn to_str(self) -> Cow<'a, str> {
         match std::str::from_utf8(self.0) {
             Ok(text) => Cow::Borrowed(text),
@@ -43,8 +43,8 @@ fn replaced(mut bytes: &[u8]) -> String {
     text
 }
 
-/// Returns the number of bytes at the start of `bytes` that Java replaces by one U+FFFD, given the number `len` that Rust
-/// replaces. Java replaces an encoded surrogate (`ED A0 80` to `ED BF BF`) as a whole, Rust each of its bytes.
+/// Returns the number of bytes at the start of `bytes` that Java replaces by one U+FFFD, given the number `len` that
+/// Rust replaces. Java replaces an encoded surrogate (`ED A0 80` to `ED BF BF`) as a whole, Rust each of its bytes.
 fn invalid_len(bytes: &[u8], len: usize) -> usize {
     match bytes {
         [0xed, 0xa0..=0xbf, 0x80..=0xbf, ..] => 3,

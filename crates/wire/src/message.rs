@@ -4,11 +4,11 @@ use crate::{ApiKey, DecodeError, Reader, Versions, Writer};
 
 /// A request, a response or a part of one, which can be encoded and decoded in all its versions.
 ///
-/// A request or response sets its reader or writer to the encoding of the version (KIP-482). The structs nested in it use the
-/// same encoding.
+/// A request or response sets its reader or writer to the encoding of the version (KIP-482). The structs nested in it
+/// use the same encoding.
 pub trait Message<'a>: Sized {
-    /// Decodes the fields that `version` of the message has, and sets the others to Kafka's defaults. Bytes after the last field
-    /// stay unread (see [`decode_body`](crate::decode_body)).
+    /// Decodes the fields that `version` of the message has, and sets the others to Kafka's defaults. Bytes after the
+    /// last field stay unread (see [`decode_body`](crate::decode_body)).
     ///
     /// # Errors
     /// The bytes are malformed, or the request or response does not have this version.
@@ -17,8 +17,8 @@ pub trait Message<'a>: Sized {
     /// Appends the fields that `version` of the message has, and ignores the others.
     ///
     /// # Panics
-    /// If the message does not have this version, if a field is null although the version does not allow that, or if a string is
-    /// longer than 32,767 bytes.
+    /// If the message does not have this version, if a field is null although the version does not allow that, or if a
+    /// string is longer than 32,767 bytes.
     fn encode(&self, w: &mut Writer<'_>, version: i16);
 }
 

@@ -1,8 +1,8 @@
 //! Kafka's messages: one module for each API, and one struct for each request, response and part of them.
 //!
-//! The declaration of a struct is its schema: the order of the fields, the versions that have them, nullability, defaults and
-//! tags. Names are those of Kafka's message definitions, in snake case. Decoding sets a field that the version lacks to its
-//! default, and encoding leaves it out.
+//! The declaration of a struct is its schema: the order of the fields, the versions that have them, nullability,
+//! defaults and tags. Names are those of Kafka's message definitions, in snake case. Decoding sets a field that the
+//! version lacks to its default, and encoding leaves it out.
 
 pub mod add_offsets_to_txn;
 pub mod add_partitions_to_txn;

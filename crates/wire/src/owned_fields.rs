@@ -1,5 +1,5 @@
-//! Field types that own their values, for messages that outlive the bytes from which they were decoded, such as the records of
-//! the metadata log. Messages between clients and brokers use the borrowed types, which allocate nothing.
+//! Field types that own their values, for messages that outlive the bytes from which they were decoded, such as the
+//! records of the metadata log. Messages between clients and brokers use the borrowed types, which allocate nothing.
 
 use std::sync::Arc;
 

@@ -16,13 +16,14 @@ pub struct Reader<'a> {
 }
 
 impl<'a> Reader<'a> {
-    /// Returns a reader at the start of `bytes`, which reads the non-flexible encoding until [`Reader::set_flexible`] is called.
+    /// Returns a reader at the start of `bytes`, which reads the non-flexible encoding until [`Reader::set_flexible`]
+    /// is called.
     pub fn new(bytes: &'a [u8]) -> Reader<'a> {
         Reader { bytes, at: 0, flexible: false }
     }
 
-    /// Returns whether the message has the flexible encoding, in which lengths are compact and structs end with tagged fields
-    /// (KIP-482).
+    /// Returns whether the message has the flexible encoding, in which lengths are compact and structs end with tagged
+    /// fields (KIP-482).
     #[inline]
     pub fn is_flexible(&self) -> bool {
         self.flexible
@@ -39,8 +40,8 @@ impl<'a> Reader<'a> {
         self.bytes.len() - self.at
     }
 
-    /// Starts to read a request or response: checks that `version` is in `versions`, and sets the encoding. From version
-    /// `flexible` on, it is the flexible one (KIP-482).
+    /// Starts to read a request or response: checks that `version` is in `versions`, and sets the encoding. From
+    /// version `flexible` on, it is the flexible one (KIP-482).
     ///
     /// # Errors
     /// `version` is not in `versions`.
@@ -192,7 +193,8 @@ impl<'a> Reader<'a> {
         Ok(usize::try_from(read(self)?).ok())
     }
 
-    /// Reads the number of tagged fields at the end of a struct. Returns 0 in the non-flexible encoding, which has none.
+    /// Reads the number of tagged fields at the end of a struct. Returns 0 in the non-flexible encoding, which has
+    /// none.
     ///
     /// # Errors
     /// The number exceeds half of that of the unread bytes, although each field has at least two.
@@ -247,8 +249,8 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// The reason and the place of an error in a received message. Creating it is cheap, because the text is only formatted for
-/// display.
+/// The reason and the place of an error in a received message. Creating it is cheap, because the text is only formatted
+/// for display.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 #[error("{reason} at byte {at} of the frame{}{field}", if field.is_empty() { "" } else { ", in " })]
 pub struct DecodeError {
@@ -261,8 +263,8 @@ pub struct DecodeError {
 }
 
 impl DecodeError {
-    /// Adds the name of the field in which the error occurred. If the error already names a field, which is then nested in
-    /// `field`, that name stays.
+    /// Adds the name of the field in which the error occurred. If the error already names a field, which is then nested
+    /// in `field`, that name stays.
     #[cold]
     pub fn in_field(mut self, field: &'static str) -> DecodeError {
         if self.field.is_empty() {
@@ -278,7 +280,8 @@ pub enum DecodeErrorKind {
     /// A value or its length exceeds the bytes that the message has left.
     #[error("a value goes beyond the end")]
     Truncated,
-    /// The number of elements that an array or a list of tagged fields claims to have is larger than the remaining bytes allow.
+    /// The number of elements that an array or a list of tagged fields claims to have is larger than the remaining
+    /// bytes allow.
     #[error("a count is more than the bytes could hold")]
     FalseCount,
     /// The size of a tagged field exceeds the bytes that the message has left.

@@ -7,8 +7,8 @@ use crate::{DecodeError, DecodeErrorKind, Field, Nullable, Reader, Writer};
 pub enum Records<'a> {
     /// The bytes of the record batches. Decoding always returns this variant.
     Bytes(&'a [u8]),
-    /// A gap for record batches of the given size in bytes, which the sender inserts later. Encoding writes this length and adds
-    /// a [`RecordsHole`](crate::RecordsHole).
+    /// A gap for record batches of the given size in bytes, which the sender inserts later. Encoding writes this length
+    /// and adds a [`RecordsHole`](crate::RecordsHole).
     Hole(usize),
 }
 

@@ -3,7 +3,8 @@
 use crate::reader::MAX_STRING_LEN;
 use crate::{ErrorCode, Versions};
 
-/// A position in the buffer where the sender must insert bytes that are not in the buffer, such as record data from a file.
+/// A position in the buffer where the sender must insert bytes that are not in the buffer, such as record data from a
+/// file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RecordsHole {
     /// The index in the buffer before which the bytes are to be inserted.
@@ -27,20 +28,20 @@ pub struct Writer<'a> {
 pub struct EncodedResponseInfo {
     /// The error codes in the response, in order.
     pub errors: Vec<ErrorCode>,
-    /// The index in the buffer of the field `throttle_time_ms`, which the sender may still change; `None` if the response has no such field
-    /// in its version. No record data precedes the field.
+    /// The index in the buffer of the field `throttle_time_ms`, which the sender may still change; `None` if the
+    /// response has no such field in its version. No record data precedes the field.
     pub throttle_time_at: Option<usize>,
 }
 
 impl<'a> Writer<'a> {
-    /// Returns a writer that appends to `out` in the non-flexible encoding. The positions at which record data is to be inserted
-    /// are appended to `cuts` in order.
+    /// Returns a writer that appends to `out` in the non-flexible encoding. The positions at which record data is to be
+    /// inserted are appended to `cuts` in order.
     pub fn new(out: &'a mut Vec<u8>, cuts: &'a mut Vec<RecordsHole>) -> Writer<'a> {
         Writer { out, cuts, flexible: false, errors: Vec::new(), throttle_time_at: None }
     }
 
-    /// Adds an error code of the message to the list that [`Writer::into_encoded`] returns. `ErrorCode::NONE` is not added, so a
-    /// message without errors needs no memory for the list.
+    /// Adds an error code of the message to the list that [`Writer::into_encoded`] returns. `ErrorCode::NONE` is not
+    /// added, so a message without errors needs no memory for the list.
     #[inline]
     pub(crate) fn add_error(&mut self, code: ErrorCode) {
         if code != ErrorCode::NONE {
@@ -58,8 +59,8 @@ impl<'a> Writer<'a> {
         EncodedResponseInfo { errors: self.errors, throttle_time_at: self.throttle_time_at }
     }
 
-    /// Returns whether the message has the flexible encoding, in which lengths are compact and structs end with tagged fields
-    /// (KIP-482).
+    /// Returns whether the message has the flexible encoding, in which lengths are compact and structs end with tagged
+    /// fields (KIP-482).
     #[inline]
     pub fn is_flexible(&self) -> bool {
         self.flexible
@@ -70,8 +71,8 @@ impl<'a> Writer<'a> {
         self.flexible = flexible;
     }
 
-    /// Starts to write a request or response: sets the encoding of `version`. From version `flexible` on, it is the flexible one
-    /// (KIP-482).
+    /// Starts to write a request or response: sets the encoding of `version`. From version `flexible` on, it is the
+    /// flexible one (KIP-482).
     ///
     /// # Panics
     /// If `version` is not in `versions`.
@@ -124,8 +125,8 @@ impl<'a> Writer<'a> {
         self.raw(bytes.unwrap_or_default());
     }
 
-    /// Appends the length `len` of a byte string without its bytes, and adds a cut at their position, where the sender inserts
-    /// them.
+    /// Appends the length `len` of a byte string without its bytes, and adds a cut at their position, where the sender
+    /// inserts them.
     pub fn hole(&mut self, len: usize) {
         self.len(Some(len));
         self.cuts.push(RecordsHole { at: self.out.len(), len });

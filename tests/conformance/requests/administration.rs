@@ -1,5 +1,5 @@
-//! Requests for administrators, about log directories, elections, ACLs, quotas, users, reassignments, the quorum, features and
-//! telemetry. Ottla's responses are compared with Kafka's.
+//! Requests for administrators, about log directories, elections, ACLs, quotas, users, reassignments, the quorum,
+//! features and telemetry. Ottla's responses are compared with Kafka's.
 
 use kafka_protocol::messages::create_acls_request::AclCreation;
 use kafka_protocol::messages::delete_acls_request::DeleteAclsFilter;

@@ -1,5 +1,5 @@
-//! ApiVersions requests, whose responses from Kafka and Ottla are compared, and the function that sorts the lists in all
-//! responses before a comparison.
+//! ApiVersions requests, whose responses from Kafka and Ottla are compared, and the function that sorts the lists in
+//! all responses before a comparison.
 
 use kafka_protocol::messages::{ApiVersionsRequest, RequestKind, ResponseKind};
 
@@ -26,8 +26,8 @@ fn asked(version: i16, name: &str, software: &str) -> RequestKind {
     RequestKind::ApiVersions(request)
 }
 
-/// Sorts the lists in a response, because the compared brokers may return them in any order. Also limits the epoch of the
-/// finalized features to 1, because it counts changes of the metadata and differs.
+/// Sorts the lists in a response, because the compared brokers may return them in any order. Also limits the epoch of
+/// the finalized features to 1, because it counts changes of the metadata and differs.
 pub fn sorted(response: ResponseKind) -> ResponseKind {
     match response {
         ResponseKind::ApiVersions(mut served) => {

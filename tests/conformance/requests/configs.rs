@@ -1,5 +1,5 @@
-//! Requests that read and change configs: DescribeConfigs, IncrementalAlterConfigs, AlterConfigs and ListConfigResources. Ottla's
-//! responses are compared with Kafka's.
+//! Requests that read and change configs: DescribeConfigs, IncrementalAlterConfigs, AlterConfigs and
+//! ListConfigResources. Ottla's responses are compared with Kafka's.
 
 use kafka_protocol::messages::alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
@@ -92,8 +92,8 @@ fn described() -> Vec<RequestCase> {
     cases
 }
 
-/// A request that changes one config on both brokers: the request's name, the type and the name of the resource (such as a
-/// topic), the config's key, the operation (such as `SET`) and the value.
+/// A request that changes one config on both brokers: the request's name, the type and the name of the resource (such
+/// as a topic), the config's key, the operation (such as `SET`) and the value.
 type ConfigChange = (&'static str, i8, &'static str, &'static str, i8, Option<&'static str>);
 
 const CHANGES: &[ConfigChange] = &[
@@ -179,8 +179,8 @@ fn altered() -> Vec<RequestCase> {
     cases
 }
 
-/// A request that replaces all configs of a resource on both brokers: the request's name, the type and the name of the resource
-/// (such as a topic), and the new configs with their values.
+/// A request that replaces all configs of a resource on both brokers: the request's name, the type and the name of the
+/// resource (such as a topic), and the new configs with their values.
 type ConfigReplacement = (&'static str, i8, &'static str, &'static [(&'static str, Option<&'static str>)]);
 
 fn replaced() -> Vec<RequestCase> {

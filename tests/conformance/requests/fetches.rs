@@ -1,5 +1,5 @@
-//! Fetch requests with and without fetch sessions, including unusual and invalid ones. Ottla's responses are compared with
-//! Kafka's.
+//! Fetch requests with and without fetch sessions, including unusual and invalid ones. Ottla's responses are compared
+//! with Kafka's.
 
 use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic, ForgottenTopic};
 use kafka_protocol::messages::{BrokerId, FetchRequest, RequestKind};

@@ -1,5 +1,5 @@
-//! Requests about groups in every version, while the groups change their states. Ottla's responses are compared with Kafka's. In
-//! [`classic`] groups a member assigns the partitions, in [`consumer`] groups the broker does (KIP-848).
+//! Requests about groups in every version, while the groups change their states. Ottla's responses are compared with
+//! Kafka's. In [`classic`] groups a member assigns the partitions, in [`consumer`] groups the broker does (KIP-848).
 
 mod classic;
 mod consumer;
@@ -86,8 +86,8 @@ fn group(name: &str) -> GroupId {
     GroupId(text(name))
 }
 
-/// The identity of a group's member, as most of its requests contain it: the group, the member id, the instance id, and the
-/// generation or epoch.
+/// The identity of a group's member, as most of its requests contain it: the group, the member id, the instance id, and
+/// the generation or epoch.
 struct GroupMember {
     group: &'static str,
     member: StrBytes,
@@ -106,8 +106,8 @@ impl GroupMember {
         GroupMember { instance: Some(instance), ..self }
     }
 
-    /// Returns the request with which the member joins its group (JoinGroup). `kind` is the protocol type, such as `consumer`.
-    /// All `protocols` have the same metadata, a subscription to [`TOPIC`].
+    /// Returns the request with which the member joins its group (JoinGroup). `kind` is the protocol type, such as
+    /// `consumer`. All `protocols` have the same metadata, a subscription to [`TOPIC`].
     fn join(self, kind: &str, protocols: &[&str]) -> RequestKind {
         let mut subscription = vec![0, 0, 0, 0, 0, 1, 0, TOPIC.len() as u8];
         subscription.extend(TOPIC.bytes());
@@ -126,8 +126,8 @@ impl GroupMember {
         RequestKind::JoinGroup(request)
     }
 
-    /// Returns the member's SyncGroup request. It assigns the byte 1 to the member with the id `to`, or nothing for `None`.
-    /// `protocol` has the type and the name of the group's protocol.
+    /// Returns the member's SyncGroup request. It assigns the byte 1 to the member with the id `to`, or nothing for
+    /// `None`. `protocol` has the type and the name of the group's protocol.
     fn sync(self, protocol: Option<(&str, &str)>, to: Option<StrBytes>) -> RequestKind {
         let given =
             |to| SyncGroupRequestAssignment::default().with_member_id(to).with_assignment(Bytes::from_static(&[1]));
@@ -151,8 +151,8 @@ impl GroupMember {
         RequestKind::Heartbeat(request)
     }
 
-    /// Returns the member's request to commit offsets for the topic `name` (OffsetCommit). `offsets` has pairs of a partition and
-    /// an offset.
+    /// Returns the member's request to commit offsets for the topic `name` (OffsetCommit). `offsets` has pairs of a
+    /// partition and an offset.
     fn commit(self, name: &str, offsets: &[(i32, i64)]) -> RequestKind {
         self.commit_with(name, offsets, "")
     }
@@ -174,8 +174,8 @@ impl GroupMember {
         RequestKind::OffsetCommit(request)
     }
 
-    /// Returns the request for the offsets that the member's group has committed for the topic `name`, or for all topics with
-    /// `None`. The request (OffsetFetch) is valid from version 8 on.
+    /// Returns the request for the offsets that the member's group has committed for the topic `name`, or for all
+    /// topics with `None`. The request (OffsetFetch) is valid from version 8 on.
     fn fetch(self, name: Option<&str>) -> RequestKind {
         let of = |name| OffsetFetchRequestTopics::default().with_name(topic(name)).with_partition_indexes(vec![0, 1]);
         let asked = OffsetFetchRequestGroup::default()
@@ -192,8 +192,8 @@ impl GroupMember {
     }
 }
 
-/// Returns a request for the offsets that the group `of` has committed for the topic `name`, or for all topics with `None`. The
-/// request (OffsetFetch) is valid up to version 7.
+/// Returns a request for the offsets that the group `of` has committed for the topic `name`, or for all topics with
+/// `None`. The request (OffsetFetch) is valid up to version 7.
 fn fetch_one(of: &str, name: Option<&str>) -> RequestKind {
     let topics = |name| OffsetFetchRequestTopic::default().with_name(topic(name)).with_partition_indexes(vec![0, 1]);
     let request =
@@ -221,8 +221,8 @@ fn delete(groups: &[&str]) -> RequestKind {
     RequestKind::DeleteGroups(DeleteGroupsRequest::default().with_groups_names(names))
 }
 
-/// Returns a request to delete the offsets that the group `of` has committed for partitions 0 and 7 of [`TOPIC`] (OffsetDelete).
-/// Partition 7 doesn't exist.
+/// Returns a request to delete the offsets that the group `of` has committed for partitions 0 and 7 of [`TOPIC`]
+/// (OffsetDelete). Partition 7 doesn't exist.
 fn forget(of: &str) -> RequestKind {
     let partition = |index| OffsetDeleteRequestPartition::default().with_partition_index(index);
     let partitions = [0, 7].map(partition).to_vec();

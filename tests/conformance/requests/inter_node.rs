@@ -1,5 +1,6 @@
-//! Requests that brokers send to controllers and to each other: registrations, heartbeats, changes of in-sync sets, log directories, and
-//! the fetches of followers. The test plays the brokers 2 and 3. Ottla's responses are compared with Kafka's.
+//! Requests that brokers send to controllers and to each other: registrations, heartbeats, changes of in-sync sets, log
+//! directories, and the fetches of followers. The test plays the brokers 2 and 3. Ottla's responses are compared with
+//! Kafka's.
 
 use std::net::TcpListener;
 use std::sync::LazyLock;

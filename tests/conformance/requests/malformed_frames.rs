@@ -1,10 +1,10 @@
-//! Requests that no correct client sends: unknown APIs and versions, truncated bodies and impossible counts. Ottla's reactions
-//! are compared with Kafka's.
+//! Requests that no correct client sends: unknown APIs and versions, truncated bodies and impossible counts. Ottla's
+//! reactions are compared with Kafka's.
 
 use super::{RequestCase, body};
 
-/// The keys of the APIs to which the test sends invalid requests, each with the first version that neither Kafka nor Ottla
-/// supports.
+/// The keys of the APIs to which the test sends invalid requests, each with the first version that neither Kafka nor
+/// Ottla supports.
 const APIS: &[(i16, i16)] = &[
     (0, 14),
     (1, 19),

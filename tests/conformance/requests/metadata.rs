@@ -1,5 +1,5 @@
-//! Requests that describe the cluster and its topics: Metadata, DescribeTopicPartitions and DescribeCluster. Ottla's responses
-//! are compared with Kafka's.
+//! Requests that describe the cluster and its topics: Metadata, DescribeTopicPartitions and DescribeCluster. Ottla's
+//! responses are compared with Kafka's.
 
 use kafka_protocol::messages::describe_topic_partitions_request::{Cursor, TopicRequest};
 use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
@@ -13,8 +13,8 @@ pub fn cases() -> Vec<RequestCase> {
     [metadata(), partitions(), cluster()].into_iter().flatten().collect()
 }
 
-/// Returns the cases that create a topic and then request all topics. They run before others, because later cases create topics
-/// that only one of the compared brokers accepts.
+/// Returns the cases that create a topic and then request all topics. They run before others, because later cases
+/// create topics that only one of the compared brokers accepts.
 pub fn everything() -> Vec<RequestCase> {
     vec![
         created("every", 2, &[]),

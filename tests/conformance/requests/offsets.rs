@@ -1,5 +1,5 @@
-//! Requests about the offsets in a log: ListOffsets, OffsetForLeaderEpoch, DeleteRecords and DescribeProducers. Ottla's responses
-//! are compared with Kafka's.
+//! Requests about the offsets in a log: ListOffsets, OffsetForLeaderEpoch, DeleteRecords and DescribeProducers. Ottla's
+//! responses are compared with Kafka's.
 
 use kafka_protocol::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 use kafka_protocol::messages::describe_producers_request::TopicRequest;
@@ -134,8 +134,8 @@ fn producers() -> Vec<RequestCase> {
     asked.iter().map(of).collect()
 }
 
-/// Returns a ListOffsets request for the topic `name`. Each of `partitions` has the partition's index, the leader epoch that the
-/// client knows, and the timestamp to look up. `isolation` is the isolation level.
+/// Returns a ListOffsets request for the topic `name`. Each of `partitions` has the partition's index, the leader epoch
+/// that the client knows, and the timestamp to look up. `isolation` is the isolation level.
 fn list(name: &str, partitions: &[(i32, i32, i64)], isolation: i8) -> RequestKind {
     let partition = |&(partition, epoch, timestamp): &(i32, i32, i64)| {
         ListOffsetsPartition::default()

@@ -1,4 +1,5 @@
-//! Produce requests with all kinds of invalid contents, and InitProducerId requests. Ottla's responses are compared with Kafka's.
+//! Produce requests with all kinds of invalid contents, and InitProducerId requests. Ottla's responses are compared
+//! with Kafka's.
 
 use bytes::Bytes;
 use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
@@ -12,8 +13,8 @@ use crate::compared_broker::ComparedBroker;
 
 const TOPIC: &str = "produced";
 
-/// The partition for batches that only one of the compared brokers accepts. In all other partitions, both brokers therefore have
-/// the same log end offsets.
+/// The partition for batches that only one of the compared brokers accepts. In all other partitions, both brokers
+/// therefore have the same log end offsets.
 const APART: i32 = 2;
 
 pub fn cases() -> Vec<RequestCase> {
@@ -93,9 +94,9 @@ fn requests() -> Vec<RequestCase> {
     ]
 }
 
-/// Returns invalid and unusual batches, each with a name that says what is wrong. The fields of a batch begin at these positions:
-/// 8 length, 12 leader epoch, 16 magic, 17 checksum, 21 attributes, 23 last offset delta, 27 and 35 timestamps, 43 producer id,
-/// 51 epoch, 53 sequence number, 57 record count, 61 records.
+/// Returns invalid and unusual batches, each with a name that says what is wrong. The fields of a batch begin at these
+/// positions: 8 length, 12 leader epoch, 16 magic, 17 checksum, 21 attributes, 23 last offset delta, 27 and 35
+/// timestamps, 43 producer id, 51 epoch, 53 sequence number, 57 record count, 61 records.
 fn bad_batches() -> Vec<(&'static str, Vec<u8>)> {
     vec![
         ("11 bytes", good()[..11].to_vec()),
@@ -186,7 +187,8 @@ fn batches() -> Vec<RequestCase> {
 }
 
 fn sequences() -> Vec<RequestCase> {
-    // A row has the case's name, a producer id, an epoch and a sequence number. All batches go to one partition, in this order.
+    // A row has the case's name, a producer id, an epoch and a sequence number. All batches go to one partition, in
+    // this order.
     let row: &[(&str, i64, i16, i32)] = &[
         ("a first batch", 4000, 0, 0),
         ("the second", 4000, 0, 2),
@@ -239,12 +241,14 @@ fn ids() -> Vec<RequestCase> {
     ]
 }
 
-/// Returns a valid batch of two records, which other test batches are made from. Its timestamp is the same for both brokers.
+/// Returns a valid batch of two records, which other test batches are made from. Its timestamp is the same for both
+/// brokers.
 pub fn good() -> Vec<u8> {
     batch::at(midnight(), &batch::encode(Identity::NONE, &[Record::of("one"), Record::of("two")]))
 }
 
-/// Returns the last midnight (UTC) in milliseconds since 1970. Records of that time are too young for retention to delete them.
+/// Returns the last midnight (UTC) in milliseconds since 1970. Records of that time are too young for retention to
+/// delete them.
 fn midnight() -> i64 {
     const DAY: u64 = 86_400;
     let now = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap().as_secs();
@@ -256,14 +260,14 @@ fn numbered(producer_id: i64, epoch: i16, sequence: i32) -> Vec<u8> {
     batch::at(midnight(), &batch::encode(identity, &[Record::of("one"), Record::of("two")]))
 }
 
-/// Returns the position of the header count in the first record of [`good`]. The length, the attributes, two deltas, a null key
-/// and a value come before it.
+/// Returns the position of the header count in the first record of [`good`]. The length, the attributes, two deltas, a
+/// null key and a value come before it.
 fn headers_at() -> usize {
     61 + 1 + 1 + 1 + 1 + 1 + 1 + 3
 }
 
-/// Returns `batch` with `bytes` written at position `at`, but with the old checksum, which a broker must reject if it covers the
-/// changed bytes.
+/// Returns `batch` with `bytes` written at position `at`, but with the old checksum, which a broker must reject if it
+/// covers the changed bytes.
 fn stale(batch: &[u8], at: usize, bytes: &[u8]) -> Vec<u8> {
     let mut batch = batch.to_vec();
     batch[at..at + bytes.len()].copy_from_slice(bytes);

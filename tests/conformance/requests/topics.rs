@@ -1,5 +1,5 @@
-//! Requests that create, extend and delete topics: CreateTopics, CreatePartitions and DeleteTopics. Ottla's responses are
-//! compared with Kafka's.
+//! Requests that create, extend and delete topics: CreateTopics, CreatePartitions and DeleteTopics. Ottla's responses
+//! are compared with Kafka's.
 
 use kafka_protocol::messages::create_partitions_request::{CreatePartitionsAssignment, CreatePartitionsTopic};
 use kafka_protocol::messages::create_topics_request::{
@@ -106,8 +106,8 @@ fn configured() -> Vec<RequestCase> {
     cases
 }
 
-/// A request that creates a topic on both brokers with a manual assignment of replicas: the request's name, and for each
-/// partition its index and the ids of its brokers.
+/// A request that creates a topic on both brokers with a manual assignment of replicas: the request's name, and for
+/// each partition its index and the ids of its brokers.
 type Assignment = (&'static str, &'static [(i32, &'static [i32])]);
 
 fn assignments() -> Vec<RequestCase> {

@@ -13,7 +13,8 @@ use crate::load::{Topic, records};
 
 /// The share of flips that may hit any file which isn't empty: one in this many, on average. All others hit logs.
 const FLIPS_PER_ANY_FILE: u64 = 2;
-/// The share of flips in logs that are aimed at the fields of a batch which no checksum covers: one in this many, on average.
+/// The share of flips in logs that are aimed at the fields of a batch which no checksum covers: one in this many, on
+/// average.
 const FLIPS_PER_UNPROTECTED: u64 = 5;
 /// The number of bytes at the start of a batch that no checksum covers: base offset, length and leader epoch.
 const UNPROTECTED_LEN: u64 = 16;
@@ -29,7 +30,8 @@ pub struct BitFlip {
 }
 
 impl BitFlip {
-    /// Chooses a random bit in the data directory `dir`, without changing it. `topic` is the topic whose records may be damaged.
+    /// Chooses a random bit in the data directory `dir`, without changing it. `topic` is the topic whose records may be
+    /// damaged.
     pub fn choose(dir: &Path, topic: &Topic, random: &mut Random) -> BitFlip {
         let only_logs = random.below(FLIPS_PER_ANY_FILE) > 0;
         let mut files = files(dir);
@@ -80,7 +82,8 @@ impl fmt::Display for BitFlip {
     }
 }
 
-/// Returns whether the file holds records of clients. The readable metadata log is made again from the cluster metadata.
+/// Returns whether the file holds records of clients. The readable metadata log is made again from the cluster
+/// metadata.
 fn is_log(path: &Path) -> bool {
     let is_metadata = path.parent().is_some_and(|dir| dir.ends_with("__cluster_metadata-0"));
     path.extension().is_some_and(|extension| extension == "log") && !is_metadata

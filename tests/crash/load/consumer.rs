@@ -1,5 +1,5 @@
-//! A consumer of all partitions for crash tests. After each crash it continues at its last positions, and it looks up offsets
-//! from time to time.
+//! A consumer of all partitions for crash tests. After each crash it continues at its last positions, and it looks up
+//! offsets from time to time.
 
 use std::io;
 use std::time::Duration;
@@ -20,8 +20,8 @@ const FETCH_BYTES: i32 = 1 << 18;
 /// The number of rounds of fetches after which the consumer sends a ListOffsets request, on average.
 const ROUNDS_PER_LISTING: u64 = 16;
 
-/// Reads records until the test stops all clients, and connects again after each crash of the broker. Returns 0, because a
-/// consumer has no producer id to renew.
+/// Reads records until the test stops all clients, and connects again after each crash of the broker. Returns 0,
+/// because a consumer has no producer id to renew.
 pub fn run(shared_address: &SharedAddress, recorder: Recorder, topic: &Topic, seed: u64) -> u64 {
     let positions = vec![(0, false); usize::from(topic.partitions)];
     let mut consumer = Consumer { recorder, topic, positions, random: Random(seed), last_timestamp: 0 };
@@ -43,8 +43,8 @@ pub fn run(shared_address: &SharedAddress, recorder: Recorder, topic: &Topic, se
 struct Consumer<'a> {
     recorder: Recorder,
     topic: &'a Topic,
-    /// For each partition, the next offset to read, and whether the consumer has moved there after an error instead of following
-    /// the last record.
+    /// For each partition, the next offset to read, and whether the consumer has moved there after an error instead of
+    /// following the last record.
     positions: Vec<(i64, bool)>,
     random: Random,
     last_timestamp: i64,
@@ -103,9 +103,9 @@ impl Consumer<'_> {
         Ok(())
     }
 
-    /// Moves the consumer's position in a partition after an error. If the offset is outside of the log, the consumer continues
-    /// at the log start offset or the log end offset, whichever is nearer. If the record is damaged, it continues with the next
-    /// offset.
+    /// Moves the consumer's position in a partition after an error. If the offset is outside of the log, the consumer
+    /// continues at the log start offset or the log end offset, whichever is nearer. If the record is damaged, it
+    /// continues with the next offset.
     fn recover(&mut self, connection: &mut FallibleConnection, partition: u16, error: i16) -> io::Result<()> {
         let position = &mut self.positions[usize::from(partition)];
         match error {

@@ -16,12 +16,14 @@ pub struct DamageCounts {
     /// The number of offsets whose records the broker refused to return because they are damaged (CORRUPT_MESSAGE or
     /// KAFKA_STORAGE_ERROR).
     pub told: u64,
-    /// The number of fetch responses in which the broker returned a batch with a wrong checksum instead of reporting the damage.
+    /// The number of fetch responses in which the broker returned a batch with a wrong checksum instead of reporting
+    /// the damage.
     pub seen: u64,
 }
 
-/// Reads all records of a topic at the end of a test, and records them with `recorder` for the verdict. `incarnation` is the number of
-/// the broker's process. Fails if the broker doesn't respond, or if it returns an error that isn't about damage.
+/// Reads all records of a topic at the end of a test, and records them with `recorder` for the verdict. `incarnation`
+/// is the number of the broker's process. Fails if the broker doesn't respond, or if it returns an error that isn't
+/// about damage.
 pub fn read_all(
     connection: &mut FallibleConnection,
     recorder: &mut Recorder,
@@ -53,8 +55,8 @@ pub fn read_all(
     Ok(damage)
 }
 
-/// Returns the next records of a partition from `offset` on, and moves `offset` behind them. Returns none only at the end of the
-/// partition, `end`. Counts damage in `damage`.
+/// Returns the next records of a partition from `offset` on, and moves `offset` behind them. Returns none only at the
+/// end of the partition, `end`. Counts damage in `damage`.
 fn fetch(
     connection: &mut FallibleConnection,
     topic: &Topic,
@@ -86,8 +88,8 @@ fn fetch(
         for batch in batches {
             match records::read(topic, batch) {
                 Some(read) => entries.extend(read.into_iter().filter(|entry| entry.offset >= from)),
-                // The header of a damaged batch may be wrong too, so the next fetch starts one offset later, not at the end of
-                // the batch.
+                // The header of a damaged batch may be wrong too, so the next fetch starts one offset later, not at the
+                // end of the batch.
                 None => {
                     (*offset, damage.seen) = (*offset + 1, damage.seen + 1);
                     break;

@@ -1,5 +1,5 @@
-//! An idempotent producer for crash tests. It writes to one partition with up to five unacknowledged batches, and sends these
-//! again after every new connection.
+//! An idempotent producer for crash tests. It writes to one partition with up to five unacknowledged batches, and sends
+//! these again after every new connection.
 
 use std::collections::VecDeque;
 use std::io;
@@ -17,8 +17,8 @@ use crate::campaign::Random;
 use crate::connection::FallibleConnection;
 use crate::recorder::Recorder;
 
-/// The maximum number of batches that wait for their responses. The broker remembers the same number of batches per producer
-/// (KIP-98).
+/// The maximum number of batches that wait for their responses. The broker remembers the same number of batches per
+/// producer (KIP-98).
 const MAX_IN_FLIGHT: usize = 5;
 
 const OUT_OF_ORDER_SEQUENCE_NUMBER: i16 = 45;
@@ -26,8 +26,8 @@ const DUPLICATE_SEQUENCE_NUMBER: i16 = 46;
 const INVALID_PRODUCER_EPOCH: i16 = 47;
 const UNKNOWN_PRODUCER_ID: i16 = 59;
 
-/// Writes batches to one partition until the test stops all clients, and connects again after each crash of the broker. Returns
-/// how often the producer needed a new producer id.
+/// Writes batches to one partition until the test stops all clients, and connects again after each crash of the broker.
+/// Returns how often the producer needed a new producer id.
 pub fn run(
     shared_address: &SharedAddress,
     recorder: Recorder,
@@ -65,18 +65,19 @@ struct Producer<'a> {
     partition: u16,
     shape: LoadShape,
     random: Random,
-    /// The producer's id and epoch, with the sequence number of the next batch; `None` until the broker has assigned an id.
+    /// The producer's id and epoch, with the sequence number of the next batch; `None` until the broker has assigned an
+    /// id.
     identity: Option<Identity>,
-    /// The batches that were sent and have no response yet. Each stands beside the event that describes its sending in the
-    /// client's ledger.
+    /// The batches that were sent and have no response yet. Each stands beside the event that describes its sending in
+    /// the client's ledger.
     waiting: VecDeque<(Event, Vec<u8>)>,
     next: u64,
     renewals: u64,
 }
 
 impl Producer<'_> {
-    /// Uses one connection to the broker until the test stops all clients: sends all unacknowledged batches again, then new ones,
-    /// and receives the responses. Returns an error when the producer needs a new connection.
+    /// Uses one connection to the broker until the test stops all clients: sends all unacknowledged batches again, then
+    /// new ones, and receives the responses. Returns an error when the producer needs a new connection.
     fn serve(
         &mut self,
         shared_address: &SharedAddress,
@@ -134,12 +135,14 @@ impl Producer<'_> {
                 (self.identity, self.renewals) = (None, self.renewals + 1);
                 Err(io::Error::other("the producer needs a new producer id"))
             }
-            // The producer sends the batch again in its old place, even if Kafka's clients would not retry after this error.
+            // The producer sends the batch again in its old place, even if Kafka's clients would not retry after this
+            // error.
             error => Err(io::Error::other(format!("error {error}"))),
         }
     }
 
-    /// Gives up all batches that wait for a response, and never sends them again. Notes in the client's ledger that nobody knows whether the broker has stored them.
+    /// Gives up all batches that wait for a response, and never sends them again. Notes in the client's ledger that
+    /// nobody knows whether the broker has stored them.
     fn give_up(&mut self) {
         for (event, _) in self.waiting.drain(..) {
             self.recorder.write(Event { phase: Phase::Info, ..event }, &[]);

@@ -14,8 +14,8 @@ use crate::campaign::Random;
 use crate::connection::FallibleConnection;
 use crate::recorder::Recorder;
 
-/// Writes batches to random partitions until the test stops all clients, and connects again after each crash of the broker.
-/// Returns 0, because the producer has no id to renew.
+/// Writes batches to random partitions until the test stops all clients, and connects again after each crash of the
+/// broker. Returns 0, because the producer has no id to renew.
 pub fn run(shared_address: &SharedAddress, mut recorder: Recorder, topic: &Topic, shape: LoadShape, seed: u64) -> u64 {
     let mut random = Random(seed);
     let mut next = 0;
@@ -49,8 +49,8 @@ struct PlainBatch<'a> {
 }
 
 impl PlainBatch<'_> {
-    /// Sends the batch, writes the request and its result to the client's ledger, and returns Kafka's error code. Returns an
-    /// error if the outcome is unknown.
+    /// Sends the batch, writes the request and its result to the client's ledger, and returns Kafka's error code.
+    /// Returns an error if the outcome is unknown.
     fn send(&self, recorder: &mut Recorder, connection: &mut FallibleConnection) -> io::Result<i16> {
         let acks_all = recorder.client().is_multiple_of(2);
         let values = value_of(recorder.client(), self.first)..value_of(recorder.client(), self.first + self.count);

@@ -13,8 +13,8 @@ use crate::recorder::Recorder;
 
 const PACE: Duration = Duration::from_millis(25);
 
-/// Deletes records from random partitions until the test stops all clients, and connects again after each crash of the broker.
-/// Returns 0, because the client has no producer id to renew.
+/// Deletes records from random partitions until the test stops all clients, and connects again after each crash of the
+/// broker. Returns 0, because the client has no producer id to renew.
 pub fn run(shared_address: &SharedAddress, mut recorder: Recorder, topic: &Topic, seed: u64) -> u64 {
     let mut random = Random(seed);
     while let Some((address, incarnation)) = shared_address.find() {

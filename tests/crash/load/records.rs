@@ -1,5 +1,5 @@
-//! Creates the records of crash tests. Each contains its producer and its partition, so that a misplaced record is recognized.
-//! The clients' ledgers describe every record in an entry.
+//! Creates the records of crash tests. Each contains its producer and its partition, so that a misplaced record is
+//! recognized. The clients' ledgers describe every record in an entry.
 
 use std::ops::Range;
 
@@ -9,8 +9,8 @@ use verdict::event::{client_of, counter_of};
 use crate::batch::{self, Identity, Record, crc32c};
 use crate::load::{LoadShape, Topic};
 
-/// Returns a batch from the producer `by` with one record for each number in `values`, which identifies the record. Also returns
-/// an entry for each record, its description for the client's ledger.
+/// Returns a batch from the producer `by` with one record for each number in `values`, which identifies the record.
+/// Also returns an entry for each record, its description for the client's ledger.
 pub fn make(
     topic: &Topic,
     partition: u16,

@@ -1,5 +1,5 @@
-//! Tests with power failures while the broker syncs logs, starts new segments and deletes old records. Topics differ in how often
-//! they are synced and in how they lose old records. The verdict holds each topic to its own guarantees.
+//! Tests with power failures while the broker syncs logs, starts new segments and deletes old records. Topics differ in
+//! how often they are synced and in how they lose old records. The verdict holds each topic to its own guarantees.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -39,8 +39,8 @@ const LARGE: LoadShape = LoadShape {
     pace: Duration::from_millis(12),
 };
 
-/// A topic of the test with its configs and load, and the guarantee that the verdict checks: which records a power failure or
-/// retention may remove.
+/// A topic of the test with its configs and load, and the guarantee that the verdict checks: which records a power
+/// failure or retention may remove.
 struct TopicGuarantee {
     topic: &'static str,
     configs: &'static [(&'static str, &'static str)],

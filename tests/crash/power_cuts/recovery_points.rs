@@ -1,5 +1,5 @@
-//! Checks after a power failure that all records that the broker's checkpoints call flushed are on the disk. The check reads the
-//! files as the power failure left them, before the next start.
+//! Checks after a power failure that all records that the broker's checkpoints call flushed are on the disk. The check
+//! reads the files as the power failure left them, before the next start.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use crate::batch::{self, crc32c};
 use crate::load::records;
 
-/// Checks every log in the data directory `data` that has flushed records, and returns the number of these logs. Fails if a
-/// flushed record is missing.
+/// Checks every log in the data directory `data` that has flushed records, and returns the number of these logs. Fails
+/// if a flushed record is missing.
 pub fn check(data: &Path) -> usize {
     let starts = checkpoint(data, "log-start-offset-checkpoint");
     let flushed = checkpoint(data, "recovery-point-offset-checkpoint");
@@ -23,9 +23,9 @@ pub fn check(data: &Path) -> usize {
     checked
 }
 
-/// Returns the end offset of the contiguous batches in a log on the disk, from the start of the segment that contains `start`.
-/// `segments` has the base offset and path of each segment. If the batches end before `start`, the search continues with the
-/// batch that contains `start`. Returns `None` without a segment.
+/// Returns the end offset of the contiguous batches in a log on the disk, from the start of the segment that contains
+/// `start`. `segments` has the base offset and path of each segment. If the batches end before `start`, the search
+/// continues with the batch that contains `start`. Returns `None` without a segment.
 fn end_of(segments: &[(i64, PathBuf)], start: i64) -> Option<i64> {
     let first = segments.iter().rposition(|(base, _)| *base <= start).unwrap_or(0);
     let mut end = segments.get(first)?.0;
@@ -46,8 +46,8 @@ fn end_of(segments: &[(i64, PathBuf)], start: i64) -> Option<i64> {
     Some(end)
 }
 
-/// Returns the offset after the last of the contiguous batches in `bytes`, the first of which should begin at offset `end`. The
-/// flag is false if a batch with an unexpected offset follows them.
+/// Returns the offset after the last of the contiguous batches in `bytes`, the first of which should begin at offset
+/// `end`. The flag is false if a batch with an unexpected offset follows them.
 fn follow(bytes: &[u8], mut end: i64) -> (i64, bool) {
     for batch in records::split(bytes).into_iter().take_while(|batch| is_whole(batch)) {
         if batch::base_offset(batch) != end {
@@ -82,8 +82,8 @@ fn segments(dir: &Path) -> Vec<(i64, PathBuf)> {
     segments
 }
 
-/// Returns the logs (`TOPIC-PARTITION`) and their offsets from Kafka's checkpoint file `name`, or nothing if the file doesn't
-/// exist.
+/// Returns the logs (`TOPIC-PARTITION`) and their offsets from Kafka's checkpoint file `name`, or nothing if the file
+/// doesn't exist.
 fn checkpoint(data: &Path, name: &str) -> Vec<(String, i64)> {
     let text = fs::read_to_string(data.join(name)).unwrap_or_default();
     let line = |line: &str| {

@@ -1,5 +1,5 @@
-//! Writes the newest segments to the disk before the older ones, so that a power failure can lose records before others that
-//! survive. A kernel may write unsynced data in any order, but it rarely chooses this one unless the disk is busy.
+//! Writes the newest segments to the disk before the older ones, so that a power failure can lose records before others
+//! that survive. A kernel may write unsynced data in any order, but it rarely chooses this one unless the disk is busy.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -20,7 +20,8 @@ pub struct ReorderedWriteback {
 #[derive(Default)]
 struct Shared {
     is_over: AtomicBool,
-    /// A lock that the thread holds while it has files of the broker open, because the filesystem cannot be unmounted then.
+    /// A lock that the thread holds while it has files of the broker open, because the filesystem cannot be unmounted
+    /// then.
     busy: Mutex<()>,
 }
 
@@ -38,8 +39,8 @@ impl ReorderedWriteback {
         ReorderedWriteback { shared, thread: Some(thread::spawn(work)) }
     }
 
-    /// Waits until the thread has no open files, so that the filesystem can be unmounted. The thread opens none until the guard
-    /// is dropped.
+    /// Waits until the thread has no open files, so that the filesystem can be unmounted. The thread opens none until
+    /// the guard is dropped.
     pub fn lock(&self) -> MutexGuard<'_, ()> {
         self.shared.busy.lock().unwrap_or_else(PoisonError::into_inner)
     }

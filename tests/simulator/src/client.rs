@@ -69,8 +69,8 @@ enum TopicStatus {
 }
 
 impl Client {
-    /// Returns the next request and its receiver; `None` if there is nothing sensible to ask for. With `makes_mistakes` the client
-    /// also removes running brokers from the cluster.
+    /// Returns the next request and its receiver; `None` if there is nothing sensible to ask for. With `makes_mistakes`
+    /// the client also removes running brokers from the cluster.
     pub(crate) fn ask(&mut self, rng: &Rng, image: &Image, makes_mistakes: bool) -> Option<(MachineId, Packet)> {
         let (pending, request) = match rng.below(100) {
             0..25 => self.create(rng, &[1, 2, 3, 3]),
@@ -85,7 +85,8 @@ impl Client {
         Some((self.target, self.send(pending, Request::Controller(ControllerRequest::Change(request)))))
     }
 
-    /// Returns the next request for a cluster that an operator looks after. Its topics stay few, and survive the loss of a disk.
+    /// Returns the next request for a cluster that an operator looks after. Its topics stay few, and survive the loss
+    /// of a disk.
     pub(crate) fn ask_modestly(&mut self, rng: &Rng, image: &Image) -> Option<Packet> {
         let (pending, request) = match rng.below(100) {
             0..8 if image.topics().len() < TOPICS_MAX => self.create(rng, &[2, 3, 3]),

@@ -1,23 +1,23 @@
 //! Simulates clusters in virtual time. One seed decides everything that happens.
 //!
-//! The controllers, the observers, the broker lifecycles, the partitions with their logs, and the followers are the real ones;
-//! machines, disks, clocks and the network are simulated.
+//! The controllers, the observers, the broker lifecycles, the partitions with their logs, and the followers are the
+//! real ones; machines, disks, clocks and the network are simulated.
 //!
-//! [`simulate`] has three controllers and five brokers. For [`CHAOS`] processes are killed, lose power, stand still and stop in
-//! order; disks get slow and fail, and one controller loses its metadata; links break in one direction or both; messages are lost,
-//! late and doubled; and wall clocks jump. Then all faults end.
+//! [`simulate`] has three controllers and five brokers. For [`CHAOS`] processes are killed, lose power, stand still and
+//! stop in order; disks get slow and fail, and one controller loses its metadata; links break in one direction or both;
+//! messages are lost, late and doubled; and wall clocks jump. Then all faults end.
 //!
-//! In [`operate`], nodes found and join their cluster, and an operator carries out some [`Operation`]s. Transactions and compactions
-//! run meanwhile. After each operation the cluster must recover without help, and consumers must get the committed records from each
-//! replica.
+//! In [`operate`], nodes found and join their cluster, and an operator carries out some [`Operation`]s. Transactions
+//! and compactions run meanwhile. After each operation the cluster must recover without help, and consumers must get
+//! the committed records from each replica.
 //!
 //! At every moment these promises must hold:
 //!
 //! * an epoch has at most one active controller;
 //! * all readable logs have the same batches, and images at the same offset are equal;
 //! * no node sets a log aside that it needs, and no node ends itself because of what others tell it;
-//! * replicas have the same records below their high watermarks, and a leader, or who may become one, has all committed records
-//!   (KIP-966). Records may get lost on one replica of a partition at a time.
+//! * replicas have the same records below their high watermarks, and a leader, or who may become one, has all committed
+//!   records (KIP-966). Records may get lost on one replica of a partition at a time.
 //!
 //! And at the end:
 //!
@@ -26,8 +26,8 @@
 //! * all replicas are in sync, have every acknowledged record, and take new ones;
 //! * a broker that is then killed for good is fenced.
 //!
-//! [`ProtocolRule`] lists the rules by which the nodes keep these promises. [`without`] breaks one of them, which must lead to a violation.
-//! [`with`] plants a [`Bug`] in the product, which must lead to a violation too.
+//! [`ProtocolRule`] lists the rules by which the nodes keep these promises. [`without`] breaks one of them, which must
+//! lead to a violation. [`with`] plants a [`Bug`] in the product, which must lead to a violation too.
 
 #![forbid(unsafe_code)]
 
@@ -55,7 +55,8 @@ pub fn simulate(seed: u64) -> Result<SimulationReport, Violation> {
     random_faults::simulate(seed)
 }
 
-/// Simulates one cluster that an operator founds and looks after. The seed chooses the operations, unless all are to be `only` one.
+/// Simulates one cluster that an operator founds and looks after. The seed chooses the operations, unless all are to be
+/// `only` one.
 pub fn operate(seed: u64, only: Option<Operation>) -> Result<SimulationReport, Violation> {
     operated_cluster::simulate(seed, only)
 }

@@ -15,7 +15,8 @@ pub enum ProtocolRule {
     LogsAreJudgedAfterTheOwnRegistration,
     /// Each process has an incarnation id of its own, so that its registration is a new one.
     EachProcessRegistersAnew,
-    /// A controller that has lost its directory has forgotten its votes, so it comes back as another member of the quorum.
+    /// A controller that has lost its directory has forgotten its votes, so it comes back as another member of the
+    /// quorum.
     ALostDirectoryMakesANewMember,
     /// A silent broker is fenced, so that clients don't wait for it.
     SilentBrokersAreFenced,
@@ -25,7 +26,8 @@ pub enum ProtocolRule {
     AcknowledgementsWaitForReplicas,
     /// A leader commits nothing while fewer replicas are in sync than `min.insync.replicas` demands (KIP-966).
     TooFewReplicasCommitNothing,
-    /// A replica whose process has not stopped in order may lack records, so it can't lead until it is in sync again (KIP-966).
+    /// A replica whose process has not stopped in order may lack records, so it can't lead until it is in sync again
+    /// (KIP-966).
     CrashedReplicasAreNotEligible,
     /// A follower truncates its log where the epochs differ from the leader's, not at its high watermark (KIP-101).
     EpochsDecideTruncation,

@@ -16,7 +16,8 @@ pub(crate) const MAX_LAG: Duration = Duration::from_secs(3);
 /// The time for which compactions keep tombstones and markers (`delete.retention.ms`).
 const DELETE_RETENTION_MS: i64 = 1_000;
 
-/// Returns whether records of the topic are on the disks of all replicas in sync before they are acknowledged (`flush.messages=1`).
+/// Returns whether records of the topic are on the disks of all replicas in sync before they are acknowledged
+/// (`flush.messages=1`).
 pub(crate) fn is_durable(topic: &str) -> bool {
     topic.starts_with(DURABLE)
 }

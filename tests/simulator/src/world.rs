@@ -467,7 +467,8 @@ impl World {
         self.give_up(lost);
     }
 
-    /// Forgets all decisions, because a controller continues alone with those that it has. Returns the newest metadata before.
+    /// Forgets all decisions, because a controller continues alone with those that it has. Returns the newest metadata
+    /// before.
     pub(crate) fn forget_metadata(&mut self) -> Arc<Image> {
         let newest = Arc::clone(self.history.newest().expect("the cluster has metadata"));
         self.history.forget_metadata();

@@ -25,7 +25,8 @@ fn number(variable: &str) -> Option<u64> {
     std::env::var(variable).ok().map(|value| value.parse().unwrap_or_else(|_| panic!("{variable} must be a number")))
 }
 
-/// Simulates `clusters` clusters, unless the environment asks for others. `test` is a word that selects the calling test.
+/// Simulates `clusters` clusters, unless the environment asks for others. `test` is a word that selects the calling
+/// test.
 fn campaign(test: &str, clusters: u64, simulation: impl Fn(u64) -> Outcome + Sync) {
     let (first, seeds) = match number("OTTLA_SEED") {
         Some(seed) => (seed, number("OTTLA_SIMULATIONS").unwrap_or(1)),
@@ -79,8 +80,8 @@ fn equal_seeds_give_equal_clusters() {
     }
 }
 
-/// Returns the first seed whose simulation notices that nodes break `rule`. A change of the simulation may move it, so the test searches
-/// from there on.
+/// Returns the first seed whose simulation notices that nodes break `rule`. A change of the simulation may move it, so
+/// the test searches from there on.
 fn first_seed(rule: ProtocolRule) -> u64 {
     match rule {
         ProtocolRule::LogsAreJudgedAfterTheOwnRegistration
@@ -141,7 +142,8 @@ fn every_planted_bug_is_found() {
     });
 }
 
-/// Searches from the seed `first` on for one with which `broken` ends in a violation, and checks that `whole` has none with it.
+/// Searches from the seed `first` on for one with which `broken` ends in a violation, and checks that `whole` has none
+/// with it.
 fn find(fault: impl Debug, first: u64, broken: impl Fn(u64) -> Outcome, whole: impl Fn(u64) -> Outcome) {
     let found = (first..first + 3_000).find_map(|seed| broken(seed).err().map(|violation| (seed, violation)));
     let (seed, violation) = found.unwrap_or_else(|| panic!("nobody notices {fault:?}"));

@@ -1,8 +1,8 @@
 //! The test harness, and waits with a deadline.
 //!
-//! A *quick* test needs nothing but Rust, and `cargo test --workspace` runs it. An *extended* test has a [`Mark`], as in
-//! `#[test(long, needs_root)]`, and the script `tests/extended` runs it. No test passes without running: a test of the other
-//! kind, and one that calls [`cannot_run`], is reported as ignored, with the reason.
+//! A *quick* test needs nothing but Rust, and `cargo test --workspace` runs it. An *extended* test has a [`Mark`], as
+//! in `#[test(long, needs_root)]`, and the script `tests/extended` runs it. No test passes without running: a test of
+//! the other kind, and one that calls [`cannot_run`], is reported as ignored, with the reason.
 //!
 //! A target uses the harness with `harness = false` in its manifest and these lines in its root file:
 //!
@@ -17,8 +17,9 @@
 //!
 //! The first two lines replace `#[test]` in all modules of the target. Each test runs in a process of its own.
 //!
-//! - `OTTLA_SUITE` selects the tests that run: `quick`, which is the default, `extended` or `all`. A test whose whole name is
-//!   given as the filter runs in any case. The flags `--ignored` and `--include-ignored` stand for `extended` and `all`.
+//! - `OTTLA_SUITE` selects the tests that run: `quick`, which is the default, `extended` or `all`. A test whose whole
+//!   name is given as the filter runs in any case. The flags `--ignored` and `--include-ignored` stand for `extended`
+//!   and `all`.
 //! - `CI=true` makes a test fail if it can't run.
 #![allow(
     clippy::disallowed_methods,

@@ -1,7 +1,7 @@
 //! The process that runs one test, and the way in which it reports to the harness.
 //!
-//! The harness starts its own program as `PROGRAM --run-test PATH REPORT`. The child runs the test and then writes the file
-//! `REPORT`. So a process that exits early has failed, whatever its exit code is.
+//! The harness starts its own program as `PROGRAM --run-test PATH REPORT`. The child runs the test and then writes the
+//! file `REPORT`. So a process that exits early has failed, whatever its exit code is.
 
 use std::fmt::Display;
 use std::fs::{self, File};
@@ -27,16 +27,16 @@ pub(crate) enum Outcome {
     CannotRun { reason: String },
 }
 
-/// Ends the current test because this machine can't run it. The harness reports the test as not run, with `reason`. With
-/// `CI=true`, and under Rust's own harness, the test fails.
+/// Ends the current test because this machine can't run it. The harness reports the test as not run, with `reason`.
+/// With `CI=true`, and under Rust's own harness, the test fails.
 pub fn cannot_run(reason: impl Display) -> ! {
     // A static, because the panic may happen in another thread of the test, and whoever joins that thread panics anew.
     OBSTACLE.get_or_init(|| reason.to_string());
     panic!("the test can't run here: {reason}");
 }
 
-/// Runs `proof`, a command such as `kcat -V` that succeeds if a foreign tool works, and calls [`cannot_run`] if it fails.
-/// Panics in a quick test.
+/// Runs `proof`, a command such as `kcat -V` that succeeds if a foreign tool works, and calls [`cannot_run`] if it
+/// fails. Panics in a quick test.
 pub fn require(proof: &mut Command) {
     assert_extended(&proof.get_program().to_string_lossy());
     let status = proof.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).status();
@@ -45,13 +45,15 @@ pub fn require(proof: &mut Command) {
     }
 }
 
-/// Panics in a quick test, which must run on a machine that has only Rust. `need` names what the test needs beyond that.
+/// Panics in a quick test, which must run on a machine that has only Rust. `need` names what the test needs beyond
+/// that.
 pub fn assert_extended(need: &str) {
     let is_quick = CURRENT.get().is_some_and(|test| !test.is_extended());
     assert!(!is_quick, "a test that needs {need} must be marked, as in #[test(needs_tools)]");
 }
 
-/// Runs `test` in a child process and waits for its end. Unless `captures` is set, the child prints to this process's output.
+/// Runs `test` in a child process and waits for its end. Unless `captures` is set, the child prints to this process's
+/// output.
 pub(crate) fn spawn(test: &Test, captures: bool) -> io::Result<Outcome> {
     let files = tempfile::Builder::new().prefix("ottla-test-").tempdir()?;
     let (report, output) = (files.path().join("report"), files.path().join("output"));

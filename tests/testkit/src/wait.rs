@@ -10,8 +10,8 @@ pub const PATIENCE: Duration = Duration::from_secs(60);
 const SHORTEST_PAUSE: Duration = Duration::from_millis(2);
 const LONGEST_PAUSE: Duration = Duration::from_millis(100);
 
-/// Asserts that a condition becomes true within [`PATIENCE`]. Takes the arguments of `assert!`; those of the message are
-/// evaluated only after the last attempt.
+/// Asserts that a condition becomes true within [`PATIENCE`]. Takes the arguments of `assert!`; those of the message
+/// are evaluated only after the last attempt.
 #[macro_export]
 macro_rules! assert_eventually {
     ($condition:expr, $($message:tt)+) => {
@@ -32,7 +32,8 @@ pub fn wait_for<T>(what: &str, attempt: impl FnMut() -> Option<T>) -> T {
     value
 }
 
-/// Waits until `attempt` succeeds, and returns its value. Panics after [`PATIENCE`], with the last error in the message.
+/// Waits until `attempt` succeeds, and returns its value. Panics after [`PATIENCE`], with the last error in the
+/// message.
 #[track_caller]
 pub fn wait_for_ok<T, E: Display>(attempt: impl FnMut() -> Result<T, E>) -> T {
     match poll_ok(PATIENCE, attempt) {
@@ -41,12 +42,14 @@ pub fn wait_for_ok<T, E: Display>(attempt: impl FnMut() -> Result<T, E>) -> T {
     }
 }
 
-/// Calls `attempt` until it returns a value, and returns that. Returns `None` if an attempt fails that began after `limit`.
+/// Calls `attempt` until it returns a value, and returns that. Returns `None` if an attempt fails that began after
+/// `limit`.
 pub fn poll<T>(limit: Duration, mut attempt: impl FnMut() -> Option<T>) -> Option<T> {
     poll_ok(limit, || attempt().ok_or(())).ok()
 }
 
-/// Calls `attempt` until it succeeds, and returns its value. Returns the error of the first attempt that began after `limit`.
+/// Calls `attempt` until it succeeds, and returns its value. Returns the error of the first attempt that began after
+/// `limit`.
 pub fn poll_ok<T, E>(limit: Duration, mut attempt: impl FnMut() -> Result<T, E>) -> Result<T, E> {
     let begun = Instant::now();
     loop {
@@ -61,8 +64,8 @@ pub fn poll_ok<T, E>(limit: Duration, mut attempt: impl FnMut() -> Result<T, E>)
     }
 }
 
-/// Lets `duration` pass. This is for tests of time itself, and for the pace of a load or a fault; `_why` tells the reader
-/// which it is. A test that needs something to have happened uses [`wait_until`].
+/// Lets `duration` pass. This is for tests of time itself, and for the pace of a load or a fault; `_why` tells the
+/// reader which it is. A test that needs something to have happened uses [`wait_until`].
 pub fn pass_time(duration: Duration, _why: &str) {
     pause(duration);
 }

@@ -31,7 +31,8 @@ mod samples {
     fn extended() {}
 }
 
-/// Runs the tests that `filter` selects, which may have flags too, and asserts whether the program succeeds and that it prints each of `expected`.
+/// Runs the tests that `filter` selects, which may have flags too, and asserts whether the program succeeds and that it
+/// prints each of `expected`.
 #[track_caller]
 fn check(filter: &str, variables: &[(&str, &str)], succeeds: bool, expected: &[&str]) {
     let mut command = Command::new(std::env::current_exe().unwrap());

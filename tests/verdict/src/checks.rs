@@ -1,4 +1,5 @@
-//! The checks that need the whole history of requests and responses. [`History::read`] makes those that need a single response.
+//! The checks that need the whole history of requests and responses. [`History::read`] makes those that need a single
+//! response.
 
 mod lookups;
 mod lost_records;

@@ -13,8 +13,8 @@
 //!
 //! Entries describe records. They follow the invocation of a send, and the response to a poll or a final read.
 
-/// The length in bytes of an event, which describes a request, a response or a fault in the files that the clients of a test
-/// write.
+/// The length in bytes of an event, which describes a request, a response or a fault in the files that the clients of a
+/// test write.
 pub const EVENT_LEN: usize = 64;
 /// The length in bytes of an entry, which describes one record in the files that the clients of a test write.
 pub const ENTRY_LEN: usize = 32;
@@ -25,15 +25,16 @@ const VERSION: u8 = 1;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub enum Kind {
-    /// Sending a batch. `value` identifies its first record, and the next records have the next higher values. `aux` is the
-    /// producer id or -1, and `sequence` the batch's first sequence number. The event of the request is followed by an entry for
-    /// each record. The event of the response has the base offset, or -1 if the client doesn't learn it.
+    /// Sending a batch. `value` identifies its first record, and the next records have the next higher values. `aux` is
+    /// the producer id or -1, and `sequence` the batch's first sequence number. The event of the request is followed by
+    /// an entry for each record. The event of the response has the base offset, or -1 if the client doesn't learn it.
     Send = 1,
-    /// Fetching the records of a partition from `offset` on. The event of the response has the high watermark in `aux`, and is
-    /// followed by an entry for each record.
+    /// Fetching the records of a partition from `offset` on. The event of the response has the high watermark in `aux`,
+    /// and is followed by an entry for each record.
     Poll = 2,
-    /// Looking up an offset by `aux`: a timestamp, -1 for the log end offset, -2 for the log start offset, -3 for the largest
-    /// timestamp. The response has the `offset`, or -1 if there is none, and the timestamp of the found record in `value`.
+    /// Looking up an offset by `aux`: a timestamp, -1 for the log end offset, -2 for the log start offset, -3 for the
+    /// largest timestamp. The response has the `offset`, or -1 if there is none, and the timestamp of the found record
+    /// in `value`.
     ListOffsets = 3,
     /// Deleting the records before `offset`, or all for -1. The response has the new log start offset.
     DeleteRecords = 4,
@@ -43,18 +44,19 @@ pub enum Kind {
     CreateTopic = 6,
     /// Reading the leader epoch of `partition` from a Metadata response.
     Metadata = 7,
-    /// Starting the broker's process with the number `incarnation`. The event of the successful start has its duration in `aux`,
-    /// in ns.
+    /// Starting the broker's process with the number `incarnation`. The event of the successful start has its duration
+    /// in `aux`, in ns.
     Start = 8,
     /// Killing the broker's process with the number `incarnation`. The page cache survives.
     Kill = 9,
-    /// A power failure on the machine of the broker's process with the number `incarnation`, which loses all data that is not
-    /// synced. Responses after its start are ignored, because the data that they confirm may be lost.
+    /// A power failure on the machine of the broker's process with the number `incarnation`, which loses all data that
+    /// is not synced. Responses after its start are ignored, because the data that they confirm may be lost.
     PowerCut = 10,
     /// A fault other than a kill or a power failure, from its start (`Phase::Invoke`) to its end (`Phase::Ok`).
     Fault = 11,
-    /// Reading a partition at the end of the run, from its log start offset in `offset` to its log end offset in `aux`. A long
-    /// read has several events. Another read, with [`flags::READ_COMMITTED`], has the last stable offset in `aux`.
+    /// Reading a partition at the end of the run, from its log start offset in `offset` to its log end offset in `aux`.
+    /// A long read has several events. Another read, with [`flags::READ_COMMITTED`], has the last stable offset in
+    /// `aux`.
     FinalRead = 12,
     /// Beginning a transaction. Until the client begins the next one, its sends belong to this transaction.
     Begin = 13,
@@ -62,11 +64,11 @@ pub enum Kind {
     Commit = 14,
     /// Aborting the client's transaction.
     Abort = 15,
-    /// Committing an offset of a group with the client's transaction, because it has processed the records of `partition` from the
-    /// offset `aux` on, before `offset`. `value` is the number of the group.
+    /// Committing an offset of a group with the client's transaction, because it has processed the records of
+    /// `partition` from the offset `aux` on, before `offset`. `value` is the number of the group.
     TransactionOffsets = 16,
-    /// Reading the committed `offset` of a group for `partition` at the end of the run; -1 if there is none. `value` is the number of
-    /// the group.
+    /// Reading the committed `offset` of a group for `partition` at the end of the run; -1 if there is none. `value` is
+    /// the number of the group.
     CommittedOffset = 17,
 }
 
@@ -96,7 +98,8 @@ pub mod flags {
     pub const READ_COMMITTED: u8 = 8;
 }
 
-/// The value of an entry that stands for a transaction's marker. Clients that read all records of a partition list the markers too.
+/// The value of an entry that stands for a transaction's marker. Clients that read all records of a partition list the
+/// markers too.
 pub const MARKER: u64 = u64::MAX - 1;
 
 /// A recorded event: the start or the result of a client's operation or of a fault.
@@ -110,19 +113,21 @@ pub struct Event {
     pub phase: Phase,
     /// The number of the client that made the request.
     pub client: u16,
-    /// The number of the operation among those of its client. The result has the same number as the start of the operation.
+    /// The number of the operation among those of its client. The result has the same number as the start of the
+    /// operation.
     pub operation: u32,
-    /// The number that stands for the partition of the operation in recorded events. The partitions of a topic that was deleted
-    /// and created again get new numbers.
+    /// The number that stands for the partition of the operation in recorded events. The partitions of a topic that was
+    /// deleted and created again get new numbers.
     pub partition: u32,
-    /// An offset that the operation requests or returns. Its meaning depends on the [`Kind`] of the operation; -1 without one.
-    pub offset: i64,
-    /// The identity of a record: the number of the client that sent it in the upper 16 bits, and the record's number among those
-    /// of the client in the lower 48. Each record is sent in one operation only. The response to a lookup by timestamp has the
-    /// timestamp of the found record here.
-    pub value: u64,
-    /// An additional number of the operation, such as a timestamp. Its meaning depends on the [`Kind`] of the operation; -1
+    /// An offset that the operation requests or returns. Its meaning depends on the [`Kind`] of the operation; -1
     /// without one.
+    pub offset: i64,
+    /// The identity of a record: the number of the client that sent it in the upper 16 bits, and the record's number
+    /// among those of the client in the lower 48. Each record is sent in one operation only. The response to a lookup
+    /// by timestamp has the timestamp of the found record here.
+    pub value: u64,
+    /// An additional number of the operation, such as a timestamp. Its meaning depends on the [`Kind`] of the
+    /// operation; -1 without one.
     pub aux: i64,
     /// The sequence number of the first record in a batch of an idempotent producer, else -1.
     pub sequence: i32,
@@ -229,16 +234,16 @@ impl Event {
 pub struct Entry {
     /// The record's offset; in a send, its position in the batch.
     pub offset: i64,
-    /// The identity of the record: the number of the client that sent it in the upper 16 bits, and the record's number among
-    /// those of the client in the lower 48.
+    /// The identity of the record: the number of the client that sent it in the upper 16 bits, and the record's number
+    /// among those of the client in the lower 48.
     pub value: u64,
     /// The record's timestamp, in ms since the Unix epoch.
     pub timestamp: i64,
-    /// A checksum of key, value, headers, timestamp and topic, which the client computes from the record that it sent or
-    /// received.
+    /// A checksum of key, value, headers, timestamp and topic, which the client computes from the record that it sent
+    /// or received.
     pub checksum: u32,
-    /// A hash that the client computes from the record's own content: the topic, the partition, the client and the number that
-    /// the content names. It differs if the broker returns another record.
+    /// A hash that the client computes from the record's own content: the topic, the partition, the client and the
+    /// number that the content names. It differs if the broker returns another record.
     pub identity: u32,
 }
 

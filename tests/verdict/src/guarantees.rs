@@ -39,8 +39,8 @@ impl Damage {
         }
     }
 
-    /// Returns true if the damage may explain why a record of the partition `of` is missing. `offset` is the offset of the
-    /// missing record, or -1 if it is unknown.
+    /// Returns true if the damage may explain why a record of the partition `of` is missing. `offset` is the offset of
+    /// the missing record, or -1 if it is unknown.
     pub(crate) fn explains(self, of: u32, offset: i64) -> bool {
         let within = match self {
             Damage::Batch { first, next, .. } => offset < 0 || (first..next).contains(&offset),
@@ -60,8 +60,8 @@ impl Damage {
     }
 }
 
-/// The guarantees of the broker against which [`judge`](crate::judge()) checks a history: the records that may be missing, and the time within
-/// which clients must get responses.
+/// The guarantees of the broker against which [`judge`](crate::judge()) checks a history: the records that may be
+/// missing, and the time within which clients must get responses.
 #[derive(Clone, Copy, Debug)]
 pub struct Options {
     /// The records that a power cut may lose without a violation.
@@ -72,7 +72,8 @@ pub struct Options {
     pub recovered_is_durable: bool,
     /// The damage that a test did to the broker's files before it read all partitions at the end, while no broker ran.
     pub damage: Damage,
-    /// The time after the last fault or start within which every client must complete an operation, in ns; `None` for no limit.
+    /// The time after the last fault or start within which every client must complete an operation, in ns; `None` for
+    /// no limit.
     pub progress_within_ns: Option<u64>,
 }
 

@@ -1,5 +1,5 @@
-//! The history of a run, which the verdict builds in two passes over the clients' recorded requests and responses: the first
-//! collects all sends, deletions and faults, and the second checks every response.
+//! The history of a run, which the verdict builds in two passes over the clients' recorded requests and responses: the
+//! first collects all sends, deletions and faults, and the second checks every response.
 
 use std::collections::HashMap;
 use std::io;
@@ -49,8 +49,8 @@ pub struct History {
     pub found: Vec<Violation>,
     pub counts: HistoryCounts,
     pub progress: HashMap<u16, ClientProgress>,
-    /// The time when the broker was last started or the last other fault ended, in ns on the clock of the run. From then on,
-    /// clients must get responses again.
+    /// The time when the broker was last started or the last other fault ended, in ns on the clock of the run. From
+    /// then on, clients must get responses again.
     pub healed_ns: u64,
     /// The numbers of the broker's processes that ended with a power cut that may lose records, in order.
     cuts: Vec<u16>,
@@ -58,8 +58,8 @@ pub struct History {
     power_cut_from: HashMap<u16, u64>,
 }
 
-/// The operations of one client after the last fault: whether it has tried any, when the first succeeded, and when the last was
-/// recorded. They show whether the client still gets responses.
+/// The operations of one client after the last fault: whether it has tried any, when the first succeeded, and when the
+/// last was recorded. They show whether the client still gets responses.
 #[derive(Default)]
 pub struct ClientProgress {
     pub tried: bool,
@@ -67,12 +67,12 @@ pub struct ClientProgress {
     pub last_ns: u64,
 }
 
-/// The position in one client's recorded events while they are read: its last operation, and the offset that it must read next in
-/// each partition.
+/// The position in one client's recorded events while they are read: its last operation, and the offset that it must
+/// read next in each partition.
 #[derive(Default)]
 struct LedgerCursor {
-    /// The number and the start time of the client's last operation, whose result comes next. Except for sends, a client has one
-    /// operation at a time.
+    /// The number and the start time of the client's last operation, whose result comes next. Except for sends, a
+    /// client has one operation at a time.
     invoked: (u32, u64),
     /// The offset that the consumer must read next, by the number of the partition.
     next: HashMap<u32, i64>,
@@ -81,8 +81,8 @@ struct LedgerCursor {
 }
 
 impl History {
-    /// Reads the requests and responses of all clients twice, and returns the history with the violations that a single response
-    /// shows.
+    /// Reads the requests and responses of all clients twice, and returns the history with the violations that a single
+    /// response shows.
     pub fn read(ledgers: &[Ledger], options: &Options) -> io::Result<History> {
         let mut history = History::default();
         for ledger in ledgers {
@@ -109,26 +109,27 @@ impl History {
         }
     }
 
-    /// Returns the era in which the broker's process with the number `incarnation` ran. Eras are counted by power cuts that may
-    /// lose records: before the first one it is 0.
+    /// Returns the era in which the broker's process with the number `incarnation` ran. Eras are counted by power cuts
+    /// that may lose records: before the first one it is 0.
     pub fn era(&self, incarnation: u16) -> PowerCutEra {
         self.cuts.iter().filter(|cut| **cut < incarnation).count() as PowerCutEra
     }
 
-    /// Returns the last era, the time after all power cuts that may lose records. Its number is the number of these power cuts.
+    /// Returns the last era, the time after all power cuts that may lose records. Its number is the number of these
+    /// power cuts.
     pub fn last_era(&self) -> PowerCutEra {
         self.cuts.len() as PowerCutEra
     }
 
-    /// Returns true if, at `time_ns`, the power cut of the broker's machine had begun. A simulated cut takes a moment, in which
-    /// syncs may succeed although their data is lost. A real machine without power would send no response, so those responses are
-    /// ignored.
+    /// Returns true if, at `time_ns`, the power cut of the broker's machine had begun. A simulated cut takes a moment,
+    /// in which syncs may succeed although their data is lost. A real machine without power would send no response, so
+    /// those responses are ignored.
     fn is_without_power(&self, incarnation: u16, time_ns: u64) -> bool {
         self.power_cut_from.get(&incarnation).is_some_and(|from| time_ns >= *from)
     }
 
-    /// Notes in the history what the second pass needs from this event: a send or its result, a deletion of records or of a
-    /// topic, a power cut, or the end of a fault. Also counts events and faults.
+    /// Notes in the history what the second pass needs from this event: a send or its result, a deletion of records or
+    /// of a topic, a power cut, or the end of a fault. Also counts events and faults.
     fn first_pass(&mut self, event: &Event, entries: &[Entry], reading: &mut LedgerCursor, options: &Options) {
         self.counts.events += 1;
         let noted = match (event.kind, event.phase) {
@@ -163,7 +164,8 @@ impl History {
     }
 
     fn note_deletion(&mut self, event: &Event, reading: &LedgerCursor) {
-        // The power cuts are not all known yet, so the field holds the incarnation until [`History::note_deleted`] sets the era.
+        // The power cuts are not all known yet, so the field holds the incarnation until [`History::note_deleted`] sets
+        // the era.
         let era = event.incarnation;
         let observed =
             ReportedOffset { invoked_ns: reading.invoked.1, answered_ns: event.time_ns, era, offset: event.offset };
@@ -202,8 +204,8 @@ impl History {
         }
     }
 
-    /// Removes the deletions of records that a broker confirmed after its power cut had begun. Stores in the others their era,
-    /// the number of earlier power cuts that may lose records.
+    /// Removes the deletions of records that a broker confirmed after its power cut had begun. Stores in the others
+    /// their era, the number of earlier power cuts that may lose records.
     fn note_deleted(&mut self) {
         let mut logs = std::mem::take(&mut self.logs);
         for log in logs.values_mut() {
@@ -213,8 +215,8 @@ impl History {
         self.logs = logs;
     }
 
-    /// Checks the records in this event's response against the records that clients sent, which the first pass has collected.
-    /// Notes the offsets and epochs in other responses for the later checks.
+    /// Checks the records in this event's response against the records that clients sent, which the first pass has
+    /// collected. Notes the offsets and epochs in other responses for the later checks.
     fn second_pass(&mut self, event: &Event, entries: &[Entry], reading: &mut LedgerCursor, options: &Options) {
         self.note_progress(event);
         if event.phase == Phase::Invoke {
@@ -309,8 +311,8 @@ impl History {
         entries.iter().for_each(|entry| self.note_record(partition, entry, era, SEEN));
     }
 
-    /// Checks that the broker serves no record that was deleted before the request, which was sent at `asked_ns`. A power cut
-    /// that loses records may lose a deletion too.
+    /// Checks that the broker serves no record that was deleted before the request, which was sent at `asked_ns`. A
+    /// power cut that loses records may lose a deletion too.
     fn check_deleted(&mut self, event: &Event, entries: &[Entry], asked_ns: u64) {
         let era = if event.kind == Kind::FinalRead { self.last_era() } else { self.era(event.incarnation) };
         let deleted =
@@ -335,8 +337,8 @@ impl History {
         }
     }
 
-    /// Checks that each of these records, which a consumer of committed records got, belongs to no transaction, or to one that the
-    /// client had asked to commit before.
+    /// Checks that each of these records, which a consumer of committed records got, belongs to no transaction, or to
+    /// one that the client had asked to commit before.
     fn check_committed(&mut self, event: &Event, entries: &[Entry]) {
         for entry in entries {
             let batch = self.sends.find(entry.value).map(|sent| self.sends.batch_of(sent));
@@ -362,8 +364,9 @@ impl History {
         entries.iter().for_each(|entry| self.note_record(event.partition, entry, era, COMMITTED));
     }
 
-    /// Stores that a client has read a record in `era`, a period between two power cuts. `how` is a bit of `KnownRecord::how`: read by a
-    /// consumer, or there at the end of the run. Reports a violation if the record differs from the one that was sent.
+    /// Stores that a client has read a record in `era`, a period between two power cuts. `how` is a bit of
+    /// `KnownRecord::how`: read by a consumer, or there at the end of the run. Reports a violation if the record
+    /// differs from the one that was sent.
     fn note_record(&mut self, partition: u32, entry: &Entry, era: PowerCutEra, how: u8) {
         if entry.value == MARKER {
             return self.logs.entry(partition).or_default().note(entry.offset, MARKER, era, how);

@@ -1,4 +1,5 @@
-//! Ledgers: append-only files in which clients record their requests and responses as events, with a writer and a reader.
+//! Ledgers: append-only files in which clients record their requests and responses as events, with a writer and a
+//! reader.
 
 use std::fs::File;
 use std::io::{self, BufReader, Cursor, ErrorKind, Read, Write};
@@ -6,11 +7,11 @@ use std::path::{Path, PathBuf};
 
 use crate::event::{ENTRY_LEN, EVENT_LEN, Entry, Event};
 
-/// The maximum plausible number of entries after an event. A larger number comes from an event that was only partly written.
+/// The maximum plausible number of entries after an event. A larger number comes from an event that was only partly
+/// written.
 const ENTRIES_MAX: usize = 1 << 24;
 
-/// Writes a ledger. Events are buffered, and reach the file at
-/// [`LedgerWriter::sync`] or when the writer is dropped.
+/// Writes a ledger. Events are buffered, and reach the file at [`LedgerWriter::sync`] or when the writer is dropped.
 pub struct LedgerWriter {
     file: File,
     buffer: Vec<u8>,
@@ -22,7 +23,8 @@ impl LedgerWriter {
         Ok(LedgerWriter { file: File::create(path)?, buffer: Vec::new() })
     }
 
-    /// Appends an event to the client's file, with an entry for each record. `event.count` must be the number of entries.
+    /// Appends an event to the client's file, with an entry for each record. `event.count` must be the number of
+    /// entries.
     pub fn write(&mut self, event: &Event, entries: &[Entry]) -> io::Result<()> {
         encode(&mut self.buffer, event, entries);
         if self.buffer.len() >= 1 << 16 { self.flush() } else { Ok(()) }
@@ -43,8 +45,8 @@ impl LedgerWriter {
 
 impl Drop for LedgerWriter {
     fn drop(&mut self) {
-        // Errors are ignored, because the owner may be panicking. A ledger that ends too early can hide a violation but never
-        // cause a false one.
+        // Errors are ignored, because the owner may be panicking. A ledger that ends too early can hide a violation but
+        // never cause a false one.
         let _ = self.flush();
     }
 }
@@ -82,8 +84,7 @@ impl Ledger {
     }
 }
 
-/// Reads a ledger from its start. An event that is only partly written counts as the
-/// end.
+/// Reads a ledger from its start. An event that is only partly written counts as the end.
 pub struct LedgerReader<'a> {
     input: Box<dyn Read + 'a>,
     entries: Vec<Entry>,

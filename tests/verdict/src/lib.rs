@@ -1,14 +1,15 @@
-//! A checker of histories. Clients record their requests and the responses, and [`judge`] decides whether one Kafka log for each
-//! partition explains all of them.
+//! A checker of histories. Clients record their requests and the responses, and [`judge`] decides whether one Kafka log
+//! for each partition explains all of them.
 //!
 //! - [`event`] is the format of the records, [`Ledger`] a file of them, and [`LedgerWriter`] writes one.
-//! - [`judge`] reads the ledgers twice, and keeps arrays indexed by offset and by value. Time and memory are linear in the size
-//!   of the history. No search for a valid order is needed, because the offsets define it.
-//! - A result that a client cannot know (a time-out, a lost connection, an ambiguous code) is [`Phase::Info`]: the record may be
-//!   stored or not. Only [`Phase::Fail`] guarantees that it is not.
-//! - The records of a transaction belong together, and so do the offsets that a group commits with it. Consumers of committed records
-//!   see all of a transaction or nothing, and only after its client has asked to commit it. So no transactions can have read from each
-//!   other in a circle (G1c), and the order of commits explains what each has read.
+//! - [`judge`] reads the ledgers twice, and keeps arrays indexed by offset and by value. Time and memory are linear in
+//!   the size of the history. No search for a valid order is needed, because the offsets define it.
+//! - A result that a client cannot know (a time-out, a lost connection, an ambiguous code) is [`Phase::Info`]: the
+//!   record may be stored or not. Only [`Phase::Fail`] guarantees that it is not.
+//! - The records of a transaction belong together, and so do the offsets that a group commits with it. Consumers of
+//!   committed records see all of a transaction or nothing, and only after its client has asked to commit it. So no
+//!   transactions can have read from each other in a circle (G1c), and the order of commits explains what each has
+//!   read.
 //!
 //! This crate uses no code of the broker, because a bug in shared code would stay hidden.
 #![allow(

@@ -1,5 +1,6 @@
-//! The command `verdict [--page-cache] [--retention] LEDGER...` checks the files in which clients recorded their requests and
-//! responses. The exit code is 0 for a valid history, 1 for an invalid one, and 2 if a file cannot be read.
+//! The command `verdict [--page-cache] [--retention] LEDGER...` checks the files in which clients recorded their
+//! requests and responses. The exit code is 0 for a valid history, 1 for an invalid one, and 2 if a file cannot be
+//! read.
 #![allow(clippy::print_stdout, clippy::print_stderr, reason = "this program prints its result")]
 
 use std::path::PathBuf;

@@ -1,9 +1,10 @@
-//! The known facts about one partition: its records by offset, the periods between power cuts in which clients knew of them, and
-//! the offsets that the broker reported.
+//! The known facts about one partition: its records by offset, the periods between power cuts in which clients knew of
+//! them, and the offsets that the broker reported.
 
 use std::collections::HashMap;
 
-/// The number of a period between two power cuts that may lose unsynced records. Without such cuts, everything happens in era 0.
+/// The number of a period between two power cuts that may lose unsynced records. Without such cuts, everything happens
+/// in era 0.
 pub type PowerCutEra = u16;
 
 /// A bit of [`KnownRecord::how`]: the broker acknowledged the record.
@@ -15,14 +16,15 @@ pub const FINAL: u8 = 4;
 /// A bit of [`KnownRecord::how`]: at the end of the run, consumers of committed records got the record.
 pub const COMMITTED: u8 = 8;
 
-/// The first offset whose records are kept in a map instead of an array. Only a wrong offset can be so large, and the array would
-/// then need too much memory.
+/// The first offset whose records are kept in a map instead of an array. Only a wrong offset can be so large, and the
+/// array would then need too much memory.
 const DENSE_MAX: i64 = 1 << 28;
-/// The maximum distance by which an offset may extend the array of records. Records at offsets beyond it are kept in the map too.
+/// The maximum distance by which an offset may extend the array of records. Records at offsets beyond it are kept in
+/// the map too.
 const DENSE_JUMP_MAX: usize = 1 << 22;
 
-/// A record that was known at one offset, the first and the last period between power cuts in which it was known there, and
-/// whether it was acknowledged or read (`how`).
+/// A record that was known at one offset, the first and the last period between power cuts in which it was known there,
+/// and whether it was acknowledged or read (`how`).
 #[derive(Clone, Copy, Debug)]
 pub struct KnownRecord {
     pub value: u64,
@@ -31,8 +33,8 @@ pub struct KnownRecord {
     pub how: u8,
 }
 
-/// An offset or epoch that the broker reported to a client, with the times of the request and the response, and the number of
-/// earlier power cuts that may lose records (`era`).
+/// An offset or epoch that the broker reported to a client, with the times of the request and the response, and the
+/// number of earlier power cuts that may lose records (`era`).
 #[derive(Clone, Copy, Debug)]
 pub struct ReportedOffset {
     pub invoked_ns: u64,
@@ -70,15 +72,15 @@ pub struct PartitionFacts {
     pub end_bounds: Vec<ReportedOffset>,
     /// The log start offsets that clients learned from ListOffsets and DeleteRecords.
     pub starts: Vec<ReportedOffset>,
-    /// The largest offset below which a client wanted to delete records with DeleteRecords, whether or not that succeeded;
-    /// `i64::MAX` for a deletion of all records.
+    /// The largest offset below which a client wanted to delete records with DeleteRecords, whether or not that
+    /// succeeded; `i64::MAX` for a deletion of all records.
     pub start_asked: i64,
     /// The successful DeleteRecords requests, with the offset below which each deleted all records.
     pub deleted: Vec<ReportedOffset>,
     pub epochs: Vec<ReportedOffset>,
     pub lookups: Vec<TimestampLookup>,
-    /// The log start offset and the log end offset that a client found at the end of the run; `None` if no client read the whole
-    /// partition then.
+    /// The log start offset and the log end offset that a client found at the end of the run; `None` if no client read
+    /// the whole partition then.
     pub final_range: Option<(i64, i64)>,
     /// The last stable offset at the end of the run; `None` if no client read the committed records then.
     pub final_stable: Option<i64>,
@@ -88,8 +90,8 @@ pub struct PartitionFacts {
 }
 
 impl PartitionFacts {
-    /// Stores that the record with the identity `value` was known at `offset` in `era`, a period between two power cuts. The bits
-    /// of `how` say whether it was acknowledged, read, or there at the end of the run.
+    /// Stores that the record with the identity `value` was known at `offset` in `era`, a period between two power
+    /// cuts. The bits of `how` say whether it was acknowledged, read, or there at the end of the run.
     pub fn note(&mut self, offset: i64, value: u64, era: PowerCutEra, how: u8) {
         let item = KnownRecord { value, first: era, last: era, how };
         let far = offset >= DENSE_MAX || offset as usize > self.dense.len() + DENSE_JUMP_MAX;
@@ -111,27 +113,28 @@ impl PartitionFacts {
         }
     }
 
-    /// Returns all records that clients have known at `offset` at any time of the run. Several are allowed if a power cut lost
-    /// the earlier one.
+    /// Returns all records that clients have known at `offset` at any time of the run. Several are allowed if a power
+    /// cut lost the earlier one.
     pub fn at(&self, offset: i64) -> impl Iterator<Item = &KnownRecord> {
         let dense = usize::try_from(offset).ok().and_then(|at| self.dense.get(at)).and_then(Option::as_ref);
         dense.into_iter().chain(self.sparse.get(&offset).into_iter().flatten())
     }
 
-    /// Returns what is known about the record with the identity `value` at `offset`; `None` if no client has known it there.
+    /// Returns what is known about the record with the identity `value` at `offset`; `None` if no client has known it
+    /// there.
     pub fn find(&self, offset: i64, value: u64) -> Option<&KnownRecord> {
         self.at(offset).find(|item| item.value == value)
     }
 
-    /// Returns all known records with their offsets: first the records in `dense` in the order of their offsets, then those in
-    /// `sparse` in any order.
+    /// Returns all known records with their offsets: first the records in `dense` in the order of their offsets, then
+    /// those in `sparse` in any order.
     pub fn items(&self) -> impl Iterator<Item = (i64, &KnownRecord)> {
         let dense = self.dense.iter().enumerate().filter_map(|(at, item)| Some((at as i64, item.as_ref()?)));
         dense.chain(self.sparse.iter().flat_map(|(offset, items)| items.iter().map(|item| (*offset, item))))
     }
 
-    /// Returns the offsets that `sparse` contains: those at which clients have found several records, and those that are too far
-    /// away for the array `dense`.
+    /// Returns the offsets that `sparse` contains: those at which clients have found several records, and those that
+    /// are too far away for the array `dense`.
     pub fn contested_offsets(&self) -> impl Iterator<Item = i64> {
         self.sparse.keys().copied()
     }

@@ -1,13 +1,13 @@
-//! The records that clients have sent, with their results and offsets. The verdict collects them in its first pass over the
-//! recorded requests and responses.
+//! The records that clients have sent, with their results and offsets. The verdict collects them in its first pass over
+//! the recorded requests and responses.
 
 use std::collections::HashMap;
 
 use crate::event::{Event, Phase, client_of, counter_of, flags, value_of};
 use crate::{Entry, Violation, ViolationClass};
 
-/// The maximum difference between the numbers of two successive records of a client. A larger one means that the client's file
-/// with its requests is corrupt.
+/// The maximum difference between the numbers of two successive records of a client. A larger one means that the
+/// client's file with its requests is corrupt.
 const COUNTER_JUMP_MAX: u64 = 1 << 20;
 
 /// A batch that a client sent, with the result as the client knows it.
@@ -29,8 +29,8 @@ pub struct SentBatch {
     pub transaction: Option<u32>,
 }
 
-/// A record that a client sent: its batch, the fingerprint by which a changed record is recognized, and the offset at which it
-/// was found.
+/// A record that a client sent: its batch, the fingerprint by which a changed record is recognized, and the offset at
+/// which it was found.
 pub struct SentRecord {
     pub batch: u32,
     pub checksum: u32,
@@ -40,13 +40,14 @@ pub struct SentRecord {
     pub offset: i64,
 }
 
-/// All records that clients have sent, with their batches. A record is found by its value, the identity that its client gave it.
+/// All records that clients have sent, with their batches. A record is found by its value, the identity that its client
+/// gave it.
 #[derive(Default)]
 pub struct SentRecords {
     pub batches: Vec<SentBatch>,
     clients: HashMap<u16, Vec<Option<SentRecord>>>,
-    /// All offsets of the records that were found at more than one offset. The key is the record's `value`, the number that
-    /// identifies it.
+    /// All offsets of the records that were found at more than one offset. The key is the record's `value`, the number
+    /// that identifies it.
     pub elsewhere: HashMap<u64, Vec<i64>>,
 }
 
@@ -63,8 +64,8 @@ impl SentRecords {
         self.batches.iter().map(|batch| batch.count as usize).sum()
     }
 
-    /// Stores the records that a client begins to send, which `entries` describes, as a part of `transaction`. Returns a violation if
-    /// one of them was already sent, because that is a bug of the test's clients.
+    /// Stores the records that a client begins to send, which `entries` describes, as a part of `transaction`. Returns
+    /// a violation if one of them was already sent, because that is a bug of the test's clients.
     pub fn invoke(&mut self, event: &Event, entries: &[Entry], transaction: Option<u32>) -> Result<(), Violation> {
         let batch = u32::try_from(self.batches.len()).expect("fewer than 2^32 batches");
         let records = self.clients.entry(client_of(event.value)).or_default();
@@ -118,8 +119,8 @@ impl SentRecords {
         Ok(())
     }
 
-    /// Stores that the record with the identity `value` was found at `offset`. If it was found elsewhere before, both offsets are
-    /// kept, because a record may have only one.
+    /// Stores that the record with the identity `value` was found at `offset`. If it was found elsewhere before, both
+    /// offsets are kept, because a record may have only one.
     pub fn place(&mut self, value: u64, offset: i64) {
         let record = self.clients.get_mut(&client_of(value)).and_then(|all| all.get_mut(counter_of(value) as usize));
         let Some(Some(sent)) = record else { return };

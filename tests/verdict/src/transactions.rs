@@ -1,5 +1,5 @@
-//! The transactions that clients have begun, with their results and the records that they have processed. The verdict collects them
-//! in its first pass over the recorded requests and responses.
+//! The transactions that clients have begun, with their results and the records that they have processed. The verdict
+//! collects them in its first pass over the recorded requests and responses.
 
 use crate::event::{Event, Kind, Phase};
 
@@ -14,7 +14,8 @@ pub enum TransactionOutcome {
     Committed,
 }
 
-/// The records of one partition that a transaction has processed for a group: those from the offset `from` on, before `to`.
+/// The records of one partition that a transaction has processed for a group: those from the offset `from` on, before
+/// `to`.
 #[derive(Clone, Copy, Debug)]
 pub struct ProcessedRange {
     pub group: u64,

@@ -1,5 +1,5 @@
-//! Explains a violation that the verdict has found, by listing the clients' requests and responses that concern the record or the
-//! offsets near it.
+//! Explains a violation that the verdict has found, by listing the clients' requests and responses that concern the
+//! record or the offsets near it.
 
 use std::fmt::Write as _;
 use std::io;
@@ -7,14 +7,15 @@ use std::io;
 use crate::event::{Entry, Event, Kind, Phase};
 use crate::{Ledger, Violation};
 
-/// The maximum distance between the offset of a violation and the offsets of the events that the verdict prints to explain it.
+/// The maximum distance between the offset of a violation and the offsets of the events that the verdict prints to
+/// explain it.
 const REACH: i64 = 3;
-/// The maximum number of events that the verdict prints to explain a violation, one a line. Later ones hardly add anything,
-/// because many readers see the same offset.
+/// The maximum number of events that the verdict prints to explain a violation, one a line. Later ones hardly add
+/// anything, because many readers see the same offset.
 const LINES_MAX: usize = 60;
 
-/// Returns a text with the events, in order of time, that concern the record of the violation or an offset at most [`REACH`] away
-/// from it. Kills, power cuts and starts are included.
+/// Returns a text with the events, in order of time, that concern the record of the violation or an offset at most
+/// [`REACH`] away from it. Kills, power cuts and starts are included.
 pub fn around(ledgers: &[Ledger], violation: &Violation) -> io::Result<String> {
     let mut lines: Vec<(u64, String)> = Vec::new();
     for ledger in ledgers {

@@ -1,5 +1,5 @@
-//! Tests with one invalid history for each kind of violation. The checker must report that kind, and must accept the corrected
-//! history.
+//! Tests with one invalid history for each kind of violation. The checker must report that kind, and must accept the
+//! corrected history.
 #![allow(clippy::disallowed_methods, clippy::print_stdout, reason = "tests use clocks directly and print figures")]
 
 #[allow(dead_code, reason = "each test binary uses a part of the module")]
@@ -8,8 +8,8 @@ mod histories;
 use histories::{HistoryBuilder, P, Q, entry, run, v};
 use verdict::{Damage, Durability, Event, Kind, MARKER, Options, Phase, ViolationClass, flags};
 
-/// A test case: the violation, the options to check with, and a function that makes the history, either invalid (`true`) or
-/// corrected.
+/// A test case: the violation, the options to check with, and a function that makes the history, either invalid
+/// (`true`) or corrected.
 type Case = (ViolationClass, Options, fn(&mut HistoryBuilder, bool));
 
 const STRICT: Options = Options {
@@ -494,8 +494,8 @@ fn a_record_sent_again_after_a_power_cut_may_get_another_offset() {
     history.sending(1, P, 5, 0, 1);
     history.send(2, P, 0, 1, 0);
     history.poll(3, P, 0, run(0, &[v(2, 0), v(1, 0)]));
-    // The cut loses both records. The first one had no acknowledgement, so its producer sends it again, after another record that
-    // now has its old offset.
+    // The cut loses both records. The first one had no acknowledgement, so its producer sends it again, after another
+    // record that now has its old offset.
     history.crash(Kind::PowerCut);
     history.send(2, P, 1, 1, 0);
     history.sent(1, P, Phase::Ok, 0, 1);

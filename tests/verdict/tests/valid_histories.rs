@@ -1,5 +1,5 @@
-//! Tests that the checker finds no violation in random valid histories, which a model of a correct broker creates, and that it
-//! checks a million records quickly.
+//! Tests that the checker finds no violation in random valid histories, which a model of a correct broker creates, and
+//! that it checks a million records quickly.
 #![allow(clippy::disallowed_methods, clippy::print_stdout, reason = "tests use clocks directly and print figures")]
 
 #[allow(dead_code, reason = "each test binary uses a part of the module")]
@@ -26,8 +26,8 @@ impl Random {
     }
 }
 
-/// A model of a correct broker with two partitions, its clients, and kills and power cuts. It creates random histories without a
-/// violation.
+/// A model of a correct broker with two partitions, its clients, and kills and power cuts. It creates random histories
+/// without a violation.
 #[derive(Default)]
 struct BrokerModel {
     history: HistoryBuilder,
@@ -131,7 +131,8 @@ fn ten_thousand_valid_histories_are_accepted() {
     }
 }
 
-/// A model of a correct broker whose clients process the records of partition 0 in transactions, and write to the partitions 1 and 2.
+/// A model of a correct broker whose clients process the records of partition 0 in transactions, and write to the
+/// partitions 1 and 2.
 struct TransactionModel {
     history: HistoryBuilder,
     /// The values in the partitions 1 and 2, with [`MARKER`] for a marker.

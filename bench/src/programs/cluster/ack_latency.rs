@@ -29,8 +29,8 @@ pub fn measure(nodes: &Nodes, rounds: usize) -> Result<Figures> {
     Ok(percentiles("acks=all, 1,000 records/s", counted.concat()))
 }
 
-/// Sends 1,000 records per second for `seconds` seconds, each in its own request. Returns the time in nanoseconds from the moment at
-/// which each record was due until its acknowledgement.
+/// Sends 1,000 records per second for `seconds` seconds, each in its own request. Returns the time in nanoseconds from
+/// the moment at which each record was due until its acknowledgement.
 pub fn latencies(leader: &MeasuredServer, topic: &str, seconds: u64) -> Result<Vec<u64>> {
     let total = PER_SECOND * seconds;
     let frame = request(topic, &batch(&random(VALUE_BYTES), VALUE_BYTES), -1, OLDEST);

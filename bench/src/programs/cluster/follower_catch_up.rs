@@ -12,8 +12,8 @@ use super::results::{Figures, percentiles};
 use crate::load::workload::{BULK, Workload};
 use crate::load::{producer, setup_requests};
 
-/// Stops node 3, writes `gigabytes` to a partition that it has a replica of, and starts the node again. Returns the time until the
-/// replica is in sync, and the latencies of records in another partition meanwhile.
+/// Stops node 3, writes `gigabytes` to a partition that it has a replica of, and starts the node again. Returns the
+/// time until the replica is in sync, and the latencies of records in another partition meanwhile.
 pub fn measure(nodes: &mut Nodes, gigabytes: u64) -> Result<Figures> {
     const MISSED: &str = "missed";
     const LIVE: &str = "live";

@@ -1,4 +1,5 @@
-//! Measures how soon the cluster goes on after a change: a node that starts, a dead controller, and topics with many partitions.
+//! Measures how soon the cluster goes on after a change: a node that starts, a dead controller, and topics with many
+//! partitions.
 
 use std::thread::sleep;
 use std::time::{Duration, Instant};
@@ -22,8 +23,8 @@ const IDLE: Duration = Duration::from_secs(10);
 /// The number of partitions that the nodes create and delete.
 const PARTITIONS: usize = 10_000;
 
-/// Ends a node without the active controller `faults` times in each way. Returns the percentiles of the time from the start of its
-/// process until the node is in service again.
+/// Ends a node without the active controller `faults` times in each way. Returns the percentiles of the time from the
+/// start of its process until the node is in service again.
 pub fn starts(nodes: &mut Nodes, faults: usize) -> Result<Figures> {
     let mut figures = Vec::new();
     for (fault, name) in [(Fault::Stop, "start after a stop"), (Fault::Kill, "start after kill -9")] {
@@ -41,7 +42,8 @@ pub fn starts(nodes: &mut Nodes, faults: usize) -> Result<Figures> {
     Ok(figures)
 }
 
-/// Kills the node with the active controller `faults` times. Returns the percentiles of the time until the others create a topic.
+/// Kills the node with the active controller `faults` times. Returns the percentiles of the time until the others
+/// create a topic.
 pub fn controllers(nodes: &mut Nodes, faults: usize) -> Result<Figures> {
     let mut times_ns = Vec::new();
     for round in 0..faults {
@@ -59,8 +61,8 @@ pub fn controllers(nodes: &mut Nodes, faults: usize) -> Result<Figures> {
     Ok(percentiles("kill -9 of the active controller until the next topic", times_ns))
 }
 
-/// Creates and deletes many partitions with one replica, and returns the times until all nodes have done so. The memory and the CPU time
-/// of the idle nodes are measured in between.
+/// Creates and deletes many partitions with one replica, and returns the times until all nodes have done so. The memory
+/// and the CPU time of the idle nodes are measured in between.
 pub fn partitions(nodes: &Nodes) -> Result<Figures> {
     let mut figures = vec![("three idle nodes".to_owned(), "CPU ms/s", idle_cpu(nodes)?)];
     let empty = resident_mb(nodes)?;
@@ -87,7 +89,8 @@ pub fn partitions(nodes: &Nodes) -> Result<Figures> {
     Ok(figures)
 }
 
-/// Creates a topic with one replica of each partition. Returns whether it exists now; the node at `address` may have no controller yet.
+/// Creates a topic with one replica of each partition. Returns whether it exists now; the node at `address` may have no
+/// controller yet.
 pub fn create(address: &str, topic: &str, partitions: i32) -> Result<bool> {
     let creatable = CreatableTopic::default()
         .with_name(topic_name(topic))

@@ -32,8 +32,8 @@ const LOOK_AGAIN: Duration = Duration::from_millis(10);
 pub struct Nodes(Vec<Broker>);
 
 impl Nodes {
-    /// Starts three nodes of Ottla, or of the Apache Kafka in the directory `kafka`, and waits until each of them is a controller
-    /// too. `settings` (`KEY=VALUE`) change their defaults.
+    /// Starts three nodes of Ottla, or of the Apache Kafka in the directory `kafka`, and waits until each of them is a
+    /// controller too. `settings` (`KEY=VALUE`) change their defaults.
     pub fn start(setup: &Setup, kafka: Option<&Path>, settings: &[&str]) -> Result<Nodes> {
         let settings = [&SETTINGS[..], settings].concat();
         let nodes = match kafka {
@@ -87,7 +87,8 @@ impl Nodes {
         self.0.iter().map(|node| node.bootstrap().to_owned()).collect()
     }
 
-    /// Creates a topic whose partitions all have the same `replicas`. The first of them leads when the function returns.
+    /// Creates a topic whose partitions all have the same `replicas`. The first of them leads when the function
+    /// returns.
     pub fn create(&self, topic: &str, partitions: i32, replicas: &[i32]) -> Result<()> {
         let broker_ids: Vec<BrokerId> = replicas.iter().map(|&id| BrokerId(id)).collect();
         let assignment = |index| {
@@ -192,8 +193,8 @@ pub fn partitions(address: &str, topic: &str) -> Result<Vec<MetadataResponsePart
     Ok(response.topics.pop().context("the response has no topic")?.partitions)
 }
 
-/// Returns the address of the node that leads a partition, as the first node of `addresses` that answers knows it; `None` if nobody
-/// leads.
+/// Returns the address of the node that leads a partition, as the first node of `addresses` that answers knows it;
+/// `None` if nobody leads.
 pub fn leader_of(addresses: &[String], topic: &str, partition: i32) -> Option<String> {
     let named = MetadataRequestTopic::default().with_name(Some(topic_name(topic)));
     let request = MetadataRequest::default().with_topics(Some(vec![named])).with_allow_auto_topic_creation(false);

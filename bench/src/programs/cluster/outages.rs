@@ -19,7 +19,8 @@ use crate::servers::broker_process::{Broker, PATIENCE};
 const PARTITIONS: i32 = 10;
 /// The time between two writes to a partition.
 const PACE: Duration = Duration::from_millis(5);
-/// The time after which a writer tries again. Clients wait for 100 ms by default, which would hide the difference of servers.
+/// The time after which a writer tries again. Clients wait for 100 ms by default, which would hide the difference of
+/// servers.
 pub const RETRY: Duration = Duration::from_millis(5);
 
 /// The way in which a node ends.
@@ -51,9 +52,9 @@ pub struct AcknowledgedWrite {
     errors: usize,
 }
 
-/// Ends a node `faults` times. Every second time it is the one with the active controller, after whose death the others need a new
-/// controller first. Returns the percentiles of the longest time that a write to each of the node's partitions took, retries included.
-/// `name` is the name of the measurement.
+/// Ends a node `faults` times. Every second time it is the one with the active controller, after whose death the others
+/// need a new controller first. Returns the percentiles of the longest time that a write to each of the node's
+/// partitions took, retries included. `name` is the name of the measurement.
 pub fn measure(nodes: &mut Nodes, fault: Fault, name: &str, faults: usize) -> Result<Figures> {
     let topics: Vec<String> = (1..=3).map(|id| format!("led-by-{id}-{}", fault as u8)).collect();
     for (topic, replicas) in topics.iter().zip([[1, 2, 3], [2, 3, 1], [3, 1, 2]]) {
@@ -80,8 +81,8 @@ pub fn measure(nodes: &mut Nodes, fault: Fault, name: &str, faults: usize) -> Re
     Ok(figures)
 }
 
-/// Ends the node with this id while writers use all partitions of `topic`, which the node leads. Returns the writes that were
-/// acknowledged after that, up to one of each partition that began without the node.
+/// Ends the node with this id while writers use all partitions of `topic`, which the node leads. Returns the writes
+/// that were acknowledged after that, up to one of each partition that began without the node.
 fn during(nodes: &mut Nodes, fault: Fault, id: i32, topic: &str) -> Result<Vec<AcknowledgedWrite>> {
     let (addresses, is_over) = (nodes.addresses(), AtomicBool::new(false));
     let (sender, writes) = channel();
@@ -140,8 +141,8 @@ pub fn write(
     }
 }
 
-/// Writes one record over the connection `leader`, which is opened if there is none. Returns the error of the response, or `None` if
-/// there was no response.
+/// Writes one record over the connection `leader`, which is opened if there is none. Returns the error of the response,
+/// or `None` if there was no response.
 pub fn attempt(
     addresses: &[String],
     topic: &str,

@@ -1,5 +1,5 @@
-//! Measures the CPU time of the nodes while a producer with `acks=all` writes as fast as possible, beside that of the same leader
-//! without followers.
+//! Measures the CPU time of the nodes while a producer with `acks=all` writes as fast as possible, beside that of the
+//! same leader without followers.
 
 use anyhow::Result;
 

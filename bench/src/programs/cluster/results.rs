@@ -47,8 +47,8 @@ impl Results {
     }
 }
 
-/// Returns the percentiles and the maximum of `times_ns` in milliseconds, for the measurement called `name`. Leaves out percentiles that
-/// need more times than there are.
+/// Returns the percentiles and the maximum of `times_ns` in milliseconds, for the measurement called `name`. Leaves out
+/// percentiles that need more times than there are.
 pub fn percentiles(name: &str, mut times_ns: Vec<u64>) -> Figures {
     times_ns.sort_unstable();
     let times = RunResult { latencies_ns: times_ns, ..RunResult::default() };

@@ -10,8 +10,8 @@ const RECORD_BYTES: usize = 16 << 10;
 /// The number of TLS records that are encrypted, 256 MiB.
 const RECORDS: usize = 1 << 14;
 
-/// Encrypts TLS records with AES-256-GCM, the cipher of all measured connections, in a loop. Returns the CPU time in seconds per
-/// 10^9 bytes. Decryption takes the same time.
+/// Encrypts TLS records with AES-256-GCM, the cipher of all measured connections, in a loop. Returns the CPU time in
+/// seconds per 10^9 bytes. Decryption takes the same time.
 pub fn seconds_per_gigabyte() -> Result<f64> {
     let key = UnboundKey::new(&AES_256_GCM, &[7; 32]).map_err(|_| anyhow!("the key is refused"))?;
     let (key, mut record) = (LessSafeKey::new(key), vec![1; RECORD_BYTES]);

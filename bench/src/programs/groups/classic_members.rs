@@ -1,5 +1,5 @@
-//! The members of a classic consumer group, for measurements. Each has a connection; one thread sends a request for every member,
-//! then reads all responses.
+//! The members of a classic consumer group, for measurements. Each has a connection; one thread sends a request for
+//! every member, then reads all responses.
 
 use std::time::{Duration, Instant};
 
@@ -38,7 +38,8 @@ pub fn find_coordinator(connection: &mut Connection, group: &str) {
     }
 }
 
-/// Returns whether the coordinator has loaded the state of `group`: only then does it report that a member does not exist.
+/// Returns whether the coordinator has loaded the state of `group`: only then does it report that a member does not
+/// exist.
 fn is_coordinator_loaded(connection: &mut Connection, group: &str) -> bool {
     let request = HeartbeatRequest::default()
         .with_group_id(GroupId(text(group)))
@@ -63,7 +64,8 @@ pub struct ClassicMembers {
 }
 
 impl ClassicMembers {
-    /// Creates a classic group with `count` members that subscribe to `topic`, and waits until they have their assignments.
+    /// Creates a classic group with `count` members that subscribe to `topic`, and waits until they have their
+    /// assignments.
     pub fn join(target: &MeasuredServer, group: &str, topic: &str, count: usize, partitions: i32) -> ClassicMembers {
         let mut members = ClassicMembers::begin_to_join(target, group, topic, count, partitions);
         members.finish_rebalance();
@@ -101,8 +103,8 @@ impl ClassicMembers {
         members
     }
 
-    /// Runs `rounds` rebalances and returns their durations, each from the leader's JoinGroup until the last member has its
-    /// assignment.
+    /// Runs `rounds` rebalances and returns their durations, each from the leader's JoinGroup until the last member has
+    /// its assignment.
     pub fn rebalance(&mut self, rounds: usize) -> Vec<Duration> {
         (0..rounds).map(|_| self.rebalance_once()).collect()
     }
@@ -154,9 +156,9 @@ impl ClassicMembers {
         begin.elapsed()
     }
 
-    /// Sends a JoinGroup request for every member. The first member was the leader of the previous generation, so its request
-    /// begins the rebalance. The other members follow when a heartbeat has told them of the rebalance, because a broker with many
-    /// threads might otherwise handle their requests first.
+    /// Sends a JoinGroup request for every member. The first member was the leader of the previous generation, so its
+    /// request begins the rebalance. The other members follow when a heartbeat has told them of the rebalance, because
+    /// a broker with many threads might otherwise handle their requests first.
     fn begin_rebalance(&mut self) {
         let requests: Vec<_> = self.members.iter().map(|member| framed(JOIN, 1, &self.request(member))).collect();
         self.members[0].connection.send(&requests[0]).expect("the request cannot be sent");
@@ -166,7 +168,8 @@ impl ClassicMembers {
         }
     }
 
-    /// Completes a rebalance: receives the JoinGroup responses, and gets the assignment of every member with a SyncGroup request.
+    /// Completes a rebalance: receives the JoinGroup responses, and gets the assignment of every member with a
+    /// SyncGroup request.
     fn finish_rebalance(&mut self) {
         let joined: Vec<JoinGroupResponse> = self.members.iter_mut().map(receive_join_response).collect();
         self.generation = joined[0].generation_id;
@@ -192,8 +195,8 @@ impl ClassicMembers {
         self.members.swap(0, leader);
     }
 
-    /// Sends heartbeats of the second member until the broker reports that a rebalance is in progress. Returns at once for a new
-    /// group.
+    /// Sends heartbeats of the second member until the broker reports that a rebalance is in progress. Returns at once
+    /// for a new group.
     fn wait_for_rebalance(&mut self) {
         let deadline = Instant::now() + PATIENCE;
         let (group, generation) = (self.group.clone(), self.generation);

@@ -1,5 +1,5 @@
-//! The members of a consumer group of the new protocol (KIP-848), for measurements. Each has a connection; one thread sends a
-//! request for every member, then reads all responses.
+//! The members of a consumer group of the new protocol (KIP-848), for measurements. Each has a connection; one thread
+//! sends a request for every member, then reads all responses.
 
 use std::collections::HashSet;
 use std::time::{Duration, Instant};
@@ -36,8 +36,8 @@ pub struct ConsumerMembers {
 }
 
 impl ConsumerMembers {
-    /// Creates a consumer group (KIP-848) with `count` members that subscribe to `topic`, and waits until all partitions are
-    /// assigned.
+    /// Creates a consumer group (KIP-848) with `count` members that subscribe to `topic`, and waits until all
+    /// partitions are assigned.
     pub fn join(target: &MeasuredServer, group: &str, topic: &str, count: usize, partitions: i32) -> ConsumerMembers {
         find_coordinator(&mut Connection::to(&target.address), group);
         let open = |at| Member {
@@ -57,8 +57,8 @@ impl ConsumerMembers {
         members
     }
 
-    /// Runs at least `rounds` rebalances and returns their durations. In each, one member leaves or rejoins, and all members
-    /// reach their new target assignments.
+    /// Runs at least `rounds` rebalances and returns their durations. In each, one member leaves or rejoins, and all
+    /// members reach their new target assignments.
     pub fn rebalance(&mut self, rounds: usize) -> Vec<Duration> {
         let mut times = Vec::new();
         while times.len() < rounds && self.members.len() > 1 {

@@ -17,7 +17,8 @@ const HEARTBEATS: usize = 10_000;
 const GROUPS: usize = 2_000;
 const MEMBERS: usize = 1_000;
 
-/// Measures Ottla, started with `settings`, and the running brokers `beside`. Only Ottla is also measured after a restart.
+/// Measures Ottla, started with `settings`, and the running brokers `beside`. Only Ottla is also measured after a
+/// restart.
 pub fn run(setup: &Setup, settings: &[&str], beside: &[ExternalBroker]) -> Result<Report> {
     let mut report = Report::new("group-costs", COLUMNS).plotted(&["what", "count", "unit"], "broker", "figure");
     let mut broker = Broker::start(setup, &[settings, offsets::SETTINGS].concat())?;
@@ -58,7 +59,8 @@ fn heartbeats(target: &MeasuredServer, report: &mut Report) -> Result<()> {
 fn memory(target: &MeasuredServer, report: &mut Report) -> Result<()> {
     let kib = |bytes: u64| bytes as f64 / 1024.0;
     let before = target.resident_bytes()?;
-    // Each member has its own connection, whose memory is included. The program `connections` measures connections alone.
+    // Each member has its own connection, whose memory is included. The program `connections` measures connections
+    // alone.
     let names: Vec<_> = (0..GROUPS).map(|at| format!("one-{at}")).collect();
     let groups = ClassicMembers::join_separately(target, &names, TOPIC);
     let with_groups = target.resident_bytes()?;

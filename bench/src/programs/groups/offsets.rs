@@ -61,8 +61,8 @@ pub fn commit(target: &MeasuredServer, report: &mut Report) -> Result<()> {
     (1..COMMITS).try_for_each(|_| commit_all())
 }
 
-/// Kills the broker when it has compacted the offsets, starts it again, and measures the time from the start of the process until the broker returns the committed offsets of all
-/// groups.
+/// Kills the broker when it has compacted the offsets, starts it again, and measures the time from the start of the
+/// process until the broker returns the committed offsets of all groups.
 pub fn restart(broker: &mut Broker, report: &mut Report) -> Result<()> {
     MeasuredServer::of(broker)?.wait_until_idle(PATIENCE)?;
     broker.kill()?;

@@ -5,7 +5,8 @@ use anyhow::Result;
 use super::setup::{Brokers, Figures};
 use crate::protocol_client::raw::Connection;
 
-/// Measures each broker's memory for each number of connections: after the connections are opened, and after one request on each.
+/// Measures each broker's memory for each number of connections: after the connections are opened, and after one
+/// request on each.
 pub fn run(brokers: &Brokers<'_>, table: &mut Figures) -> Result<()> {
     for &count in &brokers.options.connections {
         brokers.each(&[], |broker| {

@@ -1,4 +1,5 @@
-//! Measures the CPU time that a broker needs for many consumers at the end of one log, each of which receives every new record.
+//! Measures the CPU time that a broker needs for many consumers at the end of one log, each of which receives every new
+//! record.
 
 use std::time::{Duration, Instant};
 
@@ -16,13 +17,13 @@ use crate::servers::measured_server::MeasuredServer;
 
 const TOPIC: &str = "watched";
 const VALUE_BYTES: usize = 100;
-/// The number of records whose delivery to all consumers is measured. The producer sends each record when all consumers have
-/// received the previous one.
+/// The number of records whose delivery to all consumers is measured. The producer sends each record when all consumers
+/// have received the previous one.
 const RECORDS: usize = 50;
 const WARM: usize = 10;
 
-/// Measures the CPU time that each broker needs to deliver records to many consumers, for each number of consumers in the
-/// options.
+/// Measures the CPU time that each broker needs to deliver records to many consumers, for each number of consumers in
+/// the options.
 pub fn run(brokers: &Brokers<'_>, table: &mut Figures) -> Result<()> {
     for &count in &brokers.options.consumers {
         brokers.each(&[], |broker| case(&broker, count, table))?;
@@ -65,8 +66,8 @@ fn case(broker: &Broker, count: usize, table: &mut Figures) -> Result<()> {
     Ok(())
 }
 
-/// Waits until each consumer has received the record with offset `record` and sent its next fetch. `offsets` has the offset that
-/// each consumer waits for, and `fetch` is the request to send again.
+/// Waits until each consumer has received the record with offset `record` and sent its next fetch. `offsets` has the
+/// offset that each consumer waits for, and `fetch` is the request to send again.
 fn deliver(clients: &mut MultiplexedConnections, offsets: &mut [i64], record: i64, fetch: &mut [u8]) -> Result<()> {
     let (mut there, patience, begin) = (0, Duration::from_secs(60), Instant::now());
     while there < offsets.len() {

@@ -1,5 +1,5 @@
-//! Measures the CPU time that produce and fetch requests need at several sizes of a growing log. The time should not depend on
-//! the size.
+//! Measures the CPU time that produce and fetch requests need at several sizes of a growing log. The time should not
+//! depend on the size.
 
 use std::time::Instant;
 
@@ -32,8 +32,8 @@ const BATCHES: Workload = Workload {
     rounds_max: 1,
 };
 
-/// Fills a topic on each broker to each size from the options, and measures there how much CPU time produce and fetch requests
-/// need.
+/// Fills a topic on each broker to each size from the options, and measures there how much CPU time produce and fetch
+/// requests need.
 pub fn run(brokers: &Brokers<'_>, table: &mut Figures) -> Result<()> {
     brokers.each(&[], |broker| {
         let server = MeasuredServer::of(&broker)?;
@@ -52,8 +52,8 @@ pub fn run(brokers: &Brokers<'_>, table: &mut Figures) -> Result<()> {
     })
 }
 
-/// Measures the CPU time of produce and fetch requests in a log of `size` GB. `before` is the number of produce requests that
-/// have filled the log so far. Returns the number of produce requests that the measurement added.
+/// Measures the CPU time of produce and fetch requests in a log of `size` GB. `before` is the number of produce
+/// requests that have filled the log so far. Returns the number of produce requests that the measurement added.
 fn measure(broker: &Broker, server: &MeasuredServer, size: u64, before: u64, table: &mut Figures) -> Result<u64> {
     let more = Workload { requests: MEASURED_BYTES / BATCHES.bytes_of_batch(), ..BATCHES };
     let (run, last) = producer::send(server, TOPIC, &more, 1)?;

@@ -11,8 +11,8 @@ use crate::protocol_client::raw::Connection;
 use crate::servers::broker_process::Broker;
 use crate::servers::measured_server::MeasuredServer;
 
-/// Measures the memory and the open files that idle partitions take in each broker, for each number of partitions from the
-/// options: when they are new, after one write to each, and after a restart.
+/// Measures the memory and the open files that idle partitions take in each broker, for each number of partitions from
+/// the options: when they are new, after one write to each, and after a restart.
 pub fn run(brokers: &Brokers<'_>, table: &mut Figures) -> Result<()> {
     for &count in &brokers.options.partitions {
         let max = brokers.options.kafka_partitions_max;

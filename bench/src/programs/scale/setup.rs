@@ -46,8 +46,8 @@ pub struct Brokers<'a> {
 }
 
 impl Brokers<'_> {
-    /// Starts Ottla and then Kafka, if requested, and calls `measure` with each. `settings` are Kafka's `KEY=VALUE`, which Ottla
-    /// gets too.
+    /// Starts Ottla and then Kafka, if requested, and calls `measure` with each. `settings` are Kafka's `KEY=VALUE`,
+    /// which Ottla gets too.
     pub fn each(&self, settings: &[&str], mut measure: impl FnMut(Broker) -> Result<()>) -> Result<()> {
         let options: Vec<&str> = settings.iter().flat_map(|&setting| ["--set", setting]).collect();
         measure(Broker::start(self.setup, &options)?)?;

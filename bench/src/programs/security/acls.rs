@@ -42,8 +42,8 @@ pub fn measure(server: &MeasuredServer) -> Result<Vec<Figure>> {
     Ok(vec![("write with 1 rule", "CPU us each", few), ("write with 10,000 rules", "CPU us each", many)])
 }
 
-/// Adds rules that allow everybody an operation. Each has the name of its topics, Kafka's number for the comparison of names, and that
-/// of the operation.
+/// Adds rules that allow everybody an operation. Each has the name of its topics, Kafka's number for the comparison of
+/// names, and that of the operation.
 fn add(connection: &mut Connection, rules: &mut dyn Iterator<Item = (String, i8, i8)>) -> Result<()> {
     let rule = |(name, pattern, operation)| {
         AclCreation::default()

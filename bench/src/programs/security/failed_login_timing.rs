@@ -17,7 +17,8 @@ const TRIES: usize = 2_000;
 /// A name that no user has, as long as [`USER`].
 const NOBODY: &str = "ghost";
 
-/// Lets the listener with SCRAM at `address` refuse a wrong password and an unknown user in turn. Returns the median time of each kind.
+/// Lets the listener with SCRAM at `address` refuse a wrong password and an unknown user in turn. Returns the median
+/// time of each kind.
 pub fn measure(address: &str) -> Result<Vec<Figure>> {
     let mut times_us = [Vec::new(), Vec::new()];
     for _ in 0..TRIES {
@@ -32,7 +33,8 @@ pub fn measure(address: &str) -> Result<Vec<Figure>> {
     Ok(vec![("refusal of a wrong password", "us", wrong), ("refusal of an unknown user", "us", unknown)])
 }
 
-/// Logs in as `user` with a proof that fits no password. Returns the microseconds from the first message until the refusal.
+/// Logs in as `user` with a proof that fits no password. Returns the microseconds from the first message until the
+/// refusal.
 fn refuse(address: &str, user: &str) -> Result<f64> {
     let mut connection = Connection::to(address);
     connection.call(1, &SaslHandshakeRequest::default().with_mechanism(StrBytes::from_static_str("SCRAM-SHA-512")));

@@ -17,8 +17,8 @@ use crate::servers::measured_server::MeasuredServer;
 /// The name of the metric that counts the bytes which Ottla sent with `sendfile`.
 const BY_SENDFILE: &str = "ottla_loop_sendfile_bytes_total";
 
-/// Writes the records of the workload to the topic. Then, for each number in `consumers`, measures the server's CPU time while so
-/// many consumers read all records at the same time.
+/// Writes the records of the workload to the topic. Then, for each number in `consumers`, measures the server's CPU
+/// time while so many consumers read all records at the same time.
 pub fn run(
     server: &MeasuredServer,
     topic: &str,

@@ -11,8 +11,9 @@ use crate::servers::measured_server::MeasuredServer;
 /// The minimum number of requests that are sent before the measurement, to warm up the server.
 const WARM_LEAST: u64 = 1_000;
 
-/// Measures the CPU time that the server needs for the workload on a topic with `partitions` partitions, with a request to each
-/// partition in turn. Each partition gets a request before the measurement, because a broker may open its log only then.
+/// Measures the CPU time that the server needs for the workload on a topic with `partitions` partitions, with a request
+/// to each partition in turn. Each partition gets a request before the measurement, because a broker may open its log
+/// only then.
 pub fn run(server: &MeasuredServer, topic: &str, workload: &Workload, partitions: i32) -> Result<RunResult> {
     if server.is_floor() {
         create(server, topic)?;

@@ -20,13 +20,13 @@ use crate::servers::measured_server::MeasuredServer;
 const VERSION: i16 = 12;
 /// The number of topics that one request creates. Apache Kafka creates at most 10,000 metadata records for a request.
 const CREATED_AT_ONCE: usize = 1_000;
-/// The numbers of Metadata requests to measure: those for all topics, and those for a single topic. A fifth as many precede the
-/// measurement to warm up the broker.
+/// The numbers of Metadata requests to measure: those for all topics, and those for a single topic. A fifth as many
+/// precede the measurement to warm up the broker.
 const REQUESTS: [usize; 2] = [200, 5_000];
 const PER_REQUEST: Unit = Unit::Own("CPU us/request");
 
-/// Measures the CPU time of Metadata requests to a broker with `topics` topics: first to Ottla and then, if requested, to Kafka.
-/// Each broker is started for this measurement alone.
+/// Measures the CPU time of Metadata requests to a broker with `topics` topics: first to Ottla and then, if requested,
+/// to Kafka. Each broker is started for this measurement alone.
 pub fn run(setup: &Setup, kafka: Option<&Path>, topics: usize, results: &mut Results) -> Result<()> {
     case(&Broker::start(setup, &[])?, topics, results)?;
     kafka.map_or(Ok(()), |dist| case(&Broker::kafka(setup, dist, &[])?, topics, results))

@@ -12,8 +12,8 @@ pub struct Options {
     pub only: Vec<String>,
     /// The CPU cores on which the load generator and the servers run.
     pub placement: CpuPlacement,
-    /// Shortens the workloads, for a quick look at the figures: to a tenth of their records, partitions or topics, and to one
-    /// second where latencies are measured.
+    /// Shortens the workloads, for a quick look at the figures: to a tenth of their records, partitions or topics, and
+    /// to one second where latencies are measured.
     pub quick: bool,
     /// The directory of an unpacked Apache Kafka, which is started and measured too; `None` for none.
     pub kafka: Option<PathBuf>,

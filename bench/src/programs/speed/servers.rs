@@ -10,8 +10,8 @@ use super::options::{CpuPlacement, Options};
 use crate::servers::broker_process::{Broker, Setup, free_address};
 use crate::servers::measured_server::MeasuredServer;
 
-/// The setting that lets a broker remove the files of a deleted topic at once, so that their memory in the page cache is free for
-/// the next run.
+/// The setting that lets a broker remove the files of a deleted topic at once, so that their memory in the page cache
+/// is free for the next run.
 const FREE_AT_ONCE: &str = "log.segment.delete.delay.ms=0";
 
 /// All servers that the program `speed` measures. When the value is dropped, the servers that it started are stopped.
@@ -34,8 +34,8 @@ impl Drop for FloorProcess {
 }
 
 impl Servers {
-    /// Starts the floor, Ottla and, if requested, Kafka. Adds the brokers that are running
-    /// already, and assigns the servers to their cores.
+    /// Starts the floor, Ottla and, if requested, Kafka. Adds the brokers that are running already, and assigns the
+    /// servers to their cores.
     pub fn start(setup: &Setup, options: &Options) -> Result<Servers> {
         let (process, floor) = start_floor(setup)?;
         let metrics = free_address()?;
@@ -56,8 +56,8 @@ impl Servers {
         Ok(servers)
     }
 
-    /// Calls `what` while this process, the load generator, may use all cores of the machine, as may every process that it starts
-    /// meanwhile. Afterwards restricts the load generator to its own core again.
+    /// Calls `what` while this process, the load generator, may use all cores of the machine, as may every process that
+    /// it starts meanwhile. Afterwards restricts the load generator to its own core again.
     pub fn unpinned<T>(&self, what: impl FnOnce() -> Result<T>) -> Result<T> {
         if self.placement == CpuPlacement::Free {
             return what();

@@ -1,5 +1,5 @@
-//! Measures the time from the start of a process to its first responses: without data, and with many partitions after a clean
-//! stop and after `kill -9`.
+//! Measures the time from the start of a process to its first responses: without data, and with many partitions after a
+//! clean stop and after `kill -9`.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -23,8 +23,8 @@ const ALL: Unit = Unit::Own("ms to all");
 /// The number of records that are written to each partition before the broker is restarted to measure its start.
 const RECORDS: usize = 10;
 
-/// Measures the time from the start of a broker's process to its first responses, for Ottla and, if requested, for Kafka. With 0
-/// `partitions`, the floor is measured too.
+/// Measures the time from the start of a broker's process to its first responses, for Ottla and, if requested, for
+/// Kafka. With 0 `partitions`, the floor is measured too.
 pub fn run(setup: &Setup, kafka: Option<&Path>, partitions: usize, results: &mut Results) -> Result<()> {
     if partitions == 0 {
         let begin = Instant::now();

@@ -26,12 +26,12 @@ const COLUMNS: &[&str] = &[
     "also",
 ];
 
-/// The largest number of runs of a measurement on one server that all count. If there are more runs, the first one is ignored as
-/// a warm-up.
+/// The largest number of runs of a measurement on one server that all count. If there are more runs, the first one is
+/// ignored as a warm-up.
 const RUNS_WITH_WARM_UP: usize = 2;
 
-/// The results of all runs of the program `speed`, by measurement (such as writing small records) and server. The measurements
-/// keep the order in which they were first run.
+/// The results of all runs of the program `speed`, by measurement (such as writing small records) and server. The
+/// measurements keep the order in which they were first run.
 #[derive(Default)]
 pub struct Results {
     cases: Vec<Case>,
@@ -72,8 +72,9 @@ impl Results {
         }
     }
 
-    /// Prints the newest results to stderr: a line for each measurement that has run since the last call, with the result on each
-    /// server. `round` is the number of the round of runs, from 0, and `rounds` the number of all rounds.
+    /// Prints the newest results to stderr: a line for each measurement that has run since the last call, with the
+    /// result on each server. `round` is the number of the round of runs, from 0, and `rounds` the number of all
+    /// rounds.
     pub fn print_new(&mut self, round: usize, rounds: usize) {
         for at in self.unprinted.drain(..) {
             let case = &self.cases[at];
@@ -101,8 +102,8 @@ impl Results {
         })
     }
 
-    /// Returns the table of results, with a row for each measurement and server. Its ratios compare the best runs, because other
-    /// load on the machine can only increase the cost.
+    /// Returns the table of results, with a row for each measurement and server. Its ratios compare the best runs,
+    /// because other load on the machine can only increase the cost.
     pub fn report(&self) -> Report {
         let mut report = Report::new("speed", COLUMNS).plotted(&["case", "unit"], "server", "best");
         for line in self.lines() {

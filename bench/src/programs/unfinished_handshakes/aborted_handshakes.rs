@@ -9,7 +9,8 @@ use anyhow::Result;
 
 use super::connection_counts::ConnectionCounts;
 
-/// Opens `per_second` connections a second for the time `period`. Each sends some of the bytes of `hello`, from none to all, and leaves.
+/// Opens `per_second` connections a second for the time `period`. Each sends some of the bytes of `hello`, from none to
+/// all, and leaves.
 pub fn connect(address: &str, hello: &[u8], per_second: u64, period: Duration) -> Result<ConnectionCounts> {
     let begun = Instant::now();
     let connections = per_second * period.as_secs();

@@ -1,5 +1,4 @@
-//! One connection of the floor: its requests, its responses, and the part of the log file
-//! that is being sent.
+//! One connection of the floor: its requests, its responses, and the part of the log file that is being sent.
 
 use std::io::Read as _;
 use std::net::TcpStream;
@@ -15,8 +14,7 @@ use super::requests::{Fetch, Request, parse, put_partition, put_response, put_st
 const INPUT_BYTES: usize = 4 << 20;
 const CORRUPT_MESSAGE: i16 = 2;
 
-/// The state of a client's connection to the floor, after all requests were served as far as
-/// possible.
+/// The state of a client's connection to the floor, after all requests were served as far as possible.
 pub enum ConnectionState {
     /// All responses are sent, and the connection waits for the next request.
     Idle,
@@ -36,8 +34,7 @@ pub struct Connection {
     filled: usize,
     output: Vec<u8>,
     sent: usize,
-    /// The received record batches that the floor has yet to write to its log file, as
-    /// ranges of bytes in `input`.
+    /// The received record batches that the floor has yet to write to its log file, as ranges of bytes in `input`.
     appends: Vec<Range<usize>>,
     fetch: Option<Fetch>,
     /// The position in the log file and the length, both in bytes, of the batches to send after the bytes in `output`.
@@ -68,7 +65,8 @@ impl Connection {
         &self.stream
     }
 
-    /// Reads from the socket once, appends the batches of all complete produce requests to `log`, and sends the responses.
+    /// Reads from the socket once, appends the batches of all complete produce requests to `log`, and sends the
+    /// responses.
     pub fn serve(&mut self, log: &mut Log) -> Result<ConnectionState> {
         if self.read > 0 {
             self.input.copy_within(self.read..self.filled, 0);

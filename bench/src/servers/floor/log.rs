@@ -52,8 +52,8 @@ impl Log {
         &self.file
     }
 
-    /// Checks the checksum of each batch in `batches` and gives it the next offset in the log. Returns the first offset, or
-    /// `None` if a batch is invalid. The caller still has to write the batches to the file.
+    /// Checks the checksum of each batch in `batches` and gives it the next offset in the log. Returns the first
+    /// offset, or `None` if a batch is invalid. The caller still has to write the batches to the file.
     pub fn assign_offsets(&mut self, mut batches: &mut [u8]) -> Option<i64> {
         let first = self.next_offset;
         while !batches.is_empty() {
@@ -89,8 +89,9 @@ impl Log {
         Ok(())
     }
 
-    /// Returns the bytes of the log file to send for a fetch from `offset`, as the position of the batch with that offset and a
-    /// length of at most `bytes_max`. A larger first batch is sent whole. Returns `None` at the end of the log.
+    /// Returns the bytes of the log file to send for a fetch from `offset`, as the position of the batch with that
+    /// offset and a length of at most `bytes_max`. A larger first batch is sent whole. Returns `None` at the end of the
+    /// log.
     pub fn range(&self, offset: i64, bytes_max: u64) -> Option<(u64, u64)> {
         if offset >= self.next_offset {
             return None;

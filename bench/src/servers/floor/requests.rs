@@ -1,5 +1,5 @@
-//! Decodes requests in the oldest versions that Kafka 4 accepts: Produce 3, Fetch 4, ListOffsets 1, ApiVersions 0, CreateTopics 2
-//! and DeleteTopics 1. Each may have one topic and one partition.
+//! Decodes requests in the oldest versions that Kafka 4 accepts: Produce 3, Fetch 4, ListOffsets 1, ApiVersions 0,
+//! CreateTopics 2 and DeleteTopics 1. Each may have one topic and one partition.
 
 use std::ops::Range;
 
@@ -47,8 +47,8 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// A decoded request to the floor. The ranges are the positions of the topic's name and of
-/// the records in the frame, in bytes.
+/// A decoded request to the floor. The ranges are the positions of the topic's name and of the records in the frame, in
+/// bytes.
 pub enum Request<'a> {
     Produce { acks: i16, topic: Range<usize>, partition: i32, records: Range<usize> },
     Fetch(Fetch),
@@ -58,8 +58,7 @@ pub enum Request<'a> {
     Delete { topic: &'a [u8] },
 }
 
-/// A decoded Fetch request to the floor. It is kept after decoding, because it may have to
-/// wait for records.
+/// A decoded Fetch request to the floor. It is kept after decoding, because it may have to wait for records.
 pub struct Fetch {
     pub correlation_id: i32,
     pub topic: Vec<u8>,
@@ -116,8 +115,8 @@ pub fn parse(frame: &[u8]) -> Option<(i32, Request<'_>)> {
     Some((correlation_id, request))
 }
 
-/// Appends a response to `out`: its size, `correlation_id`, and what `body` adds. `rest` is the number of further bytes of the
-/// response, which are sent from the log file.
+/// Appends a response to `out`: its size, `correlation_id`, and what `body` adds. `rest` is the number of further bytes
+/// of the response, which are sent from the log file.
 pub fn put_response(out: &mut Vec<u8>, correlation_id: i32, rest: u64, body: impl FnOnce(&mut Vec<u8>)) {
     let start = out.len();
     out.extend([0; 4]);
@@ -127,8 +126,8 @@ pub fn put_response(out: &mut Vec<u8>, correlation_id: i32, rest: u64, body: imp
     out[start..start + 4].copy_from_slice(&(size as u32).to_be_bytes());
 }
 
-/// Appends the start of a response with the result of one partition: the topic's name and the partition's number, as lists with
-/// one element each.
+/// Appends the start of a response with the result of one partition: the topic's name and the partition's number, as
+/// lists with one element each.
 pub fn put_partition(out: &mut Vec<u8>, topic: &[u8], partition: i32) {
     out.extend(1_i32.to_be_bytes());
     put_string(out, topic);

@@ -1,4 +1,5 @@
-//! [`DynamicConnectionLimits`]: the limits on connections that apply now, by the settings of the start and the configs that clients have stored.
+//! [`DynamicConnectionLimits`]: the limits on connections that apply now, by the settings of the start and the configs
+//! that clients have stored.
 
 use std::sync::{Arc, Mutex, PoisonError};
 

@@ -1,16 +1,16 @@
-//! Limits the memory for produced batches that wait for the pool, because decompressing or recompressing them takes too long for
-//! an event loop.
+//! Limits the memory for produced batches that wait for the pool, because decompressing or recompressing them takes too
+//! long for an event loop.
 
 use std::sync::Arc;
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// The number of turns whose produced batches may be in the pool's queue at a time. The rest of the
-/// queue is left to other work.
+/// The number of turns whose produced batches may be in the pool's queue at a time. The rest of the queue is left to
+/// other work.
 const TURNS_MAX: usize = 64;
 
-/// The limits on produced batches that the pool decompresses or recompresses because that takes too long for an event loop: on
-/// their memory, and on their share of the pool's queue.
+/// The limits on produced batches that the pool decompresses or recompresses because that takes too long for an event
+/// loop: on their memory, and on their share of the pool's queue.
 pub struct RecompressionBudget {
     bytes: Arc<Semaphore>,
     bytes_max: u32,
@@ -32,8 +32,8 @@ impl RecompressionBudget {
         Arc::clone(&self.bytes).try_acquire_many_owned(bytes).ok()
     }
 
-    /// Waits until the pool's queue has room for the produced batches of one more turn. The room is
-    /// free again when the result is dropped.
+    /// Waits until the pool's queue has room for the produced batches of one more turn. The room is free again when the
+    /// result is dropped.
     pub async fn pool_turn(&self) -> OwnedSemaphorePermit {
         Arc::clone(&self.turns).acquire_owned().await.expect("the semaphore is never closed")
     }

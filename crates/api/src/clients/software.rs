@@ -1,8 +1,8 @@
 //! Knows the software of clients (KIP-511), and which software writes correct batch headers.
 //!
 //! `max_timestamp` in the header of a batch must be the largest timestamp of its records, because retention, lookups by
-//! timestamp and the expiry of producers use it. Apache Kafka reads the records of every batch and corrects the field. Ottla
-//! doesn't decompress the batches of clients whose source code shows that they set the field correctly:
+//! timestamp and the expiry of producers use it. Apache Kafka reads the records of every batch and corrects the field.
+//! Ottla doesn't decompress the batches of clients whose source code shows that they set the field correctly:
 //!
 //! | name | sent by | behaviour in the source code |
 //! |---|---|---|
@@ -15,10 +15,11 @@
 //! | `kafka-python` | kafka-python since 2.1 | `DefaultRecordBatchBuilder.append` keeps the largest |
 //! | `ottla-rust` | Ottla's own client | `BatchBuilder::append` keeps the largest |
 //!
-//! librdkafka writes 0 for a batch whose timestamps are all before 1970; [`record::ProduceRules::must_decompress`] never relies on 0.
+//! librdkafka writes 0 for a batch whose timestamps are all before 1970; [`record::ProduceRules::must_decompress`]
+//! never relies on 0.
 //!
-//! Wrong are kafkajs, which ignores the timestamps that it sets itself, and kafka-go's `WriteCompressedMessages`, which takes
-//! the last.
+//! Wrong are kafkajs, which ignores the timestamps that it sets itself, and kafka-go's `WriteCompressedMessages`, which
+//! takes the last.
 
 /// The name and version of a client's software, as its ApiVersions request gives them.
 #[derive(Debug, Default)]
@@ -27,8 +28,8 @@ pub struct ClientSoftware {
     pub name: Box<str>,
     /// The version of the client's software; empty until the client sends it.
     pub version: Box<str>,
-    /// `true` when the client's software is known to write the largest timestamp of a batch's records to `max_timestamp` in the
-    /// header. The broker then need not read the records.
+    /// `true` when the client's software is known to write the largest timestamp of a batch's records to
+    /// `max_timestamp` in the header. The broker then need not read the records.
     pub has_right_headers: bool,
 }
 
@@ -59,8 +60,8 @@ fn has_right_headers(name: &str, version: &str) -> bool {
     }
 }
 
-/// Returns the three numbers of a Go module's version, such as `v1.45.1`. Returns `None` for other versions, pre-releases
-/// included.
+/// Returns the three numbers of a Go module's version, such as `v1.45.1`. Returns `None` for other versions,
+/// pre-releases included.
 fn release(version: &str) -> Option<[u32; 3]> {
     let mut numbers = version.strip_prefix('v')?.splitn(3, '.').map(|number| number.parse().ok());
     Some([numbers.next()??, numbers.next()??, numbers.next()??])

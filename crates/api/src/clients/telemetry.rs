@@ -1,5 +1,5 @@
-//! Handles the metrics that clients push to the broker (KIP-714). Checks that the clients follow their subscriptions, counts the
-//! bytes, and discards the metrics.
+//! Handles the metrics that clients push to the broker (KIP-714). Checks that the clients follow their subscriptions,
+//! counts the bytes, and discards the metrics.
 
 mod subscription;
 
@@ -18,10 +18,11 @@ use subscription::{PUSH_INTERVAL, Subscriptions};
 
 /// The most bytes of metrics that a client may push at once: Apache Kafka's default of `telemetry.max.bytes`.
 pub const MAX_BYTES: usize = 1 << 20;
-/// The codecs with which clients may compress the metrics that they push, in order of preference: zstd, lz4, gzip, snappy.
+/// The codecs with which clients may compress the metrics that they push, in order of preference: zstd, lz4, gzip,
+/// snappy.
 pub const COMPRESSION_TYPES: [i8; 4] = [4, 3, 1, 2];
-/// The number of clients that push metrics whose state the broker keeps. For another client, it removes the state of those that
-/// have been inactive for longest.
+/// The number of clients that push metrics whose state the broker keeps. For another client, it removes the state of
+/// those that have been inactive for longest.
 const INSTANCES_MAX: usize = 16_384;
 /// The number of inactive clients whose state is removed at a time, so that the search for them is rare.
 const REMOVED_AT_ONCE: usize = INSTANCES_MAX / 8;
@@ -60,7 +61,8 @@ struct ClientInstance {
 }
 
 impl Telemetry {
-    /// Returns the metrics subscriptions that operators have stored in `configs`. Compiles their patterns only after a change.
+    /// Returns the metrics subscriptions that operators have stored in `configs`. Compiles their patterns only after a
+    /// change.
     pub fn subscriptions(&self, configs: &Arc<NamedConfigs>) -> Arc<Subscriptions> {
         let known = self.subscriptions.load_full();
         if known.are_from(configs) {
@@ -92,8 +94,8 @@ impl Telemetry {
     ///
     /// # Errors
     /// Those of Apache Kafka, in its order: INVALID_REQUEST after the last push of a terminating client,
-    /// THROTTLING_QUOTA_EXCEEDED before the end of the push interval, UNKNOWN_SUBSCRIPTION_ID, UNSUPPORTED_COMPRESSION_TYPE,
-    /// TELEMETRY_TOO_LARGE.
+    /// THROTTLING_QUOTA_EXCEEDED before the end of the push interval, UNKNOWN_SUBSCRIPTION_ID,
+    /// UNSUPPORTED_COMPRESSION_TYPE, TELEMETRY_TOO_LARGE.
     pub fn push(
         &self,
         client: Uuid,
@@ -125,8 +127,8 @@ impl Telemetry {
     }
 }
 
-/// Removes the state of clients that push metrics if they have been inactive for three default push intervals. If there are still
-/// too many, removes the [`REMOVED_AT_ONCE`] that have been inactive for longest.
+/// Removes the state of clients that push metrics if they have been inactive for three default push intervals. If there
+/// are still too many, removes the [`REMOVED_AT_ONCE`] that have been inactive for longest.
 fn remove_inactive(instances: &mut HashMap<Uuid, ClientInstance>, now: Duration) {
     let last = |instance: &ClientInstance| instance.subscribed.max(instance.pushed).unwrap_or_default();
     instances.retain(|_, instance| now.saturating_sub(last(instance)) < 3 * PUSH_INTERVAL);

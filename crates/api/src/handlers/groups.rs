@@ -1,7 +1,7 @@
 //! The handlers for groups and their offsets, one module for each API.
 //!
-//! This file also has the functions that these handlers share: they find the coordinator of a group, and respond when the records
-//! that a response depends on are committed.
+//! This file also has the functions that these handlers share: they find the coordinator of a group, and respond when
+//! the records that a response depends on are committed.
 
 pub mod consumer_group_describe;
 pub mod consumer_group_heartbeat;
@@ -72,8 +72,9 @@ pub struct GroupResults<T> {
     pub results: Vec<Result<StepOutcome<T>, ErrorCode>>,
 }
 
-/// Returns the result of `query` for each group in `names`, and calls `query` only once for a repeated name, because every result
-/// is a copy of the group's state. So the results are no larger than the state of this node's coordinators.
+/// Returns the result of `query` for each group in `names`, and calls `query` only once for a repeated name, because
+/// every result is a copy of the group's state. So the results are no larger than the state of this node's
+/// coordinators.
 pub fn query_each<'n, T>(
     names: impl Iterator<Item = &'n str>,
     mut query: impl FnMut(&str) -> Result<StepOutcome<T>, ErrorCode>,
@@ -84,7 +85,8 @@ pub fn query_each<'n, T>(
     GroupResults { names, results }
 }
 
-/// Returns the client's id and address, as the coordinator stores them with a member. `may_describe` is from [`may_describe()`].
+/// Returns the client's id and address, as the coordinator stores them with a member. `may_describe` is from
+/// [`may_describe()`].
 pub fn client<'c>(call: &'c Call<'_>, may_describe: &'c dyn Fn(&str) -> bool) -> ClientIdentity<'c> {
     ClientIdentity { id: call.client_id, host: &call.connection.host, may_describe }
 }
@@ -99,8 +101,8 @@ pub fn new_member_id(call: &Call<'_>, member_id: &str) -> Uuid {
     if member_id.is_empty() { random_id(&call.node.rng) } else { Uuid::ZERO }
 }
 
-/// Responds with the result of a group request: at once, or when the records that the request wrote are durable. `write` writes
-/// the response.
+/// Responds with the result of a group request: at once, or when the records that the request wrote are durable.
+/// `write` writes the response.
 pub fn respond<T: 'static>(
     call: &Call<'_>,
     outbox: &mut Outbox,
@@ -144,7 +146,8 @@ pub fn respond_after<T: 'static>(
     })
 }
 
-/// Responds with the results of several groups, when the records that they depend on are durable. `write` writes the response.
+/// Responds with the results of several groups, when the records that they depend on are durable. `write` writes the
+/// response.
 pub fn respond_all<T: 'static>(
     call: &Call<'_>,
     outbox: &mut Outbox,
@@ -181,7 +184,8 @@ async fn committed<T>(result: Result<StepOutcome<T>, ErrorCode>, deadline: Optio
     Ok(value)
 }
 
-/// Responds to a group request whose response a later request may produce: JoinGroup, for example, waits for all members.
+/// Responds to a group request whose response a later request may produce: JoinGroup, for example, waits for all
+/// members.
 pub fn respond_when_answered(
     call: &Call<'_>,
     outbox: &mut Outbox,

@@ -1,4 +1,5 @@
-//! Shows a cluster of four brokers to clients. This node is broker 1; broker 3 is fenced, and broker 4 lacks the listener.
+//! Shows a cluster of four brokers to clients. This node is broker 1; broker 3 is fenced, and broker 4 lacks the
+//! listener.
 
 use std::sync::Arc;
 
@@ -25,13 +26,14 @@ fn broker(id: i32, listener: &str) -> Record {
     registration.into()
 }
 
-/// Returns a cluster whose topic `t` has a partition for each of `leaders`, in leader epoch 5, with replicas on all brokers.
-/// This node hosts them as `hosted` says.
+/// Returns a cluster whose topic `t` has a partition for each of `leaders`, in leader epoch 5, with replicas on all
+/// brokers. This node hosts them as `hosted` says.
 fn view(leaders: &[Option<i32>], hosted: &HostedPartition) -> View {
     view_with_dirs(leaders, hosted, &[directory::UNASSIGNED; 4])
 }
 
-/// Returns the cluster of [`view`], in which the replicas on brokers 1 to 4 lie in the log directories with the ids `dirs`.
+/// Returns the cluster of [`view`], in which the replicas on brokers 1 to 4 lie in the log directories with the ids
+/// `dirs`.
 fn view_with_dirs(leaders: &[Option<i32>], hosted: &HostedPartition, dirs: &[Uuid; 4]) -> View {
     let partition = |(index, leader): (i32, &Option<i32>)| {
         let replicas: Vec<BrokerId> = (1..=4).map(BrokerId).collect();

@@ -7,7 +7,8 @@ use wire::ErrorCode;
 
 use crate::node::Node;
 
-/// The lowest `segment.bytes` that a topic may have, in bytes. An internal topic gets this value if its own setting is lower.
+/// The lowest `segment.bytes` that a topic may have, in bytes. An internal topic gets this value if its own setting is
+/// lower.
 const SEGMENT_BYTES_MIN: i32 = 1 << 20;
 
 /// Creates the internal topic `name`. Logs a failure instead of returning it: the next view shows whether the topic

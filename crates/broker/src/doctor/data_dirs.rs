@@ -31,7 +31,8 @@ const BAD_FILESYSTEMS: [(&str, &str); 7] = [
 /// The directories in which systemd-tmpfiles deletes old files, so that `ottla doctor` warns about data there.
 const CLEANED_DIRS: [&str; 2] = ["/tmp", "/var/tmp"];
 
-/// Checks all data directories and adds the results to `findings`. Returns whether a running broker uses one of the directories.
+/// Checks all data directories and adds the results to `findings`. Returns whether a running broker uses one of the
+/// directories.
 pub fn examine(disk: &Disk, config: &Config, replaces_kafka: bool, findings: &mut Vec<Finding>) -> bool {
     let mut dirs = config.log_dirs.clone();
     let made: Vec<_> = dirs.iter().map(|_| None).collect();
@@ -56,12 +57,14 @@ pub fn examine(disk: &Disk, config: &Config, replaces_kafka: bool, findings: &mu
     examined.fold(false, |is_running, one| is_running | one)
 }
 
-/// Returns whether `dir` is the directory of the metadata log, also if the configuration names that directory by another path.
+/// Returns whether `dir` is the directory of the metadata log, also if the configuration names that directory by
+/// another path.
 fn is_metadata_dir(config: &Config, dir: &Path) -> bool {
     dir == config.metadata_dir || system::is_same(dir, &config.metadata_dir).unwrap_or(false)
 }
 
-/// Returns a text on the node of Apache Kafka as which a start would continue; `None` if the directories are Ottla's already.
+/// Returns a text on the node of Apache Kafka as which a start would continue; `None` if the directories are Ottla's
+/// already.
 fn replaced(disk: &Disk, config: &Config) -> Result<Option<String>, KafkaReplacementError> {
     let log_dirs: Vec<&Path> =
         config.log_dirs.iter().map(PathBuf::as_path).filter(|dir| disk.read_dir(dir).is_ok()).collect();
@@ -75,7 +78,8 @@ fn replaced(disk: &Disk, config: &Config) -> Result<Option<String>, KafkaReplace
     }))
 }
 
-/// Examines the data directory `dir`, one of `dirs`. With `is_kafkas`, they belong to a node of Apache Kafka as which a start would continue.
+/// Examines the data directory `dir`, one of `dirs`. With `is_kafkas`, they belong to a node of Apache Kafka as which a
+/// start would continue.
 fn examine_one(
     disk: &Disk,
     config: &Config,
@@ -173,8 +177,8 @@ fn owner(dir: &Path, findings: &mut Vec<Finding>) {
     }
 }
 
-/// Finds out by the lock of the directory `dir` whether a running broker uses it, and adds the result to `findings`. Returns
-/// `true` if one does.
+/// Finds out by the lock of the directory `dir` whether a running broker uses it, and adds the result to `findings`.
+/// Returns `true` if one does.
 fn lock(dir: &Path, findings: &mut Vec<Finding>) -> bool {
     match system::lock_holder(dir) {
         Ok(None) => findings.push(Finding::ok("lock", "no broker uses the directory")),

@@ -12,7 +12,8 @@ const SUBJECT: &str = "tls";
 /// The number of days before the end of a certificate from which on `ottla doctor` warns.
 const DAYS_LOW: i64 = 14;
 
-/// Reports for each listener whether it is encrypted, and until when its certificates are valid. `serve` is the option `--tls`.
+/// Reports for each listener whether it is encrypted, and until when its certificates are valid. `serve` is the option
+/// `--tls`.
 pub fn examine(disk: &Disk, config: &Config, serve: Option<&ServeCertificateOptions>, findings: &mut Vec<Finding>) {
     let now_ms = Clock::real().now_ms();
     for listener in &config.listeners {
@@ -54,7 +55,8 @@ pub fn examine(disk: &Disk, config: &Config, serve: Option<&ServeCertificateOpti
     }
 }
 
-/// Returns the TLS settings with which the listener `name` would open; `None` if the first start would make the certificate.
+/// Returns the TLS settings with which the listener `name` would open; `None` if the first start would make the
+/// certificate.
 fn settings(
     disk: &Disk,
     config: &Config,

@@ -12,8 +12,8 @@ use super::finding::Finding;
 /// The longest wait for a connection to an address of `advertised.listeners`.
 const CONNECT_DEADLINE: Duration = Duration::from_secs(2);
 
-/// Checks whether the ports of the listeners and of `--metrics` are free, and whether advertised addresses can be reached.
-/// `is_running` says that a broker uses the data directories, and therefore probably the ports.
+/// Checks whether the ports of the listeners and of `--metrics` are free, and whether advertised addresses can be
+/// reached. `is_running` says that a broker uses the data directories, and therefore probably the ports.
 pub fn examine(config: &Config, metrics: Option<&str>, is_running: bool, findings: &mut Vec<Finding>) {
     for listener in &config.listeners {
         let what = format!("{}://{}", listener.name, listener.bind);
@@ -42,8 +42,8 @@ pub fn resolve(host: &str, port: u16) -> io::Result<SocketAddr> {
     (host, port).to_socket_addrs()?.next().ok_or_else(|| io::ErrorKind::AddrNotAvailable.into())
 }
 
-/// Checks whether the port of `address` is free, by binding it for a moment. With `is_running`, a port in use is no problem,
-/// because a broker may use it. `what` names the listener in the finding.
+/// Checks whether the port of `address` is free, by binding it for a moment. With `is_running`, a port in use is no
+/// problem, because a broker may use it. `what` names the listener in the finding.
 fn port(what: &str, address: SocketAddr, is_running: bool) -> Finding {
     let port = address.port();
     if port == 0 {
@@ -71,7 +71,8 @@ fn port(what: &str, address: SocketAddr, is_running: bool) -> Finding {
     }
 }
 
-/// Checks whether a connection to the advertised address of the listener `name` succeeds. Tries it only if a broker is running.
+/// Checks whether a connection to the advertised address of the listener `name` succeeds. Tries it only if a broker is
+/// running.
 fn reachable(name: &str, advertised: &Endpoint, is_running: bool) -> Finding {
     let what = format!("{name} advertises {advertised}");
     let address = match resolve(&advertised.host, advertised.port) {

@@ -41,8 +41,8 @@ fn finding(dirs: &[LogDir], dir: &LogDir, stray: &LeftoverDir) -> Finding {
     Finding::warn("strays", text, advice(stray, &path, &dir.path().join(log), existing))
 }
 
-/// Returns the advice how to restore the stray log at `path`, whose topic is missing from the cluster metadata, as the log at
-/// `place`. `existing` is the path of the present log of the same name, if the topic was created again.
+/// Returns the advice how to restore the stray log at `path`, whose topic is missing from the cluster metadata, as the
+/// log at `place`. `existing` is the path of the present log of the same name, if the topic was created again.
 fn advice(stray: &LeftoverDir, path: &Path, place: &Path, existing: Option<PathBuf>) -> String {
     let Some(existing) = existing else {
         let partition = stray.log_name().rsplit_once('-').map_or("0", |(_, partition)| partition);

@@ -5,10 +5,11 @@ use host::system;
 
 use super::finding::Finding;
 
-/// The number of allowed open files below which `ottla doctor` warns: a few hundred clients and partitions need that many.
+/// The number of allowed open files below which `ottla doctor` warns: a few hundred clients and partitions need that
+/// many.
 const DESCRIPTORS_MIN: u64 = 10_000;
-/// The memory limit of the control group, in bytes, below which `ottla doctor` warns, because little page cache is left for
-/// fetches.
+/// The memory limit of the control group, in bytes, below which `ottla doctor` warns, because little page cache is left
+/// for fetches.
 const MEMORY_MIN: u64 = 256 << 20;
 /// The start of 2024, in seconds since 1970. A clock that shows an earlier time was never set.
 const EPOCH_SECONDS_MIN: i64 = 1_704_067_200;

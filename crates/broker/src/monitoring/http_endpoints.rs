@@ -1,5 +1,5 @@
-//! Serves the HTTP endpoints for operators: `/metrics`, `/health` and `/ready`. They respond before the logs are recovered, and
-//! until the logs are closed.
+//! Serves the HTTP endpoints for operators: `/metrics`, `/health` and `/ready`. They respond before the logs are
+//! recovered, and until the logs are closed.
 
 use std::io;
 use std::net::ToSocketAddrs as _;
@@ -34,8 +34,8 @@ pub struct MonitoredNode {
     pub metrics: Arc<Metrics>,
     /// The paths of the log directories (`log.dirs`), whose disk space has metrics.
     pub data_dirs: Vec<PathBuf>,
-    /// The number of partitions on the node up to which each partition has metrics of its own. With more partitions, only topics
-    /// have metrics.
+    /// The number of partitions on the node up to which each partition has metrics of its own. With more partitions,
+    /// only topics have metrics.
     pub partitions_max: usize,
     /// The log directories of the node, once they are open.
     pub dirs: OnceLock<Arc<LogDirs>>,
@@ -99,8 +99,8 @@ pub fn handler(node: Arc<MonitoredNode>) -> Handler {
     })
 }
 
-/// Returns an HTTP response: status 200 with the text `good` if there are no problems, otherwise status 503 with one problem on
-/// each line.
+/// Returns an HTTP response: status 200 with the text `good` if there are no problems, otherwise status 503 with one
+/// problem on each line.
 fn status(problems: Vec<String>, good: &str) -> HttpResponse {
     match problems.is_empty() {
         true => HttpResponse::text(200, format!("{good}\n")),
@@ -180,8 +180,9 @@ impl MonitoredNode {
         ended.map(|(_, text)| text.to_owned()).collect()
     }
 
-    /// Returns the reasons why a load balancer should send no clients to the node. A full disk is no such reason: consumers can
-    /// still read, and operators delete records to free space. The metric `ottla_log_dir_full` reports it.
+    /// Returns the reasons why a load balancer should send no clients to the node. A full disk is no such reason:
+    /// consumers can still read, and operators delete records to free space. The metric `ottla_log_dir_full` reports
+    /// it.
     fn not_ready(&self) -> Vec<String> {
         let mut reasons = self.ended_threads();
         if self.is_stopping() {
@@ -219,8 +220,8 @@ impl MonitoredNode {
     }
 }
 
-/// Requests `path` from the HTTP endpoint of a running node at `address` (`HOST:PORT`). Returns the status and the text of the
-/// response. Blocks for a few seconds at most.
+/// Requests `path` from the HTTP endpoint of a running node at `address` (`HOST:PORT`). Returns the status and the text
+/// of the response. Blocks for a few seconds at most.
 ///
 /// # Errors
 /// The address cannot be resolved, or no server responds there.

@@ -29,8 +29,8 @@ impl UnhealthyPartitionCounts {
     }
 }
 
-/// Adds the numbers of partitions to `text` that lack replicas in sync or a leader, or that move. `topics` are those with a replica on this broker,
-/// and `image` is the cluster metadata.
+/// Adds the numbers of partitions to `text` that lack replicas in sync or a leader, or that move. `topics` are those
+/// with a replica on this broker, and `image` is the cluster metadata.
 pub fn partitions(text: &mut PrometheusText, topics: &[&HostedTopic], image: &Image) {
     let mut lacking = UnhealthyPartitionCounts::default();
     for hosted in topics {
@@ -50,8 +50,8 @@ pub fn partitions(text: &mut PrometheusText, topics: &[&HostedTopic], image: &Im
     text.single("ottla_reassigning_partitions", Gauge, help, lacking.moved_replicas);
 }
 
-/// Adds the lag of each follower to `text`, in records and in seconds. Each partition comes with the name of its topic and its index. `now`
-/// is the time on the monotonic clock.
+/// Adds the lag of each follower to `text`, in records and in seconds. Each partition comes with the name of its topic
+/// and its index. `now` is the time on the monotonic clock.
 pub fn followers(text: &mut PrometheusText, partitions: &[(&str, i32, &Partition)], now: Duration) {
     let help = "Records of the leader that a follower does not have yet. Absent until the follower has fetched.";
     text.metric("ottla_partition_follower_lag_records", Gauge, help);

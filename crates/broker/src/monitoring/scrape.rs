@@ -1,6 +1,7 @@
 //! Builds the text of all metrics, which Prometheus scrapes.
 //!
-//! The HTTP thread builds it, and takes no lock for which an append or a fetch waits, except to copy the progress of followers.
+//! The HTTP thread builds it, and takes no lock for which an append or a fetch waits, except to copy the progress of
+//! followers.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -30,7 +31,8 @@ use wire::ApiKey;
 
 use super::{quorum_metrics, replica_metrics, transaction_metrics};
 
-/// The longest time that one scrape spends on querying the page cache. The query that is running at its end is completed.
+/// The longest time that one scrape spends on querying the page cache. The query that is running at its end is
+/// completed.
 const PAGE_CACHE_TIME: Duration = Duration::from_millis(100);
 
 /// The parts of a node that a scrape reads beside [`Metrics`]. Most are empty while the node starts.
@@ -55,8 +57,8 @@ pub struct ScrapeSources<'s> {
     pub quorum: Option<QuorumHealth>,
     /// The latest view of the cluster: the topics and their open partitions.
     pub view: &'s View,
-    /// The number of partitions on the node up to which each partition has metrics of its own. With more partitions, only topics
-    /// have metrics.
+    /// The number of partitions on the node up to which each partition has metrics of its own. With more partitions,
+    /// only topics have metrics.
     pub partitions_max: usize,
 }
 
@@ -228,7 +230,8 @@ fn loops(text: &mut PrometheusText, loops: &[LoopObserver]) {
     loops.iter().enumerate().for_each(|(index, one)| text.series(&[("loop", &index)], one.parks()));
 }
 
-/// Adds the metrics of encrypted listeners to `text`: the days until certificates end, failed replacements, and TLS handshakes.
+/// Adds the metrics of encrypted listeners to `text`: the days until certificates end, failed replacements, and TLS
+/// handshakes.
 fn encryption(text: &mut PrometheusText, metrics: &Metrics, of: &ScrapeSources<'_>) {
     let now_ms = metrics.clock.now_ms();
     let help = "Days until the certificate of the listener ends; negative after its end.";
@@ -406,7 +409,8 @@ fn followers(text: &mut PrometheusText, metrics: &Metrics) {
     text.single("ottla_unclean_leader_elections_total", Counter, help, metrics.unclean_elections.load(Relaxed));
 }
 
-/// Adds the metrics of consumer groups to `text`. Each shard is locked while its groups are counted, one shard at a time.
+/// Adds the metrics of consumer groups to `text`. Each shard is locked while its groups are counted, one shard at a
+/// time.
 fn groups(text: &mut PrometheusText, metrics: &Metrics, of: &ScrapeSources<'_>) {
     let counts = of.coordinators.map(GroupCoordinators::count_groups).unwrap_or_default();
     text.metric("ottla_groups", Gauge, "Number of groups, by type and state.");
@@ -438,8 +442,9 @@ fn groups(text: &mut PrometheusText, metrics: &Metrics, of: &ScrapeSources<'_>) 
 /// An open partition with the name of its topic and its index in the topic.
 type OpenPartition<'v> = (&'v str, i32, &'v Partition);
 
-/// The definition of a metric that topics and partitions have: the names for a topic and for a partition, the type and the help
-/// text, and the function that returns the value for a partition. The value for a topic is the sum over its partitions.
+/// The definition of a metric that topics and partitions have: the names for a topic and for a partition, the type and
+/// the help text, and the function that returns the value for a partition. The value for a topic is the sum over its
+/// partitions.
 type SummedValue = ((&'static str, &'static str), MetricType, &'static str, fn(&Partition) -> i128);
 
 /// The name, type and help text of a metric, with the function that returns its value for a partition.
@@ -571,8 +576,8 @@ const UNCLEANABLE_HELP: &str = "1 if the log can't be compacted, with the reason
 const CACHED_HELP: &str =
     "Bytes of the log that are in the page cache. Absent where the operating system does not report them.";
 
-/// Queries how much of each log is in the page cache, then adds the sum for each topic to `text`. A topic has no sum until all of
-/// its partitions were queried.
+/// Queries how much of each log is in the page cache, then adds the sum for each topic to `text`. A topic has no sum
+/// until all of its partitions were queried.
 fn cached_topics(text: &mut PrometheusText, metrics: &Metrics, topics: &[&HostedTopic]) {
     let open: Vec<&Partition> = topics.iter().flat_map(|topic| topic.open_partitions().map(AsRef::as_ref)).collect();
     let deadline = metrics.clock.monotonic() + PAGE_CACHE_TIME;

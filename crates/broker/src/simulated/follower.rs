@@ -16,7 +16,8 @@ use super::leader::{LeaderAnswer, VERSION};
 #[derive(Default)]
 pub struct SimulatedFetchers(BTreeMap<BrokerId, Leader>);
 
-/// The partitions that are copied from one leader. Those that come while a fetch waits at the leader have a fetch loop of their own.
+/// The partitions that are copied from one leader. Those that come while a fetch waits at the leader have a fetch loop
+/// of their own.
 struct Leader {
     main: FetchLoop,
     added: FetchLoop,
@@ -84,8 +85,8 @@ impl SimulatedFetchers {
         self.0.entry(followed.leader).or_default().inbox.push(followed);
     }
 
-    /// Returns the fetches that are due, with their leaders and numbers. `broker_epoch` is that of the broker which copies, and
-    /// `new_number` returns the number of a request.
+    /// Returns the fetches that are due, with their leaders and numbers. `broker_epoch` is that of the broker which
+    /// copies, and `new_number` returns the number of a request.
     pub(super) fn next_fetches(
         &mut self,
         appender: &FollowerAppender,

@@ -41,8 +41,8 @@ pub struct ParkedFetch {
 pub struct LeaderAnswer {
     /// The response as bytes, with its size and header.
     pub(super) frame: Vec<u8>,
-    /// The first offset and the end of the leader's log, for partitions whose offset the leader has refused. Real followers ask for
-    /// these with another request.
+    /// The first offset and the end of the leader's log, for partitions whose offset the leader has refused. Real
+    /// followers ask for these with another request.
     pub(super) ranges: BTreeMap<PartitionKey, (Offset, Offset)>,
 }
 
@@ -64,7 +64,8 @@ impl FollowerFetchSessions {
         Ok(ParkedFetch { session, next_epoch, sender: FetchRequester::Follower(follower), limits })
     }
 
-    /// Returns the session of a fetch, with the changes that the fetch demands, and the epoch that the session expects next.
+    /// Returns the session of a fetch, with the changes that the fetch demands, and the epoch that the session expects
+    /// next.
     fn session(&mut self, view: &View, request: &FetchRequest<'_>) -> Result<(Arc<FetchSession>, i32), ErrorCode> {
         let (id, epoch) = (request.session_id, request.session_epoch);
         if let INITIAL_EPOCH | FINAL_EPOCH = epoch {

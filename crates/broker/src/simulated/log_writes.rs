@@ -23,7 +23,8 @@ pub struct UnacknowledgedBatch {
 }
 
 impl UnacknowledgedBatch {
-    /// Appends a batch of a producer with `acks=all`. A batch of a transaction begins it. Returns `None` if the partition refuses.
+    /// Appends a batch of a producer with `acks=all`. A batch of a transaction begins it. Returns `None` if the
+    /// partition refuses.
     pub fn batch(partition: &Arc<Partition>, batch: &[u8], now: Timestamp) -> Option<UnacknowledgedBatch> {
         partition.check_in_sync().ok()?;
         let header = *record::Batch::parse(batch).expect("the simulator makes valid batches").header();

@@ -84,7 +84,8 @@ impl SimulatedOrigin {
         })
     }
 
-    /// Sets the metadata of the node with the roster `own` aside, after the cluster has taken it with the new `directory`.
+    /// Sets the metadata of the node with the roster `own` aside, after the cluster has taken it with the new
+    /// `directory`.
     pub(super) fn begin_anew(&self, own: &Roster, directory: Uuid) -> io::Result<()> {
         MetadataLog::set_aside(&self.disk, &self.dir)?;
         quorum::begin_anew(&self.disk, &self.dir.join(METADATA), own.own.node, directory).map_err(io::Error::other)?;

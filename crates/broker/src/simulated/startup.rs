@@ -1,4 +1,5 @@
-//! The start of a simulated node: its settings, its data directory and its controller are opened as `start.rs` opens them.
+//! The start of a simulated node: its settings, its data directory and its controller are opened as `start.rs` opens
+//! them.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -129,7 +130,8 @@ impl StartingNode {
         self.starting.stored.map(|stored| stored.cluster)
     }
 
-    /// Returns whether the node waits only a moment for answers, because it decides nothing without other voters anyway.
+    /// Returns whether the node waits only a moment for answers, because it decides nothing without other voters
+    /// anyway.
     pub fn is_in_a_hurry(&self) -> bool {
         let is_ordinary =
             |own: &Roster| !own.votes_alone() && own.former_self().is_none() && self.outdated_marker_ports.is_none();
@@ -154,7 +156,8 @@ impl StartingNode {
         }
     }
 
-    /// Returns the place of a node with a cluster, which has got these rosters from others and has asked for the time `waited`.
+    /// Returns the place of a node with a cluster, which has got these rosters from others and has asked for the time
+    /// `waited`.
     ///
     /// # Errors
     /// The disk has failed.
@@ -174,8 +177,8 @@ impl StartingNode {
         if self.has_founded { Ok(BootstrapStep::Found) } else { Ok(bootstrap_decision::decide(&self.starting)?) }
     }
 
-    /// Returns the answer of this node to others that ask for its state. `founder` is the directory of the node that it expects to
-    /// found the cluster.
+    /// Returns the answer of this node to others that ask for its state. `founder` is the directory of the node that it
+    /// expects to found the cluster.
     pub fn state(&self, founder: Option<Uuid>) -> NodeState {
         NodeState::Empty { id: self.starting.own_id(), directory: self.starting.directory, founder }
     }

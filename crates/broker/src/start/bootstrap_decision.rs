@@ -1,14 +1,14 @@
-//! Decides how a starting node becomes a member of a cluster: it continues in the one that its data directory belongs to, joins
-//! an existing one, founds a new one, or waits for other nodes.
+//! Decides how a starting node becomes a member of a cluster: it continues in the one that its data directory belongs
+//! to, joins an existing one, founds a new one, or waits for other nodes.
 //!
-//! The decision needs no I/O. The caller asks all nodes that the settings name for their state, calls [`decide`], and repeats both
-//! while the result is [`BootstrapStep::Wait`].
+//! The decision needs no I/O. The caller asks all nodes that the settings name for their state, calls [`decide`], and
+//! repeats both while the result is [`BootstrapStep::Wait`].
 //!
 //! # Guarantee
-//! Nodes with empty directories that name each other found one cluster, never several. Each of them expects the node with the
-//! lowest id to found it, reports that expectation to the others, and founds only when all named nodes expect it. After
-//! [`BootstrapStep::Found`], a node must report itself as the expected founder until it is a member. So two nodes can't both be agreed
-//! upon, even if their settings name different nodes or one of them restarts in between.
+//! Nodes with empty directories that name each other found one cluster, never several. Each of them expects the node
+//! with the lowest id to found it, reports that expectation to the others, and founds only when all named nodes expect
+//! it. After [`BootstrapStep::Found`], a node must report itself as the expected founder until it is a member. So two
+//! nodes can't both be agreed upon, even if their settings name different nodes or one of them restarts in between.
 
 use config::ProcessRoles;
 use record::{BrokerId, Uuid};
@@ -25,7 +25,8 @@ pub struct BootstrapFacts {
     pub data_dir: String,
     /// The id of this node, if the operator set it.
     pub node_id: Option<BrokerId>,
-    /// The `directory.id` of the data directory, by which nodes recognize each other. An empty directory gets a random one.
+    /// The `directory.id` of the data directory, by which nodes recognize each other. An empty directory gets a random
+    /// one.
     pub directory: Uuid,
     /// The roles that this node may take.
     pub roles: ProcessRoles,
@@ -66,8 +67,8 @@ pub enum NodeState {
         id: Option<BrokerId>,
         /// The `directory.id` of the node.
         directory: Uuid,
-        /// The `directory.id` of the node that this one expects to found the cluster; `None` while it hasn't reached all nodes that
-        /// it names.
+        /// The `directory.id` of the node that this one expects to found the cluster; `None` while it hasn't reached
+        /// all nodes that it names.
         founder: Option<Uuid>,
     },
     /// The node is a member of a cluster.
@@ -97,7 +98,8 @@ pub enum BootstrapStep {
     Wait {
         /// A sentence for the operator, which says for which nodes this one waits.
         reason: String,
-        /// The `directory.id` of the node that this one expects to found the cluster, which it reports to nodes that ask.
+        /// The `directory.id` of the node that this one expects to found the cluster, which it reports to nodes that
+        /// ask.
         founder: Option<Uuid>,
     },
 }
@@ -257,7 +259,8 @@ impl BootstrapFacts {
         }
     }
 
-    /// Returns the named nodes that are members of a cluster, each with the id of its cluster, and `true` if the cluster gives ids.
+    /// Returns the named nodes that are members of a cluster, each with the id of its cluster, and `true` if the
+    /// cluster gives ids.
     fn members(&self) -> Vec<(&SeedNode, Uuid, bool)> {
         let mut members = Vec::new();
         for named in &self.named {
@@ -317,8 +320,8 @@ impl BootstrapFacts {
         self.named.iter().any(|named| matches!(named.state, NodeState::Member { gives_ids: false, .. }))
     }
 
-    /// Checks that no other controller decides apart from this node, which has metadata of its own. With `is_new`, it is about to continue
-    /// those of Apache Kafka's controllers.
+    /// Checks that no other controller decides apart from this node, which has metadata of its own. With `is_new`, it
+    /// is about to continue those of Apache Kafka's controllers.
     pub fn check_deciders(&self, is_new: bool) -> Result<(), FoundingError> {
         for (named, _, gives_ids) in self.members() {
             let address = named.address.clone();
@@ -338,7 +341,8 @@ impl BootstrapFacts {
         self.node_id.or(voter)
     }
 
-    /// Returns the next step when all named nodes are empty: the node that all of them expect to found the cluster does so.
+    /// Returns the next step when all named nodes are empty: the node that all of them expect to found the cluster does
+    /// so.
     fn agree(&self, others: &[&SeedNode]) -> BootstrapStep {
         let candidates = self.candidates(others);
         // All nodes must choose alike: by the lowest id, nodes without one last, and then by the directory id.
@@ -359,7 +363,8 @@ impl BootstrapFacts {
         BootstrapStep::Wait { reason, founder: Some(founder.directory) }
     }
 
-    /// Returns the nodes that could found a cluster: the named ones. This node is one of them only if a name leads to it.
+    /// Returns the nodes that could found a cluster: the named ones. This node is one of them only if a name leads to
+    /// it.
     fn candidates(&self, others: &[&SeedNode]) -> Vec<FounderCandidate> {
         let other = |named: &&SeedNode| match &named.state {
             NodeState::Empty { id, directory, .. } => {

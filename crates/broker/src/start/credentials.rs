@@ -1,4 +1,5 @@
-//! Opens everything that protects the connections of a node: certificates, logins, and how the node itself connects to others.
+//! Opens everything that protects the connections of a node: certificates, logins, and how the node itself connects to
+//! others.
 
 use std::net::SocketAddr;
 use std::path::Path;

@@ -1,7 +1,7 @@
 //! Prepares the directories of a node at its start: creates and locks them, and checks that they belong to this node.
 //!
-//! The node starts without a directory that cannot be read or written, unless that directory holds the metadata log. It refuses
-//! to start with a directory that belongs to another node, because that is a mistake in the configuration.
+//! The node starts without a directory that cannot be read or written, unless that directory holds the metadata log. It
+//! refuses to start with a directory that belongs to another node, because that is a mistake in the configuration.
 
 mod known_dirs;
 
@@ -31,7 +31,8 @@ pub struct DataDirectories {
     has_metadata_dir: bool,
     /// `true` when a log directory that this node used before is missing.
     is_dir_missing: bool,
-    /// The `directory.id` of each usable directory, with the directory's index in `dirs`. Empty before [`DataDirectories::identify`].
+    /// The `directory.id` of each usable directory, with the directory's index in `dirs`. Empty before
+    /// [`DataDirectories::identify`].
     ids: Vec<(usize, Uuid)>,
     /// The part that a stopped node of Apache Kafka had in its cluster, if this start takes over its directories.
     pub replaced: Option<KafkaRole>,
@@ -46,8 +47,9 @@ struct DataDirectory {
 }
 
 impl DataDirectories {
-    /// Creates and locks the data directories of `config`. Writes nothing to a directory that belongs to another node. With
-    /// `replaces_kafka`, the directories may be those of a stopped node of Apache Kafka, as which this one continues.
+    /// Creates and locks the data directories of `config`. Writes nothing to a directory that belongs to another node.
+    /// With `replaces_kafka`, the directories may be those of a stopped node of Apache Kafka, as which this one
+    /// continues.
     pub fn take(disk: &Disk, config: &Config, replaces_kafka: bool) -> Result<DataDirectories, StartError> {
         let mut paths = config.log_dirs.clone();
         let mut faults: Vec<_> = paths.iter().map(|path| disk.create_dir_all(path).err()).collect();
@@ -120,9 +122,10 @@ impl DataDirectories {
         Ok(())
     }
 
-    /// Checks that the data directories belong to this node, and marks new ones as its own. The directory of the metadata log
-    /// keeps a list of the others, so a disk that is not mounted is not taken for a new directory. It gets the id `metadata_id` if it is new:
-    /// that of the node in the metadata quorum, by which Kafka's tools name a controller.
+    /// Checks that the data directories belong to this node, and marks new ones as its own. The directory of the
+    /// metadata log keeps a list of the others, so a disk that is not mounted is not taken for a new directory. It gets
+    /// the id `metadata_id` if it is new: that of the node in the metadata quorum, by which Kafka's tools name a
+    /// controller.
     pub fn identify(
         &mut self,
         disk: &Disk,
@@ -177,8 +180,8 @@ impl DataDirectories {
         (0..self.dirs.len()).filter(|index| self.dirs[*index].fault.is_none()).collect()
     }
 
-    /// Returns the value of `result`. Stores an error as the fault of the directory with this index and returns `None`, but an
-    /// error in the directory of the metadata log ends the start.
+    /// Returns the value of `result`. Stores an error as the fault of the directory with this index and returns `None`,
+    /// but an error in the directory of the metadata log ends the start.
     fn unless_faulty<T>(&mut self, index: usize, result: io::Result<T>) -> Result<Option<T>, StartError> {
         let dir = &mut self.dirs[index];
         match result {
@@ -191,9 +194,9 @@ impl DataDirectories {
         }
     }
 
-    /// Opens the log directories, all at the same time; together they keep at most `open_files_max` log files open. Also returns,
-    /// for each of them, the way in which the last process stopped. Doesn't begin to use them: the mark of a clean stop must stay until
-    /// the cluster has taken the node.
+    /// Opens the log directories, all at the same time; together they keep at most `open_files_max` log files open.
+    /// Also returns, for each of them, the way in which the last process stopped. Doesn't begin to use them: the mark
+    /// of a clean stop must stay until the cluster has taken the node.
     pub fn open(mut self, disk: &Disk, open_files_max: usize) -> Result<(LogDirs, Vec<LastShutdown>), StartError> {
         let metadata = (!self.has_metadata_dir).then_some(self.metadata);
         if self.has_metadata_dir {
@@ -229,8 +232,8 @@ impl DataDirectories {
     }
 }
 
-/// Separates two kinds of errors of a data directory: returns an I/O error as a value, because the node can start without the
-/// directory, and any other as an error that ends the start.
+/// Separates two kinds of errors of a data directory: returns an I/O error as a value, because the node can start
+/// without the directory, and any other as an error that ends the start.
 fn unless_io<T>(result: Result<T, IdentityError>) -> Result<io::Result<T>, StartError> {
     match result {
         Ok(value) => Ok(Ok(value)),
@@ -240,8 +243,8 @@ fn unless_io<T>(result: Result<T, IdentityError>) -> Result<io::Result<T>, Start
     }
 }
 
-/// Checks, without changing anything, whether a start would refuse the directory `dir` because its disk is not mounted. `dirs`
-/// are all data directories of the node.
+/// Checks, without changing anything, whether a start would refuse the directory `dir` because its disk is not mounted.
+/// `dirs` are all data directories of the node.
 pub fn refuse_lost(disk: &Disk, metadata_dir: &Path, dir: &Path, dirs: &[PathBuf]) -> Result<(), StartError> {
     let known = KnownDirs::read(disk, metadata_dir)?;
     let id_of = |dir: &Path| meta_properties::stored_id(disk, dir);
@@ -253,8 +256,8 @@ pub fn refuse_lost(disk: &Disk, metadata_dir: &Path, dir: &Path, dirs: &[PathBuf
     Ok(known.refuse_lost(dir, &found)?)
 }
 
-/// Leaves the cluster metadata in `dir` to their owner, because they have the keys of SCRAM users and passwords in configs.
-/// Apache Kafka, older versions and restored backups leave them readable for everybody.
+/// Leaves the cluster metadata in `dir` to their owner, because they have the keys of SCRAM users and passwords in
+/// configs. Apache Kafka, older versions and restored backups leave them readable for everybody.
 fn hide_metadata(disk: &Disk, dir: &Path) {
     let is_metadata = |name: &str| {
         let is_set_aside = name.ends_with("-old") || name.ends_with(".tmp");
@@ -270,8 +273,8 @@ fn hide_metadata(disk: &Disk, dir: &Path) {
     }
 }
 
-/// Refuses the data directories `paths` if two of them are the same directory. Skips a path with an error in `faults`, because
-/// its directory cannot be used.
+/// Refuses the data directories `paths` if two of them are the same directory. Skips a path with an error in `faults`,
+/// because its directory cannot be used.
 pub fn refuse_same(paths: &[PathBuf], faults: &[Option<io::Error>]) -> Result<(), StartError> {
     for (at, other) in paths.iter().enumerate() {
         let is_same = |one: &&PathBuf| *one == other || system::is_same(one, other).unwrap_or(false);

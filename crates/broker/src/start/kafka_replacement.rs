@@ -103,7 +103,8 @@ pub enum KafkaReplacementError {
     Identity(#[from] IdentityError),
 }
 
-/// Returns the part of the Apache Kafka node that has closed the data directories; `None` if they are Ottla's already. Changes nothing.
+/// Returns the part of the Apache Kafka node that has closed the data directories; `None` if they are Ottla's already.
+/// Changes nothing.
 ///
 /// # Errors
 /// [`KafkaReplacementError`] names the reasons for which Ottla can't take over the node of Apache Kafka.
@@ -154,8 +155,9 @@ fn metadata_log(disk: &Disk, dir: &Path) -> Result<MetadataLogReader, KafkaRepla
     }
 }
 
-/// Creates the metadata quorum of a node that was one of Apache Kafka's controllers, with this node as the only voter. It has all metadata
-/// of the log in `__cluster_metadata-0`, and continues that log in a new epoch. A crash leaves Kafka's directory or the finished quorum.
+/// Creates the metadata quorum of a node that was one of Apache Kafka's controllers, with this node as the only voter.
+/// It has all metadata of the log in `__cluster_metadata-0`, and continues that log in a new epoch. A crash leaves
+/// Kafka's directory or the finished quorum.
 ///
 /// # Errors
 /// The metadata are damaged, or use something that Ottla lacks.

@@ -1,5 +1,5 @@
-//! Reads and writes the file `meta.properties`, which names the node and the cluster to which a data directory belongs. It has
-//! Kafka's format, version 1.
+//! Reads and writes the file `meta.properties`, which names the node and the cluster to which a data directory belongs.
+//! It has Kafka's format, version 1.
 //!
 //! ```text
 //! version=1
@@ -39,7 +39,8 @@ pub enum IdentityError {
         /// The value of `node.id` or `cluster.id` that this node has.
         own: String,
     },
-    /// The data directory belongs to an Apache Kafka broker, or Ottla's metadata log in it is lost. Nothing in it was changed.
+    /// The data directory belongs to an Apache Kafka broker, or Ottla's metadata log in it is lost. Nothing in it was
+    /// changed.
     #[error(
         "{dir}: the directory has {found} but no {METADATA}: it belongs to an Apache Kafka broker{of_cluster}, or ottla's \
          metadata was lost. Nothing was changed. Continue as that broker with --replace-kafka, or choose another directory with --data"
@@ -61,7 +62,8 @@ pub enum IdentityError {
         /// The path of the data directory.
         dir: PathBuf,
     },
-    /// The data directory holds data, but there is no metadata log in the directory that the configuration names for it.
+    /// The data directory holds data, but there is no metadata log in the directory that the configuration names for
+    /// it.
     #[error(
         "{dir}: the directory holds data{of_cluster}, and there is no {METADATA} in {metadata_dir}: is its disk mounted, and is it \
          the right directory? It is set by metadata.log.dir, or is the first entry of log.dirs. Nothing was changed"
@@ -134,17 +136,17 @@ pub enum IdentityError {
 /// The name of the directory that holds the metadata log, inside a data directory.
 pub const METADATA: &str = "cluster-metadata";
 
-/// The name of the file in which a controller of Apache Kafka stores its vote. Ottla removes the file when it takes over the metadata log,
-/// so that its return shows that Kafka has decided since.
+/// The name of the file in which a controller of Apache Kafka stores its vote. Ottla removes the file when it takes
+/// over the metadata log, so that its return shows that Kafka has decided since.
 pub const VOTE: &str = "quorum-state";
 
-/// The name of the file that stands in the place of the metadata log in the directory of a node whose controllers are those of Apache
-/// Kafka. Without the file, the directory would look like one of a broker of Apache Kafka.
+/// The name of the file that stands in the place of the metadata log in the directory of a node whose controllers are
+/// those of Apache Kafka. Without the file, the directory would look like one of a broker of Apache Kafka.
 const FOLLOWER: &str = ".ottla-follower";
 
-/// Checks the directory `dir` for the metadata log, and refuses it if it holds the data of another broker. Must run before
-/// anything is written to it: a node without metadata of its own would treat every log there as that of a deleted topic. Returns
-/// whether the directory has a metadata log.
+/// Checks the directory `dir` for the metadata log, and refuses it if it holds the data of another broker. Must run
+/// before anything is written to it: a node without metadata of its own would treat every log there as that of a
+/// deleted topic. Returns whether the directory has a metadata log.
 pub fn refuse_foreign(disk: &Disk, dir: &Path) -> Result<bool, IdentityError> {
     let exists = |name: &Path| disk.exists(&dir.join(name)).map_err(|source| io_error(dir, source));
     if exists(METADATA.as_ref())? {
@@ -158,8 +160,8 @@ pub fn refuse_foreign(disk: &Disk, dir: &Path) -> Result<bool, IdentityError> {
     refuse_kafkas(disk, dir, |name| name == FILE || name == "__cluster_metadata-0").map(|()| false)
 }
 
-/// Checks the log directory `dir`, and refuses it if it holds the data of another broker or a second metadata log. `metadata_dir`
-/// is the directory for the metadata log, and `has_metadata` says whether that log exists.
+/// Checks the log directory `dir`, and refuses it if it holds the data of another broker or a second metadata log.
+/// `metadata_dir` is the directory for the metadata log, and `has_metadata` says whether that log exists.
 pub fn refuse_foreign_beside(
     disk: &Disk,
     dir: &Path,
@@ -185,7 +187,8 @@ pub fn refuse_foreign_beside(
     }
 }
 
-/// Returns whether the data directories belong to a node of Ottla, and no broker of Apache Kafka has used one of `log_dirs` since.
+/// Returns whether the data directories belong to a node of Ottla, and no broker of Apache Kafka has used one of
+/// `log_dirs` since.
 pub fn is_ours(disk: &Disk, metadata_dir: &Path, log_dirs: &[&Path]) -> Result<bool, IdentityError> {
     let exists = |name| disk.exists(&metadata_dir.join(name)).map_err(|source| io_error(metadata_dir, source));
     if exists(METADATA)? {
@@ -195,8 +198,8 @@ pub fn is_ours(disk: &Disk, metadata_dir: &Path, log_dirs: &[&Path]) -> Result<b
     Ok(exists(FOLLOWER)? && !log_dirs.iter().any(is_foreign))
 }
 
-/// Refuses the directory `dir` if it holds a partition, or an entry whose name `is_kafkas` accepts: it then belongs to an Apache
-/// Kafka broker.
+/// Refuses the directory `dir` if it holds a partition, or an entry whose name `is_kafkas` accepts: it then belongs to
+/// an Apache Kafka broker.
 fn refuse_kafkas(disk: &Disk, dir: &Path, is_kafkas: impl Fn(&str) -> bool) -> Result<(), IdentityError> {
     for entry in &disk.read_dir(dir).map_err(|source| io_error(dir, source))? {
         let partition = Path::new(&entry.name).join("partition.metadata");
@@ -210,8 +213,8 @@ fn refuse_kafkas(disk: &Disk, dir: &Path, is_kafkas: impl Fn(&str) -> bool) -> R
     Ok(())
 }
 
-/// Returns a text that names the owner of a data directory, for `ottla doctor`. Changes nothing. `metadata_dir` is the directory
-/// of the metadata log if that is another one. The errors are those of a start.
+/// Returns a text that names the owner of a data directory, for `ottla doctor`. Changes nothing. `metadata_dir` is the
+/// directory of the metadata log if that is another one. The errors are those of a start.
 pub fn examine(
     disk: &Disk,
     dir: &Path,
@@ -239,8 +242,8 @@ fn cluster_of(disk: &Disk, dir: &Path) -> String {
     }
 }
 
-/// Returns the `directory.id` of a data directory that belongs to this node; `None` for a new directory. The id is all zeros if
-/// `meta.properties` has none.
+/// Returns the `directory.id` of a data directory that belongs to this node; `None` for a new directory. The id is all
+/// zeros if `meta.properties` has none.
 pub fn id_of(disk: &Disk, dir: &Path, node_id: BrokerId, cluster_id: Uuid) -> Result<Option<Uuid>, IdentityError> {
     let Some(stored) = read(disk, dir)? else { return Ok(None) };
     stored.expect(dir, "node.id", node_id.0.to_string())?;
@@ -248,7 +251,8 @@ pub fn id_of(disk: &Disk, dir: &Path, node_id: BrokerId, cluster_id: Uuid) -> Re
     Ok(Some(stored.id()))
 }
 
-/// Returns the cluster and the node that the data directory `dir` belongs to; `None` when the directory is new, or names neither.
+/// Returns the cluster and the node that the data directory `dir` belongs to; `None` when the directory is new, or
+/// names neither.
 pub fn membership(disk: &Disk, dir: &Path) -> Result<Option<Membership>, IdentityError> {
     let Some(stored) = read(disk, dir)? else { return Ok(None) };
     let (cluster, node) = (stored.value("cluster.id").parse(), stored.value("node.id").parse());
@@ -265,30 +269,31 @@ pub fn has_begun(disk: &Disk, dir: &Path) -> Result<bool, IdentityError> {
     }
 }
 
-/// Returns the id under which a cluster has taken the node with the directory `dir`, if the node was interrupted before it became a
-/// member of the quorum. The leader sends the metadata to that id.
+/// Returns the id under which a cluster has taken the node with the directory `dir`, if the node was interrupted before
+/// it became a member of the quorum. The leader sends the metadata to that id.
 pub fn unused_id(disk: &Disk, dir: &Path) -> Result<Option<Uuid>, IdentityError> {
     let path = dir.join(METADATA);
     let has_member = quorum::has_member(disk, &path).map_err(|source| io_error(&path, source))?;
     if has_member || membership(disk, dir)?.is_none() { Ok(None) } else { stored_id(disk, dir) }
 }
 
-/// Creates the directory for the metadata log in `dir`, still empty. From now on `dir` counts as Ottla's, and [`membership`] tells
-/// which cluster it belongs to.
+/// Creates the directory for the metadata log in `dir`, still empty. From now on `dir` counts as Ottla's, and
+/// [`membership`] tells which cluster it belongs to.
 pub fn begin(disk: &Disk, dir: &Path) -> Result<(), IdentityError> {
     let created = disk.private().create_dir_all(&dir.join(METADATA)).and_then(|()| disk.sync_dir(dir));
     created.map_err(|source| io_error(dir, source))
 }
 
-/// Marks the directory `dir` as that of a node which only follows the decisions of Apache Kafka's controllers. From now on `dir` counts as
-/// Ottla's, as after [`begin`].
+/// Marks the directory `dir` as that of a node which only follows the decisions of Apache Kafka's controllers. From now
+/// on `dir` counts as Ottla's, as after [`begin`].
 pub fn begin_to_follow(disk: &Disk, dir: &Path) -> Result<(), IdentityError> {
     let path = dir.join(FOLLOWER);
     let written = disk.exists(&path).and_then(|exists| if exists { Ok(()) } else { disk.write_atomic(&path, b"0\n") });
     written.map_err(|source| io_error(&path, source))
 }
 
-/// Returns whether the directory `dir` is that of a node which only follows the decisions of Apache Kafka's controllers.
+/// Returns whether the directory `dir` is that of a node which only follows the decisions of Apache Kafka's
+/// controllers.
 pub fn only_follows(disk: &Disk, dir: &Path) -> Result<bool, IdentityError> {
     let exists = |name| disk.exists(&dir.join(name)).map_err(|source| io_error(dir, source));
     Ok(exists(FOLLOWER)? && !exists(METADATA)?)
@@ -299,7 +304,8 @@ pub fn expect_node(disk: &Disk, dir: &Path, own: BrokerId) -> Result<(), Identit
     read(disk, dir)?.map_or(Ok(()), |stored| stored.expect(dir, "node.id", own.to_string()))
 }
 
-/// Returns the `directory.id` of a data directory, whichever node it belongs to; `None` when the directory is new or missing.
+/// Returns the `directory.id` of a data directory, whichever node it belongs to; `None` when the directory is new or
+/// missing.
 pub fn stored_id(disk: &Disk, dir: &Path) -> Result<Option<Uuid>, IdentityError> {
     Ok(read(disk, dir)?.map(|stored| stored.id()))
 }

@@ -1,4 +1,5 @@
-//! Prepares the replication of partitions between brokers. The threads that copy partitions start when this node follows the first one.
+//! Prepares the replication of partitions between brokers. The threads that copy partitions start when this node
+//! follows the first one.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -24,8 +25,8 @@ const REQUESTS_MAX: usize = 8;
 /// The largest number of requests without a response to one coordinator or leader of transactions.
 const TRANSACTION_REQUESTS_MAX: usize = 1024;
 
-/// Returns the route to other brokers for one `purpose`, which is in the client id of its connections. `protection` is that of connections
-/// between brokers.
+/// Returns the route to other brokers for one `purpose`, which is in the client id of its connections. `protection` is
+/// that of connections between brokers.
 fn route(
     config: &Config,
     protection: &ClientSecurity,
@@ -66,7 +67,8 @@ pub struct BrokerRoutes {
     pub to_audit_topic: BrokerConnectOptions,
 }
 
-/// Returns the parts of the node that replicate its partitions, and its routes to other brokers. `protection` is that of connections between brokers.
+/// Returns the parts of the node that replicate its partitions, and its routes to other brokers. `protection` is that
+/// of connections between brokers.
 pub fn replication_parts(
     config: &Config,
     protection: &ClientSecurity,

@@ -20,8 +20,8 @@ pub struct ListeningSockets {
 impl ListeningSockets {
     /// Opens the listeners for clients, and those for controllers, which become the last ones of `config.listeners`.
     ///
-    /// A single broker opens its listener for controllers only for its own machine, because Kafka's `server.properties` has one on all
-    /// interfaces. It also starts without, if the port is taken.
+    /// A single broker opens its listener for controllers only for its own machine, because Kafka's `server.properties`
+    /// has one on all interfaces. It also starts without, if the port is taken.
     pub fn open(config: &mut Config) -> Result<ListeningSockets, StartError> {
         let mut sockets = ListeningSockets::default();
         for listener in &config.listeners {
@@ -72,7 +72,8 @@ mod tests {
 
     use super::*;
 
-    /// The file that comes with Apache Kafka opens the listener for controllers on all interfaces, and names only the node itself.
+    /// The file that comes with Apache Kafka opens the listener for controllers on all interfaces, and names only the
+    /// node itself.
     #[test]
     fn a_single_node_with_kafkas_own_file_opens_its_controllers_listener_only_for_this_machine() {
         let port = net::bind("127.0.0.1:0".parse().unwrap()).unwrap().local_addr().unwrap().port();

@@ -65,7 +65,8 @@ pub struct StartedThreads {
     pub coordinators: StartedCoordinators,
     /// The log directories of the node.
     pub log_dirs: Arc<LogDirs>,
-    /// The channel to the thread for periodic tasks of each log directory. [`LogMaintenanceThreads`](crate::threads::log_maintenance::LogMaintenanceThreads) starts those threads.
+    /// The channel to the thread for periodic tasks of each log directory.
+    /// [`LogMaintenanceThreads`](crate::threads::log_maintenance::LogMaintenanceThreads) starts those threads.
     pub signals: Vec<(SyncSender<PeriodicTasksSignal>, Receiver<PeriodicTasksSignal>)>,
     /// The lifecycle that keeps the broker registered once there are other nodes.
     pub lifecycle: BrokerLifecycle,
@@ -77,7 +78,8 @@ pub struct StartedThreads {
     pub logs_open: Arc<LogsOpenFlag>,
 }
 
-/// The running source of the cluster metadata: the thread of this node's controller, or the fetcher from controllers on other nodes.
+/// The running source of the cluster metadata: the thread of this node's controller, or the fetcher from controllers on
+/// other nodes.
 pub struct RunningMetadataSource {
     /// The handle that sends orders to the threads.
     pub control: Control,
@@ -85,7 +87,8 @@ pub struct RunningMetadataSource {
     pub thread: Option<ControllerThread>,
     /// The readable metadata log, which is empty without a controller.
     pub metadata_log: MetadataLogReader,
-    /// The fetcher of the metadata log, which begins once the thread `peers` runs; `None` if this node has a controller.
+    /// The fetcher of the metadata log, which begins once the thread `peers` runs; `None` if this node has a
+    /// controller.
     pub follower: Option<MetadataFetcher>,
 }
 
@@ -172,8 +175,8 @@ struct MetadataSourceContext<'p> {
     authorization: &'p Authorization,
 }
 
-/// Starts the source of the cluster metadata, which sends them to the thread `hosting`. A node that decides alone registers its broker
-/// before. A metadata fetcher begins later.
+/// Starts the source of the cluster metadata, which sends them to the thread `hosting`. A node that decides alone
+/// registers its broker before. A metadata fetcher begins later.
 fn start_source(
     joined: JoinedCluster,
     parts: MetadataSourceContext<'_>,
@@ -286,7 +289,8 @@ fn hosting(
     Ok((log_dirs, hosting, integrity))
 }
 
-/// Returns the number of log files that may be open: five eighths of the process's file descriptors. The rest is for connections.
+/// Returns the number of log files that may be open: five eighths of the process's file descriptors. The rest is for
+/// connections.
 fn open_files_max() -> usize {
     const UNLIMITED: u64 = 1 << 16;
     // Shells often pass on a lower limit than the operating system allows.

@@ -1,5 +1,5 @@
-//! The thread `hosting`: puts each new state of the cluster metadata in force on this node. It is the only thread that opens,
-//! closes and deletes logs.
+//! The thread `hosting`: puts each new state of the cluster metadata in force on this node. It is the only thread that
+//! opens, closes and deletes logs.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -26,7 +26,8 @@ pub struct MetadataApplier {
     pub hosting: HostedLogs,
     /// The knowledge of which replicas may have lost records.
     pub integrity: ReplicaIntegrity,
-    /// The latest view of the cluster: the metadata and the open partitions. The thread replaces it, and request handlers read it.
+    /// The latest view of the cluster: the metadata and the open partitions. The thread replaces it, and request
+    /// handlers read it.
     pub published: Arc<ArcSwap<View>>,
     /// The clock that decides when deleted files are removed.
     pub clock: Clock,
@@ -38,12 +39,13 @@ pub struct MetadataApplier {
     pub coordinators: Arc<GroupCoordinators>,
     /// The transaction coordinators, which are notified, too.
     pub transactions: Arc<TransactionCoordinators>,
-    /// The random id of this process. The logs open when the metadata has the registration with this id: older metadata may lack
-    /// partitions that this node has.
+    /// The random id of this process. The logs open when the metadata has the registration with this id: older metadata
+    /// may lack partitions that this node has.
     pub incarnation: Uuid,
     /// The id of this node's broker; [`BrokerId::NONE`] if the node is only a controller.
     pub broker: BrokerId,
-    /// The newest metadata that has reached this thread. There is a new version, too, when a view with them is published.
+    /// The newest metadata that has reached this thread. There is a new version, too, when a view with them is
+    /// published.
     pub images: watch::Sender<Arc<Image>>,
     /// Tells requests and the lifecycle of the broker that the logs are open.
     pub logs_open: Arc<LogsOpenFlag>,
@@ -129,7 +131,8 @@ impl MetadataApplier {
         }
     }
 
-    /// Puts new metadata in force. Opens the logs first, if this is the first metadata with the registration of this process.
+    /// Puts new metadata in force. Opens the logs first, if this is the first metadata with the registration of this
+    /// process.
     fn take(&mut self, image: Arc<Image>, removed_topics: &HashSet<Uuid>, opened: &mpsc::Sender<OpenedLogs>) {
         if self.logs_open.is_open() {
             return self.publish(image);
@@ -142,8 +145,8 @@ impl MetadataApplier {
         let _ = opened.try_send(result.map(|()| self.hosting.defaults().durability()));
     }
 
-    /// Opens the logs of all partitions of this node in the metadata `image`, and publishes the first view. Returns `None` if the
-    /// image is older than the registration of this process.
+    /// Opens the logs of all partitions of this node in the metadata `image`, and publishes the first view. Returns
+    /// `None` if the image is older than the registration of this process.
     fn open(&mut self, image: Arc<Image>, removed_topics: &HashSet<Uuid>) -> Option<Result<(), DuplicateLogError>> {
         let began = self.clock.monotonic();
         let removed = removed_topics.iter().copied();
@@ -163,8 +166,8 @@ impl MetadataApplier {
         Some(Ok(()))
     }
 
-    /// Puts the metadata in force on this node: applies its settings, closes the logs of deleted topics, opens new logs, then gives
-    /// the new view of the cluster to the request handlers.
+    /// Puts the metadata in force on this node: applies its settings, closes the logs of deleted topics, opens new
+    /// logs, then gives the new view of the cluster to the request handlers.
     fn publish(&mut self, image: Arc<Image>) {
         let view = self.published.load_full();
         if view.is_newer_than(&image) {

@@ -23,8 +23,8 @@ pub struct LogMaintenanceThreads {
 }
 
 impl LogMaintenanceThreads {
-    /// Starts the threads. `channels` has the two ends of the channel to the periodic tasks of each log directory. `route` leads to
-    /// other brokers, which may have what a disk of this one has lost.
+    /// Starts the threads. `channels` has the two ends of the channel to the periodic tasks of each log directory.
+    /// `route` leads to other brokers, which may have what a disk of this one has lost.
     ///
     /// # Errors
     /// The operating system refuses another thread.

@@ -102,7 +102,8 @@ impl Admin {
         Ok(filters.iter().zip(&response.filter_results).map(outcome).collect())
     }
 
-    /// Asks a broker what principals may do, and why. Returns the decisions in the order of `questions`. Only Ottla answers such questions.
+    /// Asks a broker what principals may do, and why. Returns the decisions in the order of `questions`. Only Ottla
+    /// answers such questions.
     ///
     /// # Errors
     /// The broker refused, does not support the request, or did not respond.

@@ -166,8 +166,8 @@ impl Admin {
         Ok(configs)
     }
 
-    /// Sets the configs of a resource that have a value in `changes`, and resets those with `None` to their defaults. Either all
-    /// changes take effect or none.
+    /// Sets the configs of a resource that have a value in `changes`, and resets those with `None` to their defaults.
+    /// Either all changes take effect or none.
     ///
     /// # Errors
     /// The broker refused, or did not respond. Without a response the configs may have been changed.
@@ -214,8 +214,8 @@ impl Admin {
         Ok(())
     }
 
-    /// Returns the connection for a request about the configs of a resource: to the broker itself if the resource is a broker or
-    /// its loggers, otherwise to any broker.
+    /// Returns the connection for a request about the configs of a resource: to the broker itself if the resource is a
+    /// broker or its loggers, otherwise to any broker.
     async fn connection_for(&self, resource: &ConfigResource) -> Result<Arc<Connection>, ConnectError> {
         match resource {
             ConfigResource::Broker(id) | ConfigResource::BrokerLogger(id) => self.client.broker_connection(*id).await,

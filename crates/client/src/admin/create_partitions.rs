@@ -6,12 +6,12 @@ use super::Admin;
 use crate::{Refusal, RequestError};
 
 impl Admin {
-    /// Increases the number of partitions of a topic to `count`. The cluster places the new ones. From then on, keys may belong
-    /// to other partitions than before.
+    /// Increases the number of partitions of a topic to `count`. The cluster places the new ones. From then on, keys
+    /// may belong to other partitions than before.
     ///
     /// # Errors
-    /// The broker refused, for example because the topic has as many partitions already, or did not respond. Without a response
-    /// the partitions may have been added.
+    /// The broker refused, for example because the topic has as many partitions already, or did not respond. Without a
+    /// response the partitions may have been added.
     pub async fn create_partitions(&self, topic: &str, count: i32) -> Result<(), RequestError> {
         let wanted = CreatePartitionsTopic { name: topic, count, assignments: None };
         let request = CreatePartitionsRequest {

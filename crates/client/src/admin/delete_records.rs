@@ -21,8 +21,8 @@ pub enum DeleteBefore {
 }
 
 impl Admin {
-    /// Deletes the records of a partition up to an offset for good, and returns the first offset that is left. Waits for a
-    /// leader that moves or is being elected.
+    /// Deletes the records of a partition up to an offset for good, and returns the first offset that is left. Waits
+    /// for a leader that moves or is being elected.
     ///
     /// # Errors
     /// The broker refused or did not respond. Without a response the records may have been deleted.

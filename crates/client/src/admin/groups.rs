@@ -62,8 +62,8 @@ impl Admin {
         coordinator.settled().await
     }
 
-    /// Returns the groups in one of `states` and of one of `types`, sorted by name. An empty list allows all. Old brokers ignore
-    /// both lists.
+    /// Returns the groups in one of `states` and of one of `types`, sorted by name. An empty list allows all. Old
+    /// brokers ignore both lists.
     ///
     /// # Errors
     /// A broker refused or did not respond.
@@ -110,8 +110,8 @@ impl Admin {
         outcomes
     }
 
-    /// Returns the committed offsets of a group for `partitions`, or with `None` for all partitions. Partitions without a
-    /// committed offset are left out.
+    /// Returns the committed offsets of a group for `partitions`, or with `None` for all partitions. Partitions without
+    /// a committed offset are left out.
     ///
     /// # Errors
     /// The broker refused or did not respond.
@@ -123,12 +123,12 @@ impl Admin {
         fetch_offsets(&self.coordinator(group), partitions).await
     }
 
-    /// Commits offsets for a group without members, and creates the group if it does not exist. Each partition has a result of
-    /// its own.
+    /// Commits offsets for a group without members, and creates the group if it does not exist. Each partition has a
+    /// result of its own.
     ///
     /// # Errors
-    /// The broker refused or did not respond. It refuses with UNKNOWN_MEMBER_ID while the group has members. Without a response
-    /// the offsets may have been stored.
+    /// The broker refused or did not respond. It refuses with UNKNOWN_MEMBER_ID while the group has members. Without a
+    /// response the offsets may have been stored.
     pub async fn alter_group_offsets(
         &self,
         group: &str,
@@ -137,8 +137,8 @@ impl Admin {
         commit_offsets(&self.coordinator(group), &Membership::nobody(), offsets).await
     }
 
-    /// Deletes the committed offsets of partitions whose topics no member reads (KIP-496). Each partition has a result of its
-    /// own.
+    /// Deletes the committed offsets of partitions whose topics no member reads (KIP-496). Each partition has a result
+    /// of its own.
     ///
     /// # Errors
     /// The broker refused or did not respond. Without a response some offsets may have been deleted.
@@ -208,8 +208,8 @@ impl Admin {
         coordinator.ask(i16::MAX, &request, read).await
     }
 
-    /// Returns the latest events of a group, the oldest first. Only Ottla records them; it keeps a limited number, and only
-    /// since it started.
+    /// Returns the latest events of a group, the oldest first. Only Ottla records them; it keeps a limited number, and
+    /// only since it started.
     ///
     /// # Errors
     /// The broker refused, does not support the request, or did not respond.

@@ -15,7 +15,8 @@ use crate::{CallError, Refusal, RequestError, Topic};
 pub struct LogDescription {
     /// The size of the log's segments, in bytes.
     pub size_bytes: u64,
-    /// The bytes fetched from the log since the broker opened it; `None` if the broker does not report them. Only Ottla does.
+    /// The bytes fetched from the log since the broker opened it; `None` if the broker does not report them. Only Ottla
+    /// does.
     pub reads: Option<LogReads>,
     /// The part of the log in the page cache; `None` if the broker or its system does not report it.
     pub cached: Option<CachedLog>,
@@ -40,8 +41,8 @@ pub struct CachedLog {
 }
 
 impl Admin {
-    /// Returns the sizes of a topic's logs and the part of them in the page cache, as the leaders report them. Partitions
-    /// without a leader, or whose log is offline, are left out.
+    /// Returns the sizes of a topic's logs and the part of them in the page cache, as the leaders report them.
+    /// Partitions without a leader, or whose log is offline, are left out.
     ///
     /// # Errors
     /// A broker refused or did not respond.
@@ -58,8 +59,8 @@ impl Admin {
         Ok(described)
     }
 
-    /// Describes the logs of `partitions` at one broker. A broker checks a limited number of segments per request, so the rest is
-    /// requested again as long as each response adds some.
+    /// Describes the logs of `partitions` at one broker. A broker checks a limited number of segments per request, so
+    /// the rest is requested again as long as each response adds some.
     async fn all_logs_at(
         &self,
         broker: BrokerId,

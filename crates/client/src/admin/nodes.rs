@@ -15,13 +15,14 @@ use crate::{Address, Broker, Refusal, RequestError};
 pub struct RegisteredBroker {
     /// The id, address and rack of the broker.
     pub broker: Broker,
-    /// `true` for a broker that has sent no heartbeat for a while, or is just starting. It leads no partitions. Brokers older than
-    /// KIP-1073 don't list such brokers.
+    /// `true` for a broker that has sent no heartbeat for a while, or is just starting. It leads no partitions. Brokers
+    /// older than KIP-1073 don't list such brokers.
     pub is_fenced: bool,
 }
 
 impl Admin {
-    /// Returns all brokers that are registered in the cluster, sorted by id. [`Admin::describe_cluster`] leaves out fenced ones.
+    /// Returns all brokers that are registered in the cluster, sorted by id. [`Admin::describe_cluster`] leaves out
+    /// fenced ones.
     ///
     /// # Errors
     /// The broker refused or did not respond.
@@ -43,8 +44,8 @@ impl Admin {
         Ok(Refusal::check_with(response.error_code, response.error_message, || format!("broker {id}"))?)
     }
 
-    /// Takes the vote of a member of the metadata quorum (KIP-853). `directory` is the id of the directory with the member's
-    /// metadata log. Succeeds if the node doesn't vote.
+    /// Takes the vote of a member of the metadata quorum (KIP-853). `directory` is the id of the directory with the
+    /// member's metadata log. Succeeds if the node doesn't vote.
     ///
     /// # Errors
     /// The quorum refused the change, or nobody responded.

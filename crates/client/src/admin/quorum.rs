@@ -36,9 +36,11 @@ pub struct QuorumReplica {
     pub directory: Uuid,
     /// The offset after the replica's last record; `None` if the leader does not know it.
     pub log_end_offset: Option<i64>,
-    /// The address at which other nodes reach the node; `None` for an observer, or if the broker doesn't tell it (KIP-853).
+    /// The address at which other nodes reach the node; `None` for an observer, or if the broker doesn't tell it
+    /// (KIP-853).
     pub address: Option<Address>,
-    /// The last time at which the replica had all records of the leader, in milliseconds since 1970; `None` if it is unknown.
+    /// The last time at which the replica had all records of the leader, in milliseconds since 1970; `None` if it is
+    /// unknown.
     pub last_caught_up_ms: Option<i64>,
 }
 

@@ -13,8 +13,8 @@ use crate::{Refusal, RequestError};
 /// The clients that have a quota: those of a user, those with a client id, those of both, or those from an IP address.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct QuotaOwner {
-    /// The properties of the clients, each with its type (`user`, `client-id` or `ip`) and its value. `None` stands for all values without
-    /// a quota of their own.
+    /// The properties of the clients, each with its type (`user`, `client-id` or `ip`) and its value. `None` stands for
+    /// all values without a quota of their own.
     pub properties: Vec<(String, Option<String>)>,
 }
 

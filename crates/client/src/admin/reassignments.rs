@@ -30,9 +30,10 @@ pub struct Reassignment {
 }
 
 impl Admin {
-    /// Starts to move partitions to other brokers, or to give them more or fewer replicas. Each partition in `targets` gets replicas
-    /// on these brokers; the first one is the preferred leader. A broker loses its replica only when all new ones are in sync.
-    /// Returns a result for each partition, before any records are copied: [`Admin::list_reassignments`] shows the moves.
+    /// Starts to move partitions to other brokers, or to give them more or fewer replicas. Each partition in `targets`
+    /// gets replicas on these brokers; the first one is the preferred leader. A broker loses its replica only when all
+    /// new ones are in sync. Returns a result for each partition, before any records are copied:
+    /// [`Admin::list_reassignments`] shows the moves.
     ///
     /// # Errors
     /// The cluster refused the whole request, or nobody responded. Some of the moves may have begun.
@@ -44,8 +45,8 @@ impl Admin {
         self.alter_reassignments(targets).await
     }
 
-    /// Cancels moves to other brokers. The partitions keep the replicas that they had before. Returns a result for each partition;
-    /// NO_REASSIGNMENT_IN_PROGRESS for one that isn't moving.
+    /// Cancels moves to other brokers. The partitions keep the replicas that they had before. Returns a result for each
+    /// partition; NO_REASSIGNMENT_IN_PROGRESS for one that isn't moving.
     ///
     /// # Errors
     /// The cluster refused the whole request, or nobody responded. Some of the moves may be cancelled.
@@ -108,8 +109,9 @@ impl Admin {
         Ok(moving)
     }
 
-    /// Makes the preferred replica the leader of each partition, or of all with `None`: the first in the list of replicas, if it is in
-    /// sync. Returns a result for each partition; ELECTION_NOT_NEEDED for one that has its preferred leader.
+    /// Makes the preferred replica the leader of each partition, or of all with `None`: the first in the list of
+    /// replicas, if it is in sync. Returns a result for each partition; ELECTION_NOT_NEEDED for one that has its
+    /// preferred leader.
     ///
     /// # Errors
     /// The cluster refused the whole request, or nobody responded.
@@ -121,8 +123,9 @@ impl Admin {
         self.elect_leaders(PREFERRED, partitions).await
     }
 
-    /// Gives each partition without a leader one, or all such partitions with `None`, even if records are lost that only absent
-    /// replicas have. Returns a result for each partition; ELIGIBLE_LEADERS_NOT_AVAILABLE for one without a live replica.
+    /// Gives each partition without a leader one, or all such partitions with `None`, even if records are lost that
+    /// only absent replicas have. Returns a result for each partition; ELIGIBLE_LEADERS_NOT_AVAILABLE for one without a
+    /// live replica.
     ///
     /// # Errors
     /// The cluster refused the whole request, or nobody responded.

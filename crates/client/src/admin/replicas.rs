@@ -48,8 +48,8 @@ pub struct Follower {
 }
 
 impl Admin {
-    /// Returns the replicas that each of `brokers` has of these partitions, or of all partitions with `None`. Brokers that don't
-    /// respond, and replicas on failed disks, are left out.
+    /// Returns the replicas that each of `brokers` has of these partitions, or of all partitions with `None`. Brokers
+    /// that don't respond, and replicas on failed disks, are left out.
     pub async fn describe_replicas(
         &self,
         brokers: &[BrokerId],

@@ -56,8 +56,9 @@ impl Admin {
         Ok(users)
     }
 
-    /// Sets the password with which a user logs in by SCRAM with these hash functions. Adds the user if there is none. The brokers get only
-    /// hashes of the password. Hashing takes a few milliseconds, in which other tasks of the thread wait.
+    /// Sets the password with which a user logs in by SCRAM with these hash functions. Adds the user if there is none.
+    /// The brokers get only hashes of the password. Hashing takes a few milliseconds, in which other tasks of the
+    /// thread wait.
     ///
     /// # Errors
     /// The name or the password can't be used, or the broker refused or did not respond.

@@ -82,8 +82,8 @@ impl Admin {
         Ok(outcomes.collect())
     }
 
-    /// Sets the configs of a topic that have a value in `changes`, and resets those with `None` to their defaults. Either all
-    /// changes take effect or none.
+    /// Sets the configs of a topic that have a value in `changes`, and resets those with `None` to their defaults.
+    /// Either all changes take effect or none.
     ///
     /// # Errors
     /// The broker refused, or did not respond. Without a response the configs may have been changed.

@@ -121,8 +121,8 @@ impl Admin {
         Ok(TransactionDescription { coordinator: coordinator.find().await?.id, ..described })
     }
 
-    /// Returns the open transactions in all partitions of a topic, by partition and offset. The first one of a partition holds back its
-    /// last stable offset.
+    /// Returns the open transactions in all partitions of a topic, by partition and offset. The first one of a
+    /// partition holds back its last stable offset.
     ///
     /// # Errors
     /// A broker refused or did not respond.
@@ -176,8 +176,8 @@ impl Admin {
         fenced.await
     }
 
-    /// Ends a transaction that its coordinator doesn't know, in one partition (KIP-664). Use [`Admin::abort_transaction`] for all others:
-    /// this would tear them apart.
+    /// Ends a transaction that its coordinator doesn't know, in one partition (KIP-664). Use
+    /// [`Admin::abort_transaction`] for all others: this would tear them apart.
     ///
     /// # Errors
     /// The transaction has ended, or the broker refused or did not respond.

@@ -19,7 +19,8 @@ impl AbortedTransactions {
         AbortedTransactions { to_come: to_come.into(), under_way: HashSet::new() }
     }
 
-    /// Returns whether to leave out a batch because its transaction was aborted. Must be called for each batch in order.
+    /// Returns whether to leave out a batch because its transaction was aborted. Must be called for each batch in
+    /// order.
     pub(super) fn skips(&mut self, batch: &Batch<'_>, scratch: &mut Vec<u8>) -> bool {
         let header = batch.header();
         while let Some(&(first_offset, producer)) = self.to_come.front()
@@ -38,8 +39,8 @@ impl AbortedTransactions {
     }
 }
 
-/// Returns whether a control batch marks an aborted transaction. The key of its record has a version and a type; type 0 is
-/// ABORT.
+/// Returns whether a control batch marks an aborted transaction. The key of its record has a version and a type; type 0
+/// is ABORT.
 fn is_abort(batch: &Batch<'_>, scratch: &mut Vec<u8>) -> bool {
     let Ok(mut records) = batch.records(&DecompressionLimits::default(), scratch) else { return false };
     let first = records.next().and_then(Result::ok);
@@ -52,8 +53,8 @@ mod tests {
 
     use super::*;
 
-    /// Returns a batch of one record at this offset. With `marker` it is a control batch that ends a transaction: 0 aborts, 1
-    /// commits.
+    /// Returns a batch of one record at this offset. With `marker` it is a control batch that ends a transaction: 0
+    /// aborts, 1 commits.
     fn batch(offset: i64, producer: i64, marker: Option<u8>) -> Vec<u8> {
         let mut builder = BatchBuilder::new(Compression::None);
         builder.producer(ProducerId(producer), ProducerEpoch(0), 0).transactional(true).control(marker.is_some());

@@ -1,7 +1,7 @@
 //! Background tasks that send a consumer's requests.
 //!
-//! [`Consumer::fetch`] waits for their results. A cancelled call cancels no task, so that requests end even when the caller only
-//! makes short calls.
+//! [`Consumer::fetch`] waits for their results. A cancelled call cancels no task, so that requests end even when the
+//! caller only makes short calls.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,13 +13,13 @@ use super::task_result::ConsumerTaskResult;
 use super::{Consumer, PollError};
 use crate::{Client, RequestError, Topic};
 
-/// The longest wait for the result of a background task before the consumer checks again which requests to send. Retries may be
-/// due earlier.
+/// The longest wait for the result of a background task before the consumer checks again which requests to send.
+/// Retries may be due earlier.
 const LOOK_AGAIN: Duration = Duration::from_secs(1);
 
 impl Consumer {
-    /// Sends the requests that are needed, waits for the next result of a background task, and handles it. Returns `false` when
-    /// no partition is left to read.
+    /// Sends the requests that are needed, waits for the next result of a background task, and handles it. Returns
+    /// `false` when no partition is left to read.
     pub(super) async fn fetch(&mut self) -> Result<bool, PollError> {
         let now = Instant::now();
         self.ask(now)?;
@@ -70,7 +70,8 @@ impl Consumer {
         });
     }
 
-    /// Requests the metadata of all topics if their refresh is due. A leader may have changed without an error from the old one.
+    /// Requests the metadata of all topics if their refresh is due. A leader may have changed without an error from the
+    /// old one.
     pub(super) fn refresh_topics(&mut self, now: Instant) {
         if now < self.refresh {
             return;
@@ -82,9 +83,9 @@ impl Consumer {
         topics.iter().for_each(|topic| self.look_up_topic(topic));
     }
 
-    /// Handles the result of a metadata request for the topic `name`. Delays the next request for each of its partitions that has
-    /// no leader, or for all of them if the metadata request failed. Returns the error if it is permanent, or if a partition had
-    /// only errors for the retry timeout.
+    /// Handles the result of a metadata request for the topic `name`. Delays the next request for each of its
+    /// partitions that has no leader, or for all of them if the metadata request failed. Returns the error if it is
+    /// permanent, or if a partition had only errors for the retry timeout.
     fn take_topic(&mut self, name: &Arc<str>, found: Result<Arc<Topic>, RequestError>) -> Result<(), PollError> {
         let of_topic = self.partitions.iter().filter(|reader| reader.topic == *name && reader.is_wanted());
         let has_leader = |reader: &PartitionReader| found.as_ref().is_ok_and(|topic| reader.led_in(topic).is_some());
@@ -95,8 +96,8 @@ impl Consumer {
         self.retry_later(&tokens, found.map_or_else(|error| error, |topic| topic.no_leader(index).into()))
     }
 
-    /// Delays the next request for the partition readers with these tokens. Returns the error if it is permanent, or if one of
-    /// the readers had only errors for the retry timeout.
+    /// Delays the next request for the partition readers with these tokens. Returns the error if it is permanent, or if
+    /// one of the readers had only errors for the retry timeout.
     pub(super) fn retry_later(&mut self, tokens: &[u64], error: RequestError) -> Result<(), PollError> {
         let (now, patience) = (Instant::now(), self.config.retry_timeout);
         let client: &Client = &self.client;

@@ -13,14 +13,15 @@ pub enum Start {
     Beginning,
     /// Reading starts at the end of the partition, so that only new records are read.
     End,
-    /// The offset of the first record to read. If the partition does not have this offset, [`Reset`] decides where to go on.
+    /// The offset of the first record to read. If the partition does not have this offset, [`Reset`] decides where to
+    /// go on.
     Offset(Offset),
     /// Reading starts at the first record with this timestamp or a later one; at the end if there is none.
     Timestamp(Timestamp),
 }
 
-/// The reaction of a consumer to an offset that the partition does not have (`auto.offset.reset`), or behind which it has other
-/// records than those that were read (KIP-320).
+/// The reaction of a consumer to an offset that the partition does not have (`auto.offset.reset`), or behind which it
+/// has other records than those that were read (KIP-320).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Reset {
     /// The consumer fails with [`PollError::OffsetOutOfRange`](crate::PollError::OffsetOutOfRange) or
@@ -46,23 +47,26 @@ pub struct ConsumerConfig {
     pub check_crcs: bool,
     /// The longest time that a broker waits for `min_bytes` of records before it responds (`fetch.max.wait.ms`).
     pub max_wait: Duration,
-    /// The number of bytes of records with which a broker responds at once, instead of waiting for more (`fetch.min.bytes`).
+    /// The number of bytes of records with which a broker responds at once, instead of waiting for more
+    /// (`fetch.min.bytes`).
     pub min_bytes: i32,
-    /// The largest size of the records in a response, in bytes (`fetch.max.bytes`). A larger single batch is still returned.
-    pub max_bytes: i32,
-    /// The largest part of a response for one partition, in bytes (`max.partition.fetch.bytes`). A larger single batch is still
+    /// The largest size of the records in a response, in bytes (`fetch.max.bytes`). A larger single batch is still
     /// returned.
+    pub max_bytes: i32,
+    /// The largest part of a response for one partition, in bytes (`max.partition.fetch.bytes`). A larger single batch
+    /// is still returned.
     pub max_partition_bytes: i32,
-    /// The number of fetched bytes that wait for the caller above which no further records are requested. So memory holds at most
-    /// these bytes, one response per leader, and one decompressed batch.
+    /// The number of fetched bytes that wait for the caller above which no further records are requested. So memory
+    /// holds at most these bytes, one response per leader, and one decompressed batch.
     pub prefetch_bytes: usize,
     /// The longest time for which temporary errors of a partition are retried before the caller gets them.
     pub retry_timeout: Duration,
 }
 
 impl Default for ConsumerConfig {
-    /// Returns the default settings: wait for new records, fail on a missing offset, read uncommitted, verify checksums, 500 ms
-    /// to wait, 1 byte, responses of 16 MiB, 4 MiB per partition, 16 MiB fetched ahead, 30 s of retries.
+    /// Returns the default settings: wait for new records, fail on a missing offset, read uncommitted, verify
+    /// checksums, 500 ms to wait, 1 byte, responses of 16 MiB, 4 MiB per partition, 16 MiB fetched ahead, 30 s of
+    /// retries.
     fn default() -> ConsumerConfig {
         ConsumerConfig {
             until_end: false,

@@ -24,7 +24,8 @@ impl WantedOffsets {
     }
 }
 
-/// Decodes `batch` and appends those of its records whose offsets are in `span` to `out`. Appends nothing if a record is damaged.
+/// Decodes `batch` and appends those of its records whose offsets are in `span` to `out`. Appends nothing if a record
+/// is damaged.
 pub(super) fn decode_batch(
     batch: &Batch<'_>,
     span: WantedOffsets,

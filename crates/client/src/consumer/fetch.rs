@@ -24,7 +24,8 @@ const LAST_BY_NAME: i16 = 12;
 struct FetchPlan {
     /// The partitions to fetch, by leader. Leaders with a request under way are left out.
     by_leader: BTreeMap<BrokerId, Vec<FetchTarget>>,
-    /// The partitions whose leader epoch has changed. Their new leader may have other records than those that were read.
+    /// The partitions whose leader epoch has changed. Their new leader may have other records than those that were
+    /// read.
     changed: Vec<LeaderChange>,
     /// The topics whose metadata must be requested, because it is missing or a partition has no known leader.
     unknown: Vec<Arc<str>>,
@@ -38,8 +39,8 @@ struct RefusedPartition {
 }
 
 impl Consumer {
-    /// Sends a Fetch request to each leader that has none under way, and the requests for metadata and offsets that are needed to
-    /// go on.
+    /// Sends a Fetch request to each leader that has none under way, and the requests for metadata and offsets that are
+    /// needed to go on.
     pub(super) fn ask(&mut self, now: Instant) -> Result<(), PollError> {
         self.refresh_topics(now);
         self.begin(now)?;
@@ -58,8 +59,8 @@ impl Consumer {
         Ok(())
     }
 
-    /// Returns the requests that must be sent now. Each round starts with another partition, so that none is left out when the
-    /// first ones fill the response.
+    /// Returns the requests that must be sent now. Each round starts with another partition, so that none is left out
+    /// when the first ones fill the response.
     fn wanted_by_leader(&mut self, now: Instant) -> FetchPlan {
         let mut found = FetchPlan::default();
         let count = self.partitions.len();
@@ -114,8 +115,8 @@ impl Consumer {
         }
     }
 
-    /// Hands the batches in a Fetch response to the readers of their partitions. Returns the partitions that have an error
-    /// instead.
+    /// Hands the batches in a Fetch response to the readers of their partitions. Returns the partitions that have an
+    /// error instead.
     fn read_response(
         &mut self,
         leader: BrokerId,
@@ -166,8 +167,8 @@ impl Consumer {
         }
     }
 
-    /// Handles the errors of partitions in a Fetch response, and ends the retries of partitions without an error. Returns the
-    /// first error that the caller must see.
+    /// Handles the errors of partitions in a Fetch response, and ends the retries of partitions without an error.
+    /// Returns the first error that the caller must see.
     fn handle(&mut self, wanted: &[FetchTarget], refused: Vec<RefusedPartition>) -> Result<(), PollError> {
         for reader in self.partitions.iter_mut().filter(|reader| reader.not_before().is_some()) {
             let is_it = wanted.iter().any(|wanted| wanted.token == reader.token);

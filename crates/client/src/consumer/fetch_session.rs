@@ -1,7 +1,7 @@
 //! A fetch session (KIP-227): the broker remembers the partitions, and a request names only those that have changed.
 //!
-//! A broker that keeps no session responds with id 0, and every request then names all partitions. A new session starts when
-//! the broker has lost the old one, or when both sides may disagree about its state.
+//! A broker that keeps no session responds with id 0, and every request then names all partitions. A new session starts
+//! when the broker has lost the old one, or when both sides may disagree about its state.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -12,7 +12,8 @@ use wire::ErrorCode;
 /// The part of a Fetch request for one partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct FetchTarget {
-    /// The token of the reader that wants the records. The response is dropped if the reader is gone or was moved meanwhile.
+    /// The token of the reader that wants the records. The response is dropped if the reader is gone or was moved
+    /// meanwhile.
     pub(super) token: u64,
     pub(super) topic: Arc<str>,
     pub(super) topic_id: TopicId,
@@ -46,14 +47,14 @@ pub(super) struct FetchSession {
     id: i32,
     /// The number of the next request within the fetch session; 0 starts a new session.
     epoch: i32,
-    /// The partitions that the broker remembers for the fetch session after the last request, each with the topic id, offset and
-    /// leader epoch that it knows.
+    /// The partitions that the broker remembers for the fetch session after the last request, each with the topic id,
+    /// offset and leader epoch that it knows.
     kept: HashMap<PartitionKey, (TopicId, Offset, LeaderEpoch)>,
 }
 
 impl FetchSession {
-    /// Returns the session fields for the next Fetch request, which is to read the partitions `wanted`. Only one request may be
-    /// under way at a time.
+    /// Returns the session fields for the next Fetch request, which is to read the partitions `wanted`. Only one
+    /// request may be under way at a time.
     pub(super) fn plan(&mut self, wanted: &[FetchTarget]) -> FetchSessionRequest {
         let key = |wanted: &FetchTarget| (Arc::clone(&wanted.topic), wanted.partition);
         let value = |wanted: &FetchTarget| (wanted.topic_id, wanted.offset, wanted.leader_epoch);
@@ -92,7 +93,8 @@ impl FetchSession {
         };
     }
 
-    /// Records that the broker refused the whole Fetch request. Returns whether the request may succeed in a new session.
+    /// Records that the broker refused the whole Fetch request. Returns whether the request may succeed in a new
+    /// session.
     pub(super) fn refused(&mut self, code: ErrorCode) -> bool {
         let had_one = self.id != 0;
         // Otherwise the id stays: with epoch 0, it makes the broker close the old session.
@@ -103,7 +105,8 @@ impl FetchSession {
         had_one && is_about_session(code)
     }
 
-    /// Records that a Fetch request got no response. The broker may or may not have handled the request, so a new session starts.
+    /// Records that a Fetch request got no response. The broker may or may not have handled the request, so a new
+    /// session starts.
     pub(super) fn failed(&mut self) {
         self.epoch = 0;
     }

@@ -18,19 +18,21 @@ pub(super) const NO_POSITION: Offset = Offset(-1);
 
 /// The state of one partition that a consumer reads: its position, and the batches that were fetched.
 pub(super) struct PartitionReader {
-    /// A number that identifies the reader. It changes with each seek, so that responses to earlier requests are recognized and
-    /// dropped.
+    /// A number that identifies the reader. It changes with each seek, so that responses to earlier requests are
+    /// recognized and dropped.
     pub(super) token: u64,
     pub(super) topic: Arc<str>,
     pub(super) partition: PartitionIndex,
     pub(super) paused: bool,
     /// The offset at which to stop reading; `None` to wait for new records.
     pub(super) end: Option<Offset>,
-    /// The high watermark of the partition in the latest response: the offset after the last record that consumers can read.
+    /// The high watermark of the partition in the latest response: the offset after the last record that consumers can
+    /// read.
     pub(super) high_watermark: Offset,
     /// The epoch of the last leader that was known to have the records that were read so far.
     pub(super) leader_epoch: LeaderEpoch,
-    /// The id of the topic in the latest Fetch request; zero before the first. A new topic of the same name has other leader epochs.
+    /// The id of the topic in the latest Fetch request; zero before the first. A new topic of the same name has other
+    /// leader epochs.
     pub(super) topic_id: TopicId,
     /// The offset of the next record to decode.
     position: Offset,
@@ -84,8 +86,8 @@ impl PartitionReader {
         self.last_epoch = LeaderEpoch::NONE;
     }
 
-    /// Moves the reader to an offset within the records that were read or fetched, and drops the fetched batches. `token`
-    /// identifies the reader from now on.
+    /// Moves the reader to an offset within the records that were read or fetched, and drops the fetched batches.
+    /// `token` identifies the reader from now on.
     pub(super) fn rewind(&mut self, token: u64, position: Offset) {
         (self.token, self.position, self.fetch_offset) = (token, position, position);
         self.arrived.clear();
@@ -97,20 +99,21 @@ impl PartitionReader {
         self.end.is_some_and(|end| self.position >= end)
     }
 
-    /// Returns whether further records of the partition should be fetched: it is not paused, and the end at which to stop is not
-    /// fetched yet.
+    /// Returns whether further records of the partition should be fetched: it is not paused, and the end at which to
+    /// stop is not fetched yet.
     pub(super) fn is_wanted(&self) -> bool {
         !self.paused && self.end.is_none_or(|end| self.fetch_offset < end)
     }
 
-    /// Returns whether a request for the partition may be sent now: further records are wanted, no offset is being looked up or
-    /// checked, and the pause after an error has passed.
+    /// Returns whether a request for the partition may be sent now: further records are wanted, no offset is being
+    /// looked up or checked, and the pause after an error has passed.
     pub(super) fn may_be_asked(&self, now: Instant) -> bool {
         self.is_wanted() && !self.busy && self.not_before().is_none_or(|not_before| not_before <= now)
     }
 
-    /// Returns the reader's partition in the metadata `topic`; `None` if it has no leader there, or an earlier one than the records that were
-    /// read. Such metadata come from a broker that is behind. The earlier leader would say that it lacks these records.
+    /// Returns the reader's partition in the metadata `topic`; `None` if it has no leader there, or an earlier one than
+    /// the records that were read. Such metadata come from a broker that is behind. The earlier leader would say that
+    /// it lacks these records.
     pub(super) fn led_in<'t>(&self, topic: &'t Topic) -> Option<&'t Partition> {
         let is_same_topic = topic.id == self.topic_id && topic.id != TopicId::ZERO;
         let is_outdated = |partition: &Partition| is_same_topic && partition.leader_epoch < self.last_epoch;
@@ -119,8 +122,8 @@ impl PartitionReader {
             .filter(|partition| partition.leader != BrokerId::NONE && !is_outdated(partition))
     }
 
-    /// Returns whether the reader takes the response to a fetch in the leader epoch `epoch`. It takes none once it has begun to check the
-    /// next leader, because that check covers only the records up to then.
+    /// Returns whether the reader takes the response to a fetch in the leader epoch `epoch`. It takes none once it has
+    /// begun to check the next leader, because that check covers only the records up to then.
     pub(super) fn awaits(&self, epoch: LeaderEpoch) -> bool {
         !self.busy && epoch == self.leader_epoch
     }
@@ -130,8 +133,8 @@ impl PartitionReader {
         self.failing.as_ref().map(|failing| failing.not_before)
     }
 
-    /// Records an error and delays the next request. `pause` gives the delay for the number of earlier errors. Returns `true`
-    /// when there were only errors for `patience`, and again each time that `patience` passes.
+    /// Records an error and delays the next request. `pause` gives the delay for the number of earlier errors. Returns
+    /// `true` when there were only errors for `patience`, and again each time that `patience` passes.
     pub(super) fn fail(&mut self, now: Instant, patience: Duration, pause: impl FnOnce(u32) -> Duration) -> bool {
         let failing = self.failing.get_or_insert(RetryBackoff { since: now, tries: 0, not_before: now });
         failing.not_before = now + pause(failing.tries);
@@ -197,8 +200,8 @@ impl PartitionReader {
         }
     }
 
-    /// Decodes the next fetched batch that has wanted records, and appends the records to `out`. Returns `false` if there is
-    /// none.
+    /// Decodes the next fetched batch that has wanted records, and appends the records to `out`. Returns `false` if
+    /// there is none.
     pub(super) fn decode(
         &mut self,
         check_crc: bool,

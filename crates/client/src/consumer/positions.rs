@@ -46,8 +46,8 @@ impl Consumer {
         unknown.into_iter().try_for_each(|token| self.reset(token))
     }
 
-    /// Starts the lookup of the offset at which the reader with this token goes on: that of the first record or the end, as the
-    /// setting [`Reset`] demands. Returns an error if the setting is [`Reset::Fail`].
+    /// Starts the lookup of the offset at which the reader with this token goes on: that of the first record or the
+    /// end, as the setting [`Reset`] demands. Returns an error if the setting is [`Reset::Fail`].
     pub(super) fn reset(&mut self, token: u64) -> Result<(), PollError> {
         let is_it = |reader: &&mut PartitionReader| reader.token == token;
         let Some(reader) = self.partitions.iter_mut().find(is_it) else { return Ok(()) };
@@ -97,8 +97,8 @@ async fn look_up(
     found.into_iter().map(|(_, found)| Ok(found?.offset)).collect()
 }
 
-/// Rejects a start offset beyond the end of the partition. A consumer that stops at the end never reads there, so it would not
-/// learn that the broker does not have the offset.
+/// Rejects a start offset beyond the end of the partition. A consumer that stops at the end never reads there, so it
+/// would not learn that the broker does not have the offset.
 fn check_end(partition: &TopicPartition, offset: Offset, end: Option<Offset>) -> Result<(), Refusal> {
     match end {
         Some(end) if offset > end => Err(Refusal {

@@ -23,8 +23,8 @@ pub struct ConsumerRecord {
     pub key: Option<Bytes>,
     /// The value of the record; `None` is a tombstone on a compacted topic.
     pub value: Option<Bytes>,
-    /// The headers of the record, each with its key and value, in order. Keys may repeat. The protocol demands UTF-8 keys, but
-    /// brokers do not check it.
+    /// The headers of the record, each with its key and value, in order. Keys may repeat. The protocol demands UTF-8
+    /// keys, but brokers do not check it.
     pub headers: Vec<(Bytes, Option<Bytes>)>,
 }
 
@@ -48,16 +48,16 @@ pub enum PollError {
         /// The partition without a committed offset.
         partition: TopicPartition,
     },
-    /// The partition now has other records than those that were read, because it lost a leader whose last records had no other
-    /// replica. The position does not change. To read the present records, seek to `end`.
+    /// The partition now has other records than those that were read, because it lost a leader whose last records had
+    /// no other replica. The position does not change. To read the present records, seek to `end`.
     #[error("{partition} was truncated to offset {end} after its records up to {offset} were read")]
     Truncated {
         /// The partition whose records were truncated.
         partition: TopicPartition,
         /// The offset of the next record that the consumer would have read.
         offset: Offset,
-        /// The first offset with another record or none; -1 if the leader does not know the leader epoch of the records that
-        /// were read, so that any of them may differ.
+        /// The first offset with another record or none; -1 if the leader does not know the leader epoch of the records
+        /// that were read, so that any of them may differ.
         end: Offset,
     },
     /// A batch is damaged. None of its records is returned.

@@ -9,8 +9,8 @@ use crate::ClientConfig;
 
 /// Plays a broker that supports only version 0 of Metadata and has no topic.
 ///
-/// While `calls` has the number of the consumer's calls so far, the broker delays each response until two more calls have begun.
-/// So the call that sent the request has been cancelled by then.
+/// While `calls` has the number of the consumer's calls so far, the broker delays each response until two more calls
+/// have begun. So the call that sent the request has been cancelled by then.
 async fn play_broker(listener: TcpListener, calls: watch::Receiver<Option<u64>>) {
     let port = i32::from(listener.local_addr().unwrap().port());
     while let Ok((stream, _)) = listener.accept().await {
@@ -37,8 +37,8 @@ async fn answer_all(mut stream: TcpStream, port: i32, mut calls: watch::Receiver
     }
 }
 
-/// Returns a Metadata response with one broker, which listens on `port`, and with the error UNKNOWN_TOPIC_OR_PARTITION for the
-/// topic `t`.
+/// Returns a Metadata response with one broker, which listens on `port`, and with the error UNKNOWN_TOPIC_OR_PARTITION
+/// for the topic `t`.
 fn metadata(port: i32) -> Vec<u8> {
     let mut body = vec![0, 0, 0, 1, 0, 0, 0, 1, 0, 9];
     body.extend(b"127.0.0.1");
@@ -47,8 +47,8 @@ fn metadata(port: i32) -> Vec<u8> {
     body
 }
 
-/// Returns a consumer of partition 0 of the topic `t`, which was deleted after the consumer had seen it. The sender counts the
-/// consumer's calls for the broker that the test plays.
+/// Returns a consumer of partition 0 of the topic `t`, which was deleted after the consumer had seen it. The sender
+/// counts the consumer's calls for the broker that the test plays.
 async fn consumer(retry_timeout: Duration) -> (Consumer, watch::Sender<Option<u64>>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap().to_string();

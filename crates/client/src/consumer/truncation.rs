@@ -1,5 +1,5 @@
-//! Detection of lost records (KIP-320): whenever the leader epoch has changed, the consumer checks that the new leader has the
-//! records that were read.
+//! Detection of lost records (KIP-320): whenever the leader epoch has changed, the consumer checks that the new leader
+//! has the records that were read.
 
 use record::{LeaderEpoch, Offset};
 use wire::messages::offset_for_leader_epoch::{
@@ -16,8 +16,8 @@ use crate::{Client, Refusal, RequestError, TopicPartition};
 const UNKNOWN_EPOCH: Offset = Offset(-1);
 
 impl Consumer {
-    /// Starts to check that a partition's new leader has the records that were read: requests the offset at which the last leader
-    /// epoch that was read ends there.
+    /// Starts to check that a partition's new leader has the records that were read: requests the offset at which the
+    /// last leader epoch that was read ends there.
     pub(super) fn validate(&mut self, changed: LeaderChange) {
         let is_it = |reader: &&mut PartitionReader| reader.token == changed.token;
         let Some(reader) = self.partitions.iter_mut().find(is_it) else { return };
@@ -29,9 +29,9 @@ impl Consumer {
         });
     }
 
-    /// Handles the end offset of a leader epoch that a partition's new leader returned. If the leader lacks records that were
-    /// fetched, the consumer goes back to that offset; with [`Reset::Fail`] it returns an error if the caller already has such
-    /// records.
+    /// Handles the end offset of a leader epoch that a partition's new leader returned. If the leader lacks records
+    /// that were fetched, the consumer goes back to that offset; with [`Reset::Fail`] it returns an error if the caller
+    /// already has such records.
     pub(super) fn take_validated(
         &mut self,
         changed: &LeaderChange,
@@ -66,8 +66,9 @@ impl Consumer {
         Ok(())
     }
 
-    /// Handles a leader that does not know the epoch of the last record read: any of the records that were read may differ. The
-    /// consumer goes on at the offset that the setting [`Reset`] demands, or returns an error with [`Reset::Fail`].
+    /// Handles a leader that does not know the epoch of the last record read: any of the records that were read may
+    /// differ. The consumer goes on at the offset that the setting [`Reset`] demands, or returns an error with
+    /// [`Reset::Fail`].
     fn reset_all(&mut self, index: usize) -> Result<(), PollError> {
         let reader = &self.partitions[index];
         if self.config.reset == Reset::Fail {
@@ -78,8 +79,8 @@ impl Consumer {
     }
 }
 
-/// Returns the offset after the leader's last record of `leader_epoch`, or [`UNKNOWN_EPOCH`]. Returns `None` if the response does
-/// not name the partition.
+/// Returns the offset after the leader's last record of `leader_epoch`, or [`UNKNOWN_EPOCH`]. Returns `None` if the
+/// response does not name the partition.
 async fn end_of_epoch(
     client: &Client,
     partition: &TopicPartition,

@@ -1,14 +1,15 @@
-//! The bytes that members of classic groups exchange through the broker, in the formats of Java's client: subscriptions and
-//! assignments (`ConsumerProtocol`, versions 0 to 3), and the user data of the sticky assignors.
+//! The bytes that members of classic groups exchange through the broker, in the formats of Java's client: subscriptions
+//! and assignments (`ConsumerProtocol`, versions 0 to 3), and the user data of the sticky assignors.
 //!
-//! The bytes come from other members, perhaps of other clients. So no length in them decides how much memory is allocated.
+//! The bytes come from other members, perhaps of other clients. So no length in them decides how much memory is
+//! allocated.
 
 use std::collections::BTreeMap;
 
 use crate::{PartitionIndex, TopicPartition};
 
-/// The version of subscriptions and assignments that this client writes. Version 1 added the owned partitions, 2 the generation,
-/// 3 the rack.
+/// The version of subscriptions and assignments that this client writes. Version 1 added the owned partitions, 2 the
+/// generation, 3 the rack.
 const VERSION: i16 = 3;
 
 /// The length of the longest topic name, in bytes.
@@ -93,7 +94,8 @@ pub(crate) fn assigned_in(bytes: &[u8]) -> Vec<TopicPartition> {
     partitions
 }
 
-/// Encodes the user data of the assignor `sticky`: the last partitions of the member, and the generation in which it had them.
+/// Encodes the user data of the assignor `sticky`: the last partitions of the member, and the generation in which it
+/// had them.
 pub(crate) fn encode_sticky(had: &[TopicPartition], generation: i32) -> Vec<u8> {
     let mut out = Vec::new();
     put_partitions(&mut out, had);
@@ -101,8 +103,8 @@ pub(crate) fn encode_sticky(had: &[TopicPartition], generation: i32) -> Vec<u8> 
     out
 }
 
-/// Decodes the user data of the assignor `sticky`: the last partitions of a member and their generation, which is -1 in the first
-/// version of the format.
+/// Decodes the user data of the assignor `sticky`: the last partitions of a member and their generation, which is -1 in
+/// the first version of the format.
 pub(crate) fn decode_sticky(bytes: &[u8]) -> Result<(Vec<TopicPartition>, i32), InvalidMemberMetadata> {
     let mut input = MemberMetadataDecoder(bytes);
     let had = input.partitions()?;

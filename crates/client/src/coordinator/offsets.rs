@@ -36,8 +36,8 @@ impl From<Offset> for CommittedOffset {
     }
 }
 
-/// The identity of a member that commits: its id, and its generation (classic protocol) or epoch (consumer protocol). Without a
-/// member id, only a group without members accepts the commit.
+/// The identity of a member that commits: its id, and its generation (classic protocol) or epoch (consumer protocol).
+/// Without a member id, only a group without members accepts the commit.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Membership {
     pub(crate) member_id: String,
@@ -54,8 +54,8 @@ impl Membership {
 /// The partition numbers of each topic.
 type PartitionsByTopic<'a> = BTreeMap<&'a str, Vec<i32>>;
 
-/// Returns the committed offsets of a group for `partitions`, or with `None` for all partitions. Partitions without a committed
-/// offset are left out.
+/// Returns the committed offsets of a group for `partitions`, or with `None` for all partitions. Partitions without a
+/// committed offset are left out.
 pub(crate) fn fetch<'a>(
     coordinator: &'a CoordinatorClient,
     partitions: Option<&'a [TopicPartition]>,
@@ -154,7 +154,8 @@ pub(crate) async fn commit_once(
     coordinator.ask_once(LAST_BY_NAME, &request, read_committed).await
 }
 
-/// Commits the offsets of a group and retries while the coordinator is not ready. Returns the result for each partition.
+/// Commits the offsets of a group and retries while the coordinator is not ready. Returns the result for each
+/// partition.
 pub(crate) async fn commit(
     coordinator: &CoordinatorClient,
     membership: &Membership,

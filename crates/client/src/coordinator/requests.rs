@@ -1,4 +1,5 @@
-//! Requests to the broker that coordinates a group or a transactional producer, and the lookup of that broker with FindCoordinator.
+//! Requests to the broker that coordinates a group or a transactional producer, and the lookup of that broker with
+//! FindCoordinator.
 
 use std::sync::Mutex;
 
@@ -92,8 +93,8 @@ impl CoordinatorClient {
         }
     }
 
-    /// Sends a request to the coordinator and retries while errors are temporary and the request timeout has not passed. The
-    /// request must be safe to repeat. It uses the connection that all parts of the client share.
+    /// Sends a request to the coordinator and retries while errors are temporary and the request timeout has not
+    /// passed. The request must be safe to repeat. It uses the connection that all parts of the client share.
     pub(crate) async fn ask<'q, Q: Request + Message<'q>, T>(
         &self,
         ceiling: i16,
@@ -103,8 +104,9 @@ impl CoordinatorClient {
         self.ask_or_know(ceiling, request, read, |_| None).await
     }
 
-    /// Sends a request that is not safe to repeat, and retries like [`CoordinatorClient::ask`]. After an attempt without a response,
-    /// `done` returns the result if the error of a later attempt shows that the earlier one succeeded.
+    /// Sends a request that is not safe to repeat, and retries like [`CoordinatorClient::ask`]. After an attempt
+    /// without a response, `done` returns the result if the error of a later attempt shows that the earlier one
+    /// succeeded.
     pub(crate) async fn ask_or_know<'q, Q: Request + Message<'q>, T>(
         &self,
         ceiling: i16,
@@ -163,7 +165,8 @@ fn passes(error: &RequestError) -> bool {
     }
 }
 
-/// Returns the coordinator of `key` in a response. Since version 4 a response has a list; before, it has a single entry.
+/// Returns the coordinator of `key` in a response. Since version 4 a response has a list; before, it has a single
+/// entry.
 fn read_found(
     response: &FindCoordinatorResponse<'_>,
     key: &str,

@@ -1,6 +1,8 @@
-//! The assignment of partitions to the members of a classic group. One member, which the broker chooses, computes it for all.
+//! The assignment of partitions to the members of a classic group. One member, which the broker chooses, computes it
+//! for all.
 //!
-//! Each assignor follows the rules of Java's assignor with the same name, because any member may be the one that assigns.
+//! Each assignor follows the rules of Java's assignor with the same name, because any member may be the one that
+//! assigns.
 
 mod member;
 mod sticky;
@@ -15,8 +17,8 @@ pub(crate) use member::SubscribedMember;
 /// The partitions of each member, by member id. Members without partitions are included.
 pub(crate) type Assignments = BTreeMap<String, Vec<TopicPartition>>;
 
-/// Assigns the partitions of all subscribed topics to `members`. `counts` has the number of partitions of each topic; a missing
-/// topic has none.
+/// Assigns the partitions of all subscribed topics to `members`. `counts` has the number of partitions of each topic; a
+/// missing topic has none.
 pub(crate) fn assign(assignor: Assignor, members: &[SubscribedMember], counts: &BTreeMap<String, i32>) -> Assignments {
     let mut members: Vec<&SubscribedMember> = members.iter().collect();
     members.sort_by(|a, b| a.rank().cmp(&b.rank()));
@@ -33,8 +35,8 @@ pub(crate) fn assign(assignor: Assignor, members: &[SubscribedMember], counts: &
     members.iter().map(id).zip(assigned).collect()
 }
 
-/// Gives each member a range of each topic's partitions, as Kafka's assignor `range` does. The first members get one more if the
-/// number is not divisible.
+/// Gives each member a range of each topic's partitions, as Kafka's assignor `range` does. The first members get one
+/// more if the number is not divisible.
 fn range(members: &[&SubscribedMember], counts: &BTreeMap<String, i32>) -> Vec<Vec<TopicPartition>> {
     let mut assigned = vec![Vec::new(); members.len()];
     for (topic, &count) in counts {

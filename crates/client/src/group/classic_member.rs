@@ -1,8 +1,8 @@
-//! A member of a group that uses the classic protocol: all members join, one of them assigns the partitions, and the assignment
-//! holds until the group rebalances.
+//! A member of a group that uses the classic protocol: all members join, one of them assigns the partitions, and the
+//! assignment holds until the group rebalances.
 //!
-//! The caller gives up partitions before the member joins (eager protocol), or after the assignment is known (cooperative
-//! protocol, KIP-429). Heartbeats go on meanwhile.
+//! The caller gives up partitions before the member joins (eager protocol), or after the assignment is known
+//! (cooperative protocol, KIP-429). Heartbeats go on meanwhile.
 
 mod partition_counts;
 
@@ -45,7 +45,8 @@ pub(super) struct ClassicMember {
     member_id: String,
     /// The generation of the group; -1 while the member is in none.
     generation: i32,
-    /// The version of the subscription with which the member joined. If the subscription changes, the member joins again.
+    /// The version of the subscription with which the member joined. If the subscription changes, the member joins
+    /// again.
     joined_version: u64,
     /// The partitions of the member's last assignment, which the sticky assignors need at the next rebalance.
     had: Vec<TopicPartition>,
@@ -54,18 +55,20 @@ pub(super) struct ClassicMember {
     next_heartbeat: Instant,
     /// `true` if the group rebalances, but the member must complete its present step before it joins again.
     must_rejoin: bool,
-    /// The numbers of partitions, by topic, that the last assignment was computed from; `None` unless this member computed it.
+    /// The numbers of partitions, by topic, that the last assignment was computed from; `None` unless this member
+    /// computed it.
     counted: Option<BTreeMap<String, i32>>,
-    /// The numbers of partitions, by topic, at the last time that this member computed an assignment. A topic whose metadata is
-    /// not ready at the next time keeps its number.
+    /// The numbers of partitions, by topic, at the last time that this member computed an assignment. A topic whose
+    /// metadata is not ready at the next time keeps its number.
     last_counted: BTreeMap<String, i32>,
-    /// `true` if the metadata of all topics was ready when this member last counted their partitions; otherwise it soon counts
-    /// them again.
+    /// `true` if the metadata of all topics was ready when this member last counted their partitions; otherwise it soon
+    /// counts them again.
     is_settled: bool,
     reason: &'static str,
 }
 
-/// The result of joining a group, with all that the member needs to compute its assignment or to get it from the broker.
+/// The result of joining a group, with all that the member needs to compute its assignment or to get it from the
+/// broker.
 struct JoinedGeneration {
     assignor: Option<Assignor>,
     protocol: String,
@@ -170,8 +173,8 @@ impl ClassicMember {
         Err(MembershipEnd::Rejoin)
     }
 
-    /// Waits for `doing` and sends heartbeats meanwhile. If the group rebalances, `doing` is cancelled; with `finish`, it runs to
-    /// its end before the member joins again.
+    /// Waits for `doing` and sends heartbeats meanwhile. If the group rebalances, `doing` is cancelled; with `finish`,
+    /// it runs to its end before the member joins again.
     async fn with_heartbeats<T>(&mut self, doing: impl Future<Output = T>, finish: bool) -> Result<T, MembershipEnd> {
         let mut doing = pin!(doing);
         loop {
@@ -210,8 +213,8 @@ impl ClassicMember {
         Ok(())
     }
 
-    /// Handles the error code of a response from the coordinator, or the error of a request without a response. Returns the next
-    /// step, such as a retry; fails with the reason if the membership ends.
+    /// Handles the error code of a response from the coordinator, or the error of a request without a response. Returns
+    /// the next step, such as a retry; fails with the reason if the membership ends.
     fn handle_error(
         &mut self,
         asked: GroupRequestKind,
@@ -347,8 +350,8 @@ impl ClassicMember {
         self.config.assignors.iter().map(told).collect()
     }
 
-    /// Computes the assignment for all members if this member has to, sends it to the broker (SyncGroup), and returns the
-    /// partitions for this member.
+    /// Computes the assignment for all members if this member has to, sends it to the broker (SyncGroup), and returns
+    /// the partitions for this member.
     async fn sync(&mut self, joined: &JoinedGeneration) -> Result<Vec<TopicPartition>, MembershipEnd> {
         let assignments = self.assignments(joined).await?;
         let encode = |(id, partitions): (&String, &Vec<TopicPartition>)| {
@@ -397,8 +400,8 @@ impl ClassicMember {
         Ok(if joined.skips { Assignments::new() } else { assignments })
     }
 
-    /// Changes from the present partitions to a new assignment. Partitions to give up come first; the member then joins again, so
-    /// that others get them.
+    /// Changes from the present partitions to a new assignment. Partitions to give up come first; the member then joins
+    /// again, so that others get them.
     async fn adopt(&mut self, assigned: Vec<TopicPartition>) -> Result<(), MembershipEnd> {
         let membership = Membership {
             member_id: self.member_id.clone(),

@@ -1,5 +1,5 @@
-//! The background task that commits a group member's offsets. It sends one request at a time, so that a retry never replaces a
-//! newer offset.
+//! The background task that commits a group member's offsets. It sends one request at a time, so that a retry never
+//! replaces a newer offset.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -41,8 +41,8 @@ pub(super) async fn remind(shared: Arc<SharedMemberState>, interval: Duration) {
     }
 }
 
-/// Commits offsets and retries while errors are temporary. Each attempt uses the present generation. Removes from `left` the
-/// offsets that were stored, and those of partitions that the member no longer owns.
+/// Commits offsets and retries while errors are temporary. Each attempt uses the present generation. Removes from
+/// `left` the offsets that were stored, and those of partitions that the member no longer owns.
 async fn commit(
     shared: &SharedMemberState,
     left: &mut BTreeMap<TopicPartition, UncommittedOffset>,
@@ -85,8 +85,8 @@ async fn commit(
     unreachable!("there is always another try")
 }
 
-/// Removes the offsets that the broker has stored from `left`. Returns the first refusal. A partition that the response does not
-/// name counts as refused.
+/// Removes the offsets that the broker has stored from `left`. Returns the first refusal. A partition that the response
+/// does not name counts as refused.
 fn keep_refused(
     left: &mut BTreeMap<TopicPartition, UncommittedOffset>,
     outcomes: Outcomes<TopicPartition, ()>,

@@ -1,8 +1,8 @@
-//! A member of a group that uses the consumer protocol (KIP-848): the broker assigns the partitions and sends them in the
-//! responses to heartbeats.
+//! A member of a group that uses the consumer protocol (KIP-848): the broker assigns the partitions and sends them in
+//! the responses to heartbeats.
 //!
-//! The member gives up partitions before it takes new ones, and reports both to the broker. The broker assigns no partition
-//! that another member has not reported as given up.
+//! The member gives up partitions before it takes new ones, and reports both to the broker. The broker assigns no
+//! partition that another member has not reported as given up.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
@@ -48,7 +48,8 @@ pub(super) struct ConsumerMember {
     /// The member id, which the client chooses. It stays the same for the life of the consumer. Old brokers replace it.
     member_id: String,
     epoch: i32,
-    /// `true` if the broker may know the member, even if no response has come yet, so that the member must leave at the end.
+    /// `true` if the broker may know the member, even if no response has come yet, so that the member must leave at the
+    /// end.
     has_joined: bool,
     /// `true` if the caller got an assignment since the member joined, even an empty one.
     has_assigned: bool,
@@ -189,8 +190,8 @@ impl ConsumerMember {
         self.target.as_ref().is_some_and(|newer| newer != target)
     }
 
-    /// Hands the new partitions `added` to the caller and waits until the caller has taken them. Returns `false` if the broker
-    /// has replaced the target assignment before.
+    /// Hands the new partitions `added` to the caller and waits until the caller has taken them. Returns `false` if the
+    /// broker has replaced the target assignment before.
     async fn assign(&mut self, added: AssignedPartitions, target: &PartitionsById) -> Result<bool, MembershipEnd> {
         self.shared.update(|state| state.announce(AssignmentChange::Assign(added)));
         let mut settled = pin!(settled(Arc::clone(&self.shared)));
@@ -268,7 +269,8 @@ impl ConsumerMember {
         Ok(())
     }
 
-    /// Sends a heartbeat with the fields that the broker does not know yet, and takes the target assignment from the response.
+    /// Sends a heartbeat with the fields that the broker does not know yet, and takes the target assignment from the
+    /// response.
     async fn send_heartbeat(&mut self) -> Result<(), MembershipEnd> {
         if self.link.is_overdue(self.config.max_poll_interval) {
             return Err(MembershipEnd::Overdue);
@@ -387,8 +389,8 @@ impl ConsumerMember {
         }))
     }
 
-    /// Leaves the group. A static member always leaves for a while only: it keeps its partitions until the session timeout and
-    /// has them again when it returns (KIP-345).
+    /// Leaves the group. A static member always leaves for a while only: it keeps its partitions until the session
+    /// timeout and has them again when it returns (KIP-345).
     async fn leave(&mut self) {
         if !self.has_joined {
             return;

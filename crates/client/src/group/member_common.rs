@@ -19,10 +19,11 @@ use crate::{ErrorCode, RequestError, TopicPartition};
 pub(super) enum MembershipEnd {
     /// The member joins again, because the group rebalances or the member's subscription has changed.
     Rejoin,
-    /// The member has lost its partitions and joins again. With `forgotten`, the broker has also forgotten its member id.
+    /// The member has lost its partitions and joins again. With `forgotten`, the broker has also forgotten its member
+    /// id.
     Lost { forgotten: bool },
-    /// The caller has not asked for records within [`GroupConfig::max_poll_interval`](crate::GroupConfig::max_poll_interval), so
-    /// the member leaves the group.
+    /// The caller has not asked for records within
+    /// [`GroupConfig::max_poll_interval`](crate::GroupConfig::max_poll_interval), so the member leaves the group.
     Overdue,
     /// The consumer is being closed.
     Closing,
@@ -36,8 +37,8 @@ impl MembershipEnd {
     }
 }
 
-/// The connection of one group member to the coordinator. No other member shares it: Kafka responds in order, and a JoinGroup
-/// gets its response only when all members have joined, perhaps another one of the same client.
+/// The connection of one group member to the coordinator. No other member shares it: Kafka responds in order, and a
+/// JoinGroup gets its response only when all members have joined, perhaps another one of the same client.
 pub(super) struct CoordinatorConnection {
     shared: Arc<SharedMemberState>,
     connection: Option<Arc<Connection>>,
@@ -50,8 +51,8 @@ impl CoordinatorConnection {
         CoordinatorConnection { shared, connection: None, tries: 0, watch: PollIntervalWatch::new(Instant::now()) }
     }
 
-    /// Sends a request to the coordinator and waits for the response, for `extra_time` longer than usual. If the consumer is
-    /// closed meanwhile, the connection is dropped, because no later request would get a response.
+    /// Sends a request to the coordinator and waits for the response, for `extra_time` longer than usual. If the
+    /// consumer is closed meanwhile, the connection is dropped, because no later request would get a response.
     pub(super) async fn call<'q, Q: Request + Message<'q>>(
         &mut self,
         request: &Q,
@@ -96,8 +97,8 @@ impl CoordinatorConnection {
         Ok(pending.response().await?)
     }
 
-    /// Drops the connection to the group's coordinator and the cached address after an error, so that the next request looks the
-    /// coordinator up again.
+    /// Drops the connection to the group's coordinator and the cached address after an error, so that the next request
+    /// looks the coordinator up again.
     pub(super) fn reset(&mut self) {
         self.connection = None;
         self.shared.coordinator.forget();
@@ -132,8 +133,8 @@ impl CoordinatorConnection {
     }
 }
 
-/// Waits for `doing` until the member's next heartbeat is due. Returns `None` if that comes first; `doing` then goes on with the
-/// next call. Fails if the consumer is closed.
+/// Waits for `doing` until the member's next heartbeat is due. Returns `None` if that comes first; `doing` then goes on
+/// with the next call. Fails if the consumer is closed.
 pub(super) async fn until_heartbeat<T>(
     shared: &SharedMemberState,
     next_heartbeat: Instant,
@@ -161,8 +162,8 @@ pub(super) async fn settled(shared: Arc<SharedMemberState>) {
     shared.until(|state| state.settle().then_some(())).await;
 }
 
-/// Takes all partitions from the member, and waits until the caller has got the event `Lost`, so that no partition can come back
-/// before. With `always`, the event comes even if the member has no partitions.
+/// Takes all partitions from the member, and waits until the caller has got the event `Lost`, so that no partition can
+/// come back before. With `always`, the event comes even if the member has no partitions.
 pub(super) async fn lose(shared: &Arc<SharedMemberState>, always: bool) -> Result<(), MembershipEnd> {
     let is_told = shared.update(|state| {
         (state.membership, state.is_joining) = (None, false);
@@ -188,14 +189,14 @@ pub(super) fn fail(shared: &SharedMemberState, error: Arc<RequestError>) {
     });
 }
 
-/// Returns whether the error means that another member with the same instance id has taken the place of this one, which then must
-/// not leave the group.
+/// Returns whether the error means that another member with the same instance id has taken the place of this one, which
+/// then must not leave the group.
 pub(super) fn is_fenced(error: &RequestError) -> bool {
     matches!(error.code(), Some(ErrorCode::FENCED_INSTANCE_ID | ErrorCode::UNRELEASED_INSTANCE_ID))
 }
 
-/// Returns the partitions, each with the group's committed offset if there is one. Retries as long as the coordinator does not
-/// respond.
+/// Returns the partitions, each with the group's committed offset if there is one. Retries as long as the coordinator
+/// does not respond.
 pub(super) async fn with_committed(
     shared: Arc<SharedMemberState>,
     partitions: Vec<TopicPartition>,

@@ -1,8 +1,8 @@
 //! The state that the caller of a [`GroupConsumer`](crate::GroupConsumer) and its background tasks share.
 //!
-//! The member task announces changes of the assignment, one at a time. The caller completes each when it asks for the next
-//! record, so that it gets no record of a partition after it was told that the partition is gone. The caller also queues offsets,
-//! which the committer takes all at once.
+//! The member task announces changes of the assignment, one at a time. The caller completes each when it asks for the
+//! next record, so that it gets no record of a partition after it was told that the partition is gone. The caller also
+//! queues offsets, which the committer takes all at once.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -20,13 +20,14 @@ pub(super) struct MemberState {
     /// The number of changes of the subscription so far, by which background tasks notice a new one.
     pub(super) version: u64,
     pending_change: Option<PendingAssignmentChange>,
-    /// The partitions that the caller reads or may still commit, each with the value of `revocations` at its assignment.
+    /// The partitions that the caller reads or may still commit, each with the value of `revocations` at its
+    /// assignment.
     owned: BTreeMap<TopicPartition, u64>,
-    /// The number of times that partitions were taken from the member. If an offset was queued before the last time, another
-    /// member may own its partition now.
+    /// The number of times that partitions were taken from the member. If an offset was queued before the last time,
+    /// another member may own its partition now.
     revocations: u64,
-    /// The member's id and its generation or epoch, which commits of offsets must name; `None` while the consumer is not a
-    /// member.
+    /// The member's id and its generation or epoch, which commits of offsets must name; `None` while the consumer is
+    /// not a member.
     pub(super) membership: Option<Membership>,
     /// `true` while the member joins a generation that `membership` does not have yet.
     pub(super) is_joining: bool,
@@ -67,8 +68,8 @@ struct PendingAssignmentChange {
 enum AssignmentChangeStage {
     New,
     Announced,
-    /// The caller no longer reads the partitions. Their offsets are committed when `commits` commits have ended, counted from the
-    /// first one of the consumer.
+    /// The caller no longer reads the partitions. Their offsets are committed when `commits` commits have ended,
+    /// counted from the first one of the consumer.
     GivenUp {
         commits: u64,
     },
@@ -103,8 +104,8 @@ impl CommitWaiter {
     }
 }
 
-/// An offset that is queued for a commit, with the number of times that partitions had been taken from the member when it was
-/// queued.
+/// An offset that is queued for a commit, with the number of times that partitions had been taken from the member when
+/// it was queued.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct UncommittedOffset {
     pub(super) committed: CommittedOffset,
@@ -118,7 +119,8 @@ pub(super) enum RebalanceStep {
     Add(Vec<(TopicPartition, Option<CommittedOffset>)>),
     /// Return no more records of these partitions, and return the event `Revoked`.
     Announce(Vec<TopicPartition>),
-    /// Queue the offsets of these partitions if commits are automatic, stop reading them, and call [`MemberState::give_up`].
+    /// Queue the offsets of these partitions if commits are automatic, stop reading them, and call
+    /// [`MemberState::give_up`].
     GiveUp(Vec<TopicPartition>),
     /// Stop reading these partitions, and return the event `Lost`.
     Drop(Vec<TopicPartition>),
@@ -150,15 +152,15 @@ impl MemberState {
         self.owned.keys().cloned().collect()
     }
 
-    /// Announces a change of the member's partitions to the caller, and drops an earlier change that the caller has not started.
-    /// No partition is forgotten: new ones are not owned before the caller takes them, and revoked ones are part of the lost
-    /// ones.
+    /// Announces a change of the member's partitions to the caller, and drops an earlier change that the caller has not
+    /// started. No partition is forgotten: new ones are not owned before the caller takes them, and revoked ones are
+    /// part of the lost ones.
     pub(super) fn announce(&mut self, change: AssignmentChange) {
         self.pending_change = Some(PendingAssignmentChange { change, stage: AssignmentChangeStage::New });
     }
 
-    /// Returns whether the last change of the member's partitions is complete: the caller has handled it, and the offsets of
-    /// revoked partitions are committed.
+    /// Returns whether the last change of the member's partitions is complete: the caller has handled it, and the
+    /// offsets of revoked partitions are committed.
     pub(super) fn settle(&mut self) -> bool {
         if let Some(PendingAssignmentChange {
             change: AssignmentChange::Revoke(partitions),
@@ -173,8 +175,8 @@ impl MemberState {
         self.pending_change.is_none()
     }
 
-    /// Returns whether the caller must handle something before the next record: a change of its partitions, an automatic commit,
-    /// or the end of the membership.
+    /// Returns whether the caller must handle something before the next record: a change of its partitions, an
+    /// automatic commit, or the end of the membership.
     pub(super) fn has_news(&self) -> bool {
         let is_offered = self
             .pending_change
@@ -183,7 +185,8 @@ impl MemberState {
         is_offered || self.auto_commit_due || self.failed.is_some() || self.ended
     }
 
-    /// Returns the next step of the caller with the present change of the member's partitions; `None` if there is none to take.
+    /// Returns the next step of the caller with the present change of the member's partitions; `None` if there is none
+    /// to take.
     pub(super) fn next_step(&mut self) -> Option<RebalanceStep> {
         let offer = self.pending_change.as_mut()?;
         match &offer.change {
@@ -225,8 +228,8 @@ impl MemberState {
         self.pending_change.take_if(|offer| matches!(offer.change, AssignmentChange::Assign(_))).is_some()
     }
 
-    /// Announces to the caller that all its partitions are lost, except those that it has given up already. Returns `false`
-    /// without an announcement if the caller has none; with `always`, it gets an empty announcement.
+    /// Announces to the caller that all its partitions are lost, except those that it has given up already. Returns
+    /// `false` without an announcement if the caller has none; with `always`, it gets an empty announcement.
     pub(super) fn lose_all(&mut self, always: bool) -> bool {
         let is_given_up =
             |offer: &mut PendingAssignmentChange| matches!(offer.stage, AssignmentChangeStage::GivenUp { .. });
@@ -251,8 +254,8 @@ impl MemberState {
         self.revocations += 1;
     }
 
-    /// Queues offsets for a commit. A later offset of a partition replaces an earlier one. After the end of the membership
-    /// nobody can commit, so the waiter gets an error at once.
+    /// Queues offsets for a commit. A later offset of a partition replaces an earlier one. After the end of the
+    /// membership nobody can commit, so the waiter gets an error at once.
     pub(super) fn queue_commit(
         &mut self,
         offsets: impl IntoIterator<Item = (TopicPartition, CommittedOffset)>,
@@ -283,7 +286,8 @@ impl MemberState {
         })
     }
 
-    /// Returns whether a commit that the broker refused because of its generation, that in `used`, may succeed with a newer one.
+    /// Returns whether a commit that the broker refused because of its generation, that in `used`, may succeed with a
+    /// newer one.
     pub(super) fn is_between_generations(&self, used: &Membership) -> bool {
         self.membership.as_ref().is_some_and(|membership| self.is_joining || membership != used)
     }
@@ -318,8 +322,8 @@ impl MemberState {
         self.taken == self.done && self.pending.is_empty()
     }
 
-    /// Returns whether the member may still commit `left`, the queued offset of a partition: no other member can have owned the
-    /// partition since the offset was queued. A member that is giving the partition up may commit too.
+    /// Returns whether the member may still commit `left`, the queued offset of a partition: no other member can have
+    /// owned the partition since the offset was queued. A member that is giving the partition up may commit too.
     pub(super) fn may_commit(&self, partition: &TopicPartition, left: &UncommittedOffset) -> bool {
         left.revocations == self.revocations
             || self.owned.get(partition).is_some_and(|since| *since <= left.revocations)

@@ -15,9 +15,11 @@ use crate::mutex::lock;
 pub(super) struct SharedMemberState {
     pub(super) coordinator: CoordinatorClient,
     state: Mutex<MemberState>,
-    /// The number of changes of the member's state so far. Each change wakes all tasks that wait for a condition of the state.
+    /// The number of changes of the member's state so far. Each change wakes all tasks that wait for a condition of the
+    /// state.
     changes: watch::Sender<u64>,
-    /// `true` if the caller must handle a change of its partitions, a commit or an error before it returns another record.
+    /// `true` if the caller must handle a change of its partitions, a commit or an error before it returns another
+    /// record.
     pub(super) has_news: AtomicBool,
     /// The number of calls for records so far, which shows that the caller still asks for them.
     pub(super) polls: AtomicU64,
@@ -37,14 +39,14 @@ impl SharedMemberState {
         }
     }
 
-    /// Calls `look` with the member's state and returns its result. Wakes no task, so `look` must not make a condition true that
-    /// others wait for.
+    /// Calls `look` with the member's state and returns its result. Wakes no task, so `look` must not make a condition
+    /// true that others wait for.
     pub(super) fn with_state<T>(&self, look: impl FnOnce(&mut MemberState) -> T) -> T {
         look(&mut lock(&self.state))
     }
 
-    /// Changes the member's state with `change`, wakes all tasks that wait for a condition of the state, and returns the result
-    /// of `change`.
+    /// Changes the member's state with `change`, wakes all tasks that wait for a condition of the state, and returns
+    /// the result of `change`.
     pub(super) fn update<T>(&self, change: impl FnOnce(&mut MemberState) -> T) -> T {
         let (changed, has_news) = self.with_state(|state| {
             let changed = change(state);
@@ -58,8 +60,8 @@ impl SharedMemberState {
         changed
     }
 
-    /// Waits until `ready` returns a value for the member's state, and returns that value. Calls `ready` again after each change.
-    /// Safe to cancel.
+    /// Waits until `ready` returns a value for the member's state, and returns that value. Calls `ready` again after
+    /// each change. Safe to cancel.
     pub(super) async fn until<T>(&self, mut ready: impl FnMut(&mut MemberState) -> Option<T>) -> T {
         // The subscription comes before the first check, so that no change is missed.
         let mut changed = self.changes.subscribe();

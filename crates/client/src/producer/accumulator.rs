@@ -35,13 +35,13 @@ pub(super) struct RecordAccumulator {
 #[derive(Default)]
 struct TopicQueue {
     choice: PartitionChoice,
-    /// The queues of all partitions of the topic. Behind the first `count` follow partitions that an earlier topic of the same
-    /// name had; they take no records.
+    /// The queues of all partitions of the topic. Behind the first `count` follow partitions that an earlier topic of
+    /// the same name had; they take no records.
     partitions: Vec<PartitionQueue>,
     /// The number of the topic's partitions that take records.
     count: usize,
-    /// The largest batch to send to the topic, in bytes before compression, after the broker has refused a larger one. New
-    /// metadata of the topic resets it, because its `max.message.bytes` may have been raised.
+    /// The largest batch to send to the topic, in bytes before compression, after the broker has refused a larger one.
+    /// New metadata of the topic resets it, because its `max.message.bytes` may have been raised.
     max_batch_bytes: Option<usize>,
 }
 
@@ -85,8 +85,8 @@ impl RecordAccumulator {
         self.topics.keys().cloned().collect()
     }
 
-    /// Updates the queues of a topic's partitions from new metadata. Partitions may have been added, or the topic was created
-    /// again with fewer. Batches for a partition that is gone are still tried.
+    /// Updates the queues of a topic's partitions from new metadata. Partitions may have been added, or the topic was
+    /// created again with fewer. Batches for a partition that is gone are still tried.
     pub(super) fn update_topic(&mut self, topic: &Topic) {
         if !self.topics.contains_key(&*topic.name) {
             self.topics.insert(topic.name.as_str().into(), TopicQueue::default());
@@ -120,8 +120,8 @@ impl RecordAccumulator {
         Ok(AppendedRecord { delivery, wake })
     }
 
-    /// Closes all batches for further records, so that they are sent without lingering. Returns the outcomes of those that have
-    /// no result yet.
+    /// Closes all batches for further records, so that they are sent without lingering. Returns the outcomes of those
+    /// that have no result yet.
     pub(super) fn seal_all(&mut self) -> Vec<watch::Receiver<BatchOutcome>> {
         self.partitions_mut().for_each(|(_, _, partition)| partition.seal());
         self.partitions().flat_map(|partition| partition.unfinished().map(watch::Sender::subscribe)).collect()
@@ -133,8 +133,8 @@ impl RecordAccumulator {
         self.partitions_mut().for_each(|(_, _, partition)| partition.seal());
     }
 
-    /// Fails all batches without a result because the producer is closed. Returns the number of buffer bytes reserved for those
-    /// that are not in flight.
+    /// Fails all batches without a result because the producer is closed. Returns the number of buffer bytes reserved
+    /// for those that are not in flight.
     pub(super) fn abandon(&mut self, now: Instant) -> usize {
         for outcome in self.partitions().flat_map(PartitionQueue::unfinished) {
             delivery::complete(outcome, BatchOutcome::Done(Err(SendError::Closed)));
@@ -212,8 +212,8 @@ impl RecordAccumulator {
         self.partition_mut(&ready).retry(ready.batch, not_before);
     }
 
-    /// Splits a batch of several records that the broker refused as too large. Its records, and all others of the topic, are
-    /// sent in batches of at most half its size.
+    /// Splits a batch of several records that the broker refused as too large. Its records, and all others of the
+    /// topic, are sent in batches of at most half its size.
     pub(super) fn split(&mut self, ready: ReadyBatch, now: Instant) {
         let topic = self.topics.get_mut(&ready.topic).expect("topics are never removed");
         let half = ready.batch.full_len() / 2;

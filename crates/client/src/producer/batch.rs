@@ -28,8 +28,8 @@ pub(crate) struct ProducerIdentity {
 }
 
 impl ProducerIdentity {
-    /// Returns the identity with the next epoch, in which sequence numbers start at 0 again (KIP-360); `None` after the highest
-    /// epoch, and in a transaction, which can't go on with a gap in its numbers.
+    /// Returns the identity with the next epoch, in which sequence numbers start at 0 again (KIP-360); `None` after the
+    /// highest epoch, and in a transaction, which can't go on with a gap in its numbers.
     pub(super) fn bumped(self) -> Option<ProducerIdentity> {
         if self.is_transactional {
             return None;
@@ -51,14 +51,15 @@ pub(super) struct ProducerBatch {
     pub(super) opened: Instant,
     /// The number of bytes that the batch occupies in the producer's buffer.
     pub(super) reserved: usize,
-    /// The number of records that the partition got before this batch, which gives its place among the partition's batches.
+    /// The number of records that the partition got before this batch, which gives its place among the partition's
+    /// batches.
     pub(super) order: u64,
     pub(super) number: Option<BatchSequence>,
     pub(super) outcome: watch::Sender<BatchOutcome>,
     /// `true` if the broker may have stored the batch at an earlier attempt to send it.
     pub(super) may_be_stored: bool,
-    /// `true` if an earlier attempt may have stored the records in a larger batch. The broker does not recognize them in this
-    /// one, so another attempt under a different sequence number could store them twice.
+    /// `true` if an earlier attempt may have stored the records in a larger batch. The broker does not recognize them
+    /// in this one, so another attempt under a different sequence number could store them twice.
     pub(super) may_be_stored_in_another: bool,
     /// The number of failed attempts to send the batch.
     pub(super) tries: u32,
@@ -116,7 +117,8 @@ impl ProducerBatch {
         self.full_len
     }
 
-    /// Returns the size of the batch in bytes: before compression until the batch is built, then the size of the built batch.
+    /// Returns the size of the batch in bytes: before compression until the batch is built, then the size of the built
+    /// batch.
     pub(super) fn len(&self) -> usize {
         match &self.content {
             BatchContent::Open(builder) => builder.len(),
@@ -152,8 +154,8 @@ impl ProducerBatch {
         }
     }
 
-    /// Returns whether the deliveries of the batch's records still wait for the result. A closed producer has completed them with
-    /// an error.
+    /// Returns whether the deliveries of the batch's records still wait for the result. A closed producer has completed
+    /// them with an error.
     pub(super) fn is_pending(&self) -> bool {
         self.outcome.borrow().is_pending()
     }
@@ -163,8 +165,9 @@ impl ProducerBatch {
         delivery::complete(&self.outcome, BatchOutcome::Done(result));
     }
 
-    /// Splits the batch into parts of at most `max_bytes` before compression; a larger record gets a part of its own. The parts
-    /// keep the order and the sequence numbers of the records, so that a part that is sent again is stored once.
+    /// Splits the batch into parts of at most `max_bytes` before compression; a larger record gets a part of its own.
+    /// The parts keep the order and the sequence numbers of the records, so that a part that is sent again is stored
+    /// once.
     pub(super) fn split(mut self, max_bytes: usize) -> Vec<ProducerBatch> {
         // The records exist only in encoded form, so they are read back from the built batch.
         self.build();
@@ -214,8 +217,8 @@ pub(super) fn sequence_after(sequence: i32, count: i64) -> i32 {
     ((i64::from(sequence) + count) & i64::from(i32::MAX)) as i32
 }
 
-/// Changes the producer's identity and the sequence number in a built batch. Only its header and checksum change, because the
-/// records may be compressed.
+/// Changes the producer's identity and the sequence number in a built batch. Only its header and checksum change,
+/// because the records may be compressed.
 fn renumber(bytes: &mut [u8], BatchSequence { identity, base_sequence }: BatchSequence) {
     let head = bytes.first_chunk_mut::<HEADER_LEN>().expect("a built batch has a header");
     let mut header = BatchHeader::decode(head);

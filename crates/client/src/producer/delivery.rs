@@ -12,8 +12,8 @@ use crate::RequestError;
 /// The error for a record that was not delivered.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum SendError {
-    /// The metadata of the topic could not be read, or the leader refused the record or did not respond until the delivery
-    /// timeout.
+    /// The metadata of the topic could not be read, or the leader refused the record or did not respond until the
+    /// delivery timeout.
     #[error(transparent)]
     Request(Arc<RequestError>),
     /// The topic does not have the partition that the record names or the partitioner chose.
@@ -43,8 +43,8 @@ pub enum SendError {
         /// The size of the largest request, in bytes.
         max_request_bytes: usize,
     },
-    /// The buffer stayed full, or the topic unknown, for [`ProducerConfig::max_block`](crate::ProducerConfig::max_block). The
-    /// record was not taken.
+    /// The buffer stayed full, or the topic unknown, for
+    /// [`ProducerConfig::max_block`](crate::ProducerConfig::max_block). The record was not taken.
     #[error("the record was not taken within {after:?}: {reason}")]
     Blocked {
         /// The condition that `send` waited for, in words, such as a full buffer.
@@ -77,8 +77,8 @@ impl From<RequestError> for SendError {
 pub struct Delivered {
     /// The partition that took the record.
     pub partition: PartitionIndex,
-    /// The offset of the record; `None` if the broker did not return it, as with [`Acks::None`](crate::Acks::None), or for a
-    /// batch that it had stored long before.
+    /// The offset of the record; `None` if the broker did not return it, as with [`Acks::None`](crate::Acks::None), or
+    /// for a batch that it had stored long before.
     pub offset: Option<Offset>,
     /// The time of the record in milliseconds since 1970: that of the producer, or that of the append if the topic is
     /// configured so. For a batch that the broker had stored before, it is the time of the batch's last record.
@@ -90,8 +90,8 @@ pub struct Delivered {
 pub(super) struct StoredBatch {
     pub(super) partition: PartitionIndex,
     pub(super) base_offset: Option<Offset>,
-    /// The time at which the broker appended the batch; [`Timestamp::NONE`] if the records keep the times that the producer gave
-    /// them.
+    /// The time at which the broker appended the batch; [`Timestamp::NONE`] if the records keep the times that the
+    /// producer gave them.
     pub(super) append_time: Timestamp,
 }
 

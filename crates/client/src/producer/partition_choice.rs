@@ -32,7 +32,8 @@ impl PartitionLoad {
     }
 }
 
-/// The partition that presently gets those records of a topic for which neither the caller nor the key decides the partition.
+/// The partition that presently gets those records of a topic for which neither the caller nor the key decides the
+/// partition.
 #[derive(Debug, Default)]
 pub(super) struct PartitionChoice {
     current: Option<usize>,
@@ -47,8 +48,8 @@ impl PartitionChoice {
         self.current
     }
 
-    /// Returns the index of the partition for the next record, among `count` partitions. `full` means that the last batch of the
-    /// current partition has no room for the record.
+    /// Returns the index of the partition for the next record, among `count` partitions. `full` means that the last
+    /// batch of the current partition has no room for the record.
     pub(super) fn choose(
         &mut self,
         partitioner: &Partitioner,
@@ -70,9 +71,9 @@ impl PartitionChoice {
         next
     }
 
-    /// Counts `len` bytes of a record that the partition `index` got, and decides whether the next record goes to another
-    /// partition (KIP-794): after the bytes of one batch if the last batch is complete (`sealed`), and after those of two in any
-    /// case.
+    /// Counts `len` bytes of a record that the partition `index` got, and decides whether the next record goes to
+    /// another partition (KIP-794): after the bytes of one batch if the last batch is complete (`sealed`), and after
+    /// those of two in any case.
     pub(super) fn placed(&mut self, index: usize, len: usize, sealed: bool, settings: &QueueSettings) {
         if self.current == Some(index) {
             self.placed += len;
@@ -108,8 +109,8 @@ fn evenly(count: usize, load: &impl Fn(usize) -> PartitionLoad, random: u64) -> 
     candidates[(random % candidates.len() as u64) as usize]
 }
 
-/// Returns a random partition, where shorter queues are more likely. The weight of a partition is the length of the longest
-/// queue, plus one, minus that of its own.
+/// Returns a random partition, where shorter queues are more likely. The weight of a partition is the length of the
+/// longest queue, plus one, minus that of its own.
 fn by_load(count: usize, load: &impl Fn(usize) -> PartitionLoad, random: u64) -> usize {
     let candidates = candidates(count, load);
     let longest = candidates.iter().map(|&index| load(index).waiting).max().unwrap_or(0);

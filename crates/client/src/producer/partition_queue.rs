@@ -1,11 +1,12 @@
-//! The batches of one partition: their order, their sequence numbers, and the consequences of a failure for later batches.
+//! The batches of one partition: their order, their sequence numbers, and the consequences of a failure for later
+//! batches.
 //!
-//! Several batches may be in flight. A failed batch is sent again before all others, and alone until it succeeds. With sequence
-//! numbers (KIP-98) the order is kept, because the broker rejects a batch that comes too early.
+//! Several batches may be in flight. A failed batch is sent again before all others, and alone until it succeeds. With
+//! sequence numbers (KIP-98) the order is kept, because the broker rejects a batch that comes too early.
 //!
-//! A batch that fails for good leaves a gap in the sequence numbers. Later batches keep their numbers, since the broker may
-//! have stored them. When the broker rejects the first of them as out of order, none of them is stored, and they are numbered
-//! from 0 in the next epoch (KIP-360).
+//! A batch that fails for good leaves a gap in the sequence numbers. Later batches keep their numbers, since the broker
+//! may have stored them. When the broker rejects the first of them as out of order, none of them is stored, and they
+//! are numbered from 0 in the next epoch (KIP-360).
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -48,8 +49,8 @@ impl QueueSettings {
         }
     }
 
-    /// Returns these settings with batches of at most `max_bytes`, because the topic refuses larger ones. With `None` the batch
-    /// size stays.
+    /// Returns these settings with batches of at most `max_bytes`, because the topic refuses larger ones. With `None`
+    /// the batch size stays.
     pub(super) fn with_batches_of(self, max_bytes: Option<usize>) -> QueueSettings {
         QueueSettings { batch_bytes: max_bytes.map_or(self.batch_bytes, |max| max.min(self.batch_bytes)), ..self }
     }
@@ -65,13 +66,14 @@ pub(super) struct PartitionQueue {
     identity: Option<ProducerIdentity>,
     next_sequence: i32,
     next_order: u64,
-    /// `true` after a batch has failed for good although the broker may know its sequence numbers, so that the numbers of later
-    /// batches may not follow the last stored ones.
+    /// `true` after a batch has failed for good although the broker may know its sequence numbers, so that the numbers
+    /// of later batches may not follow the last stored ones.
     has_gap: bool,
     /// `true` if the batches to send again are known not to be stored, so that they get new sequence numbers.
     renumber: bool,
-    /// `true` once the broker has stored a batch under the producer's present identity. A broker that does not know a producer
-    /// accepts any number as its first. So until then only one batch may be in flight, or a later one could be stored first.
+    /// `true` once the broker has stored a batch under the producer's present identity. A broker that does not know a
+    /// producer accepts any number as its first. So until then only one batch may be in flight, or a later one could be
+    /// stored first.
     established: bool,
     /// `true` while the leader of the partition is being looked up. No batch is sent meanwhile.
     awaits_leader: bool,
@@ -93,8 +95,8 @@ impl PartitionQueue {
         self.waiting.back().is_some_and(fits)
     }
 
-    /// Adds a record to the last batch of the partition, or to a new one. Also returns whether the batch is new or full, so that
-    /// the sender task must check the queue.
+    /// Adds a record to the last batch of the partition, or to a new one. Also returns whether the batch is new or
+    /// full, so that the sender task must check the queue.
     pub(super) fn push(
         &mut self,
         record: &ProducerRecord<'_>,
@@ -127,8 +129,8 @@ impl PartitionQueue {
         self.waiting.len() + self.retries.len()
     }
 
-    /// Returns whether a batch of the partition still waits to be sent although `timeout` has passed since the end of its linger
-    /// time.
+    /// Returns whether a batch of the partition still waits to be sent although `timeout` has passed since the end of
+    /// its linger time.
     pub(super) fn is_stuck(&self, now: Instant, timeout: Duration, settings: &QueueSettings) -> bool {
         let late = |since: Instant| now > since + timeout;
         self.retries.front().is_some_and(|(_, batch)| late(batch.opened + settings.linger))
@@ -142,15 +144,15 @@ impl PartitionQueue {
         in_flight.chain(retries).chain(self.waiting.iter().map(|waiting| &waiting.batch.outcome))
     }
 
-    /// Returns whether the partition has batches that cannot get a sequence number, because it has no usable producer id. `fresh`
-    /// is the latest identity that the producer received.
+    /// Returns whether the partition has batches that cannot get a sequence number, because it has no usable producer
+    /// id. `fresh` is the latest identity that the producer received.
     pub(super) fn lacks_identity(&self, fresh: Option<ProducerIdentity>) -> bool {
         let has = self.identity.is_some() || fresh.is_some_and(|fresh| Some(fresh.id) != self.exhausted);
         !has && self.len() > 0
     }
 
-    /// Returns the time at which the partition's next batch may be sent; `None` if no batch waits, the leader is unknown, or
-    /// batches in flight must succeed first.
+    /// Returns the time at which the partition's next batch may be sent; `None` if no batch waits, the leader is
+    /// unknown, or batches in flight must succeed first.
     pub(super) fn due(&self, settings: &QueueSettings) -> Option<Instant> {
         let alone = self.in_flight.is_empty();
         let unproven = settings.idempotent && !self.established && !alone;
@@ -211,8 +213,8 @@ impl PartitionQueue {
         Some(batch)
     }
 
-    /// Removes a batch from those in flight: the broker has stored the batch if `stored` is `true`; otherwise the batch has
-    /// failed and is not sent again.
+    /// Removes a batch from those in flight: the broker has stored the batch if `stored` is `true`; otherwise the batch
+    /// has failed and is not sent again.
     pub(super) fn finish(&mut self, batch: &ProducerBatch, stored: bool) {
         self.leave_flight(batch);
         self.established |= stored && batch.number.is_some_and(|number| Some(number.identity) == self.identity);
@@ -250,15 +252,15 @@ impl PartitionQueue {
         self.retries.insert(at, (not_before, batch));
     }
 
-    /// Puts a batch back and holds all batches of the partition until [`PartitionQueue::take_leaderless`], because the leader of
-    /// the partition is unknown.
+    /// Puts a batch back and holds all batches of the partition until [`PartitionQueue::take_leaderless`], because the
+    /// leader of the partition is unknown.
     pub(super) fn await_leader(&mut self, batch: ProducerBatch, now: Instant) {
         self.awaits_leader = true;
         self.retry(batch, now);
     }
 
-    /// Ends the wait for the partition's leader and returns the first batch that waited; `None` if all of them have failed
-    /// meanwhile.
+    /// Ends the wait for the partition's leader and returns the first batch that waited; `None` if all of them have
+    /// failed meanwhile.
     pub(super) fn take_leaderless(&mut self) -> Option<ProducerBatch> {
         self.awaits_leader = false;
         let (_, batch) = self.retries.pop_front()?;
@@ -266,7 +268,8 @@ impl PartitionQueue {
         Some(batch)
     }
 
-    /// Handles an error of the broker about the sequence number of a batch in flight. Returns whether to send the batch again.
+    /// Handles an error of the broker about the sequence number of a batch in flight. Returns whether to send the batch
+    /// again.
     pub(super) fn sequence_error(&mut self, batch: &ProducerBatch, code: ErrorCode) -> bool {
         let is_first = self.in_flight.iter().all(|(order, _)| *order >= batch.order)
             && self.retries.front().is_none_or(|(_, other)| other.order > batch.order);
@@ -275,8 +278,8 @@ impl PartitionQueue {
             ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER | ErrorCode::UNKNOWN_PRODUCER_ID if !is_first => true,
             // A new number could store the records twice.
             _ if batch.may_be_stored_in_another => false,
-            // Either an earlier batch has failed, or the broker has lost batches that it had stored, as after a power failure.
-            // The broker recognizes batches that it still has, so this one is not stored.
+            // Either an earlier batch has failed, or the broker has lost batches that it had stored, as after a power
+            // failure. The broker recognizes batches that it still has, so this one is not stored.
             ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER => {
                 (self.has_gap, self.renumber) = (true, true);
                 true
@@ -308,8 +311,8 @@ impl PartitionQueue {
         self.in_flight.retain(|(order, _)| *order != batch.order);
     }
 
-    /// Gives the partition a new producer id or epoch if it has none or its sequence numbers have a gap; otherwise the numbers go
-    /// on. Returns `false` if no identity is available.
+    /// Gives the partition a new producer id or epoch if it has none or its sequence numbers have a gap; otherwise the
+    /// numbers go on. Returns `false` if no identity is available.
     fn renew_identity(&mut self, fresh: Option<ProducerIdentity>) -> bool {
         // Batches that may be stored keep their old numbers, by which the broker recognizes duplicates.
         let nothing_old = self.retries.is_empty() || self.renumber;

@@ -1,5 +1,5 @@
-//! The choice of a partition for each record. Records with a key go to the same partition as with Kafka's Java client. All
-//! clients must agree on it, or the records of one key would lie in two partitions.
+//! The choice of a partition for each record. Records with a key go to the same partition as with Kafka's Java client.
+//! All clients must agree on it, or the records of one key would lie in two partitions.
 
 use std::fmt;
 use std::sync::Arc;
@@ -12,12 +12,12 @@ use crate::ProducerRecord;
 /// The rule that chooses the partition of a record that names none.
 #[derive(Clone, Debug)]
 pub enum Partitioner {
-    /// Chooses by the record's key ([`partition_of`]). Records without a key fill one partition after the other, each with the
-    /// bytes of one batch. Partitions with shorter queues are chosen more often (KIP-794). The default, as in Kafka 3.3 and
-    /// later.
+    /// Chooses by the record's key ([`partition_of`]). Records without a key fill one partition after the other, each
+    /// with the bytes of one batch. Partitions with shorter queues are chosen more often (KIP-794). The default, as in
+    /// Kafka 3.3 and later.
     Adaptive(Adaptive),
-    /// Chooses by the record's key ([`partition_of`]). Records without a key go to one partition for a whole batch, then to
-    /// another (KIP-480).
+    /// Chooses by the record's key ([`partition_of`]). Records without a key go to one partition for a whole batch,
+    /// then to another (KIP-480).
     Sticky,
     /// Takes the partitions in turn, record by record, and ignores keys (Kafka's `RoundRobinPartitioner`).
     RoundRobin,
@@ -65,14 +65,15 @@ impl fmt::Debug for CustomPartitioner {
 }
 
 impl Partitioner {
-    /// Creates a partitioner from a function of the record and the number of partitions. The function must return a number
-    /// below that, or sending fails with [`SendError::NoSuchPartition`](crate::SendError::NoSuchPartition). It runs while a
-    /// lock is held, so it must neither block nor use the producer.
+    /// Creates a partitioner from a function of the record and the number of partitions. The function must return a
+    /// number below that, or sending fails with [`SendError::NoSuchPartition`](crate::SendError::NoSuchPartition). It
+    /// runs while a lock is held, so it must neither block nor use the producer.
     pub fn custom(decide: impl Fn(&ProducerRecord<'_>, i32) -> PartitionIndex + Send + Sync + 'static) -> Partitioner {
         Partitioner::Custom(CustomPartitioner(Arc::new(decide)))
     }
 
-    /// Returns the partition of a record among `count` partitions; `None` if it depends on earlier records or on the queues.
+    /// Returns the partition of a record among `count` partitions; `None` if it depends on earlier records or on the
+    /// queues.
     pub(crate) fn decide(&self, record: &ProducerRecord<'_>, count: i32) -> Option<PartitionIndex> {
         let by_key = || record.key.map(|key| partition_of(key, count));
         match self {
@@ -98,8 +99,8 @@ pub fn partition_of(key: &[u8], partition_count: i32) -> PartitionIndex {
     PartitionIndex((murmur2(key) & i32::MAX) % partition_count)
 }
 
-/// Returns the 32-bit MurmurHash2 of `bytes`, little-endian, with the seed of Kafka's Java client. Partitioners choose a
-/// partition by this hash of the key.
+/// Returns the 32-bit MurmurHash2 of `bytes`, little-endian, with the seed of Kafka's Java client. Partitioners choose
+/// a partition by this hash of the key.
 pub fn murmur2(bytes: &[u8]) -> i32 {
     const SEED: u32 = 0x9747_b28c;
     const M: u32 = 0x5bd1_e995;

@@ -14,8 +14,8 @@ use super::delivery::StoredBatch;
 use super::partition_queue::is_sequence_error;
 use crate::{CallError, Refusal, RequestError};
 
-/// The errors that a broker reports before it appends a batch. It may report any other error, even that it is not the leader,
-/// for a batch that it has appended and that its followers have copied.
+/// The errors that a broker reports before it appends a batch. It may report any other error, even that it is not the
+/// leader, for a batch that it has appended and that its followers have copied.
 const CERTAINLY_NOT_STORED: [ErrorCode; 14] = [
     ErrorCode::MESSAGE_TOO_LARGE,
     ErrorCode::RECORD_LIST_TOO_LARGE,
@@ -55,8 +55,8 @@ impl BatchFailure {
         BatchFailure { error: Arc::new(error), may_be_stored: false }
     }
 
-    /// Creates the failure of a batch whose request got no response. The broker may have stored the batch if the request was
-    /// sent.
+    /// Creates the failure of a batch whose request got no response. The broker may have stored the batch if the
+    /// request was sent.
     pub(super) fn of_call(error: CallError) -> BatchFailure {
         let may_be_stored = !matches!(error, CallError::Connect(_) | CallError::Unsupported { .. });
         BatchFailure { error: Arc::new(error.into()), may_be_stored }
@@ -67,7 +67,8 @@ impl BatchFailure {
         BatchFailure { error: Arc::new(refusal.into()), may_be_stored }
     }
 
-    /// Returns whether the broker refused the batch because it exceeds the topic's `max.message.bytes` or `segment.bytes`.
+    /// Returns whether the broker refused the batch because it exceeds the topic's `max.message.bytes` or
+    /// `segment.bytes`.
     pub(super) fn is_too_large(&self) -> bool {
         matches!(self.error.code(), Some(ErrorCode::MESSAGE_TOO_LARGE | ErrorCode::RECORD_LIST_TOO_LARGE))
     }
@@ -147,15 +148,15 @@ fn result_of(response: &PartitionProduceResponse<'_>, ready: &ReadyBatch) -> Bat
             append_time: Timestamp(response.log_append_time_ms),
             ..stored_without_offset(ready)
         }),
-        // The broker stored the batch at an earlier attempt, too long ago to know its offset. Without an earlier attempt the
-        // error means another batch.
+        // The broker stored the batch at an earlier attempt, too long ago to know its offset. Without an earlier
+        // attempt the error means another batch.
         ErrorCode::DUPLICATE_SEQUENCE_NUMBER if ready.batch.may_be_stored => Ok(stored_without_offset(ready)),
         code => Err(BatchFailure::refused(Refusal { subject: subject(ready), code, message: message(response) })),
     }
 }
 
-/// Returns the broker's error message for a batch: the one about a single record if there is one, because it is more precise,
-/// otherwise the one about the whole batch.
+/// Returns the broker's error message for a batch: the one about a single record if there is one, because it is more
+/// precise, otherwise the one about the whole batch.
 fn message(response: &PartitionProduceResponse<'_>) -> Option<String> {
     let of_record = response.record_errors.iter().find_map(|record| record.batch_index_error_message);
     of_record.or(response.error_message).map(str::to_owned)

@@ -7,7 +7,8 @@ use record::{Header, PartitionIndex, Timestamp};
 pub struct ProducerRecord<'a> {
     /// The name of the topic to which the record is sent.
     pub topic: &'a str,
-    /// The number of the partition to which the record is sent; `None` lets the [`Partitioner`](crate::Partitioner) choose.
+    /// The number of the partition to which the record is sent; `None` lets the [`Partitioner`](crate::Partitioner)
+    /// choose.
     pub partition: Option<PartitionIndex>,
     /// The key of the record; `None` for a record without one.
     pub key: Option<&'a [u8]>,

@@ -1,5 +1,5 @@
-//! The order of a producer's requests to one leader. Each request is built by a task of its own, and all reach the connection in
-//! the order in which they were started.
+//! The order of a producer's requests to one leader. Each request is built by a task of its own, and all reach the
+//! connection in the order in which they were started.
 
 use std::collections::HashMap;
 

@@ -101,8 +101,8 @@ async fn fetch_identity(shared: &SharedProducerState) -> Result<ProducerIdentity
     Ok(ProducerIdentity { id, epoch, is_transactional: false })
 }
 
-/// Requests the metadata of all topics of the producer again, because partitions may have been added. A failure is left to the
-/// next refresh.
+/// Requests the metadata of all topics of the producer again, because partitions may have been added. A failure is left
+/// to the next refresh.
 async fn refresh_topics(shared: Arc<SharedProducerState>) {
     let names = shared.queues().topics();
     for name in names {
@@ -113,7 +113,8 @@ async fn refresh_topics(shared: Arc<SharedProducerState>) {
     }
 }
 
-/// Starts to send batches to the leaders of their partitions. Batches without a known leader wait while it is looked up.
+/// Starts to send batches to the leaders of their partitions. Batches without a known leader wait while it is looked
+/// up.
 fn dispatch(shared: &Arc<SharedProducerState>, request_order: &mut RequestOrder, ready: Vec<ReadyBatch>) {
     let mut by_leader: HashMap<BrokerId, Vec<AddressedBatch>> = HashMap::new();
     let mut lost: HashMap<Arc<str>, Vec<ReadyBatch>> = HashMap::new();
@@ -137,8 +138,8 @@ fn dispatch(shared: &Arc<SharedProducerState>, request_order: &mut RequestOrder,
     }
 }
 
-/// Requests the metadata of a topic for these partitions, whose leaders are unknown, and has the batches that waited for it sent.
-/// If there still is no leader, the attempt to send the batches counts as failed.
+/// Requests the metadata of a topic for these partitions, whose leaders are unknown, and has the batches that waited
+/// for it sent. If there still is no leader, the attempt to send the batches counts as failed.
 async fn find(shared: Arc<SharedProducerState>, topic: Arc<str>, partitions: Vec<PartitionIndex>) {
     let asked = shared.client.refresh_topic(&topic, false).await;
     if let Ok(found) = &asked {
@@ -206,7 +207,8 @@ async fn send(
     shared.work.notify_one();
 }
 
-/// Returns the connection to a leader, once the transaction of the producer, if there is one, has the partitions to write to.
+/// Returns the connection to a leader, once the transaction of the producer, if there is one, has the partitions to
+/// write to.
 async fn prepare(
     shared: &SharedProducerState,
     leader: BrokerId,
@@ -223,8 +225,8 @@ fn fail_all(shared: &SharedProducerState, batches: Vec<AddressedBatch>, failure:
     batches.into_iter().for_each(|batch| settle(shared, batch.ready, Err(failure.clone())));
 }
 
-/// Waits for `needed`, such as a connection, without which the batches cannot be sent. Removes each batch whose delivery timeout
-/// passes meanwhile and calls `end` for it. Returns `None` when no batch is left.
+/// Waits for `needed`, such as a connection, without which the batches cannot be sent. Removes each batch whose
+/// delivery timeout passes meanwhile and calls `end` for it. Returns `None` when no batch is left.
 async fn in_time<T>(
     shared: &SharedProducerState,
     batches: &mut Vec<AddressedBatch>,
@@ -256,10 +258,12 @@ fn end_unsent(shared: &SharedProducerState, ready: ReadyBatch) {
     shared.room.add_permits(reserved);
 }
 
-/// The batches of one Produce request, and the result of handing the request to the connection; `Ok(None)` if it has no response.
+/// The batches of one Produce request, and the result of handing the request to the connection; `Ok(None)` if it has no
+/// response.
 type SubmittedRequest = (Vec<AddressedBatch>, Result<Option<PendingResponse>, CallError>);
 
-/// Hands the Produce requests for all batches to the connection. Returns the batches of each request with its pending response.
+/// Hands the Produce requests for all batches to the connection. Returns the batches of each request with its pending
+/// response.
 async fn submit_all(
     shared: &SharedProducerState,
     connection: &Arc<Connection>,
@@ -276,8 +280,8 @@ async fn submit_all(
     under_way
 }
 
-/// Hands one Produce request to the connection, without the batches whose delivery timeout passes before the connection takes it.
-/// Returns `None` if no batch is left.
+/// Hands one Produce request to the connection, without the batches whose delivery timeout passes before the connection
+/// takes it. Returns `None` if no batch is left.
 async fn submit(
     shared: &SharedProducerState,
     connection: &Arc<Connection>,

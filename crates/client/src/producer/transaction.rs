@@ -22,8 +22,8 @@ const LAST_WITH_ANNOUNCEMENTS: i16 = 11;
 pub(crate) struct TransactionScope {
     pub(super) coordinator: Arc<CoordinatorClient>,
     pub(super) identity: ProducerIdentity,
-    /// The partitions that the coordinator knows; `None` if brokers tell it themselves (KIP-890). Locked while the coordinator is
-    /// asked, so that no batch overtakes the question.
+    /// The partitions that the coordinator knows; `None` if brokers tell it themselves (KIP-890). Locked while the
+    /// coordinator is asked, so that no batch overtakes the question.
     announced: Option<Mutex<AddedPartitions>>,
 }
 
@@ -35,7 +35,8 @@ struct AddedPartitions {
 }
 
 impl TransactionScope {
-    /// Creates a transaction without records. With `announces` the coordinator learns of each partition before its first batch.
+    /// Creates a transaction without records. With `announces` the coordinator learns of each partition before its
+    /// first batch.
     pub(crate) fn new(
         coordinator: Arc<CoordinatorClient>,
         identity: ProducerIdentity,
@@ -48,8 +49,8 @@ impl TransactionScope {
         self.coordinator.name()
     }
 
-    /// Returns the highest version of Produce that the transaction may use, up to `ceiling`. From version 12 on, brokers add the
-    /// partitions themselves.
+    /// Returns the highest version of Produce that the transaction may use, up to `ceiling`. From version 12 on,
+    /// brokers add the partitions themselves.
     pub(super) fn ceiling(&self, ceiling: i16) -> i16 {
         if self.announced.is_some() { ceiling.min(LAST_WITH_ANNOUNCEMENTS) } else { ceiling }
     }

@@ -52,8 +52,9 @@ pub(super) async fn init(
 
 /// Commits or aborts a transaction. Returns the identity for the next one; `None` if the producer must request it.
 ///
-/// Apache Kafka refuses this wrongly while the coordinator changes: the old one by its outdated state, and the new one until all partitions
-/// know the end of the last transaction. So the request is sent again as long as no other producer has replaced this one.
+/// Apache Kafka refuses this wrongly while the coordinator changes: the old one by its outdated state, and the new one
+/// until all partitions know the end of the last transaction. So the request is sent again as long as no other producer
+/// has replaced this one.
 pub(super) async fn end(
     coordinator: &CoordinatorClient,
     producer: ProducerIdentity,
@@ -74,7 +75,8 @@ pub(super) async fn end(
     unreachable!("there is always another try")
 }
 
-/// Returns whether the coordinator says that no other producer has replaced this one. An outdated coordinator knows an earlier epoch.
+/// Returns whether the coordinator says that no other producer has replaced this one. An outdated coordinator knows an
+/// earlier epoch.
 async fn is_present(coordinator: &CoordinatorClient, producer: ProducerIdentity) -> bool {
     let described = coordinator.client().admin().describe_transaction(coordinator.name()).await;
     described.is_ok_and(|present| present.producer_id == producer.id.0 && present.producer_epoch <= producer.epoch.0)

@@ -1,5 +1,5 @@
-//! The thread `controller`: passes requests, messages of other controllers and the time to the node's controller, and carries out
-//! the effects.
+//! The thread `controller`: passes requests, messages of other controllers and the time to the node's controller, and
+//! carries out the effects.
 
 use std::collections::HashMap;
 use std::ops::ControlFlow;
@@ -49,7 +49,8 @@ impl QuorumState {
         self.is_active && self.status.voters.len() == 1
     }
 
-    /// Returns an address at which other nodes reach the voter `node`, with the node's id; `None` if the quorum doesn't know one.
+    /// Returns an address at which other nodes reach the voter `node`, with the node's id; `None` if the quorum doesn't
+    /// know one.
     pub fn endpoint_of(&self, node: BrokerId) -> Option<(BrokerId, VoterEndpoint)> {
         let voter = self.status.voters.iter().find(|voter| voter.member.node == node)?;
         voter.member.endpoints.first().cloned().map(|endpoint| (node, endpoint))
@@ -160,7 +161,8 @@ impl ControllerDriver {
         });
     }
 
-    /// Registers this node's broker in the cluster metadata, and lets it lead partitions. Works only while this node alone decides.
+    /// Registers this node's broker in the cluster metadata, and lets it lead partitions. Works only while this node
+    /// alone decides.
     pub fn register(&mut self, registration: RegisterBroker) -> Result<(), ControlError> {
         let id = registration.id;
         let reply = self.decide(Intent::RegisterBroker(registration))?;
@@ -198,7 +200,8 @@ impl ControllerDriver {
         }
     }
 
-    /// Begins the sessions of brokers, on a node that decides alone and has no broker. It may have had one before, which is then fenced.
+    /// Begins the sessions of brokers, on a node that decides alone and has no broker. It may have had one before,
+    /// which is then fenced.
     pub fn begin_sessions(&mut self) -> Result<(), ControlError> {
         self.controller.work(self.now()).map(drop).map_err(|error| ControlError::Failed(text(&error)))
     }
@@ -316,8 +319,8 @@ impl ControllerLoop {
         if self.waiting.len() >= if request.is_of_client() { QUEUED_MAX } else { 2 * QUEUED_MAX } {
             return Err(ControlError::Busy);
         }
-        // Only new partitions need disk space. Deletions and changed settings must work on a full disk, because they free space.
-        // With other brokers, these may have room.
+        // Only new partitions need disk space. Deletions and changed settings must work on a full disk, because they
+        // free space. With other brokers, these may have room.
         let makes_logs = matches!(request, Request::Change(Intent::CreateTopics(_) | Intent::CreatePartitions(_)));
         let is_own = |broker: &Arc<Broker>| broker.id == self.driver.broker;
         if makes_logs && self.driver.controller.quorum().image().brokers().all(is_own) {
@@ -359,7 +362,8 @@ impl ControllerLoop {
         }
     }
 
-    /// Stops this node. It would never learn of another change, and clients would take it for the leader of partitions that others lead.
+    /// Stops this node. It would never learn of another change, and clients would take it for the leader of partitions
+    /// that others lead.
     fn leave(&self, reason: String) {
         self.driver.state.send_if_modified(|state| {
             // Another controller decides soon, but this node won't hear which one.

@@ -1,5 +1,5 @@
-//! The inbox of the thread `hosting`. It merges what waits: only the newest cluster metadata count, so a slow disk never delays the
-//! thread `controller`, and the inbox stays small.
+//! The inbox of the thread `hosting`. It merges what waits: only the newest cluster metadata count, so a slow disk
+//! never delays the thread `controller`, and the inbox stays small.
 
 use std::sync::mpsc::SyncSender;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
@@ -22,7 +22,8 @@ pub struct HostingOrders {
     pub answers: Vec<(ControllerReply, Result<Answer, ControlError>)>,
     /// `true` to try again to open the partitions that are offline.
     pub opens_offline: bool,
-    /// Copies that replace the logs of partitions. The thread sends to the channel when it has finished, also after a failure.
+    /// Copies that replace the logs of partitions. The thread sends to the channel when it has finished, also after a
+    /// failure.
     pub copies: Vec<(Box<FinishedFutureLog>, SyncSender<()>)>,
     /// `true` to close all logs and end the thread.
     pub stops: bool,

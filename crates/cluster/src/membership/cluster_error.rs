@@ -9,7 +9,8 @@ use record::BrokerId;
 /// The reason why this node can't serve in its cluster.
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
 pub enum ClusterError {
-    /// The cluster has ACLs, and the settings of this node don't say that it enforces them. The text describes one of them.
+    /// The cluster has ACLs, and the settings of this node don't say that it enforces them. The text describes one of
+    /// them.
     #[error(
         "the cluster has {0}, and this node would let every client do everything without an authorizer: set \
          authorizer.class.name={STANDARD_AUTHORIZER}; or set authorizer.class.name to nothing, and every client may do everything on \
@@ -56,8 +57,8 @@ impl ClusterError {
         matches!(self, ClusterError::Outdated(_) | ClusterError::Twin(_))
     }
 
-    /// Returns the error if the cluster with the metadata `image` has ACLs, although `authorization` doesn't say what this node
-    /// does with them.
+    /// Returns the error if the cluster with the metadata `image` has ACLs, although `authorization` doesn't say what
+    /// this node does with them.
     pub fn of_acls(image: &Image, authorization: &Authorization) -> Option<ClusterError> {
         match authorization {
             Authorization::Unset => image.acls().first().map(ClusterError::Acl),
@@ -65,8 +66,9 @@ impl ClusterError {
         }
     }
 
-    /// Returns the error if the cluster with the metadata `image` uses features outside of `supported`. Its controllers would refuse
-    /// the registration of this broker, without naming all of these features. The text has a command that asks `controller`.
+    /// Returns the error if the cluster with the metadata `image` uses features outside of `supported`. Its controllers
+    /// would refuse the registration of this broker, without naming all of these features. The text has a command that
+    /// asks `controller`.
     pub fn of_features(
         image: &Image,
         supported: &[FeatureRange],

@@ -6,7 +6,8 @@ use record::{BrokerId, Uuid};
 
 use super::own_addresses::is_loopback;
 
-/// The versions of the protocol between Ottla's nodes that this program speaks. A node that supports only older ones can't join.
+/// The versions of the protocol between Ottla's nodes that this program speaks. A node that supports only older ones
+/// can't join.
 pub const PROTOCOL_VERSIONS: RangeInclusive<i16> = 1..=1;
 
 /// The end of a refusal for which a node that replaces another one only has to wait.
@@ -156,8 +157,8 @@ pub enum JoinError {
 }
 
 impl JoinError {
-    /// Returns whether the node may ask again after a moment. A node that returns with an empty disk has to wait until the session of
-    /// its earlier process has ended.
+    /// Returns whether the node may ask again after a moment. A node that returns with an empty disk has to wait until
+    /// the session of its earlier process has ended.
     pub fn is_retriable(&self) -> bool {
         matches!(self, JoinError::IdInUse { .. } | JoinError::AddressInUse { .. })
     }
@@ -175,8 +176,9 @@ pub fn with_last_advice(refusal: String) -> String {
     }
 }
 
-/// Decides whether the cluster with the id `cluster` and these `members` takes a node, and returns the node's id: the one that the
-/// operator set, or else the one that the node had before it lost its disk, or the first after all that are in use.
+/// Decides whether the cluster with the id `cluster` and these `members` takes a node, and returns the node's id: the
+/// one that the operator set, or else the one that the node had before it lost its disk, or the first after all that
+/// are in use.
 pub fn admit(joining: &JoiningNode<'_>, cluster: Uuid, members: &[Member<'_>]) -> Result<BrokerId, JoinError> {
     if let Some(wanted) = joining.cluster.filter(|wanted| *wanted != cluster) {
         return Err(JoinError::OtherCluster { own: cluster, wanted });
@@ -218,7 +220,8 @@ pub fn admit(joining: &JoiningNode<'_>, cluster: Uuid, members: &[Member<'_>]) -
     }
 }
 
-/// Refuses a node if it and the members would look for each other at loopback addresses although they are on different machines.
+/// Refuses a node if it and the members would look for each other at loopback addresses although they are on different
+/// machines.
 fn check_addresses(joining: &JoiningNode<'_>, members: &[Member<'_>]) -> Result<(), JoinError> {
     let Address { host, port } = joining.address;
     let is_distant = |member: &Member<'_>| !is_loopback(member.address.host);

@@ -1,5 +1,5 @@
-//! Decides which addresses this node tells clients and other nodes, and recognizes its own addresses among those that settings
-//! name.
+//! Decides which addresses this node tells clients and other nodes, and recognizes its own addresses among those that
+//! settings name.
 
 use std::net::{IpAddr, SocketAddr};
 
@@ -8,8 +8,8 @@ use metadata::{Endpoint, VoterEndpoint};
 use security::host_names;
 
 /// Returns an address for each listener, to which clients and other nodes connect: the listener's entry in
-/// `advertised.listeners`, or else the address on which it listens. If that is an unspecified one such as `0.0.0.0`, they get the
-/// name of this machine.
+/// `advertised.listeners`, or else the address on which it listens. If that is an unspecified one such as `0.0.0.0`,
+/// they get the name of this machine.
 pub fn endpoints(listeners: &[Listener], addresses: &[SocketAddr]) -> Vec<Endpoint> {
     let endpoint = |(listener, address): (&Listener, &SocketAddr)| {
         let (host, port) = match &listener.advertised {
@@ -29,8 +29,8 @@ pub fn endpoints(listeners: &[Listener], addresses: &[SocketAddr]) -> Vec<Endpoi
     listeners.iter().zip(addresses).map(endpoint).collect()
 }
 
-/// Returns the index in `config.listeners` of the listener that other nodes use: the first one for controllers, or else the one
-/// between brokers.
+/// Returns the index in `config.listeners` of the listener that other nodes use: the first one for controllers, or else
+/// the one between brokers.
 pub fn listener_for_nodes(config: &Config) -> usize {
     let controllers = config.cluster.controller_listeners.iter().find_map(|listener| find(config, &listener.name));
     controllers.unwrap_or_else(|| listener_between_brokers(config))
@@ -45,8 +45,9 @@ fn find(config: &Config, name: &str) -> Option<usize> {
     config.listeners.iter().position(|listener| listener.name == name)
 }
 
-/// Returns the addresses that this node tells other nodes, the preferred one first. Others use the one whose listener has the name of their
-/// own listener for nodes. So a cluster can move to another listener while its nodes restart one after the other.
+/// Returns the addresses that this node tells other nodes, the preferred one first. Others use the one whose listener
+/// has the name of their own listener for nodes. So a cluster can move to another listener while its nodes restart one
+/// after the other.
 pub fn endpoints_for_nodes(config: &Config, addresses: &[SocketAddr]) -> Vec<Endpoint> {
     let controllers = &config.cluster.controller_listeners;
     let serves_nodes = |endpoint: &Endpoint| {
@@ -91,7 +92,8 @@ pub fn is_loopback(host: &str) -> bool {
     is_local_name || host.parse::<IpAddr>().is_ok_and(|ip| ip.to_canonical().is_loopback())
 }
 
-/// The addresses under which this node can be reached, by which it recognizes itself among the nodes that its settings name.
+/// The addresses under which this node can be reached, by which it recognizes itself among the nodes that its settings
+/// name.
 #[derive(Debug, Clone)]
 pub struct OwnAddresses {
     /// The listeners for clients and for controllers.
@@ -112,8 +114,9 @@ impl OwnAddresses {
         }
     }
 
-    /// Returns whether `named`, an address in the settings of a cluster, is one of this node. Reads no DNS, so a name that only
-    /// DNS knows isn't recognized here; [`OwnAddresses::has_resolved`] recognizes the IP addresses of such a name.
+    /// Returns whether `named`, an address in the settings of a cluster, is one of this node. Reads no DNS, so a name
+    /// that only DNS knows isn't recognized here; [`OwnAddresses::has_resolved`] recognizes the IP addresses of such a
+    /// name.
     pub fn has(&self, named: &config::Endpoint) -> bool {
         self.listeners.iter().any(|listener| {
             listener.advertised.as_ref() == Some(named)
@@ -151,7 +154,8 @@ impl OwnAddresses {
     }
 }
 
-/// Returns whether `host` is the usual loopback address. Others, such as 127.0.0.2, may belong to other nodes on this machine.
+/// Returns whether `host` is the usual loopback address. Others, such as 127.0.0.2, may belong to other nodes on this
+/// machine.
 fn is_localhost(host: &str) -> bool {
     matches!(host.to_ascii_lowercase().as_str(), "localhost" | "127.0.0.1" | "::1")
 }
@@ -162,7 +166,8 @@ mod tests {
 
     use super::*;
 
-    /// Returns the addresses of a node with the configuration file `text`, on the machine `host` with the address 10.0.0.5.
+    /// Returns the addresses of a node with the configuration file `text`, on the machine `host` with the address
+    /// 10.0.0.5.
     fn own(text: &str) -> OwnAddresses {
         let file = Some(("f".to_owned(), text.to_owned()));
         let config = Config::load(&StartupSources { file, ..StartupSources::default() }).unwrap().config;

@@ -3,7 +3,8 @@
 use metadata::VoterEndpoint;
 use net::outgoing::Address;
 
-/// Returns the addresses at which another node serves this one: that of the listener with the name `listener`, or all if it has none.
+/// Returns the addresses at which another node serves this one: that of the listener with the name `listener`, or all
+/// if it has none.
 pub fn addresses(endpoints: &[VoterEndpoint], listener: &str) -> Vec<Address> {
     let address = |endpoint: &VoterEndpoint| Address { host: endpoint.host.to_string(), port: endpoint.port };
     let named = endpoints.iter().find(|endpoint| &*endpoint.listener == listener);

@@ -1,7 +1,7 @@
 //! Decides which other nodes may use a listener, so that a single broker is never open to unknown nodes by mistake.
 //!
-//! Clients aren't concerned: admission applies only for requests by which a node joins the cluster, follows its metadata, or takes
-//! part in its decisions.
+//! Clients aren't concerned: admission applies only for requests by which a node joins the cluster, follows its
+//! metadata, or takes part in its decisions.
 
 use std::net::{IpAddr, SocketAddr};
 
@@ -31,7 +31,8 @@ pub struct ListenerFacts {
     pub address: SocketAddr,
     /// The users of the listener.
     pub audience: ListenerAudience,
-    /// `true` if the operator asked for a cluster: the node was started with `--cluster`, or the settings name another node.
+    /// `true` if the operator asked for a cluster: the node was started with `--cluster`, or the settings name another
+    /// node.
     pub is_cluster_wanted: bool,
     /// `true` if the cluster metadata has another node that other machines can reach.
     pub has_distant_members: bool,
@@ -66,7 +67,8 @@ impl AdmittedPeers {
         }
         match listening.is_cluster_wanted || listening.has_distant_members {
             true => AdmittedPeers::Open,
-            // Kafka's own `server.properties` opens this listener on all interfaces for a single node and for its tools.
+            // Kafka's own `server.properties` opens this listener on all interfaces for a single node and for its
+            // tools.
             false if listening.audience == ListenerAudience::Controllers => AdmittedPeers::ThisMachine,
             false => AdmittedPeers::Closed,
         }
@@ -93,9 +95,9 @@ pub struct PeerAdmission {
 }
 
 impl PeerAdmission {
-    /// Creates the admission for the listeners of `config`, which are bound to `addresses`. `names_others` says that the settings name
-    /// another node. `quorum` has the members that this node has stored: after a restart it must let them in before it knows the
-    /// metadata, which come from them.
+    /// Creates the admission for the listeners of `config`, which are bound to `addresses`. `names_others` says that
+    /// the settings name another node. `quorum` has the members that this node has stored: after a restart it must let
+    /// them in before it knows the metadata, which come from them.
     pub fn new(config: &Config, addresses: &[SocketAddr], names_others: bool, quorum: &QuorumStatus) -> PeerAdmission {
         let others = quorum.voters.iter().chain(&quorum.learners).map(|replica| &replica.member);
         let mut others = others.filter(|member| member.node != config.node_id);
@@ -124,8 +126,8 @@ impl PeerAdmission {
         }
     }
 
-    /// Refuses another node that has connected from `peer` to the listener with this index, unless this node takes others. The text
-    /// says what to do. `image` is the newest cluster metadata.
+    /// Refuses another node that has connected from `peer` to the listener with this index, unless this node takes
+    /// others. The text says what to do. `image` is the newest cluster metadata.
     pub fn check(&self, listener: usize, peer: IpAddr, image: &Image) -> Result<(), PeerRefusal> {
         let mut listening = self.listeners[listener];
         if AdmittedPeers::of(&listening) != AdmittedPeers::Open {
@@ -141,8 +143,8 @@ impl PeerAdmission {
         self.listeners[listener].audience
     }
 
-    /// Refuses a node that looks for its cluster at the listener with this index, if the listener is only for clients. The text names the
-    /// port of the right one.
+    /// Refuses a node that looks for its cluster at the listener with this index, if the listener is only for clients.
+    /// The text names the port of the right one.
     pub fn check_audience(&self, listener: usize) -> Result<(), PeerRefusal> {
         let other = self.listeners.iter().find(|other| other.audience == ListenerAudience::Controllers);
         match other.filter(|_| self.listeners[listener].audience == ListenerAudience::Clients) {

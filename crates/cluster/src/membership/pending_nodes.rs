@@ -13,8 +13,9 @@ use super::join_decision::{Address, JoinError, JoiningNode, Member, admit};
 /// The time after which a node that hasn't registered loses its id.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// The nodes that the cluster has taken and that aren't registered yet. Only the active controller knows them. If another one
-/// becomes active before such a node registers, two nodes may get the same id; the second one is then refused when it registers.
+/// The nodes that the cluster has taken and that aren't registered yet. Only the active controller knows them. If
+/// another one becomes active before such a node registers, two nodes may get the same id; the second one is then
+/// refused when it registers.
 #[derive(Debug, Default)]
 pub struct PendingNodes(Mutex<Vec<PendingNode>>);
 
@@ -29,8 +30,8 @@ struct PendingNode {
 }
 
 impl PendingNodes {
-    /// Decides whether the cluster of `image` and `quorum` takes a node, and returns the node's id. `now` is the time on the monotonic
-    /// clock.
+    /// Decides whether the cluster of `image` and `quorum` takes a node, and returns the node's id. `now` is the time
+    /// on the monotonic clock.
     pub fn admit(
         &self,
         joining: &JoiningNode<'_>,

@@ -1,5 +1,5 @@
-//! Changes of configs that the active controller, which is another node, decides on. This node has done its own part of the client's
-//! request before.
+//! Changes of configs that the active controller, which is another node, decides on. This node has done its own part of
+//! the client's request before.
 
 use std::sync::Arc;
 
@@ -19,8 +19,8 @@ use super::forwarding::ForwardedClient;
 const SIZE_FIELD_LEN: usize = 4;
 
 impl Peers {
-    /// Has the active controller, which is another node, change configs for `client`. Returns the error of each resource in order;
-    /// `None` for those that were changed. Waits like [`Peers::forward`].
+    /// Has the active controller, which is another node, change configs for `client`. Returns the error of each
+    /// resource in order; `None` for those that were changed. Waits like [`Peers::forward`].
     ///
     /// # Errors
     /// NOT_CONTROLLER if no active controller could be reached in time.

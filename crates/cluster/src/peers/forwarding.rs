@@ -34,8 +34,8 @@ pub struct ForwardedClient {
 }
 
 impl Peers {
-    /// Forwards a client's request, with its header, to the active controller. Returns the response with its header, as the client
-    /// expects it. Waits for an active controller, at most as long as a request to another node may take.
+    /// Forwards a client's request, with its header, to the active controller. Returns the response with its header, as
+    /// the client expects it. Waits for an active controller, at most as long as a request to another node may take.
     ///
     /// # Errors
     /// NOT_CONTROLLER if no active controller could be reached in time. Clients retry.
@@ -70,8 +70,8 @@ impl Peers {
         }
     }
 
-    /// Gets a block of producer ids for this node's broker from the active controller, which is another node. Waits for it like
-    /// [`Peers::forward`].
+    /// Gets a block of producer ids for this node's broker from the active controller, which is another node. Waits for
+    /// it like [`Peers::forward`].
     ///
     /// # Errors
     /// The controller's error code, or NOT_CONTROLLER if no active controller could be reached in time.
@@ -93,8 +93,8 @@ impl Peers {
         }
     }
 
-    /// Has the active controller, which is another node, create the topics of `creation`. Returns the result of each topic. Waits
-    /// like [`Peers::forward`].
+    /// Has the active controller, which is another node, create the topics of `creation`. Returns the result of each
+    /// topic. Waits like [`Peers::forward`].
     ///
     /// # Errors
     /// NOT_CONTROLLER if no active controller could be reached in time.
@@ -116,8 +116,8 @@ impl Peers {
         }
     }
 
-    /// Sends a request of this broker to the active controller, once there is one. Returns `None` if the controller can't be reached, or if there
-    /// is none before `deadline`.
+    /// Sends a request of this broker to the active controller, once there is one. Returns `None` if the controller
+    /// can't be reached, or if there is none before `deadline`.
     pub(super) async fn call_active<'q, Q: Request + Message<'q>>(
         &self,
         request: &Q,
@@ -155,8 +155,8 @@ impl Peers {
     }
 }
 
-/// Returns the request for one topic, which has no assignments. It contains this broker's `defaults`, because those of the
-/// controller may differ.
+/// Returns the request for one topic, which has no assignments. It contains this broker's `defaults`, because those of
+/// the controller may differ.
 fn creatable(topic: &NewTopic, defaults: TopicDefaults) -> CreatableTopic<'_> {
     let configs = topic.configs.iter().map(|(name, value)| CreatableTopicConfig { name, value: value.as_deref() });
     CreatableTopic {

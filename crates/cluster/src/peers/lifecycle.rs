@@ -1,4 +1,5 @@
-//! The broker lifecycle (KIP-631): registration with the active controller, heartbeats, the lease, and controlled shutdown.
+//! The broker lifecycle (KIP-631): registration with the active controller, heartbeats, the lease, and controlled
+//! shutdown.
 
 pub mod address_update;
 pub mod broker_lifecycle;

@@ -1,12 +1,12 @@
-//! Follows the metadata log of controllers on other nodes, on a node that has no controller itself. The controllers may be those of
-//! Apache Kafka.
+//! Follows the metadata log of controllers on other nodes, on a node that has no controller itself. The controllers may
+//! be those of Apache Kafka.
 //!
 //! ```text
 //! controllers --Fetch, FetchSnapshot--> Observer --image--> thread `hosting`
 //! ```
 //!
-//! The first image decides whether the node can serve in the cluster. Only then its broker registers: the controllers refuse a broker
-//! that lacks features, without naming all of them.
+//! The first image decides whether the node can serve in the cluster. Only then its broker registers: the controllers
+//! refuse a broker that lacks features, without naming all of them.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -55,8 +55,8 @@ pub struct MetadataFetcher {
 }
 
 impl Peers {
-    /// Follows the metadata log until the node stops. Registers the broker of `lifecycle` once the node knows its cluster. The thread `peers`
-    /// must run.
+    /// Follows the metadata log until the node stops. Registers the broker of `lifecycle` once the node knows its
+    /// cluster. The thread `peers` must run.
     pub fn follow(&self, follower: MetadataFetcher, lifecycle: BrokerLifecycle) {
         let (clock, peers) = (lifecycle.clock.clone(), self.clone());
         let silence = ControllerSilence { since: clock.monotonic(), reason: String::new(), is_reported: false };
@@ -65,8 +65,8 @@ impl Peers {
         self.runtime().spawn(async move { peers.report(task.run().await) });
     }
 
-    /// Waits until this node can't serve in its cluster any longer, and returns the reason. The node must then stop. `images` are the
-    /// cluster metadata, which may get ACLs that a node with this `authorization` would ignore.
+    /// Waits until this node can't serve in its cluster any longer, and returns the reason. The node must then stop.
+    /// `images` are the cluster metadata, which may get ACLs that a node with this `authorization` would ignore.
     pub async fn cluster_error(
         &self,
         authorization: &Authorization,
@@ -285,8 +285,8 @@ impl MetadataFetcherTask {
         Ok(())
     }
 
-    /// Takes over the active controller, if one responded over `connection`. Otherwise warns the operator after some time. A node that
-    /// starts gives up after the time for its registration.
+    /// Takes over the active controller, if one responded over `connection`. Otherwise warns the operator after some
+    /// time. A node that starts gives up after the time for its registration.
     fn note_active(&mut self, connection: Option<&Connection>) -> Result<(), ClusterError> {
         let active = self.follower.observer.controller();
         let active = active.map(|(node, controller)| ActiveController { node, addresses: vec![address(controller)] });

@@ -1,5 +1,5 @@
-//! Carries the messages between the controllers that decide together. Messages to one member leave in order, several in one
-//! request.
+//! Carries the messages between the controllers that decide together. Messages to one member leave in order, several in
+//! one request.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
@@ -18,8 +18,8 @@ use crate::membership::peer_addresses::addresses;
 /// The version of the messages of the consensus engine that this software speaks.
 pub const PROTOCOL_VERSION: i16 = 0;
 
-/// The largest number of messages that wait for one member. Further ones are dropped and reported; the quorum repeats what is
-/// needed.
+/// The largest number of messages that wait for one member. Further ones are dropped and reported; the quorum repeats
+/// what is needed.
 const QUEUED_MAX: usize = 256;
 
 /// The node that sends messages, as its transport needs it.
@@ -76,7 +76,8 @@ impl RaftTransport {
         }
     }
 
-    /// Connects to other members, so that they connect to this node, too. They may have tried for so long that they make long pauses.
+    /// Connects to other members, so that they connect to this node, too. They may have tried for so long that they
+    /// make long pauses.
     pub(super) fn greet<'m>(&self, others: impl Iterator<Item = &'m Voter>) {
         let mut members = self.members.lock().unwrap_or_else(PoisonError::into_inner);
         for member in others {

@@ -1,4 +1,5 @@
-//! Reports the state of this broker's replicas to the active controller: in-sync sets, log directories, and logs without a leader.
+//! Reports the state of this broker's replicas to the active controller: in-sync sets, log directories, and logs
+//! without a leader.
 
 pub mod alter_partition;
 mod assign_replicas_to_dirs;

@@ -141,8 +141,8 @@ impl Peers {
         }
     }
 
-    /// Returns the first exchange on a connection to a controller, which refuses nodes of other clusters. `None` if the controllers are those
-    /// of Apache Kafka, which don't know the request.
+    /// Returns the first exchange on a connection to a controller, which refuses nodes of other clusters. `None` if the
+    /// controllers are those of Apache Kafka, which don't know the request.
     fn greeting(&self) -> Option<NodeGreeting> {
         let roster_exchange = Arc::clone(self.roster_exchange()?);
         Some(Arc::new(move |connection, expected| {
@@ -151,8 +151,8 @@ impl Peers {
         }))
     }
 
-    /// Returns the greeting for the active controller. It also notes the versions of the controller's APIs: during an upgrade they may be
-    /// older than this node's, and clients must use only versions that both have.
+    /// Returns the greeting for the active controller. It also notes the versions of the controller's APIs: during an
+    /// upgrade they may be older than this node's, and clients must use only versions that both have.
     fn greeting_of_active(&self) -> Option<NodeGreeting> {
         let (greet, apis) = (self.greeting()?, self.0.controllers_apis.clone());
         Some(Arc::new(move |connection, node| {
@@ -222,8 +222,8 @@ mod tests {
         }
     }
 
-    /// The first message to another controller starts the thread, maybe before [`Peers::set_lifecycle`] is called. The thread must register the
-    /// broker also then.
+    /// The first message to another controller starts the thread, maybe before [`Peers::set_lifecycle`] is called. The
+    /// thread must register the broker also then.
     #[test]
     fn a_broker_lives_also_if_the_thread_runs_before_it() {
         let (_state, quorum) = watch::channel(Arc::default());

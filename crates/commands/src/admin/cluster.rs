@@ -1,4 +1,5 @@
-//! `ottla cluster`: shows the nodes of the cluster, their replicas and the metadata quorum, and empties and removes nodes.
+//! `ottla cluster`: shows the nodes of the cluster, their replicas and the metadata quorum, and empties and removes
+//! nodes.
 
 mod drain;
 mod elect;
@@ -52,7 +53,8 @@ struct ClusterDescribeArgs {
 
 #[derive(Debug, clap::Subcommand)]
 enum ClusterCommand {
-    /// Show the nodes, the number of partitions without a leader or with replicas out of sync, and what is wrong (default)
+    /// Show the nodes, the number of partitions without a leader or with replicas out of sync, and what is wrong
+    /// (default)
     #[command(after_help = "Example:\n  ottla cluster describe --json | jq '.brokers[].address'")]
     Describe(ClusterDescribeArgs),
     /// Show the nodes of the metadata quorum, and the lag of each one

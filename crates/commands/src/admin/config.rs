@@ -190,8 +190,8 @@ fn altered(changes: Vec<(String, Option<String>)>) -> serde_json::Map<String, Va
     changes.into_iter().map(|(key, value)| (key.clone(), value.map(|value| shown(&key, value)).into())).collect()
 }
 
-/// Refuses to reset the configs `keys` if `resource` doesn't have one of them. Brokers accept the removal of any key, so a typing
-/// error would look like a success.
+/// Refuses to reset the configs `keys` if `resource` doesn't have one of them. Brokers accept the removal of any key,
+/// so a typing error would look like a success.
 pub async fn check_unset(resource: &ConfigResource, keys: &[String], admin: &Admin) -> Result<(), CommandError> {
     if keys.is_empty() { Ok(()) } else { check_keys(resource, keys, &admin.describe_configs(resource).await?) }
 }

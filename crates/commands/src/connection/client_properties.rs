@@ -15,8 +15,8 @@ pub struct SecurityProtocol {
     pub has_sasl: bool,
 }
 
-/// The properties of a Kafka client. Keys that have no meaning for `ottla` are ignored, as Kafka's tools ignore unknown ones. Without `Debug`,
-/// because they may have passwords.
+/// The properties of a Kafka client. Keys that have no meaning for `ottla` are ignored, as Kafka's tools ignore unknown
+/// ones. Without `Debug`, because they may have passwords.
 #[derive(Default)]
 pub struct ClientProperties {
     /// The name of the file with the properties, for error messages.

@@ -32,8 +32,8 @@ pub struct LoginArgs {
 }
 
 impl LoginArgs {
-    /// Returns the login of a command; `None` if it doesn't log in. Without options, the file of `--command-config` decides: `has_sasl`
-    /// says that its `security.protocol` has SASL.
+    /// Returns the login of a command; `None` if it doesn't log in. Without options, the file of `--command-config`
+    /// decides: `has_sasl` says that its `security.protocol` has SASL.
     pub fn sasl(&self, properties: &ClientProperties, has_sasl: bool) -> Result<Option<Sasl>, CommandError> {
         const DEFAULT: Mechanism = Mechanism::Scram(ScramHash::Sha512);
         if let Some(file) = &self.token_file {

@@ -20,7 +20,8 @@ pub struct ConnectionArgs {
     /// Connect with TLS; implied by --ca and --cert
     #[arg(long, global = true)]
     tls: bool,
-    /// File with the authority that signed the brokers' certificates, in PEM, PKCS#12 or JKS [default: the authorities that the system trusts]
+    /// File with the authority that signed the brokers' certificates, in PEM, PKCS#12 or JKS [default: the authorities
+    /// that the system trusts]
     #[arg(long, global = true, value_name = "FILE")]
     ca: Option<PathBuf>,
     /// File with a client certificate and its private key, in PEM or PKCS#12
@@ -69,8 +70,8 @@ impl ConnectionArgs {
         })
     }
 
-    /// Returns the addresses of the brokers for the first connection, from the option or its default. Ignores the file of
-    /// `--command-config`.
+    /// Returns the addresses of the brokers for the first connection, from the option or its default. Ignores the file
+    /// of `--command-config`.
     pub fn bootstrap(&self) -> &str {
         self.bootstrap.as_deref().unwrap_or(DEFAULT_BOOTSTRAP)
     }
@@ -85,8 +86,8 @@ impl ConnectionArgs {
         self.cert.as_deref()
     }
 
-    /// Returns the value of a TLS setting `ssl.*` from the options, or else from the file of `--command-config`. `--ca` replaces
-    /// all settings of the truststore in that file, and `--cert` all of the keystore.
+    /// Returns the value of a TLS setting `ssl.*` from the options, or else from the file of `--command-config`. `--ca`
+    /// replaces all settings of the truststore in that file, and `--cert` all of the keystore.
     fn tls_setting(&self, key: &str, properties: &ClientProperties) -> Option<String> {
         let path = |file: &Path| file.to_str().map(str::to_owned);
         match (key, &self.ca, &self.cert) {

@@ -1,4 +1,5 @@
-//! Reads passwords from files, variables and stdin. None is an argument, because other users see the arguments of a process.
+//! Reads passwords from files, variables and stdin. None is an argument, because other users see the arguments of a
+//! process.
 
 use std::io::{self, BufRead, BufReader};
 use std::path::Path;
@@ -40,7 +41,8 @@ pub fn from_variable(name: &str) -> Result<Option<Password>, CommandError> {
     }
 }
 
-/// Returns `password` as it is, and warns of characters that its owner probably doesn't see. `source` names the file or variable.
+/// Returns `password` as it is, and warns of characters that its owner probably doesn't see. `source` names the file or
+/// variable.
 fn checked(password: &str, source: &str) -> Password {
     if let Some(unseen) = unseen(password) {
         tracing::warn!(source, "the password {unseen}, which counts as a part of it; remove it if that is a mistake");

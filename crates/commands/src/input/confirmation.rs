@@ -4,8 +4,8 @@ use std::io::{self, BufRead, IsTerminal, Write};
 
 use crate::failure::CommandError;
 
-/// Asks the user `question`, and fails with the message `otherwise` unless the answer is yes. With `--yes`, or if stdin isn't a
-/// terminal, returns `Ok` without a question.
+/// Asks the user `question`, and fails with the message `otherwise` unless the answer is yes. With `--yes`, or if stdin
+/// isn't a terminal, returns `Ok` without a question.
 pub fn confirm(yes: bool, question: &str, otherwise: &str) -> Result<(), CommandError> {
     if yes || !io::stdin().is_terminal() {
         return Ok(());

@@ -4,8 +4,8 @@ use crate::input::error::InvalidInput;
 
 /// Parses a time and returns it in milliseconds since 1970.
 ///
-/// Times have the form `2026-11-21T14:02:00.500`, in UTC unless an offset such as `+01:00` follows, or `@` and milliseconds.
-/// Earlier times than 1970 are returned as 0, because negative numbers have other meanings in requests.
+/// Times have the form `2026-11-21T14:02:00.500`, in UTC unless an offset such as `+01:00` follows, or `@` and
+/// milliseconds. Earlier times than 1970 are returned as 0, because negative numbers have other meanings in requests.
 pub fn parse(text: &str) -> Result<i64, InvalidInput> {
     let parsed = match text.strip_prefix('@') {
         Some(ms) => ms.parse().ok(),
@@ -16,8 +16,8 @@ pub fn parse(text: &str) -> Result<i64, InvalidInput> {
     })
 }
 
-/// Parses a date with an optional time, such as `2026-11-21T14:02:00.500+01:00`, and returns it in milliseconds since 1970. The
-/// time is in UTC unless an offset follows. Returns `None` for any other text.
+/// Parses a date with an optional time, such as `2026-11-21T14:02:00.500+01:00`, and returns it in milliseconds
+/// since 1970. The time is in UTC unless an offset follows. Returns `None` for any other text.
 fn calendar(text: &str) -> Option<i64> {
     let (date, time) = text.split_once(['T', ' ']).unwrap_or((text, "00:00:00"));
     let (time, offset_minutes) = zone(time)?;
@@ -63,7 +63,8 @@ fn zone(time: &str) -> Option<(&str, i64)> {
     Some((time, sign * (hours * 60 + minutes)))
 }
 
-/// Returns the number of days from 1970-01-01 to a date. The inverse is `date` in `output/formatting.rs`, which explains the computation.
+/// Returns the number of days from 1970-01-01 to a date. The inverse is `date` in `output/formatting.rs`, which
+/// explains the computation.
 fn days(year: i64, month: i64, day: i64) -> i64 {
     let year = if month <= 2 { year - 1 } else { year };
     let (cycle, year_of_cycle) = (year.div_euclid(400), year.rem_euclid(400));
@@ -72,7 +73,8 @@ fn days(year: i64, month: i64, day: i64) -> i64 {
     cycle * 146_097 + year_of_cycle * 365 + year_of_cycle / 4 - year_of_cycle / 100 + day_of_year - 719_468
 }
 
-/// Parses a duration such as `90s`, `15m`, `2h`, `7d`, or `P1DT2H30M` as in Kafka's tools, and returns it in milliseconds.
+/// Parses a duration such as `90s`, `15m`, `2h`, `7d`, or `P1DT2H30M` as in Kafka's tools, and returns it in
+/// milliseconds.
 pub fn parse_duration(text: &str) -> Result<i64, InvalidInput> {
     let parsed = if text.starts_with('P') { iso_duration(text) } else { short_duration(text) };
     parsed.ok_or_else(|| InvalidInput::new("a duration such as 90s, 15m, 2h, 7d or P1DT2H30M is expected"))

@@ -1,4 +1,5 @@
-//! Makes text that others have chosen safe to print. Control characters could move the cursor, hide lines or set the clipboard.
+//! Makes text that others have chosen safe to print. Control characters could move the cursor, hide lines or set the
+//! clipboard.
 
 use std::borrow::Cow;
 use std::fmt::Write;
@@ -12,7 +13,8 @@ pub enum KeptControlChars {
     Layout,
 }
 
-/// Returns `bytes` as text, with escapes such as `\n` and `\u{1b}` for control characters, and `\xff` for bytes that aren't UTF-8.
+/// Returns `bytes` as text, with escapes such as `\n` and `\u{1b}` for control characters, and `\xff` for bytes that
+/// aren't UTF-8.
 pub fn escaped(bytes: &[u8], keep: KeptControlChars) -> Cow<'_, str> {
     let is_safe = |one: char| !is_control(one) || keep == KeptControlChars::Layout && matches!(one, '\n' | '\t');
     if let Some(text) = std::str::from_utf8(bytes).ok().filter(|text| text.chars().all(is_safe)) {
@@ -28,7 +30,8 @@ pub fn escaped(bytes: &[u8], keep: KeptControlChars) -> Cow<'_, str> {
     Cow::Owned(text)
 }
 
-/// Returns whether a terminal obeys the character instead of showing it. That includes those that reverse the direction of the text.
+/// Returns whether a terminal obeys the character instead of showing it. That includes those that reverse the direction
+/// of the text.
 fn is_control(one: char) -> bool {
     one.is_control() || matches!(one, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }

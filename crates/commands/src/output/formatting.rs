@@ -21,8 +21,8 @@ pub fn time(timestamp: Timestamp) -> String {
 
 /// Returns year, month and day of the day that is `days` after 1970-01-01.
 ///
-/// The computation lets years begin in March, so that a leap day is the last day of its year, and counts in cycles of 400 years,
-/// which have 146,097 days.
+/// The computation lets years begin in March, so that a leap day is the last day of its year, and counts in cycles of
+/// 400 years, which have 146,097 days.
 fn date(days: i64) -> (i64, i64, i64) {
     let from_march_0 = days + 719_468;
     let (cycle, day_of_cycle) = (from_march_0.div_euclid(146_097), from_march_0.rem_euclid(146_097));
@@ -49,7 +49,8 @@ pub fn size(bytes: u64) -> String {
     if unit == "B" { format!("{bytes} B") } else { format!("{size:.1} {unit}") }
 }
 
-/// Formats a time with its two largest units, such as `45 s`, `2 min 13 s` and `3 h 5 min`. Parts of a second are left out.
+/// Formats a time with its two largest units, such as `45 s`, `2 min 13 s` and `3 h 5 min`. Parts of a second are left
+/// out.
 pub fn duration(duration: Duration) -> String {
     let seconds = duration.as_secs();
     match (seconds / 86_400, seconds / 3600 % 24, seconds / 60 % 60, seconds % 60) {

@@ -57,8 +57,8 @@ pub async fn run(args: ConsumeArgs, connect: &ConnectionArgs, output: OutputForm
     Ok(out.flush()?)
 }
 
-/// Returns for each partition the offset at which `--from -N` starts: `count` before the end, or the first offset if that is
-/// higher.
+/// Returns for each partition the offset at which `--from -N` starts: `count` before the end, or the first offset if
+/// that is higher.
 async fn last_records(
     admin: &Admin,
     topic: &str,

@@ -77,7 +77,8 @@ pub async fn run(args: ProduceArgs, connect: &ConnectionArgs, output: OutputForm
     }
 }
 
-/// Waits for the acknowledgements of all lines, after a signal for at most [`GRACE`]. Returns the signal, if one has arrived.
+/// Waits for the acknowledgements of all lines, after a signal for at most [`GRACE`]. Returns the signal, if one has
+/// arrived.
 async fn finish(producer: &Producer, signals: &mut SignalListener, signal: Option<StopSignal>) -> Option<StopSignal> {
     let signal = match signal {
         Some(signal) => Some(signal),
@@ -93,7 +94,8 @@ async fn finish(producer: &Producer, signals: &mut SignalListener, signal: Optio
     signal
 }
 
-/// Refuses the partition of `--partition` if the topic doesn't have it, because the producer would wait until it is added.
+/// Refuses the partition of `--partition` if the topic doesn't have it, because the producer would wait until it is
+/// added.
 async fn check_partition(args: &ProduceArgs, admin: &Admin) -> Result<(), CommandError> {
     let Some(partition) = args.partition.map(PartitionIndex) else { return Ok(()) };
     for (name, topic) in admin.describe_topics(&[&args.topic]).await? {
@@ -108,8 +110,8 @@ async fn check_partition(args: &ProduceArgs, admin: &Admin) -> Result<(), Comman
     Ok(())
 }
 
-/// Prints the number of stored records. After a failure or a signal, only `--json` still prints it, because the error message has
-/// it for people.
+/// Prints the number of stored records. After a failure or a signal, only `--json` still prints it, because the error
+/// message has it for people.
 fn print_totals(
     counts: &DeliveryCounts,
     progress: &ProduceProgress,
@@ -141,7 +143,8 @@ struct LineSender<'a> {
 }
 
 impl LineSender<'_> {
-    /// Sends all lines of the input. Can be cancelled at any time, because the counting task has every line that was sent.
+    /// Sends all lines of the input. Can be cancelled at any time, because the counting task has every line that was
+    /// sent.
     async fn all(mut self, mut input: InputLines) -> Result<(), CommandError> {
         let headers: Vec<Header<'_>> = self
             .args

@@ -6,7 +6,8 @@ use client::Follower;
 
 use crate::output::formatting::{duration, plural};
 
-/// The time from which on a follower counts as behind. Every follower of a busy leader lacks the records of the last milliseconds.
+/// The time from which on a follower counts as behind. Every follower of a busy leader lacks the records of the last
+/// milliseconds.
 const SHOWN_FROM: Duration = Duration::from_secs(1);
 
 /// The lag of one follower, or the sum of several.

@@ -1,7 +1,8 @@
 //! The effect of moves on `min.insync.replicas`, which never demands more replicas than a partition has.
 //!
 //! Apache Kafka counts the replicas that a move adds at once. A partition that had fewer replicas than
-//! `min.insync.replicas` then refuses records with `acks=all` until they are copied. Ottla counts them when the move ends.
+//! `min.insync.replicas` then refuses records with `acks=all` until they are copied. Ottla counts them when the move
+//! ends.
 
 use std::collections::HashMap;
 

@@ -59,8 +59,9 @@ impl ReplicaPlacer {
         }
     }
 
-    /// Returns brokers for `count` replicas of a partition, the preferred leader first. As many as possible keep theirs: the leader, then
-    /// those that are in sync, then those with few replicas. Returns `None` if there are not enough brokers.
+    /// Returns brokers for `count` replicas of a partition, the preferred leader first. As many as possible keep
+    /// theirs: the leader, then those that are in sync, then those with few replicas. Returns `None` if there are not
+    /// enough brokers.
     pub fn resized(&mut self, partition: &Partition, count: usize) -> Option<Vec<BrokerId>> {
         let mut replicas = partition.replicas.clone();
         while replicas.len() > count.max(1) {
@@ -76,15 +77,16 @@ impl ReplicaPlacer {
         Some(replicas)
     }
 
-    /// Returns `replicas` with another broker in the place of `gone`; `None` if all other brokers have a replica already.
+    /// Returns `replicas` with another broker in the place of `gone`; `None` if all other brokers have a replica
+    /// already.
     pub fn replaced(&mut self, replicas: &[BrokerId], gone: BrokerId) -> Option<Vec<BrokerId>> {
         let rest: Vec<BrokerId> = replicas.iter().copied().filter(|id| *id != gone).collect();
         let chosen = self.choose(&rest, gone)?;
         Some(replicas.iter().map(|&id| if id == gone { chosen } else { id }).collect())
     }
 
-    /// Chooses a broker for another replica of a partition that has replicas on `taken`, and counts the replica: a broker in a rack with
-    /// few of these replicas, and there the one with the fewest replicas at all.
+    /// Chooses a broker for another replica of a partition that has replicas on `taken`, and counts the replica: a
+    /// broker in a rack with few of these replicas, and there the one with the fewest replicas at all.
     fn choose(&mut self, taken: &[BrokerId], gone: BrokerId) -> Option<BrokerId> {
         let in_rack = |id: BrokerId| {
             let rack = self.racks.get(&id);

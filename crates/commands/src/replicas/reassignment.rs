@@ -42,7 +42,8 @@ pub struct ReassignmentProgress {
 }
 
 impl ReassignmentProgress {
-    /// Asks the cluster for all moves twice within a second, so that their rate is known. Returns `None` if there are none.
+    /// Asks the cluster for all moves twice within a second, so that their rate is known. Returns `None` if there are
+    /// none.
     pub async fn in_progress(admin: &Admin) -> Result<Option<ReassignmentProgress>, RequestError> {
         let (mut moves, begun) = (ReassignmentProgress::default(), Instant::now());
         moves.look(admin, begun).await?;
@@ -128,7 +129,8 @@ impl ReassignmentProgress {
     }
 }
 
-/// Returns the sizes of the replicas that brokers are getting. A new replica will be as large as the largest complete one.
+/// Returns the sizes of the replicas that brokers are getting. A new replica will be as large as the largest complete
+/// one.
 fn copies(moving: &[Reassignment], replicas: &BTreeMap<(TopicPartition, BrokerId), Replica>) -> CopyProgressByReplica {
     let mut copies = CopyProgressByReplica::new();
     for found in moving {
@@ -164,7 +166,8 @@ pub async fn begin(admin: &Admin, targets: &[(TopicPartition, Vec<BrokerId>)]) -
     CommandError::of_all(refused)
 }
 
-/// Waits until none of these partitions is moving any more. Shows the progress if stderr is a terminal and `json` is false.
+/// Waits until none of these partitions is moving any more. Shows the progress if stderr is a terminal and `json` is
+/// false.
 pub async fn wait(admin: &Admin, partitions: &[TopicPartition], json: bool) -> Result<(), CommandError> {
     let (mut moves, begun) = (ReassignmentProgress::default(), Instant::now());
     let (mut timer, mut answered) = (interval(LOOK_EVERY), begun);
@@ -204,7 +207,8 @@ mod tests {
         TopicPartition { topic: "t".to_owned(), partition: PartitionIndex(index) }
     }
 
-    /// Notes a look after `seconds` at which each of `found`, a partition with its copied MiB of 100, was moving to broker 2.
+    /// Notes a look after `seconds` at which each of `found`, a partition with its copied MiB of 100, was moving to
+    /// broker 2.
     fn look(moves: &mut ReassignmentProgress, seconds: u64, found: &[(i32, u64)]) {
         let moving = found.iter().map(|(index, _)| partition(*index)).collect();
         let copied = |done: u64| CopyProgress { done: done * MIB, all: 100 * MIB };

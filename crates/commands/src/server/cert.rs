@@ -1,4 +1,5 @@
-//! `ottla cert`: makes and shows certificates of the private authority that `ottla serve --tls` uses, and invites new nodes.
+//! `ottla cert`: makes and shows certificates of the private authority that `ottla serve --tls` uses, and invites new
+//! nodes.
 
 use std::path::{Path, PathBuf};
 
@@ -102,8 +103,8 @@ struct DataDirArg {
 }
 
 impl DataDirArg {
-    /// Opens the certificate authority in the broker's data directory. Refuses to make one, because a wrong directory would give
-    /// useless certificates.
+    /// Opens the certificate authority in the broker's data directory. Refuses to make one, because a wrong directory
+    /// would give useless certificates.
     fn authority(&self, disk: &Disk, now_ms: i64) -> Result<Authority, CommandError> {
         let dir = std::path::absolute(&self.dir)?.join("tls");
         if !disk.exists(&dir.join("ca-key.pem"))? {
@@ -172,7 +173,8 @@ fn make_authority(args: &NewAuthorityArgs, disk: &Disk, now_ms: i64, output: Out
     print("authority", authority.certificate(), now_ms, output)
 }
 
-/// Writes a certificate with its private key to the file `name` in the current directory, and returns the path. Replaces no file.
+/// Writes a certificate with its private key to the file `name` in the current directory, and returns the path.
+/// Replaces no file.
 fn write_new(made: &ClientCertificate, name: &str, disk: &Disk) -> Result<PathBuf, CommandError> {
     let file = std::path::absolute(name)?;
     if disk.exists(&file)? {
@@ -251,8 +253,8 @@ fn described(kind: &str, certificate: &Certificate, now_ms: i64) -> serde_json::
     })
 }
 
-/// Returns the client name `text` if it has only letters, digits and `-_.@` and begins with a letter or digit, so that it is safe
-/// as the name of a file and in a distinguished name.
+/// Returns the client name `text` if it has only letters, digits and `-_.@` and begins with a letter or digit, so that
+/// it is safe as the name of a file and in a distinguished name.
 fn client_name(text: &str) -> Result<String, InvalidInput> {
     let is_safe = |character: char| character.is_ascii_alphanumeric() || "-_.@".contains(character);
     match text.starts_with(|first: char| first.is_ascii_alphanumeric()) && text.chars().all(is_safe) {

@@ -57,7 +57,8 @@ pub fn run(args: &LogDumpArgs, output: OutputFormat) -> Result<(), CommandError>
     Err(CommandError::failed(format!("{} is damaged from byte {position} on: {reason}", path.display())))
 }
 
-/// Returns the base offset in the name of a segment's file, such as 1000 for `00000000000000001000.log`; 0 for other names.
+/// Returns the base offset in the name of a segment's file, such as 1000 for `00000000000000001000.log`; 0 for other
+/// names.
 fn base_offset(path: &Path) -> i64 {
     let stem = path.file_stem().and_then(|stem| stem.to_str());
     stem.and_then(|stem| stem.parse().ok()).unwrap_or(0)

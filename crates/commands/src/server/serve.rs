@@ -47,7 +47,8 @@ pub struct ServeArgs {
     settings: BrokerArgs,
 }
 
-/// The settings of a broker. `ottla doctor` has the same options, and checks them. Without `Debug`, because they may have passwords.
+/// The settings of a broker. `ottla doctor` has the same options, and checks them. Without `Debug`, because they may
+/// have passwords.
 #[derive(clap::Args)]
 pub struct BrokerArgs {
     /// Directories for data, one for each disk; partitions are spread over them [default: ./ottla-data]
@@ -65,10 +66,12 @@ pub struct BrokerArgs {
     /// Take other nodes into the cluster on a network address; on 127.0.0.1, a broker always does
     #[arg(long)]
     cluster: bool,
-    /// Acknowledge records only when they are on disk, so that they survive a power failure; one flush serves many requests
+    /// Acknowledge records only when they are on disk, so that they survive a power failure; one flush serves many
+    /// requests
     #[arg(long)]
     durable: bool,
-    /// Encrypt connections with a certificate of a private authority; on a network address, clients need a certificate too
+    /// Encrypt connections with a certificate of a private authority; on a network address, clients need a certificate
+    /// too
     #[arg(long)]
     tls: bool,
     /// With --tls: accept clients without a certificate on every address
@@ -80,10 +83,12 @@ pub struct BrokerArgs {
     /// Private key of --tls-cert, in PEM
     #[arg(long, value_name = "FILE", requires = "tls_cert")]
     tls_key: Option<PathBuf>,
-    /// Clients have to log in, by SCRAM unless sasl.enabled.mechanisms says otherwise; --as is the first who can, and nodes log in as it
+    /// Clients have to log in, by SCRAM unless sasl.enabled.mechanisms says otherwise; --as is the first who can, and
+    /// nodes log in as it
     #[arg(long)]
     login: bool,
-    /// Add a user when the cluster starts for the first time: SCRAM-SHA-512=[name=NAME,passwordfile=FILE], as kafka-storage.sh does
+    /// Add a user when the cluster starts for the first time: SCRAM-SHA-512=[name=NAME,passwordfile=FILE], as
+    /// kafka-storage.sh does
     #[arg(long, value_name = "USER")]
     add_scram: Vec<String>,
     /// File with settings, in the format of Kafka's server.properties
@@ -92,7 +97,8 @@ pub struct BrokerArgs {
     /// Read settings from environment variables, as Kafka's container image does: KAFKA_LOG_DIRS sets log.dirs
     #[arg(long, env = "OTTLA_READ_VARIABLES", value_parser = BoolishValueParser::new())]
     env: bool,
-    /// Start as the container image does: --env, listeners on all interfaces, and the directories and mounted files of Kafka's images
+    /// Start as the container image does: --env, listeners on all interfaces, and the directories and mounted files of
+    /// Kafka's images
     #[arg(long)]
     container: bool,
     /// Set one of Kafka's configuration keys; takes precedence over the file and the environment
@@ -111,7 +117,8 @@ impl BrokerArgs {
     /// `connect`, and has its certificate as the invitation to their cluster.
     ///
     /// # Errors
-    /// With `--env`: the value of a variable with a setting isn't UTF-8. A password can't be read, or a user can't be added.
+    /// With `--env`: the value of a variable with a setting isn't UTF-8. A password can't be read, or a user can't be
+    /// added.
     pub fn options(self, connect: &ConnectionArgs, log_levels: LogLevels) -> Result<Options, CommandError> {
         let tls = match (self.tls_cert, self.tls_key) {
             (Some(certificate), Some(key)) => Some(ServeCertificateOptions::Files { certificate, key }),
@@ -173,8 +180,8 @@ pub async fn run(
     let node = tokio::task::spawn_blocking(move || broker::start(&options));
     let node = tokio::select! {
         node = node => node.map_err(CommandError::failed)??,
-        // No client has an acknowledgement yet, so nothing is lost. SIGTERM gives exit code 0, because service managers treat
-        // others as a failure.
+        // No client has an acknowledgement yet, so nothing is lost. SIGTERM gives exit code 0, because service managers
+        // treat others as a failure.
         caught = signals.caught() => std::process::exit(match caught {
             StopSignal::Terminate => 0,
             StopSignal::Interrupt => caught.exit_code(),

@@ -6,12 +6,13 @@ use crate::definition::key_support::{KeySupport, ValueRejection};
 use crate::definition::validator::{ConfigType, Validator};
 use crate::error::InvalidValue;
 
-/// A configuration key whose values change the settings `C`. Built with a constructor such as [`int`] and the methods below.
+/// A configuration key whose values change the settings `C`. Built with a constructor such as [`int`] and the methods
+/// below.
 pub struct ConfigKey<C: 'static> {
     /// The properties that the configuration key has in Kafka, such as its name and default.
     pub info: ConfigKeyInfo,
-    /// The effect that a value of the configuration key has in Ottla: it changes a setting, is refused unless it is Kafka's
-    /// default, or has none.
+    /// The effect that a value of the configuration key has in Ottla: it changes a setting, is refused unless it is
+    /// Kafka's default, or has none.
     pub support: KeySupport<C>,
 }
 
@@ -30,7 +31,8 @@ pub struct ConfigKeyInfo {
     pub valid: Validator,
     /// The times at which the configuration key can be changed: at startup, at run time, or both.
     pub scope: UpdateMode,
-    /// The name of the broker's key from which this key takes its default, if it is a key of topics or groups. Empty without one.
+    /// The name of the broker's key from which this key takes its default, if it is a key of topics or groups. Empty
+    /// without one.
     pub synonym: &'static str,
     /// `true` for an internal key, which Kafka lists only if it is set.
     pub internal: bool,
@@ -129,7 +131,8 @@ impl<C> ConfigKey<C> {
         self
     }
 
-    /// Sets the times at which the configuration key can be changed. Without this call, the key can be set only at startup.
+    /// Sets the times at which the configuration key can be changed. Without this call, the key can be set only at
+    /// startup.
     pub const fn scope(mut self, scope: UpdateMode) -> Self {
         self.info.scope = scope;
         self
@@ -153,8 +156,8 @@ impl<C> ConfigKey<C> {
         self
     }
 
-    /// Declares that Ottla accepts only Kafka's default of the configuration key, and refuses other values for this reason. Must
-    /// be called after [`ConfigKey::default`].
+    /// Declares that Ottla accepts only Kafka's default of the configuration key, and refuses other values for this
+    /// reason. Must be called after [`ConfigKey::default`].
     pub const fn only_default(mut self, reason: &'static str) -> Self {
         let accepted = match self.info.default {
             Some(default) => default,
@@ -176,8 +179,8 @@ impl<C> ConfigKey<C> {
         self
     }
 
-    /// Checks `value` and stores it in `settings`. Returns `None`, or the reason why the configuration key has no effect in
-    /// Ottla.
+    /// Checks `value` and stores it in `settings`. Returns `None`, or the reason why the configuration key has no
+    /// effect in Ottla.
     pub fn apply(&self, settings: &mut C, value: &str) -> Result<Option<&'static str>, ValueRejection> {
         // Checked even for keys without effect, because Kafka refuses such a value too.
         self.info.check(value)?;

@@ -1,15 +1,16 @@
-//! Defines the three ways in which Ottla treats a configuration key of brokers or topics ([`KeySupport`]): it obeys the key, accepts
-//! only Kafka's default, or ignores the key. Also defines the reasons why a value is refused ([`ValueRejection`]).
+//! Defines the three ways in which Ottla treats a configuration key of brokers or topics ([`KeySupport`]): it obeys the
+//! key, accepts only Kafka's default, or ignores the key. Also defines the reasons why a value is refused
+//! ([`ValueRejection`]).
 
 use crate::error::InvalidValue;
 
 /// The effect of a configuration key in Ottla. `C` is the type of the settings that the key changes.
 pub enum KeySupport<C: 'static> {
-    /// Ottla obeys the configuration key: the function parses a value and stores it in the settings. Its error describes the
-    /// valid values.
+    /// Ottla obeys the configuration key: the function parses a value and stores it in the settings. Its error
+    /// describes the valid values.
     Obeyed(fn(&mut C, &str) -> Result<(), InvalidValue>),
-    /// Ottla accepts only one value of the configuration key, which is Kafka's default and stands in the first text. The second
-    /// text is the reason.
+    /// Ottla accepts only one value of the configuration key, which is Kafka's default and stands in the first text.
+    /// The second text is the reason.
     Only(&'static str, &'static str),
     /// The configuration key has no effect in Ottla, for this reason. Every valid value is accepted.
     NoEffect(&'static str),
@@ -38,8 +39,8 @@ pub enum ValueRejection {
 }
 
 impl ValueRejection {
-    /// Returns the error message for a client that set the configuration key `name` to `value`, which is Kafka's message where
-    /// Kafka has the same error.
+    /// Returns the error message for a client that set the configuration key `name` to `value`, which is Kafka's
+    /// message where Kafka has the same error.
     pub fn text(&self, name: &str, value: &str) -> String {
         match self {
             ValueRejection::Invalid { value, reason } => {
@@ -51,8 +52,8 @@ impl ValueRejection {
 }
 
 impl<C> KeySupport<C> {
-    /// Stores `value`, whose type and bounds were checked, in `settings` if Ottla obeys the configuration key. Refuses a value
-    /// that needs a missing feature. Returns `None`, or the reason why the key has no effect.
+    /// Stores `value`, whose type and bounds were checked, in `settings` if Ottla obeys the configuration key. Refuses
+    /// a value that needs a missing feature. Returns `None`, or the reason why the key has no effect.
     pub fn apply(&self, settings: &mut C, value: &str) -> Result<Option<&'static str>, ValueRejection> {
         match self {
             KeySupport::Obeyed(set) => {

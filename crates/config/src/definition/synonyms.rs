@@ -15,8 +15,8 @@ const fn synonym(name: &'static str, unit_ms: i64, default: Option<&'static str>
     KeySynonym { name, unit_ms, default }
 }
 
-/// The settings that several broker keys can set, each as a list of these keys. The first key in the list that is set counts, and
-/// only the first one in the list can be changed at run time.
+/// The settings that several broker keys can set, each as a list of these keys. The first key in the list that is set
+/// counts, and only the first one in the list can be changed at run time.
 const SETTINGS: &[&[KeySynonym]] = &[
     &[
         synonym("log.flush.interval.ms", 1, None),
@@ -31,7 +31,8 @@ const SETTINGS: &[&[KeySynonym]] = &[
     &[synonym("log.roll.ms", 1, None), synonym("log.roll.hours", 3_600_000, Some("168"))],
 ];
 
-/// Returns all synonyms of the broker key `name`, itself included, by precedence; `None` if the setting has a single key.
+/// Returns all synonyms of the broker key `name`, itself included, by precedence; `None` if the setting has a single
+/// key.
 pub fn of(name: &str) -> Option<&'static [KeySynonym]> {
     SETTINGS.iter().copied().find(|synonyms| synonyms.iter().any(|synonym| synonym.name == name))
 }

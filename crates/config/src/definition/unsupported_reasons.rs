@@ -1,5 +1,5 @@
-//! Lists the reasons why a configuration key has no effect, or why values other than Kafka's default are refused. Users read them
-//! in warnings, in errors and in `docs/configs.md`.
+//! Lists the reasons why a configuration key has no effect, or why values other than Kafka's default are refused. Users
+//! read them in warnings, in errors and in `docs/configs.md`.
 
 pub const OTHER_CHECKPOINTS: &str = "the high watermarks are written with the recovery points";
 pub const ONE_RATE_WINDOW: &str = "the rate is measured without samples";

@@ -65,8 +65,8 @@ impl ConfigType {
         if fits { Ok(()) } else { Err(invalid(value, &format!("Not a number of type {}", self.name()))) }
     }
 
-    /// Returns a valid configuration value in the form that DescribeConfigs shows: without blanks around it, and lists without
-    /// repeated entries.
+    /// Returns a valid configuration value in the form that DescribeConfigs shows: without blanks around it, and lists
+    /// without repeated entries.
     pub fn normalize(self, value: &str) -> Cow<'_, str> {
         let trimmed = value.trim();
         match self {
@@ -101,7 +101,8 @@ pub enum Validator {
     NotEmpty,
     /// A list of replicas is valid: `*` for all, or `partition:broker` entries.
     Replicas,
-    /// The offset at which a new group begins is valid: `latest`, `earliest`, or `by_duration:` with an ISO 8601 duration.
+    /// The offset at which a new group begins is valid: `latest`, `earliest`, or `by_duration:` with an ISO 8601
+    /// duration.
     OffsetReset,
 }
 

@@ -1,5 +1,5 @@
-//! Computes the settings that apply while the node runs: those of the startup, changed by the broker configs that clients have
-//! stored.
+//! Computes the settings that apply while the node runs: those of the startup, changed by the broker configs that
+//! clients have stored.
 
 #[cfg(test)]
 mod tests;
@@ -22,8 +22,8 @@ use crate::settings::topic::TopicConfig;
 /// Returns the settings for topics without own values: `defaults` changed by the stored broker configs `pairs`, such as
 /// `log.retention.ms`.
 ///
-/// Other keys are ignored, and so are values that this version refuses, with a warning. If such a value decides when records are
-/// deleted, no records are deleted.
+/// Other keys are ignored, and so are values that this version refuses, with a warning. If such a value decides when
+/// records are deleted, no records are deleted.
 pub fn topic_defaults<'p>(defaults: &TopicConfig, pairs: impl IntoIterator<Item = (&'p str, &'p str)>) -> TopicConfig {
     // Values are applied like those of the startup, so that every accepted value has the same meaning at both times.
     let mut config = Config { topic_defaults: defaults.clone(), ..Config::default() };
@@ -39,16 +39,16 @@ pub fn topic_defaults<'p>(defaults: &TopicConfig, pairs: impl IntoIterator<Item 
     config.topic_defaults
 }
 
-/// Returns the settings of the group coordinator that apply now: `at_startup`, changed by the stored configs of all brokers, and
-/// then by those of `broker`.
+/// Returns the settings of the group coordinator that apply now: `at_startup`, changed by the stored configs of all
+/// brokers, and then by those of `broker`.
 pub fn group_settings(at_startup: &Settings, image: &Image, broker: BrokerId) -> Settings {
     let groups = GroupsConfig { settings: at_startup.clone(), ..GroupsConfig::default() };
     let config = Config { groups, ..Config::default() };
     with_stored(config, image, broker, keys::GROUP_KEYS_OBEYED_AT_RUN_TIME).groups.settings
 }
 
-/// Returns the limits on the copying of throttled replicas that apply now: `at_startup`, changed by the stored configs of all
-/// brokers, and then by those of `broker`.
+/// Returns the limits on the copying of throttled replicas that apply now: `at_startup`, changed by the stored configs
+/// of all brokers, and then by those of `broker`.
 pub fn throttled_rates(at_startup: ThrottledRates, image: &Image, broker: BrokerId) -> ThrottledRates {
     let own = image.broker_configs(broker).map(|configs| &**configs);
     let stored = |name| own.and_then(|own| own.value(name)).or_else(|| image.default_broker_configs().value(name));
@@ -57,22 +57,22 @@ pub fn throttled_rates(at_startup: ThrottledRates, image: &Image, broker: Broker
     ThrottledRates { leader: rate(LEADER_RATE, at_startup.leader), follower: rate(FOLLOWER_RATE, at_startup.follower) }
 }
 
-/// Returns the settings of the log cleaner that apply now: `at_startup`, changed by the stored configs of all brokers, and then by those
-/// of `broker`.
+/// Returns the settings of the log cleaner that apply now: `at_startup`, changed by the stored configs of all brokers,
+/// and then by those of `broker`.
 pub fn cleaner_settings(at_startup: &CleanerConfig, image: &Image, broker: BrokerId) -> CleanerConfig {
     let config = Config { cleaner: at_startup.clone(), ..Config::default() };
     with_stored(config, image, broker, log_cleaner::RUN_TIME_KEYS).cleaner
 }
 
-/// Returns the limits on the connections at all listeners together that apply now: `at_startup`, changed by the stored configs of all
-/// brokers, and then by those of `broker`.
+/// Returns the limits on the connections at all listeners together that apply now: `at_startup`, changed by the stored
+/// configs of all brokers, and then by those of `broker`.
 pub fn connection_limits(at_startup: &ConnectionLimits, image: &Image, broker: BrokerId) -> ConnectionLimits {
     let config = Config { connections: at_startup.clone(), ..Config::default() };
     with_stored(config, image, broker, connection_limits::RUN_TIME_KEYS).connections
 }
 
-/// Returns the time in which each old segment is checked once for damage, 0 for never, that applies now: `at_startup`, unless it is
-/// among the stored configs of all brokers or those of `broker`.
+/// Returns the time in which each old segment is checked once for damage, 0 for never, that applies now: `at_startup`,
+/// unless it is among the stored configs of all brokers or those of `broker`.
 pub fn scrub_interval(at_startup: Duration, image: &Image, broker: BrokerId) -> Duration {
     let config = Config { scrub_interval: at_startup, ..Config::default() };
     with_stored(config, image, broker, &[SCRUB_INTERVAL]).scrub_interval

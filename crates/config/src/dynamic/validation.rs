@@ -59,14 +59,14 @@ impl ConfigRules for DynamicConfigValidator {
     }
 }
 
-/// The largest number of configs that can be set for a broker at run time. Unknown keys are stored too, so the number needs a
-/// limit.
+/// The largest number of configs that can be set for a broker at run time. Unknown keys are stored too, so the number
+/// needs a limit.
 const BROKER_KEYS_MAX: usize = 1000;
 
 /// Rejects configs that can't be set for a broker at run time; `for_all` says that they are for all brokers.
 ///
-/// The order decides which error a client gets, and is Kafka's: keys that are never dynamic, keys of single listeners, wrong
-/// values, and keys of single brokers.
+/// The order decides which error a client gets, and is Kafka's: keys that are never dynamic, keys of single listeners,
+/// wrong values, and keys of single brokers.
 fn check_broker(configs: &BTreeMap<&str, &str>, for_all: bool) -> Result<(), Refusal> {
     if configs.len() > BROKER_KEYS_MAX {
         let text = format!("a broker would have {} configs; at most {BROKER_KEYS_MAX} are stored", configs.len());
@@ -121,8 +121,8 @@ fn require_none(names: Vec<&str>, reason: &str) -> Result<(), Refusal> {
     }
 }
 
-/// Rejects a config of a broker that is invalid or can't be changed at run time. Unknown keys are accepted, as in Kafka, except
-/// those that would secure a listener.
+/// Rejects a config of a broker that is invalid or can't be changed at run time. Unknown keys are accepted, as in
+/// Kafka, except those that would secure a listener.
 fn check_broker_key(name: &str, value: &str) -> Result<(), Refusal> {
     let Some(key) = keys::find_for_listener(name) else {
         let base = keys::without_listener(name);

@@ -1,9 +1,10 @@
 //! Reads Java's `.properties` format, with the rules of `java.util.Properties`.
 //!
-//! Lines end with LF, CRLF or CR. Comments begin with `#` or `!`. A key ends at `=`, `:` or a blank, a backslash at the end of a
-//! line continues it on the next one, and other backslashes begin an escape.
+//! Lines end with LF, CRLF or CR. Comments begin with `#` or `!`. A key ends at `=`, `:` or a blank, a backslash at the
+//! end of a line continues it on the next one, and other backslashes begin an escape.
 //!
-//! Java reads the bytes as Latin-1. [`read`] also accepts the encodings that editors write today, see [`text_encoding::decode`].
+//! Java reads the bytes as Latin-1. [`read`] also accepts the encodings that editors write today, see
+//! [`text_encoding::decode`].
 
 #[cfg(test)]
 mod tests;
@@ -14,11 +15,12 @@ use crate::file_format::text_encoding;
 /// The characters that Java treats as blanks in a `.properties` file. A non-breaking space is part of a key.
 const BLANKS: [char; 3] = [' ', '\t', '\u{c}'];
 
-/// Returns the keys and values of a `.properties` file in their order. A repeated key is returned each time; its last value
-/// counts.
+/// Returns the keys and values of a `.properties` file in their order. A repeated key is returned each time; its last
+/// value counts.
 ///
 /// # Errors
-/// The bytes can't be decoded, a line has no key, or an escape is malformed. The error contains the name `file` and the line.
+/// The bytes can't be decoded, a line has no key, or an escape is malformed. The error contains the name `file` and the
+/// line.
 pub fn read(file: &str, bytes: &[u8]) -> Result<Vec<(String, String)>, ConfigError> {
     parse(file, &decode(file, bytes)?)
 }
@@ -56,8 +58,8 @@ struct LogicalLine {
     text: String,
 }
 
-/// Returns the lines of a `.properties` file that are neither blank nor comments. A line that ends with a backslash is joined
-/// with the next one.
+/// Returns the lines of a `.properties` file that are neither blank nor comments. A line that ends with a backslash is
+/// joined with the next one.
 fn logical_lines(text: &str) -> Vec<LogicalLine> {
     let mut lines: Vec<LogicalLine> = Vec::new();
     let mut continues = false;
@@ -84,8 +86,8 @@ pub(crate) fn ends_with_escape(piece: &str) -> bool {
     piece.bytes().rev().take_while(|&byte| byte == b'\\').count() % 2 == 1
 }
 
-/// Splits a line of a `.properties` file into key and value, both still with their escapes. Blanks around the separator are
-/// dropped, those after the value belong to it.
+/// Splits a line of a `.properties` file into key and value, both still with their escapes. Blanks around the separator
+/// are dropped, those after the value belong to it.
 fn split(line: &str) -> (&str, &str) {
     let mut escaped = false;
     let end = line.find(|c: char| {
@@ -122,7 +124,8 @@ pub(crate) fn unescape(text: &str) -> Result<String, &'static str> {
     String::from_utf16(&units).map_err(|_| r"\u encodes half of a character: the other half is missing")
 }
 
-/// Reads the four hexadecimal digits after `\u` and returns the UTF-16 code unit that they stand for; `None` for any other text.
+/// Reads the four hexadecimal digits after `\u` and returns the UTF-16 code unit that they stand for; `None` for any
+/// other text.
 fn unit(chars: &mut std::str::Chars<'_>) -> Option<u16> {
     (0..4).try_fold(0, |unit, _| Some(unit << 4 | chars.next()?.to_digit(16)? as u16))
 }

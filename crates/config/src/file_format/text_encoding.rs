@@ -14,8 +14,8 @@ pub struct DecodeError {
 
 const NUL: &str = "a NUL character: the file is damaged, or it is UTF-16 without a byte-order mark; save it as UTF-8";
 
-/// Decodes the bytes of a text file. A byte-order mark selects UTF-16 or UTF-8 and is not part of the text. Without a mark the
-/// file is UTF-8 if all of it is valid, else Latin-1, the encoding of Java's `.properties`.
+/// Decodes the bytes of a text file. A byte-order mark selects UTF-16 or UTF-8 and is not part of the text. Without a
+/// mark the file is UTF-8 if all of it is valid, else Latin-1, the encoding of Java's `.properties`.
 ///
 /// # Errors
 /// The bytes are not in the encoding of the mark, or the text has a NUL character.
@@ -39,8 +39,8 @@ pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, DecodeError> {
     }
 }
 
-/// Returns the lines of a text, which end with LF, CRLF or CR. The text after the last line end is a line too, even if it is
-/// empty.
+/// Returns the lines of a text, which end with LF, CRLF or CR. The text after the last line end is a line too, even if
+/// it is empty.
 pub fn lines(text: &str) -> impl Iterator<Item = &str> {
     let mut rest = Some(text);
     std::iter::from_fn(move || {

@@ -1,7 +1,7 @@
 //! Lists the broker's configuration keys, in one table for each subject.
 //!
-//! A broker key that sets the default of a topic's key, such as `log.segment.bytes` for `segment.bytes`, has no item in these
-//! tables: it is described by the item of the topic's key.
+//! A broker key that sets the default of a topic's key, such as `log.segment.bytes` for `segment.bytes`, has no item in
+//! these tables: it is described by the item of the topic's key.
 
 mod authorization;
 mod group_coordinator;
@@ -59,8 +59,8 @@ const TABLES: &[&[ConfigKey<Config>]] = &[
     ottla_only::KEYS,
 ];
 
-/// The beginnings of the names of keys that would secure the broker, such as `ssl.`, each with the reason why Ottla refuses such
-/// keys. Kafka passes unknown keys with these beginnings to plug-ins, so Ottla refuses them, too.
+/// The beginnings of the names of keys that would secure the broker, such as `ssl.`, each with the reason why Ottla
+/// refuses such keys. Kafka passes unknown keys with these beginnings to plug-ins, so Ottla refuses them, too.
 const REFUSED_PREFIXES: &[(&str, &str)] = &[("ssl.", UNKNOWN_SSL), ("sasl.", UNKNOWN_SASL)];
 
 /// The SASL mechanisms that have keys of their own, as such keys write them.
@@ -69,13 +69,13 @@ const MECHANISMS: &[&str] = &["plain", "scram-sha-256", "scram-sha-512", "oauthb
 /// The keys of the group coordinator that Ottla obeys not only at startup, but also at run time.
 pub const GROUP_KEYS_OBEYED_AT_RUN_TIME: &[&str] = &["group.consumer.assignment.interval.ms"];
 
-/// The keys that Ottla obeys not only at startup, but also at run time. Those of the group coordinator, of the log cleaner and of
-/// connections, and those that set defaults of topics, are not in this list.
+/// The keys that Ottla obeys not only at startup, but also at run time. Those of the group coordinator, of the log
+/// cleaner and of connections, and those that set defaults of topics, are not in this list.
 const OBEYED_AT_RUN_TIME: &[&str] =
     &[cordon::KEY, LEADER_RATE, FOLLOWER_RATE, ottla_only::SCRUB_INTERVAL, AlterConfigs::AUTO_MIN_IN_SYNC];
 
-/// The name of the configuration key for the time after which a log forgets an inactive idempotent producer. Topics have no key
-/// for it.
+/// The name of the configuration key for the time after which a log forgets an inactive idempotent producer. Topics
+/// have no key for it.
 const PRODUCER_EXPIRATION: &str = "producer.id.expiration.ms";
 
 /// A configuration key of the broker, with the table that describes it.
@@ -83,8 +83,8 @@ const PRODUCER_EXPIRATION: &str = "producer.id.expiration.ms";
 pub enum BrokerKey {
     /// A key that the tables of the broker's keys describe.
     Own(&'static ConfigKey<Config>),
-    /// A broker key that sets the default of a topic's key, such as `log.segment.bytes` for `segment.bytes`. The table of the
-    /// topics' keys describes it.
+    /// A broker key that sets the default of a topic's key, such as `log.segment.bytes` for `segment.bytes`. The table
+    /// of the topics' keys describes it.
     TopicDefault(&'static ConfigKey<TopicConfig>),
 }
 
@@ -103,70 +103,73 @@ pub fn find(name: &str) -> Option<BrokerKey> {
     BY_NAME.get(name).copied()
 }
 
-/// Returns the broker key that `name` sets, for all listeners or, with the prefix `listener.name.NAME.`, for one of them; `None`
-/// for an unknown key. Only the keys of encryption and of logins, and two limits on connections, can have the prefix. Those of logins can
-/// have `MECHANISM.` after it.
+/// Returns the broker key that `name` sets, for all listeners or, with the prefix `listener.name.NAME.`, for one of
+/// them; `None` for an unknown key. Only the keys of encryption and of logins, and two limits on connections, can have
+/// the prefix. Those of logins can have `MECHANISM.` after it.
 pub fn find_for_listener(name: &str) -> Option<BrokerKey> {
     let base = without_listener(name);
     let can_have_prefix = base.starts_with("ssl.") || is_for_mechanisms(base) || limits_listener(name);
     if base == name || can_have_prefix { find(base) } else { None }
 }
 
-/// Returns whether the configuration key `name` limits the connections at a single listener, as `listener.name.NAME.max.connections` does.
+/// Returns whether the configuration key `name` limits the connections at a single listener, as
+/// `listener.name.NAME.max.connections` does.
 pub fn limits_listener(name: &str) -> bool {
     split_listener(name).is_some_and(|(_, key)| matches!(key, connection_limits::MAX | connection_limits::RATE))
 }
 
-/// Returns the reason why `key` has no effect with the prefix of a listener, although Ottla obeys the key for all listeners together; `None`
-/// if it has one.
+/// Returns the reason why `key` has no effect with the prefix of a listener, although Ottla obeys the key for all
+/// listeners together; `None` if it has one.
 pub fn common_reason(key: &BrokerKey) -> Option<&'static str> {
     (key.info().name == "sasl.server.max.receive.size").then_some(ONE_LOGIN_SIZE)
 }
 
-/// Returns whether the broker key `name` is about the keystore or the truststore of encrypted listeners. Such keys can be changed
-/// at run time, but only for single listeners.
+/// Returns whether the broker key `name` is about the keystore or the truststore of encrypted listeners. Such keys can
+/// be changed at run time, but only for single listeners.
 pub fn is_store(name: &str) -> bool {
     ["ssl.key.", "ssl.keystore.", "ssl.truststore."].iter().any(|prefix| name.starts_with(prefix))
 }
 
-/// Returns the configuration key, such as `ssl.keystore.location`, that `name` sets for the listener `listener` alone; `None` if
-/// `name` is not `listener.name.<listener>.<key>`.
+/// Returns the configuration key, such as `ssl.keystore.location`, that `name` sets for the listener `listener` alone;
+/// `None` if `name` is not `listener.name.<listener>.<key>`.
 pub fn key_for_listener<'n>(name: &'n str, listener: &str) -> Option<&'n str> {
     split_listener(name).filter(|(other, _)| other.eq_ignore_ascii_case(listener)).map(|(_, key)| key)
 }
 
-/// Returns whether the broker key `name` sets a value for logs: the default of a topic's key, as `log.segment.bytes` does for
-/// `segment.bytes`, or `producer.id.expiration.ms`, for which topics have no key.
+/// Returns whether the broker key `name` sets a value for logs: the default of a topic's key, as `log.segment.bytes`
+/// does for `segment.bytes`, or `producer.id.expiration.ms`, for which topics have no key.
 pub fn sets_topic_default(name: &str) -> bool {
     name == PRODUCER_EXPIRATION || topic::KEYS.iter().any(|key| !name.is_empty() && key.info.synonym == name)
 }
 
-/// Returns the reason why Ottla refuses the configuration key `name`, even if Kafka doesn't know it: it would secure the broker.
-/// Returns `None` for other keys.
+/// Returns the reason why Ottla refuses the configuration key `name`, even if Kafka doesn't know it: it would secure
+/// the broker. Returns `None` for other keys.
 pub fn refusal(name: &str) -> Option<&'static str> {
     REFUSED_PREFIXES.iter().find(|(prefix, _)| name.starts_with(prefix)).map(|(_, reason)| *reason)
 }
 
-/// Returns whether the value of the configuration key `name` must not be printed, because the name has a word such as `password`.
+/// Returns whether the value of the configuration key `name` must not be printed, because the name has a word such as
+/// `password`.
 pub fn is_secret(name: &str) -> bool {
     ["password", "jaas", "key", "secret", "passphrase"].iter().any(|word| name.contains(word))
 }
 
-/// Returns whether the values of the broker key `name` are passwords or private keys. Other than [`is_secret`], it is exact, but only for keys
-/// that Ottla knows.
+/// Returns whether the values of the broker key `name` are passwords or private keys. Other than [`is_secret`], it is
+/// exact, but only for keys that Ottla knows.
 pub fn is_password(name: &str) -> bool {
     find_for_listener(name).is_some_and(|key| key.info().kind == ConfigType::Password)
 }
 
-/// Returns `<key>` for a name `listener.name.<listener>.<key>`, which sets a key for a single listener. Returns other names
-/// unchanged.
+/// Returns `<key>` for a name `listener.name.<listener>.<key>`, which sets a key for a single listener. Returns other
+/// names unchanged.
 pub fn without_listener(name: &str) -> &str {
     // The longer prefix goes first, or the mechanism would count as a part of the listener's name.
     let of_mechanism = split_mechanism(name).map(|(_, _, base)| base);
     of_mechanism.or_else(|| split_listener(name).map(|(_, base)| base)).unwrap_or(name)
 }
 
-/// Splits `listener.name.<listener>.<mechanism>.<key>`, which sets a key for one SASL mechanism of one listener; `None` for other names.
+/// Splits `listener.name.<listener>.<mechanism>.<key>`, which sets a key for one SASL mechanism of one listener; `None`
+/// for other names.
 pub fn split_mechanism(name: &str) -> Option<(&str, &str, &str)> {
     let rest = name.strip_prefix("listener.name.")?;
     MECHANISMS.iter().find_map(|mechanism| {
@@ -180,7 +183,8 @@ fn is_for_mechanisms(key: &str) -> bool {
     key.starts_with("sasl.") || key == "connections.max.reauth.ms"
 }
 
-/// Splits `listener.name.<listener>.<key>` into the name of the listener and the configuration key; `None` for other names.
+/// Splits `listener.name.<listener>.<key>` into the name of the listener and the configuration key; `None` for other
+/// names.
 pub fn split_listener(name: &str) -> Option<(&str, &str)> {
     let rest = name.strip_prefix("listener.name.")?;
     // The name of a listener may have dots too.
@@ -209,8 +213,8 @@ impl BrokerKey {
         }
     }
 
-    /// Returns the text of `docs/configs.md` on what Ottla does with this configuration key: it obeys the key, accepts only one
-    /// value, or ignores it.
+    /// Returns the text of `docs/configs.md` on what Ottla does with this configuration key: it obeys the key, accepts
+    /// only one value, or ignores it.
     pub fn support_text(&self) -> String {
         match self {
             BrokerKey::Own(key) => key.support.text(),
@@ -218,7 +222,8 @@ impl BrokerKey {
         }
     }
 
-    /// Checks `value` and stores it in `config`. Returns `None`, or the reason why the configuration key has no effect in Ottla.
+    /// Checks `value` and stores it in `config`. Returns `None`, or the reason why the configuration key has no effect
+    /// in Ottla.
     pub fn apply(&self, config: &mut Config, value: &str) -> Result<Option<&'static str>, ValueRejection> {
         match self {
             BrokerKey::Own(key) => key.apply(config, value),
@@ -243,8 +248,8 @@ impl BrokerKey {
         !sets_topic_default(name) && !is_store(name) && !at_run_time.any(|other| other == name)
     }
 
-    /// Returns the value that applies while the configuration key isn't set. Returns `None` if the key has no default, or if
-    /// another key for the same setting has it, as `log.retention.hours` has for `log.retention.ms`.
+    /// Returns the value that applies while the configuration key isn't set. Returns `None` if the key has no default,
+    /// or if another key for the same setting has it, as `log.retention.hours` has for `log.retention.ms`.
     pub fn default_in_force(&self) -> Option<Cow<'static, str>> {
         let info = self.info();
         match synonyms::of(info.name) {

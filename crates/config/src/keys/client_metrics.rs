@@ -1,5 +1,5 @@
-//! The configuration keys of subscriptions to client metrics (KIP-714). A subscription selects the clients that send their
-//! metrics to the broker, and the metrics that they send.
+//! The configuration keys of subscriptions to client metrics (KIP-714). A subscription selects the clients that send
+//! their metrics to the broker, and the metrics that they send.
 
 use std::collections::BTreeMap;
 
@@ -63,12 +63,12 @@ const PATTERNS_MAX: usize = 6;
 /// The size of the largest compiled pattern of a metrics subscription, in bytes.
 const PATTERN_BYTES_MAX: usize = 256 << 10;
 
-/// Parses the value of a metrics subscription's `match`, a list of `NAME=PATTERN`. A client is selected if every pattern matches
-/// the whole of its property.
+/// Parses the value of a metrics subscription's `match`, a list of `NAME=PATTERN`. A client is selected if every
+/// pattern matches the whole of its property.
 ///
 /// # Errors
-/// The first entry that isn't `NAME=PATTERN` with a valid pattern. Patterns are regular expressions that take linear time, so
-/// those of Java that look ahead or back are refused.
+/// The first entry that isn't `NAME=PATTERN` with a valid pattern. Patterns are regular expressions that take linear
+/// time, so those of Java that look ahead or back are refused.
 pub fn patterns(value: &str) -> Result<Vec<(ClientProperty, Regex)>, &str> {
     let entries = value.split(',').map(str::trim).filter(|entry| !entry.is_empty());
     entries.map(|entry| pattern(entry).ok_or(entry)).collect()

@@ -1,5 +1,5 @@
-//! Lists the configuration keys of single groups (KIP-848, KIP-932, KIP-1071). Consumer groups obey theirs. Those of share and
-//! streams groups are stored and returned without effect.
+//! Lists the configuration keys of single groups (KIP-848, KIP-932, KIP-1071). Consumer groups obey theirs. Those of
+//! share and streams groups are stored and returned without effect.
 
 use std::collections::BTreeMap;
 
@@ -12,8 +12,8 @@ use crate::error::InvalidValue;
 use crate::settings::consumer_group_bounds::{ConsumerGroupBounds, ValueRange};
 
 const NOT_YET: &str = "the value is stored until groups of this kind are served";
-/// The function for keys that consumer groups obey. It stores nothing, because the coordinator reads the values from the cluster
-/// metadata.
+/// The function for keys that consumer groups obey. It stores nothing, because the coordinator reads the values from
+/// the cluster metadata.
 const READ_FROM_METADATA: fn(&mut (), &str) -> Result<(), InvalidValue> = |(), _| Ok(());
 
 /// All configuration keys that a single group has in Kafka 4.3.
@@ -156,8 +156,8 @@ fn check_one(name: &str, value: &str, bounds: &ConsumerGroupBounds) -> Result<()
     Ok(())
 }
 
-/// Returns the smallest and the largest value that a group may set for the key `name`. For share and streams groups these are
-/// Kafka's defaults.
+/// Returns the smallest and the largest value that a group may set for the key `name`. For share and streams groups
+/// these are Kafka's defaults.
 fn bounds_of(name: &str, consumer: &ConsumerGroupBounds) -> ValueRange {
     if let Some(bounds) = name.strip_prefix("consumer.").and_then(|setting| consumer.of(setting)) {
         return bounds;

@@ -300,8 +300,9 @@ fn timestamp_type(value: &str) -> Result<TimestampType, InvalidValue> {
 }
 
 impl TopicConfig {
-    /// Returns these settings changed by the stored configs `pairs` of a topic, and the reason for each value that was ignored.
-    /// A newer version may have stored values that this one refuses. If such a value decides when records are deleted, none are.
+    /// Returns these settings changed by the stored configs `pairs` of a topic, and the reason for each value that was
+    /// ignored. A newer version may have stored values that this one refuses. If such a value decides when records are
+    /// deleted, none are.
     pub fn with_stored<'p>(
         &self,
         pairs: impl IntoIterator<Item = (&'p str, &'p str)>,
@@ -321,8 +322,8 @@ impl TopicConfig {
         (config, ignored)
     }
 
-    /// Returns these settings changed by the configs `pairs` of a topic, each a key with its value. A key without a value is an
-    /// error.
+    /// Returns these settings changed by the configs `pairs` of a topic, each a key with its value. A key without a
+    /// value is an error.
     ///
     /// # Errors
     /// The message for the error INVALID_CONFIG.

@@ -10,8 +10,8 @@ use crate::settings::Config;
 use crate::settings::connection_limits::{ListenerLimits, MAX, RATE};
 
 impl Config {
-    /// Returns the limits that the listener `name` has for itself now: those that clients have set in `image` for this node, or else those
-    /// of the startup.
+    /// Returns the limits that the listener `name` has for itself now: those that clients have set in `image` for this
+    /// node, or else those of the startup.
     pub fn limits_at(&self, name: &str, image: &Image) -> ListenerLimits {
         let stored = image.broker_configs(self.node_id).into_iter().flat_map(|configs| configs.iter());
         let stored = stored.map(|(name, value)| (&**name, &**value));
@@ -28,8 +28,8 @@ impl Config {
         limits
     }
 
-    /// Returns whether only nodes should connect to the listener `name`, while clients have another one: it is one for controllers, or the
-    /// settings name it as the one between brokers.
+    /// Returns whether only nodes should connect to the listener `name`, while clients have another one: it is one for
+    /// controllers, or the settings name it as the one between brokers.
     pub fn is_only_for_nodes(&self, name: &str) -> bool {
         let is_for_controllers =
             |name: &str| self.cluster.controller_listeners.iter().any(|other| other.name.eq_ignore_ascii_case(name));

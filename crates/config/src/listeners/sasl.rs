@@ -1,5 +1,5 @@
-//! Reads the settings of listeners at which clients log in (SASL): `sasl.*` for all of them, `listener.name.NAME.sasl.*` for one, and
-//! `listener.name.NAME.MECHANISM.sasl.*` for one mechanism of one listener.
+//! Reads the settings of listeners at which clients log in (SASL): `sasl.*` for all of them,
+//! `listener.name.NAME.sasl.*` for one, and `listener.name.NAME.MECHANISM.sasl.*` for one mechanism of one listener.
 
 #[cfg(test)]
 mod tests;
@@ -11,8 +11,8 @@ use crate::settings::Config;
 pub const JAAS: &str = "sasl.jaas.config";
 
 impl Config {
-    /// Returns the value at startup of `key`, such as `connections.max.reauth.ms`, for one mechanism of the listener `listener`. The most
-    /// specific value takes precedence. `None` if the key wasn't set.
+    /// Returns the value at startup of `key`, such as `connections.max.reauth.ms`, for one mechanism of the listener
+    /// `listener`. The most specific value takes precedence. `None` if the key wasn't set.
     pub fn sasl_value(&self, listener: &str, mechanism: &str, key: &str) -> Option<&str> {
         let is_own = |name: &str| {
             keys::split_mechanism(name).is_some_and(|(of_listener, of_mechanism, other)| {

@@ -12,8 +12,8 @@ const BETWEEN_BROKERS: &str = "security.inter.broker.protocol";
 pub const CLIENT_AUTH: &str = "ssl.client.auth";
 
 impl Config {
-    /// Returns the value at startup of `key`, such as `ssl.keystore.location`, for the listener `listener`. The value of
-    /// `listener.name.NAME.KEY` takes precedence over that of `KEY`. `None` if neither was set.
+    /// Returns the value at startup of `key`, such as `ssl.keystore.location`, for the listener `listener`. The value
+    /// of `listener.name.NAME.KEY` takes precedence over that of `KEY`. `None` if neither was set.
     pub fn listener_value(&self, listener: &str, key: &str) -> Option<&str> {
         let own = self.own_value(listener, key);
         // As in Kafka, clients that log in need a certificate only if the setting of their listener says so (KIP-684).
@@ -27,7 +27,8 @@ impl Config {
         own.map(|(_, value)| value.as_str())
     }
 
-    /// Returns whether `ssl.client.auth` asks clients for certificates, but has no effect at `listener`, because clients log in there.
+    /// Returns whether `ssl.client.auth` asks clients for certificates, but has no effect at `listener`, because
+    /// clients log in there.
     pub fn spares_certificates(&self, listener: &str) -> bool {
         let asks = self.originals.get(CLIENT_AUTH).is_some_and(|value| value != "none");
         asks && self.has_logins(listener) && self.listener_value(listener, CLIENT_AUTH).is_none()
@@ -37,8 +38,8 @@ impl Config {
         self.listeners.iter().any(|listener| listener.has_sasl && listener.name.eq_ignore_ascii_case(name))
     }
 
-    /// Returns whether brokers connect to each other through the listener `name`, by `inter.broker.listener.name` or else by
-    /// `security.inter.broker.protocol`.
+    /// Returns whether brokers connect to each other through the listener `name`, by `inter.broker.listener.name` or
+    /// else by `security.inter.broker.protocol`.
     pub fn is_between_brokers(&self, name: &str) -> bool {
         let set = ["inter.broker.listener.name", BETWEEN_BROKERS].iter().find_map(|key| self.originals.get(*key));
         set.is_some_and(|listener| listener.trim().eq_ignore_ascii_case(name))

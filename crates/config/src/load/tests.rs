@@ -1,5 +1,5 @@
-//! Tests that settings are read from files, environment variables and options in the right order of precedence, and that
-//! dangerous or contradictory ones are refused.
+//! Tests that settings are read from files, environment variables and options in the right order of precedence, and
+//! that dangerous or contradictory ones are refused.
 
 use super::*;
 use crate::settings::authorization::Authorization;
@@ -232,7 +232,8 @@ fn both_keys_of_the_node_id_must_agree() {
     assert!(id("broker.id=-2\n").is_err());
 }
 
-/// Loads the configuration files of Apache Kafka 4.3.1, and the one that Kafka's container image writes from its usual variables.
+/// Loads the configuration files of Apache Kafka 4.3.1, and the one that Kafka's container image writes from its usual
+/// variables.
 #[test]
 fn ottla_starts_with_the_configuration_files_of_kafka() {
     for (name, text) in [

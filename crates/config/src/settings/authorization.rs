@@ -10,13 +10,15 @@ use access::{Principal, Settings};
 use crate::definition::value_parsers::boolean;
 use crate::error::{ConfigError, InvalidValue};
 
-/// The value of `authorizer.class.name` that switches the authorizer on: the class of Apache Kafka that decides in the same way.
+/// The value of `authorizer.class.name` that switches the authorizer on: the class of Apache Kafka that decides in the
+/// same way.
 pub const STANDARD_AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 
 const SUPER_USERS: &str = "super.users";
 const ALLOWS_WITHOUT_ACL: &str = "allow.everyone.if.no.acl.found";
 
-/// The keys that belong to the authorizer. Apache Kafka doesn't count them among the keys of a broker, but passes them to its class.
+/// The keys that belong to the authorizer. Apache Kafka doesn't count them among the keys of a broker, but passes them
+/// to its class.
 const KEYS: [&str; 2] = [SUPER_USERS, ALLOWS_WITHOUT_ACL];
 
 const WITHOUT_CLASS: &str = "without an authorizer every client may do everything";
@@ -45,10 +47,12 @@ impl Authorization {
         }
     }
 
-    /// Takes over the keys of the authorizer from `originals`, the values of all keys. Returns warnings for those that have no effect.
+    /// Takes over the keys of the authorizer from `originals`, the values of all keys. Returns warnings for those that
+    /// have no effect.
     ///
     /// # Errors
-    /// A value is invalid, or there is no authorizer although one of its keys is set: clients could do more than the operator thinks.
+    /// A value is invalid, or there is no authorizer although one of its keys is set: clients could do more than the
+    /// operator thinks.
     pub(crate) fn resolve(&mut self, originals: &BTreeMap<String, String>) -> Result<Vec<String>, ConfigError> {
         let set = KEYS.into_iter().filter_map(|key| Some((key, originals.get(key)?)));
         match self {

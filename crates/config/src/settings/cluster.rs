@@ -1,5 +1,5 @@
-//! Holds the settings of a node as a member of a cluster: its roles, the nodes that it knows before it has any metadata, its
-//! listeners for other nodes, and the times of the protocol between nodes.
+//! Holds the settings of a node as a member of a cluster: its roles, the nodes that it knows before it has any
+//! metadata, its listeners for other nodes, and the times of the protocol between nodes.
 
 #[cfg(test)]
 mod tests;
@@ -17,21 +17,21 @@ use crate::error::{ConfigError, InvalidValue};
 pub struct ClusterConfig {
     /// The roles that this node may take (`process.roles`); both without the key.
     pub roles: ProcessRoles,
-    /// The id of this node, if the operator set it (`node.id` or `broker.id`). With `None`, a node that joins a cluster gets its id
-    /// from the cluster, and one that founds a cluster has [`Config::node_id`](crate::Config::node_id).
+    /// The id of this node, if the operator set it (`node.id` or `broker.id`). With `None`, a node that joins a cluster
+    /// gets its id from the cluster, and one that founds a cluster has [`Config::node_id`](crate::Config::node_id).
     pub node_id: Option<BrokerId>,
     /// The nodes at which this one looks for its cluster (`--join`, or `controller.quorum.voters` and
     /// `controller.quorum.bootstrap.servers`). This node may be among them.
     pub named: Vec<SeedAddress>,
     /// The protocol with which this node connects to the nodes in [`ClusterConfig::named`].
     pub named_protocol: SecurityProtocol,
-    /// The name of the listener whose settings apply to connections to the nodes in [`ClusterConfig::named`]. This node may not have such a
-    /// listener itself.
+    /// The name of the listener whose settings apply to connections to the nodes in [`ClusterConfig::named`]. This node
+    /// may not have such a listener itself.
     pub named_listener: String,
     /// `true` with `--cluster`: this node takes other nodes on a network address.
     pub takes_nodes: bool,
-    /// The listeners in `controller.listener.names`, which serve only nodes and tools for controllers. If there are none, the
-    /// listeners for clients serve nodes, too.
+    /// The listeners in `controller.listener.names`, which serve only nodes and tools for controllers. If there are
+    /// none, the listeners for clients serve nodes, too.
     pub controller_listeners: Vec<Listener>,
     /// The name of the listener at which brokers connect to each other (`inter.broker.listener.name`,
     /// `security.inter.broker.protocol`), in capitals.
@@ -70,7 +70,8 @@ pub struct ClusterTimeouts {
     pub heartbeat_interval: Duration,
     /// The time without a heartbeat after which the active controller fences a broker (`broker.session.timeout.ms`).
     pub session_timeout: Duration,
-    /// `true` unless `broker.session.timeout.ms` is set: other replicas then take over from a silent node before its session expires.
+    /// `true` unless `broker.session.timeout.ms` is set: other replicas then take over from a silent node before its
+    /// session expires.
     pub suspects_silent: bool,
     /// The longest time for a broker's registration after its start (`initial.broker.registration.timeout.ms`).
     pub registration_timeout: Duration,
@@ -154,9 +155,10 @@ impl InterNodeKeys {
         named
     }
 
-    /// Returns the listener at which brokers connect to each other: the one that `inter.broker.listener.name` names, or else the
-    /// first with the protocol of `security.inter.broker.protocol`. Without such a listener, the one with the best protection goes first,
-    /// so that brokers never connect unencrypted by mistake. `None` if there are no `listeners`.
+    /// Returns the listener at which brokers connect to each other: the one that `inter.broker.listener.name` names, or
+    /// else the first with the protocol of `security.inter.broker.protocol`. Without such a listener, the one with the
+    /// best protection goes first, so that brokers never connect unencrypted by mistake. `None` if there are no
+    /// `listeners`.
     pub fn between_brokers<'l>(&self, listeners: &'l [Listener]) -> Option<&'l Listener> {
         let has_name = |listener: &&Listener| {
             self.listener_between_brokers.as_ref().is_some_and(|name| name.eq_ignore_ascii_case(&listener.name))
@@ -193,8 +195,8 @@ pub fn addresses(value: &str) -> Result<Vec<SeedAddress>, InvalidValue> {
     entries(value).map(parse).collect()
 }
 
-/// Parses a list of `ID@HOST:PORT`, the value of `controller.quorum.voters`. Leaves out entries with the host 0.0.0.0, by which
-/// Kafka names voters whose address isn't known yet.
+/// Parses a list of `ID@HOST:PORT`, the value of `controller.quorum.voters`. Leaves out entries with the host 0.0.0.0,
+/// by which Kafka names voters whose address isn't known yet.
 pub fn voters(value: &str) -> Result<Vec<SeedAddress>, InvalidValue> {
     let parse = |entry: &str| {
         let (id, address) = entry.split_once('@')?;
@@ -206,8 +208,8 @@ pub fn voters(value: &str) -> Result<Vec<SeedAddress>, InvalidValue> {
     parsed.filter(|voter| !matches!(voter, Ok(voter) if voter.address.host == "0.0.0.0")).collect()
 }
 
-/// Parses a number of milliseconds from 0 on. Returns at least one millisecond, because work that repeats after no time would
-/// never end.
+/// Parses a number of milliseconds from 0 on. Returns at least one millisecond, because work that repeats after no time
+/// would never end.
 pub fn period(value: &str) -> Result<Duration, InvalidValue> {
     crate::definition::value_parsers::millis(value).map(|period| period.max(Duration::from_millis(1)))
 }

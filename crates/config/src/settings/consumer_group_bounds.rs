@@ -1,7 +1,8 @@
-//! Holds the smallest and largest values that the operator allows consumer groups to set for themselves (`group.consumer.min.*`,
-//! `group.consumer.max.*`).
+//! Holds the smallest and largest values that the operator allows consumer groups to set for themselves
+//! (`group.consumer.min.*`, `group.consumer.max.*`).
 
-/// The smallest and the largest value that a consumer group may set for one of its settings, both included, in milliseconds.
+/// The smallest and the largest value that a consumer group may set for one of its settings, both included, in
+/// milliseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ValueRange {
     /// The smallest value that a group may set, in milliseconds, from `group.consumer.min.*`.
@@ -32,8 +33,8 @@ impl Default for ConsumerGroupBounds {
 }
 
 impl ConsumerGroupBounds {
-    /// Returns the bounds of a consumer group's key, which is given without its prefix `consumer.`; `None` for a key without
-    /// bounds.
+    /// Returns the bounds of a consumer group's key, which is given without its prefix `consumer.`; `None` for a key
+    /// without bounds.
     pub fn of(&self, setting: &str) -> Option<ValueRange> {
         match setting {
             "session.timeout.ms" => Some(self.session_timeout),

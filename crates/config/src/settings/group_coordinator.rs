@@ -1,4 +1,5 @@
-//! Holds the broker's settings of the group coordinator and of `__consumer_offsets`, the topic in which it stores groups.
+//! Holds the broker's settings of the group coordinator and of `__consumer_offsets`, the topic in which it stores
+//! groups.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,7 +19,8 @@ pub struct GroupsConfig {
     pub consumer_bounds: ConsumerGroupBounds,
     /// The number of partitions of `__consumer_offsets` (`offsets.topic.num.partitions`).
     pub partitions: i32,
-    /// The number of replicas of `__consumer_offsets`, never more than there are brokers (`offsets.topic.replication.factor`).
+    /// The number of replicas of `__consumer_offsets`, never more than there are brokers
+    /// (`offsets.topic.replication.factor`).
     pub replication_factor: i16,
     /// The largest size of a segment of `__consumer_offsets`, in bytes (`offsets.topic.segment.bytes`).
     pub segment_bytes: i32,
@@ -43,8 +45,8 @@ impl Default for GroupsConfig {
 }
 
 impl GroupsConfig {
-    /// Rejects default settings of consumer groups that lie outside of the bounds for a single group, and a heartbeat interval
-    /// that isn't shorter than the session timeout.
+    /// Rejects default settings of consumer groups that lie outside of the bounds for a single group, and a heartbeat
+    /// interval that isn't shorter than the session timeout.
     pub fn check(&self) -> Result<(), ConfigError> {
         let (consumer, bounds) = (&self.settings.consumer, &self.consumer_bounds);
         let millis = |time: Duration| i64::try_from(time.as_millis()).unwrap_or(i64::MAX);
@@ -98,8 +100,8 @@ pub fn migration_policy(value: &str) -> Result<MigrationPolicy, InvalidValue> {
     }
 }
 
-/// Parses the value of `group.consumer.assignors`, a list of assignors, each by its name or by the name of its class in Kafka.
-/// Returns their names.
+/// Parses the value of `group.consumer.assignors`, a list of assignors, each by its name or by the name of its class in
+/// Kafka. Returns their names.
 pub fn assignors(value: &str) -> Result<Vec<Arc<str>>, InvalidValue> {
     let parse = |name: &str| match name {
         "uniform" | "org.apache.kafka.coordinator.group.assignor.UniformAssignor" => Ok("uniform".into()),
@@ -111,8 +113,8 @@ pub fn assignors(value: &str) -> Result<Vec<Arc<str>>, InvalidValue> {
     if assignors.is_empty() { Err(InvalidValue::new("at least one assignor is needed")) } else { Ok(assignors) }
 }
 
-/// Returns whether a value of `group.coordinator.rebalance.protocols` has `consumer`. Refuses a list without `classic`, as Kafka
-/// does.
+/// Returns whether a value of `group.coordinator.rebalance.protocols` has `consumer`. Refuses a list without `classic`,
+/// as Kafka does.
 pub fn serves_consumer_protocol(value: &str) -> Result<bool, InvalidValue> {
     let mut protocols = value.split(',').map(str::trim);
     if protocols.clone().any(|protocol| protocol == "classic") {

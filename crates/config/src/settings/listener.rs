@@ -1,5 +1,5 @@
-//! Parses `listeners`, `advertised.listeners` and `listener.security.protocol.map`: the addresses on which the node listens, and
-//! those that it gives to the clients of each listener (KIP-103).
+//! Parses `listeners`, `advertised.listeners` and `listener.security.protocol.map`: the addresses on which the node
+//! listens, and those that it gives to the clients of each listener (KIP-103).
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -19,12 +19,14 @@ pub struct Listener {
     pub advertised: Option<Endpoint>,
     /// `true` if clients must use TLS: the listener has the security protocol SSL or SASL_SSL, or `--tls` is given.
     pub is_encrypted: bool,
-    /// `true` if clients must log in: the listener has the security protocol SASL_SSL or SASL_PLAINTEXT, or `--login` is given.
+    /// `true` if clients must log in: the listener has the security protocol SASL_SSL or SASL_PLAINTEXT, or `--login`
+    /// is given.
     pub has_sasl: bool,
 }
 
 impl Listener {
-    /// Returns the security protocol of the listener, to which the options `--tls` and `--login` may have added protection.
+    /// Returns the security protocol of the listener, to which the options `--tls` and `--login` may have added
+    /// protection.
     pub fn protocol(&self) -> SecurityProtocol {
         SecurityProtocol::new(self.is_encrypted, self.has_sasl)
     }
@@ -62,8 +64,8 @@ impl fmt::Display for Endpoint {
     }
 }
 
-/// The values of the configuration keys for listeners, as they were set. They refer to each other, so [`ListenerKeys::resolve`]
-/// reads them together.
+/// The values of the configuration keys for listeners, as they were set. They refer to each other, so
+/// [`ListenerKeys::resolve`] reads them together.
 #[derive(Debug, Clone, Default)]
 pub struct ListenerKeys {
     /// The value of `listeners`, or its replacement by `--listen`; `None` if neither is set.
@@ -72,8 +74,8 @@ pub struct ListenerKeys {
     pub advertised: Option<String>,
     /// The value of `listener.security.protocol.map`, the security protocol of each listener; `None` if it is not set.
     pub protocol_map: Option<String>,
-    /// The value of `controller.listener.names`, the listeners that are for controllers, not for clients; `None` if it is not
-    /// set.
+    /// The value of `controller.listener.names`, the listeners that are for controllers, not for clients; `None` if it
+    /// is not set.
     pub controller_names: Option<String>,
     /// `true` with `--tls`: listeners with the security protocol PLAINTEXT are encrypted, too.
     pub encrypts_all: bool,
@@ -81,8 +83,8 @@ pub struct ListenerKeys {
     pub authenticates_all: bool,
     /// `true` if the node is a controller only, which needs no listener for clients.
     pub is_without_clients: bool,
-    /// The value of `listeners` that `--listen` replaced; `None` if it replaced none. The value is still checked, because a
-    /// secure listener must not be lost silently.
+    /// The value of `listeners` that `--listen` replaced; `None` if it replaced none. The value is still checked,
+    /// because a secure listener must not be lost silently.
     replaced: Option<String>,
 }
 
@@ -184,8 +186,8 @@ impl ListenerKeys {
         Ok(listeners)
     }
 
-    /// Returns the first listener in `controller.listener.names`, with the protocol by which this node connects to controllers; `None` if
-    /// the key names no listener.
+    /// Returns the first listener in `controller.listener.names`, with the protocol by which this node connects to
+    /// controllers; `None` if the key names no listener.
     pub fn first_controller(&self) -> Result<Option<(&str, SecurityProtocol)>, ConfigError> {
         let first = entries(self.controller_names.as_deref().unwrap_or("")).next();
         first.map(|name| Ok((name, self.protocol_in_force(name)?))).transpose()
@@ -203,8 +205,8 @@ impl ListenerKeys {
         Ok(SecurityProtocol::new(is_encrypted || self.encrypts_all, has_sasl || self.authenticates_all))
     }
 
-    /// Returns the security protocol of the listener `name`, which `listener.security.protocol.map` gives. Without an entry there, the
-    /// name of the listener is that of its protocol.
+    /// Returns the security protocol of the listener `name`, which `listener.security.protocol.map` gives. Without an
+    /// entry there, the name of the listener is that of its protocol.
     ///
     /// # Errors
     /// The protocol is unknown.
@@ -227,7 +229,8 @@ impl ListenerKeys {
     }
 }
 
-/// Checks the listeners for clients: names must not repeat, and clients must be able to connect to advertised addresses.
+/// Checks the listeners for clients: names must not repeat, and clients must be able to connect to advertised
+/// addresses.
 fn check(listeners: &[Listener], advertised: &[(String, Endpoint)], text: &str) -> Result<(), ConfigError> {
     for (index, listener) in listeners.iter().enumerate() {
         if listeners[..index].iter().any(|other| other.name == listener.name) {

@@ -15,7 +15,8 @@ pub struct CleanerConfig {
     pub load_factor: f64,
     /// The memory in bytes for reading and writing all these logs (`log.cleaner.io.buffer.size`).
     pub buffer_bytes: u32,
-    /// The largest number of bytes per second that the cleaner reads and writes (`log.cleaner.io.max.bytes.per.second`).
+    /// The largest number of bytes per second that the cleaner reads and writes
+    /// (`log.cleaner.io.max.bytes.per.second`).
     pub bytes_per_second: f64,
     /// The time for which a thread waits when no log needs it (`log.cleaner.backoff.ms`).
     pub backoff: Duration,

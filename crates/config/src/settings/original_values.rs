@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::{Deref, DerefMut};
 
-/// The values of configuration keys, as the operator wrote them. `Debug` shows only the keys, because values may be passwords.
+/// The values of configuration keys, as the operator wrote them. `Debug` shows only the keys, because values may be
+/// passwords.
 #[derive(Clone, Default)]
 pub struct OriginalValues(BTreeMap<String, String>);
 

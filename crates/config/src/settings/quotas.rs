@@ -7,7 +7,8 @@ use std::time::Duration;
 pub struct QuotaWindow {
     /// The number of samples (`quota.window.num` or `controller.quota.window.num`).
     pub samples: u32,
-    /// The time that one sample covers, in seconds (`quota.window.size.seconds` or `controller.quota.window.size.seconds`).
+    /// The time that one sample covers, in seconds (`quota.window.size.seconds` or
+    /// `controller.quota.window.size.seconds`).
     pub sample_seconds: u32,
 }
 
@@ -18,7 +19,8 @@ impl Default for QuotaWindow {
 }
 
 impl QuotaWindow {
-    /// Returns the time whose whole quota a client may use at once after a pause. As in Apache Kafka, the newest sample doesn't count.
+    /// Returns the time whose whole quota a client may use at once after a pause. As in Apache Kafka, the newest sample
+    /// doesn't count.
     pub fn burst(self) -> Duration {
         Duration::from_secs(u64::from(self.samples.saturating_sub(1).max(1)) * u64::from(self.sample_seconds))
     }

@@ -1,5 +1,5 @@
-//! Holds the settings of replication: how this broker copies the partitions that other brokers lead, when its own followers count
-//! as in sync, and which replicas are copied at a limited rate.
+//! Holds the settings of replication: how this broker copies the partitions that other brokers lead, when its own
+//! followers count as in sync, and which replicas are copied at a limited rate.
 
 #[cfg(test)]
 mod tests;
@@ -22,7 +22,8 @@ pub struct ReplicationConfig {
     pub threads: usize,
     /// The number of bytes of one partition that a follower fetches at a time (`replica.fetch.max.bytes`).
     pub partition_max_bytes: u32,
-    /// The number of bytes of records that a follower fetches from one leader at a time (`replica.fetch.response.max.bytes`).
+    /// The number of bytes of records that a follower fetches from one leader at a time
+    /// (`replica.fetch.response.max.bytes`).
     pub response_max_bytes: u32,
     /// The number of bytes of records for which a follower's fetch waits (`replica.fetch.min.bytes`).
     pub min_bytes: u32,
@@ -33,23 +34,26 @@ pub struct ReplicationConfig {
     pub backoff: Duration,
     /// The longest time that a follower waits for the response of its leader (`replica.socket.timeout.ms`).
     pub response_timeout: Duration,
-    /// The time after which a follower that hasn't caught up with its leader is no longer in sync (`replica.lag.time.max.ms`).
+    /// The time after which a follower that hasn't caught up with its leader is no longer in sync
+    /// (`replica.lag.time.max.ms`).
     pub max_lag: Duration,
     /// `true` if consumers should read from a replica in their own rack (`replica.selector.class`, KIP-392).
     pub reads_from_closest: bool,
-    /// `true` if the active controller moves leaderships back to the preferred replicas (`auto.leader.rebalance.enable`).
+    /// `true` if the active controller moves leaderships back to the preferred replicas
+    /// (`auto.leader.rebalance.enable`).
     pub balances_leaders: bool,
     /// The time between two searches for partitions whose leader isn't the preferred replica
     /// (`leader.imbalance.check.interval.seconds`).
     pub balance_interval: Duration,
-    /// `true` unless `leader.imbalance.check.interval.seconds` is set: a broker that was away then needn't wait for the next search.
+    /// `true` unless `leader.imbalance.check.interval.seconds` is set: a broker that was away then needn't wait for the
+    /// next search.
     pub returns_leaders: bool,
     /// The limits on the copying of throttled replicas.
     pub rates: ThrottledRates,
 }
 
-/// The largest numbers of bytes per second that this broker copies for throttled replicas; `i64::MAX` for no limit. Tools set
-/// them for the time of a reassignment.
+/// The largest numbers of bytes per second that this broker copies for throttled replicas; `i64::MAX` for no limit.
+/// Tools set them for the time of a reassignment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ThrottledRates {
     /// The limit on the bytes that leaders on this broker send (`leader.replication.throttled.rate`).
@@ -99,8 +103,8 @@ impl Default for ThrottledRates {
 }
 
 impl ReplicationConfig {
-    /// Shortens the wait of a follower's fetch if it is too long for the other settings: followers that have all records would
-    /// lose their connection, or count as out of sync. Returns a warning for the operator then.
+    /// Shortens the wait of a follower's fetch if it is too long for the other settings: followers that have all
+    /// records would lose their connection, or count as out of sync. Returns a warning for the operator then.
     pub(crate) fn limit_wait(&mut self) -> Option<String> {
         let longest = (self.max_lag / 2).min(self.response_timeout / 2).max(Duration::from_millis(1));
         let wanted = self.max_wait;
@@ -146,8 +150,8 @@ impl ThrottledReplicas {
     }
 }
 
-/// Parses the name of the Java class that chooses the replica from which a consumer reads. Returns `true` for the one that prefers
-/// the consumer's rack. Without a class, consumers read from the leader.
+/// Parses the name of the Java class that chooses the replica from which a consumer reads. Returns `true` for the one
+/// that prefers the consumer's rack. Without a class, consumers read from the leader.
 pub(crate) fn selector(class: &str) -> Result<bool, InvalidValue> {
     match class.trim() {
         "" => Ok(false),
@@ -158,8 +162,8 @@ pub(crate) fn selector(class: &str) -> Result<bool, InvalidValue> {
     }
 }
 
-/// Parses a number of milliseconds. Returns at least one millisecond: a shorter wait, which Kafka accepts, would make a follower
-/// fetch without a pause.
+/// Parses a number of milliseconds. Returns at least one millisecond: a shorter wait, which Kafka accepts, would make a
+/// follower fetch without a pause.
 pub(crate) fn wait(value: &str) -> Result<Duration, InvalidValue> {
     let millis: i64 = crate::definition::value_parsers::number(value)?;
     Ok(Duration::from_millis(millis.max(1).unsigned_abs()))

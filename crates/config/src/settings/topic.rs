@@ -20,22 +20,25 @@ pub struct TopicConfig {
     pub index_interval_bytes: u32,
     /// The size of an index file, in bytes, at which the log begins a new segment (`segment.index.bytes`).
     pub segment_index_bytes: u32,
-    /// The most milliseconds that a record's timestamp may be behind the broker's clock (`message.timestamp.before.max.ms`).
+    /// The most milliseconds that a record's timestamp may be behind the broker's clock
+    /// (`message.timestamp.before.max.ms`).
     pub timestamp_before_max_ms: i64,
-    /// The most milliseconds that a record's timestamp may be ahead of the broker's clock (`message.timestamp.after.max.ms`).
+    /// The most milliseconds that a record's timestamp may be ahead of the broker's clock
+    /// (`message.timestamp.after.max.ms`).
     pub timestamp_after_max_ms: i64,
     /// The timestamp that stored records have: the producer's, or the time of the append (`message.timestamp.type`).
     pub timestamp_type: TimestampType,
     /// The compression of stored batches (`compression.type`). `None` keeps that of the producer.
     pub compression: Option<Compression>,
-    /// The level with which the broker compresses batches with gzip (`compression.gzip.level`); `None` for gzip's default.
+    /// The level with which the broker compresses batches with gzip (`compression.gzip.level`); `None` for gzip's
+    /// default.
     pub gzip_level: Option<i32>,
     /// The level with which the broker compresses batches with zstd (`compression.zstd.level`).
     pub zstd_level: i32,
     /// The number of replicas that must be in sync for a produce request with `acks=all` (`min.insync.replicas`).
     pub min_insync_replicas: u32,
-    /// `true` if a replica that isn't in sync may lead when no other can (`unclean.leader.election.enable`). Its controller decides
-    /// that.
+    /// `true` if a replica that isn't in sync may lead when no other can (`unclean.leader.election.enable`). Its
+    /// controller decides that.
     pub unclean_leader_election: bool,
     /// The replicas to which their leader sends at a limited rate (`leader.replication.throttled.replicas`).
     pub throttled_leaders: ThrottledReplicas,
@@ -43,8 +46,8 @@ pub struct TopicConfig {
     pub throttled_followers: ThrottledReplicas,
     /// The time from the deletion of a segment to the removal of its files (`file.delete.delay.ms`).
     pub file_delete_delay: Duration,
-    /// The number of records after which the log is flushed to disk (`flush.messages`). With 1, only records on disk are
-    /// acknowledged.
+    /// The number of records after which the log is flushed to disk (`flush.messages`). With 1, only records on disk
+    /// are acknowledged.
     pub flush_messages: i64,
     /// The longest time in milliseconds until a record is flushed to disk (`flush.ms`).
     pub flush_ms: i64,
@@ -60,12 +63,13 @@ pub struct TopicConfig {
     pub compaction: CompactionSettings,
     /// The dirty part of a log above which it is compacted, between 0 and 1 (`min.cleanable.dirty.ratio`).
     pub min_dirty_ratio: f64,
-    /// The time in milliseconds after which a log forgets an inactive idempotent producer (`producer.id.expiration.ms`, a key of
-    /// the broker only).
+    /// The time in milliseconds after which a log forgets an inactive idempotent producer (`producer.id.expiration.ms`,
+    /// a key of the broker only).
     pub producer_id_expiration_ms: i64,
     /// The time in milliseconds for which records are kept (`retention.ms`). Negative for no limit.
     pub retention_ms: i64,
-    /// The size of a partition, in bytes, above which its oldest segments are deleted (`retention.bytes`). Negative for no limit.
+    /// The size of a partition, in bytes, above which its oldest segments are deleted (`retention.bytes`). Negative for
+    /// no limit.
     pub retention_bytes: i64,
 }
 
@@ -102,7 +106,8 @@ impl Default for TopicConfig {
 }
 
 impl TopicConfig {
-    /// Returns the compression and level with which the broker stores batches; `None` if they keep the producer's compression.
+    /// Returns the compression and level with which the broker stores batches; `None` if they keep the producer's
+    /// compression.
     pub fn encoding(&self) -> Option<CompressionSetting> {
         let compression = self.compression?;
         let level = match compression {
@@ -113,8 +118,8 @@ impl TopicConfig {
         Some(CompressionSetting { compression, level })
     }
 
-    /// Returns the part of the topic's settings that its logs need. Without the policy `delete`, the logs have no retention
-    /// limits.
+    /// Returns the part of the topic's settings that its logs need. Without the policy `delete`, the logs have no
+    /// retention limits.
     pub fn log_config(&self) -> LogConfig {
         let limit = |limit| if self.cleanup.deletes { limit } else { -1 };
         LogConfig {
@@ -131,8 +136,8 @@ impl TopicConfig {
         }
     }
 
-    /// Returns the age of a segment, in milliseconds, at which the log begins a new one. The active segment is never compacted, so it
-    /// must end in time for `max.compaction.lag.ms`.
+    /// Returns the age of a segment, in milliseconds, at which the log begins a new one. The active segment is never
+    /// compacted, so it must end in time for `max.compaction.lag.ms`.
     fn roll_ms(&self) -> i64 {
         if self.cleanup.compacts { self.segment_ms.min(self.compaction.max_lag_ms.max(1)) } else { self.segment_ms }
     }
@@ -147,13 +152,14 @@ impl TopicConfig {
     }
 }
 
-/// The policies in a topic's `cleanup.policy`, by which old records are removed. With neither policy, the log keeps every record
-/// (KIP-1161).
+/// The policies in a topic's `cleanup.policy`, by which old records are removed. With neither policy, the log keeps
+/// every record (KIP-1161).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct CleanupPolicy {
     /// `true` with the policy `delete`: the log removes the oldest records by `retention.ms` and `retention.bytes`.
     pub deletes: bool,
-    /// `true` with the policy `compact`: every record must have a key, and the log keeps only the last record of each key.
+    /// `true` with the policy `compact`: every record must have a key, and the log keeps only the last record of each
+    /// key.
     pub compacts: bool,
 }
 

@@ -1,4 +1,5 @@
-//! Holds the broker's settings of the transaction coordinator and of `__transaction_state`, the topic in which it stores transactions.
+//! Holds the broker's settings of the transaction coordinator and of `__transaction_state`, the topic in which it
+//! stores transactions.
 
 use std::time::Duration;
 
@@ -14,7 +15,8 @@ pub struct TransactionsConfig {
     /// The number of replicas of `__transaction_state`, never more than there are brokers
     /// (`transaction.state.log.replication.factor`).
     pub replication_factor: i16,
-    /// The number of replicas of `__transaction_state` that must be in sync, never more than it has (`transaction.state.log.min.isr`).
+    /// The number of replicas of `__transaction_state` that must be in sync, never more than it has
+    /// (`transaction.state.log.min.isr`).
     pub min_insync_replicas: i32,
     /// The largest size of a segment of `__transaction_state`, in bytes (`transaction.state.log.segment.bytes`).
     pub segment_bytes: i32,

@@ -92,7 +92,8 @@ impl Controller {
         let image = self.quorum.image();
         match request {
             Request::Heartbeat(heartbeat) => {
-                // Before the session is renewed: a former process must not keep its successor's session alive (KIP-631).
+                // Before the session is renewed: a former process must not keep its successor's session alive
+                // (KIP-631).
                 check_epoch(&image, heartbeat.broker, heartbeat.epoch)?;
                 self.detector.heard(heartbeat.broker, now.monotonic);
                 // The session is renewed even if the heartbeat must wait for a decision.

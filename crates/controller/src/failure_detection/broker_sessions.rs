@@ -1,7 +1,7 @@
 //! The sessions of brokers with the active controller: which of them are alive, and how far they are.
 //!
-//! Sessions are soft state. Only their consequences, such as fencing a broker, reach the metadata log. A new active controller
-//! gives each broker a fresh session.
+//! Sessions are soft state. Only their consequences, such as fencing a broker, reach the metadata log. A new active
+//! controller gives each broker a fresh session.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -27,8 +27,8 @@ pub struct Heartbeat {
 /// The state in which a broker is after a heartbeat.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct HeartbeatReply {
-    /// `true` if the broker has applied its own registration. One that announces quick failover must also know of all leaderships that
-    /// it has lost.
+    /// `true` if the broker has applied its own registration. One that announces quick failover must also know of all
+    /// leaderships that it has lost.
     pub is_caught_up: bool,
     /// `true` if the broker is fenced, so it leads no partitions and clients don't see it.
     pub is_fenced: bool,
@@ -62,8 +62,8 @@ struct BrokerSession {
     epoch: i64,
     last_heartbeat: Duration,
     applied: Offset,
-    /// The end of the metadata log when the broker's last partition got another leader. The broker may stop once all others know
-    /// that.
+    /// The end of the metadata log when the broker's last partition got another leader. The broker may stop once all
+    /// others know that.
     moved_at: Option<Offset>,
     /// The end of the metadata log after the last decision that may have taken leaderships from the broker without its
     /// consent.
@@ -85,10 +85,11 @@ impl BrokerSessions {
         BrokerSessions { own, timeout, brokers: BTreeMap::new() }
     }
 
-    /// Gives each broker that isn't fenced a fresh session. A new active controller calls this before its first decision.
+    /// Gives each broker that isn't fenced a fresh session. A new active controller calls this before its first
+    /// decision.
     ///
-    /// `former` is the node of the former active controller, with the time at which this one last heard from it. The session of that
-    /// node's broker began then: both are one process.
+    /// `former` is the node of the former active controller, with the time at which this one last heard from it. The
+    /// session of that node's broker began then: both are one process.
     pub fn begin(&mut self, image: &Image, former: Option<(BrokerId, Duration)>, now: Duration) {
         self.brokers.clear();
         for broker in image.brokers().filter(|broker| !broker.fenced) {
@@ -112,8 +113,8 @@ impl BrokerSessions {
         self.brokers.entry(broker).and_modify(|session| session.deposed_at = end);
     }
 
-    /// Handles a heartbeat that belongs to the present registration of its broker. Returns the transition that the controller must
-    /// commit before it answers with [`BrokerSessions::reply`].
+    /// Handles a heartbeat that belongs to the present registration of its broker. Returns the transition that the
+    /// controller must commit before it answers with [`BrokerSessions::reply`].
     pub fn beat(&mut self, image: &Image, heartbeat: &Heartbeat, now: Duration) -> BrokerTransition {
         let session = self.brokers.entry(heartbeat.broker).or_insert_with(|| BrokerSession::new(heartbeat.epoch, now));
         // A new process has applied nothing of what the former one knew.
@@ -151,8 +152,8 @@ impl BrokerSessions {
         }
     }
 
-    /// Returns whether `broker` leads no partition any more and all other live brokers know the new leaders. Until then clients
-    /// may still be sent to it.
+    /// Returns whether `broker` leads no partition any more and all other live brokers know the new leaders. Until then
+    /// clients may still be sent to it.
     fn all_know_new_leaders(&mut self, image: &Image, broker: BrokerId) -> bool {
         if leads_any(image, broker) {
             return false;
@@ -167,8 +168,8 @@ impl BrokerSessions {
         live.all(|(_, session)| session.applied.0 + 1 >= moved_at.0)
     }
 
-    /// Returns a broker that sent no heartbeat for the session time-out, with the epoch of its registration; `None` if all are
-    /// alive. The controller fences it.
+    /// Returns a broker that sent no heartbeat for the session time-out, with the epoch of its registration; `None` if
+    /// all are alive. The controller fences it.
     pub fn expired(&self, image: &Image, now: Duration) -> Option<(BrokerId, i64)> {
         let is_expired = |(id, session): &(&BrokerId, &BrokerSession)| {
             **id != self.own
@@ -179,7 +180,8 @@ impl BrokerSessions {
         self.brokers.iter().find(is_expired).map(|(id, session)| (*id, session.epoch))
     }
 
-    /// Returns whether `broker` has sent a heartbeat within the session time-out. The controller's own broker is always alive.
+    /// Returns whether `broker` has sent a heartbeat within the session time-out. The controller's own broker is always
+    /// alive.
     pub fn is_alive(&self, broker: BrokerId, now: Duration) -> bool {
         let beats = |session: &BrokerSession| now.saturating_sub(session.last_heartbeat) < self.timeout;
         broker == self.own || self.brokers.get(&broker).is_some_and(beats)

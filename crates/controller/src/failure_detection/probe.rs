@@ -1,7 +1,7 @@
 //! Probes: small requests by which each voter learns whether the processes of other nodes run.
 //!
-//! The owner of a controller keeps a connection to each [`ProbeTarget`], and reports a [`ProbeResult`] for it. An event loop
-//! of the other node answers, so a probe waits for no disk and no decision on either side.
+//! The owner of a controller keeps a connection to each [`ProbeTarget`], and reports a [`ProbeResult`] for it. An event
+//! loop of the other node answers, so a probe waits for no disk and no decision on either side.
 
 use std::time::Duration;
 

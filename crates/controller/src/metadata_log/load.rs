@@ -10,8 +10,8 @@ use record::{Batch, Offset, batches};
 use super::file_names::{DIR, checkpoint_path, parse_checkpoint, parse_segment, segment_path};
 use super::segments::{CheckpointFile, RetainedSegments, Segment, voters_in};
 
-/// Reads the newest checkpoint and all segments that follow each other up to the end of the log. Cuts off a damaged end, and ignores
-/// a damaged checkpoint.
+/// Reads the newest checkpoint and all segments that follow each other up to the end of the log. Cuts off a damaged
+/// end, and ignores a damaged checkpoint.
 pub(super) fn read(disk: &Disk, dir: &Path) -> io::Result<RetainedSegments> {
     let names: Vec<String> = disk.read_dir(dir)?.into_iter().map(|entry| entry.name).collect();
     let mut retained = RetainedSegments::default();
@@ -25,7 +25,8 @@ pub(super) fn read(disk: &Disk, dir: &Path) -> io::Result<RetainedSegments> {
         }
         read_segment(disk, dir, base, &mut retained)?;
     }
-    // Before its first record, Apache Kafka writes a checkpoint that has only the members of the quorum. The log repeats them.
+    // Before its first record, Apache Kafka writes a checkpoint that has only the members of the quorum. The log
+    // repeats them.
     let checkpoints = names.iter().filter_map(|name| parse_checkpoint(name)).filter(|end| end.offset > Offset(0));
     if let Some(end) = checkpoints.max_by_key(|end| end.offset) {
         let path = checkpoint_path(dir, end);
@@ -53,7 +54,8 @@ fn read_segment(disk: &Disk, dir: &Path, base: Offset, retained: &mut RetainedSe
     retained.segments.push(Segment::empty(base, Arc::new(file)));
     for batch in batches(&bytes) {
         match batch {
-            // The log isn't synced with each batch. What follows the first invalid one is written again from the journal.
+            // The log isn't synced with each batch. What follows the first invalid one is written again from the
+            // journal.
             Ok(batch) if batch.crc_ok() && batch.header().base_offset == retained.end().offset => {
                 retained.push(&batch);
             }

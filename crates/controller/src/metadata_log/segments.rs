@@ -1,4 +1,5 @@
-//! The part of the readable metadata log that exists now: its segments, the positions of their batches, and the newest checkpoint.
+//! The part of the readable metadata log that exists now: its segments, the positions of their batches, and the newest
+//! checkpoint.
 
 use std::sync::Arc;
 
@@ -25,7 +26,8 @@ pub struct CheckpointFile {
 pub enum FetchPositionCheck {
     /// The node's log agrees with this one up to the offset.
     Here,
-    /// The node needs this checkpoint first, because the log no longer has the records, or because the node has none at all.
+    /// The node needs this checkpoint first, because the log no longer has the records, or because the node has none at
+    /// all.
     Checkpoint(CheckpointFile),
     /// The node's log has other records. Both may agree up to the end offset of the epoch.
     Diverging(LogEnd),
@@ -59,7 +61,8 @@ pub(super) struct RetainedSegments {
     pub(super) checkpoint: Option<CheckpointFile>,
     /// The members of the quorum that the log names last, with the offset after their record.
     voters: Option<(Offset, Vec<Voter>)>,
-    /// The epochs of the log, each with its first offset. The first one may have begun earlier, in records that are gone.
+    /// The epochs of the log, each with its first offset. The first one may have begun earlier, in records that are
+    /// gone.
     epochs: Vec<EpochStart>,
 }
 
@@ -74,7 +77,8 @@ impl Segment {
 }
 
 impl RetainedSegments {
-    /// Returns the end of the log. Without records that is the end of the checkpoint, or offset 0 in epoch 0, as in Apache Kafka.
+    /// Returns the end of the log. Without records that is the end of the checkpoint, or offset 0 in epoch 0, as in
+    /// Apache Kafka.
     pub(super) fn end(&self) -> LogEnd {
         let checkpoint = self.checkpoint.as_ref().map(|checkpoint| checkpoint.end);
         let offset = self.segments.last().map(Segment::end).or(checkpoint.map(|end| end.offset)).unwrap_or_default();
@@ -120,8 +124,8 @@ impl RetainedSegments {
         }
     }
 
-    /// Replaces the checkpoint, and returns the names of the files that are not needed any more. `continues` says whether the log
-    /// ended where the new checkpoint lies.
+    /// Replaces the checkpoint, and returns the names of the files that are not needed any more. `continues` says
+    /// whether the log ended where the new checkpoint lies.
     pub(super) fn begin_at(&mut self, checkpoint: CheckpointFile, continues: bool) -> Vec<String> {
         let end = checkpoint.end;
         let previous = self.checkpoint.replace(checkpoint).filter(|previous| previous.end != end);
@@ -144,7 +148,8 @@ impl RetainedSegments {
         checkpoints.into_iter().chain(gone.iter().map(|segment: &Segment| segment_name(segment.base))).collect()
     }
 
-    /// Sets the newest checkpoint after a start, when the segments are read. Drops them if they end before the checkpoint.
+    /// Sets the newest checkpoint after a start, when the segments are read. Drops them if they end before the
+    /// checkpoint.
     pub(super) fn restore(&mut self, checkpoint: CheckpointFile) {
         let end = checkpoint.end;
         if self.end().offset < end.offset {

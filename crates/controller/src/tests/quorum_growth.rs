@@ -1,4 +1,5 @@
-//! Tests that a cluster whose nodes join one after the other gets three voters by itself, and replaces a node that lost its disk.
+//! Tests that a cluster whose nodes join one after the other gets three voters by itself, and replaces a node that lost
+//! its disk.
 
 use std::collections::BTreeMap;
 

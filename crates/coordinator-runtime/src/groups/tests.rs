@@ -26,8 +26,8 @@ use crate::shards::{PendingCommit, PendingResponse, StepOutcome, append};
 
 /// A shard of `__consumer_offsets` on a simulated disk, in simulated time, for the tests.
 struct ShardFixture {
-    /// The sender of a channel for which the only flush thread waits, so that it flushes nothing until the sender is dropped. The
-    /// field order matters: the pool waits for that thread when it is dropped.
+    /// The sender of a channel for which the only flush thread waits, so that it flushes nothing until the sender is
+    /// dropped. The field order matters: the pool waits for that thread when it is dropped.
     held: Option<mpsc::SyncSender<()>>,
     sim: SimDisk,
     sim_clock: SimClock,
@@ -42,7 +42,8 @@ impl ShardFixture {
         ShardFixture::of(TopicConfig::default(), Pool::inline())
     }
 
-    /// Returns a shard whose commits must wait for the disk. The flush thread is busy until the field `held` is dropped.
+    /// Returns a shard whose commits must wait for the disk. The flush thread is busy until the field `held` is
+    /// dropped.
     fn durable() -> ShardFixture {
         let pool = Pool::new("held", 1).unwrap();
         let (release, held) = mpsc::sync_channel::<()>(1);
@@ -109,8 +110,8 @@ fn committed(shard: &Arc<HostedShard>) -> Result<i64, ErrorCode> {
     Ok(fetched[0].offset)
 }
 
-/// Joins the group `g` with version 3 of JoinGroup, in which the first request needs no member id yet. `id` makes the new member
-/// id unique.
+/// Joins the group `g` with version 3 of JoinGroup, in which the first request needs no member id yet. `id` makes the
+/// new member id unique.
 fn join(shard: &Arc<HostedShard>, id: u8) -> Result<PendingResponse, ErrorCode> {
     let protocols = [JoinGroupRequestProtocol { name: "range", metadata: b"" }];
     let request = JoinGroupRequest {
@@ -145,7 +146,8 @@ fn committed_offsets_survive_a_restart() {
     assert_eq!(committed(&fixture.loaded_again()), Ok(5));
 }
 
-/// The request arrives after the end of its transaction, and the next transaction of the producer must not commit its offset.
+/// The request arrives after the end of its transaction, and the next transaction of the producer must not commit its
+/// offset.
 #[test]
 fn an_offset_for_an_ended_transaction_is_refused() {
     let fixture = ShardFixture::new();
@@ -354,8 +356,8 @@ fn an_unloaded_shard_is_never_loaded_again() {
     assert_eq!(committed(&fixture.shard), Err(ErrorCode::NOT_COORDINATOR));
 }
 
-/// Returns coordinators without shards, and the topic `__consumer_offsets` with the partition of `fixture` and one that only other
-/// brokers have.
+/// Returns coordinators without shards, and the topic `__consumer_offsets` with the partition of `fixture` and one that
+/// only other brokers have.
 fn coordinators(fixture: &ShardFixture) -> (GroupCoordinators, HostedTopic) {
     let dependencies = CoordinatorDependencies {
         published: Arc::clone(&fixture.context.published),
@@ -405,8 +407,8 @@ fn a_node_coordinates_the_groups_whose_partition_it_leads() {
     assert_eq!(committed(&coordinators.shard_of_group(GROUPS[0]).unwrap()), Ok(-1));
 }
 
-/// Tests that a shard is loaded again if another broker may have led its partition since: each election raises the leader epoch
-/// by one, and metadata that arrives late may contain several.
+/// Tests that a shard is loaded again if another broker may have led its partition since: each election raises the
+/// leader epoch by one, and metadata that arrives late may contain several.
 #[test]
 fn a_shard_is_loaded_again_unless_the_leader_has_stayed() {
     let fixture = ShardFixture::new();

@@ -26,8 +26,8 @@ pub enum StepAppendError {
 }
 
 impl StepAppendError {
-    /// Returns the error code for the client whose request wrote the records. Apache Kafka's coordinators translate errors of
-    /// their log in the same way.
+    /// Returns the error code for the client whose request wrote the records. Apache Kafka's coordinators translate
+    /// errors of their log in the same way.
     pub fn code(&self) -> ErrorCode {
         match self {
             StepAppendError::Invalid(_) => ErrorCode::UNKNOWN_SERVER_ERROR,
@@ -40,7 +40,9 @@ impl StepAppendError {
     }
 }
 
-/// Appends `records`, of which there must be at least one, to the partition of a shard. Returns the state that the partition must reach before the records are committed. With a `transaction`, they take effect when that transaction is committed.
+/// Appends `records`, of which there must be at least one, to the partition of a shard. Returns the state that the
+/// partition must reach before the records are committed. With a `transaction`, they take effect when that transaction
+/// is committed.
 pub fn append(
     partition: &Arc<Partition>,
     records: &[impl StoredRecord],

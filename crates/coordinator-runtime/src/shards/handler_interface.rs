@@ -1,4 +1,5 @@
-//! The interface of a shard for request handlers: steps, reads, and the wait for responses that depend on a later step, on the disk or on other replicas.
+//! The interface of a shard for request handlers: steps, reads, and the wait for responses that depend on a later step,
+//! on the disk or on other replicas.
 
 use std::future::poll_fn;
 use std::sync::Arc;
@@ -13,7 +14,8 @@ use super::response_slot::{CommitPoint, ResponseSlot};
 use super::shard::HostedShard;
 
 impl<S: CoordinatorStateMachine> HostedShard<S> {
-    /// Takes a step: runs `work` on the state of the shard, and appends the records that `work` writes. `fresh_id` is a random id that `work` may give to a new member of a group.
+    /// Takes a step: runs `work` on the state of the shard, and appends the records that `work` writes. `fresh_id` is a
+    /// random id that `work` may give to a new member of a group.
     ///
     /// # Errors
     /// The error code for the client, when the shard is not in service or the log refused the records.
@@ -48,7 +50,8 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
 }
 
 impl HostedShard {
-    /// Takes a step for a request whose response comes from this step or from a later one, as that to JoinGroup does. `work` gets the ticket that identifies the request. For `fresh_id` and the errors see [`HostedShard::run`].
+    /// Takes a step for a request whose response comes from this step or from a later one, as that to JoinGroup does.
+    /// `work` gets the ticket that identifies the request. For `fresh_id` and the errors see [`HostedShard::run`].
     pub fn run_deferred(
         self: &Arc<Self>,
         fresh_id: Uuid,
@@ -89,8 +92,8 @@ impl<T> StepOutcome<T> {
     }
 }
 
-/// The response to a group request, which is there already or follows after a later change of the group. Dropping this value, as
-/// a closed connection does, withdraws the request.
+/// The response to a group request, which is there already or follows after a later change of the group. Dropping this
+/// value, as a closed connection does, withdraws the request.
 pub struct PendingResponse {
     shard: Arc<HostedShard>,
     ticket: RequestTicket,

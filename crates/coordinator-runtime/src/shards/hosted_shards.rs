@@ -23,9 +23,9 @@ pub struct HostedShards<S: CoordinatorStateMachine = Shard> {
 /// The shards of a topic, one for each partition. They are replaced when the topic is created again, with another id.
 struct TopicShards<S: CoordinatorStateMachine> {
     topic: Uuid,
-    /// The shards by partition; `None` where this node is not the leader or the log is not open. The length is the number of partitions
-    /// when the topic was first seen. Partitions that are added later are used after the next start, as in Apache Kafka: until then
-    /// each group or transactional id keeps its partition.
+    /// The shards by partition; `None` where this node is not the leader or the log is not open. The length is the
+    /// number of partitions when the topic was first seen. Partitions that are added later are used after the next
+    /// start, as in Apache Kafka: until then each group or transactional id keeps its partition.
     shards: Vec<Option<ShardWithTenure<S>>>,
 }
 
@@ -36,8 +36,8 @@ struct ShardWithTenure<S: CoordinatorStateMachine> {
 }
 
 impl<S: CoordinatorStateMachine> ShardWithTenure<S> {
-    /// Returns this shard if it can go on with the state in memory; `None` if it must be loaded again, because the log was replaced, or
-    /// another broker may have changed it meanwhile.
+    /// Returns this shard if it can go on with the state in memory; `None` if it must be loaded again, because the log
+    /// was replaced, or another broker may have changed it meanwhile.
     fn continued(&self, partition: &Arc<Partition>) -> Option<ShardWithTenure<S>> {
         let is_same = partition.tenure() == self.tenure && Arc::ptr_eq(self.shard.partition(), partition);
         is_same.then(|| ShardWithTenure { shard: Arc::clone(&self.shard), tenure: self.tenure })
@@ -84,7 +84,8 @@ impl<S: CoordinatorStateMachine> HostedShards<S> {
         self.hosted.load().as_ref()?.get(partition).cloned()
     }
 
-    /// Returns the partition that stores a group or transactional id, whichever broker leads it; `None` while the topic doesn't exist.
+    /// Returns the partition that stores a group or transactional id, whichever broker leads it; `None` while the topic
+    /// doesn't exist.
     pub fn partition_of(&self, key: &str) -> Option<PartitionIndex> {
         self.hosted.load().as_ref().map(|hosted| hosted.partition_of(key))
     }
@@ -94,8 +95,8 @@ impl<S: CoordinatorStateMachine> HostedShards<S> {
         self.hosted.load().as_ref().map_or_else(Vec::new, |hosted| hosted.all().cloned().collect())
     }
 
-    /// Unloads the shards whose partition this node no longer leads, and loads those that it has begun to lead. `topic` is the present
-    /// topic; `None` if it doesn't exist.
+    /// Unloads the shards whose partition this node no longer leads, and loads those that it has begun to lead. `topic`
+    /// is the present topic; `None` if it doesn't exist.
     pub fn host(&self, topic: Option<&HostedTopic>) {
         // Held to the end, so that no shard is opened after `unload` has taken them all.
         let is_stopped = self.is_stopped.lock().unwrap_or_else(PoisonError::into_inner);
@@ -106,7 +107,8 @@ impl<S: CoordinatorStateMachine> HostedShards<S> {
         let topic = topic.filter(|topic| !topic.partitions.is_empty());
         let before = self.hosted.load_full();
         let same = before.as_ref().filter(|hosted| topic.is_some_and(|topic| topic.id == hosted.topic));
-        // The number of partitions stays as first seen: with another one, a key would hash to a shard that lacks its records.
+        // The number of partitions stays as first seen: with another one, a key would hash to a shard that lacks its
+        // records.
         let count = same.map_or(topic.map_or(0, |topic| topic.partitions.len()), |hosted| hosted.shards.len());
         let led =
             (0..).map(PartitionIndex).take(count).map(|index| topic.and_then(|topic| topic.partition(index).ok()));

@@ -8,7 +8,8 @@ use storage::{ReadError, ReadOptions};
 
 /// The number of bytes to read at once. A larger batch is read whole.
 const READ_BYTES: u32 = 1 << 20;
-/// The limits for decompressing batches that the broker itself wrote. They allow any compression ratio: a batch of zeros must not make a shard unreadable.
+/// The limits for decompressing batches that the broker itself wrote. They allow any compression ratio: a batch of
+/// zeros must not make a shard unreadable.
 const OWN_BATCHES: DecompressionLimits =
     DecompressionLimits { max_decompressed_bytes: 1 << 30, max_ratio: usize::MAX, ratio_free_bytes: 1 << 30 };
 
@@ -68,7 +69,8 @@ pub enum ReplayedEntry<'r> {
     },
 }
 
-/// Reads the log of `partition`, and calls `take` with each record that has a key and each transaction marker, in order, until `is_wanted` returns false. Blocks.
+/// Reads the log of `partition`, and calls `take` with each record that has a key and each transaction marker, in
+/// order, until `is_wanted` returns false. Blocks.
 ///
 /// # Errors
 /// Part of the log cannot be read. `take` got the records before it.

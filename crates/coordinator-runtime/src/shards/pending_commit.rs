@@ -20,8 +20,8 @@ pub trait ShardCommitStatus: Send + Sync {
     /// Returns the longest wait until the records of a commit are safe (`offsets.commit.timeout.ms`).
     fn commit_timeout(&self) -> Duration;
 
-    /// Returns `Ok` when the records of the shard's log up to `point` are committed, the error for the client when they are lost, and
-    /// `None` while neither is known.
+    /// Returns `Ok` when the records of the shard's log up to `point` are committed, the error for the client when they
+    /// are lost, and `None` while neither is known.
     fn commitment(&self, point: &CommitPoint) -> Option<Result<(), ErrorCode>>;
 }
 
@@ -40,8 +40,8 @@ impl PendingCommit {
     /// Waits until the records are committed.
     ///
     /// # Errors
-    /// The error code for the client: NOT_COORDINATOR when the records are lost, COORDINATOR_NOT_AVAILABLE when they were not
-    /// committed within `offsets.commit.timeout.ms`.
+    /// The error code for the client: NOT_COORDINATOR when the records are lost, COORDINATOR_NOT_AVAILABLE when they
+    /// were not committed within `offsets.commit.timeout.ms`.
     pub async fn wait(self) -> Result<(), ErrorCode> {
         let deadline = self.deadline();
         self.wait_until(deadline).await
@@ -59,8 +59,8 @@ impl PendingCommit {
     }
 }
 
-/// The future behind [`PendingCommit::wait`]: ready when the records of the shard are committed, or with an error for the client when
-/// they are lost.
+/// The future behind [`PendingCommit::wait`]: ready when the records of the shard are committed, or with an error for
+/// the client when they are lost.
 struct CommitFuture<'c> {
     commit: &'c PendingCommit,
     waiter: AckWaiter,

@@ -11,18 +11,19 @@ use wire::ErrorCode;
 /// The records of a shard that must be committed before a response that depends on them may be sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CommitPoint {
-    /// The number of times that the shard had begun to load its log when it appended the records. If it has loaded its log again
-    /// since, the records count as lost.
+    /// The number of times that the shard had begun to load its log when it appended the records. If it has loaded its
+    /// log again since, the records count as lost.
     pub load: u64,
     /// The state that the shard's partition must reach.
     pub reached_at: AckPoint,
 }
 
-/// The response to a waiting request, with the records that it depends on; `None` when they are committed already. An error
-/// if there will be no response.
+/// The response to a waiting request, with the records that it depends on; `None` when they are committed already. An
+/// error if there will be no response.
 pub type SlotResult<A = Response> = Result<(A, Option<CommitPoint>), ErrorCode>;
 
-/// The slot that hands a response from the step that produces it to the connection that waits for it. The connection may be closed by then.
+/// The slot that hands a response from the step that produces it to the connection that waits for it. The connection
+/// may be closed by then.
 pub struct ResponseSlot<A = Response>(Mutex<SlotState<A>>);
 
 struct SlotState<A> {
@@ -52,7 +53,8 @@ impl<A> ResponseSlot<A> {
         self.lock().result.take()
     }
 
-    /// Polls for the response to the waiting request, and has [`ResponseSlot::fill`] wake the task of `cx` if there is none yet.
+    /// Polls for the response to the waiting request, and has [`ResponseSlot::fill`] wake the task of `cx` if there is
+    /// none yet.
     pub fn poll(&self, cx: &Context<'_>) -> Poll<SlotResult<A>> {
         let mut state = self.lock();
         match state.result.take() {

@@ -1,6 +1,9 @@
-//! One shard: a partition of `__consumer_offsets` with its groups, or one of `__transaction_state` with its transactions.
+//! One shard: a partition of `__consumer_offsets` with its groups, or one of `__transaction_state` with its
+//! transactions.
 //!
-//! The state is ahead of the log only during a step, while the shard is locked. When the records of a step cannot be appended, the state is dropped, every request that waits fails with NOT_COORDINATOR, and the shard is loaded from its log again.
+//! The state is ahead of the log only during a step, while the shard is locked. When the records of a step cannot be
+//! appended, the state is dropped, every request that waits fails with NOT_COORDINATOR, and the shard is loaded from
+//! its log again.
 
 use std::collections::HashMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -26,7 +29,8 @@ use super::pending_commit::ShardCommitStatus;
 use super::response_slot::{CommitPoint, ResponseSlot};
 use super::timers::Timers;
 
-/// The time after which a shard is loaded again when a load or a write has failed, or a step has panicked. Each further failure doubles the time, up to [`RELOAD_DELAY_MAX`]; a successful write resets it.
+/// The time after which a shard is loaded again when a load or a write has failed, or a step has panicked. Each further
+/// failure doubles the time, up to [`RELOAD_DELAY_MAX`]; a successful write resets it.
 const RELOAD_DELAY: Duration = Duration::from_secs(1);
 const RELOAD_DELAY_MAX: Duration = Duration::from_secs(60);
 /// The interval at which a shard checks whether its log takes records again, after a full disk for example.
@@ -38,7 +42,8 @@ pub struct ShardContext<S: CoordinatorStateMachine> {
     pub published: Arc<ArcSwap<View>>,
     /// The clock for the timestamps of records and for timers.
     pub clock: Clock,
-    /// The threads that load shards. Weak, because the last shard may be dropped on one of them, and a pool cannot wait for its own thread.
+    /// The threads that load shards. Weak, because the last shard may be dropped on one of them, and a pool cannot wait
+    /// for its own thread.
     pub pool: Weak<Pool>,
     /// The timers of all shards, such as those for the sessions of group members.
     pub timers: Arc<Timers<HostedShard<S>>>,
@@ -67,7 +72,8 @@ pub(super) type SharedSlot<S> = Arc<ResponseSlot<<S as CoordinatorStateMachine>:
 /// The name and id of a deleted topic.
 pub type DeletedTopic = (Arc<str>, TopicId);
 
-/// A partition of an internal topic that this node leads: the log, the state that it stores, and the requests that wait for a later step.
+/// A partition of an internal topic that this node leads: the log, the state that it stores, and the requests that wait
+/// for a later step.
 pub struct HostedShard<S: CoordinatorStateMachine = Shard> {
     partition: Arc<Partition>,
     context: Arc<ShardContext<S>>,
@@ -87,8 +93,8 @@ struct LockedShard<S: CoordinatorStateMachine> {
     next_ticket: u64,
     /// The time of the shard's earliest timer, on the monotonic clock; `None` when no timer is set.
     timer_at: Option<Duration>,
-    /// The deleted topics whose committed offsets the shard still has to remove, because it was not in service or its log took no
-    /// records when the topics were deleted.
+    /// The deleted topics whose committed offsets the shard still has to remove, because it was not in service or its
+    /// log took no records when the topics were deleted.
     deleted: Vec<DeletedTopic>,
 }
 
@@ -99,7 +105,8 @@ enum ShardState<S: CoordinatorStateMachine> {
     Active(Box<ActiveShard<S>>),
     /// The state was dropped after an error. It is loaded again when the shard's timer expires.
     Failed,
-    /// The shard is out of service for good: its topic was deleted, another broker leads its partition, or the node is stopping.
+    /// The shard is out of service for good: its topic was deleted, another broker leads its partition, or the node is
+    /// stopping.
     Unloaded,
 }
 
@@ -139,8 +146,8 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
     /// Checks whether the shard's log takes records now.
     ///
     /// # Errors
-    /// NOT_COORDINATOR after an I/O error in the log directory; COORDINATOR_NOT_AVAILABLE while the disk is full or too few
-    /// replicas are in sync.
+    /// NOT_COORDINATOR after an I/O error in the log directory; COORDINATOR_NOT_AVAILABLE while the disk is full or too
+    /// few replicas are in sync.
     pub fn check_writable(&self) -> Result<(), ErrorCode> {
         let dir = self.partition.dir();
         if dir.failed() {
@@ -151,7 +158,9 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
         is_writable.then_some(()).ok_or(ErrorCode::COORDINATOR_NOT_AVAILABLE)
     }
 
-    /// Takes a step: runs `work` on the state, and appends the records that `work` writes. Returns the value of `work`, and the records that must be committed before a client may see the value; `None` when they are committed already.
+    /// Takes a step: runs `work` on the state, and appends the records that `work` writes. Returns the value of `work`,
+    /// and the records that must be committed before a client may see the value; `None` when they are committed
+    /// already.
     ///
     /// # Errors
     /// The error code for the client, when the shard is not in service or the log refused the records.
@@ -180,7 +189,9 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
         self.step_locked(&mut inner, Uuid::ZERO, work)
     }
 
-    /// Takes a step for a request that may have to wait for its response, such as JoinGroup. This step or a later one stores the response in the returned slot, and the ticket identifies the request. The errors are those of [`HostedShard::step`].
+    /// Takes a step for a request that may have to wait for its response, such as JoinGroup. This step or a later one
+    /// stores the response in the returned slot, and the ticket identifies the request. The errors are those of
+    /// [`HostedShard::step`].
     pub(super) fn deferred_step(
         &self,
         fresh_id: Uuid,
@@ -216,7 +227,8 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
         work: impl FnOnce(&mut S, &mut StateMachineStep<'_, S>) -> T,
     ) -> Result<(T, Option<CommitPoint>), ErrorCode> {
         let active = inner.active()?;
-        // Loaded under the lock, so that steps never see older metadata than the last change that the shard was notified of.
+        // Loaded under the lock, so that steps never see older metadata than the last change that the shard was
+        // notified of.
         let view = self.context.published.load();
         let mut step = CoordinatorStep::new(self.now(), view.image(), fresh_id);
         let value = work(&mut active.shard, &mut step);
@@ -224,7 +236,8 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
         Ok((value, commit))
     }
 
-    /// Appends the records of a step, then hands its responses to the requests that wait for them. Returns the records that must be committed before a client may learn of the step; `None` when all are.
+    /// Appends the records of a step, then hands its responses to the requests that wait for them. Returns the records
+    /// that must be committed before a client may learn of the step; `None` when all are.
     fn take_effects(
         &self,
         inner: &mut LockedShard<S>,
@@ -267,8 +280,8 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
         }
     }
 
-    /// Writes the end of a producer's transaction, which has records in the shard's log, and lets these count or drops them. Returns the
-    /// state that the partition must reach before the marker is safe.
+    /// Writes the end of a producer's transaction, which has records in the shard's log, and lets these count or drops
+    /// them. Returns the state that the partition must reach before the marker is safe.
     ///
     /// # Errors
     /// The error code for the coordinator of the transaction.
@@ -283,8 +296,8 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
         Ok(point)
     }
 
-    /// Removes the slot for the response to the request with this ticket, because the connection no longer waits for the
-    /// response.
+    /// Removes the slot for the response to the request with this ticket, because the connection no longer waits for
+    /// the response.
     pub(super) fn withdraw(&self, ticket: RequestTicket) {
         if let ShardState::Active(active) = &mut self.lock().state {
             active.waiting.remove(&ticket);
@@ -298,8 +311,8 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
         }
     }
 
-    /// Removes the committed offsets of deleted topics, now or as soon as the shard's log takes records. The published view must
-    /// lack these topics already.
+    /// Removes the committed offsets of deleted topics, now or as soon as the shard's log takes records. The published
+    /// view must lack these topics already.
     pub fn topics_deleted(&self, topics: &[DeletedTopic]) {
         let mut inner = self.lock();
         match inner.state {
@@ -321,14 +334,16 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
         }
     }
 
-    /// Runs `work` on the state of the shard, or does nothing if the shard is not in service. `work` must write no records.
+    /// Runs `work` on the state of the shard, or does nothing if the shard is not in service. `work` must write no
+    /// records.
     pub fn if_active(&self, work: impl FnOnce(&mut S)) {
         if let ShardState::Active(active) = &mut self.lock().state {
             work(&mut active.shard);
         }
     }
 
-    /// Runs `work` on the shard. When `work` panics, only this shard loses its state: its waiting requests fail at once, and the calling thread goes on to other shards.
+    /// Runs `work` on the shard. When `work` panics, only this shard loses its state: its waiting requests fail at
+    /// once, and the calling thread goes on to other shards.
     pub fn contain_panic(self: &Arc<Self>, work: impl FnOnce(&Arc<HostedShard<S>>)) {
         if catch_unwind(AssertUnwindSafe(|| work(self))).is_err() {
             // Locking a poisoned shard drops its state.
@@ -336,7 +351,8 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
         }
     }
 
-    /// Does the work that is due when the shard's timer expires: lets members, offsets and transactions expire, or loads a failed shard again.
+    /// Does the work that is due when the shard's timer expires: lets members, offsets and transactions expire, or
+    /// loads a failed shard again.
     pub fn timer_expired(self: &Arc<Self>) {
         let mut inner = self.lock();
         // Cleared first: `set_timer` sets no timer that is later than this one.
@@ -368,8 +384,9 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
         }
     }
 
-    /// Takes the shard out of service for good, because its topic is deleted, another broker leads its partition, or the node is
-    /// stopping. Every request that waits fails with NOT_COORDINATOR, and its client looks for the new coordinator.
+    /// Takes the shard out of service for good, because its topic is deleted, another broker leads its partition, or
+    /// the node is stopping. Every request that waits fails with NOT_COORDINATOR, and its client looks for the new
+    /// coordinator.
     pub fn unload(&self) {
         let mut inner = self.lock();
         inner.replace_state(ShardState::Unloaded);
@@ -384,7 +401,8 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
         let load = ShardLoad { shard: Arc::clone(self), number: inner.load };
         // The load takes the lock itself, and may run on this thread.
         drop(inner);
-        // An empty log is loaded on this thread, in no time. So the request that had the topic created finds its coordinator.
+        // An empty log is loaded on this thread, in no time. So the request that had the topic created finds its
+        // coordinator.
         let is_empty = self.partition.log_start_offset() >= self.partition.reader().end().offset;
         match self.context.pool.upgrade().filter(|_| !is_empty) {
             Some(pool) => pool.run(Box::new(move || load.run())),
@@ -398,7 +416,8 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
         inner.load == load && matches!(inner.state, ShardState::Loading)
     }
 
-    /// Reads the state from the log, for the load with the number `load`. Stops with an error when that load was cancelled. Blocks.
+    /// Reads the state from the log, for the load with the number `load`. Stops with an error when that load was
+    /// cancelled. Blocks.
     fn replay(&self, load: u64) -> Result<S, ShardLoadError> {
         let mut shard = S::create(self.context.settings.load_full());
         let mut skipped = 0_u64;
@@ -469,7 +488,8 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
         }
     }
 
-    /// Drops the state, because `error` kept its latest changes out of the log. Returns the error code for the client whose request caused the error.
+    /// Drops the state, because `error` kept its latest changes out of the log. Returns the error code for the client
+    /// whose request caused the error.
     fn drop_state(&self, inner: &mut LockedShard<S>, error: &StepAppendError) -> ErrorCode {
         if self.partition.is_served() {
             tracing::error!(
@@ -520,7 +540,8 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
         self.lock().load
     }
 
-    /// Returns the time at which the shard's earliest timer expires, on the monotonic clock; `None` when no timer is set.
+    /// Returns the time at which the shard's earliest timer expires, on the monotonic clock; `None` when no timer is
+    /// set.
     #[cfg(test)]
     pub fn timer_at(&self) -> Option<Duration> {
         self.lock().timer_at
@@ -599,7 +620,8 @@ impl<S: CoordinatorStateMachine> ShardCommitStatus for HostedShard<S> {
     }
 }
 
-/// A load of a shard that is under way. When it ends with a panic, the shard counts as failed and is loaded again later.
+/// A load of a shard that is under way. When it ends with a panic, the shard counts as failed and is loaded again
+/// later.
 struct ShardLoad<S: CoordinatorStateMachine> {
     shard: Arc<HostedShard<S>>,
     number: u64,

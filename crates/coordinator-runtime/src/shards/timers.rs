@@ -1,7 +1,7 @@
 //! The thread that runs the timers of all shards, such as those for the sessions of group members.
 //!
-//! A shard sets a timer only when it must run earlier than the one that it set before. A heartbeat, which moves the end of a
-//! session, therefore sets none: the old timer expires, and the shard finds nothing to do.
+//! A shard sets a timer only when it must run earlier than the one that it set before. A heartbeat, which moves the end
+//! of a session, therefore sets none: the old timer expires, and the shard finds nothing to do.
 
 use std::collections::{BTreeSet, HashMap};
 use std::io;
@@ -12,7 +12,8 @@ use std::time::Duration;
 use host::Clock;
 use metrics::{Metrics, ThreadEndGuard};
 
-/// The timers of many owners of type `T`, such as the shards of `__consumer_offsets`. Each owner is registered under an id.
+/// The timers of many owners of type `T`, such as the shards of `__consumer_offsets`. Each owner is registered under an
+/// id.
 pub struct Timers<T> {
     state: Mutex<TimerQueue<T>>,
     changed: Condvar,
@@ -122,7 +123,8 @@ impl<T: Send + Sync + 'static> TimersThread<T> {
         Ok(TimersThread { timers: Arc::clone(timers), thread })
     }
 
-    /// Ends the thread that waits for timers. If the thread is making a call for an expired timer, this call ends first.
+    /// Ends the thread that waits for timers. If the thread is making a call for an expired timer, this call ends
+    /// first.
     pub fn stop(self) {
         self.timers.stop();
         if self.thread.join().is_err() {

@@ -52,14 +52,15 @@ struct TransactionCompletion {
 }
 
 impl TransactionCompletion {
-    /// Writes markers until all partitions have one. Gives up when this node no longer coordinates the transaction: the next
-    /// coordinator begins again.
+    /// Writes markers until all partitions have one. Gives up when this node no longer coordinates the transaction: the
+    /// next coordinator begins again.
     async fn run(self) {
         if self.wait_for_decision().await.is_err() {
             return;
         }
         let DecidedTransaction { producer, result, has_own_epoch, .. } = self.ending;
-        // Partitions refuse a marker whose coordinator epoch is older than the last one, which fences a former coordinator.
+        // Partitions refuse a marker whose coordinator epoch is older than the last one, which fences a former
+        // coordinator.
         let coordinator_epoch = self.shard.partition().leader_epoch().0;
         let end = TransactionEnd {
             producer_id: producer.id,
@@ -144,7 +145,8 @@ impl TransactionCompletion {
         done
     }
 
-    /// Has another broker write the markers of the partitions that it leads. The task returns those that need none any longer.
+    /// Has another broker write the markers of the partitions that it leads. The task returns those that need none any
+    /// longer.
     fn ask(
         &self,
         leader: BrokerId,
@@ -182,7 +184,8 @@ fn marked_in(response: &WriteTxnMarkersResponse<'_>) -> TransactionPartitions {
     marked
 }
 
-/// Returns whether a partition needs no marker any longer. If its producer has a newer epoch, the transaction has ended there.
+/// Returns whether a partition needs no marker any longer. If its producer has a newer epoch, the transaction has ended
+/// there.
 fn is_done(error: Option<ErrorCode>) -> bool {
     matches!(
         error,

@@ -6,7 +6,8 @@ use std::sync::{Mutex, PoisonError};
 use record::PartitionIndex;
 use tokio::sync::Notify;
 
-/// The partitions of `__transaction_state` that have transactions to end. Each is listed once, however often it is added.
+/// The partitions of `__transaction_state` that have transactions to end. Each is listed once, however often it is
+/// added.
 #[derive(Default)]
 pub struct CompletionQueue {
     partitions: Mutex<BTreeSet<PartitionIndex>>,

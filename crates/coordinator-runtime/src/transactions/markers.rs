@@ -17,8 +17,8 @@ pub struct WrittenMarker {
     point: AckPoint,
 }
 
-/// Writes the marker that ends a producer's transaction to one partition. The markers of `__consumer_offsets` go through the coordinator
-/// of the groups in it, which then counts or drops the transaction's offsets.
+/// Writes the marker that ends a producer's transaction to one partition. The markers of `__consumer_offsets` go
+/// through the coordinator of the groups in it, which then counts or drops the transaction's offsets.
 ///
 /// # Errors
 /// The error code for the coordinator of the transaction.
@@ -51,7 +51,8 @@ impl WrittenMarker {
     }
 }
 
-/// Converts the error code of a group coordinator to that of a partition's leader: coordinators of transactions know no other.
+/// Converts the error code of a group coordinator to that of a partition's leader: coordinators of transactions know no
+/// other.
 fn as_leader(code: ErrorCode) -> ErrorCode {
     match code {
         ErrorCode::COORDINATOR_NOT_AVAILABLE | ErrorCode::COORDINATOR_LOAD_IN_PROGRESS | ErrorCode::NOT_COORDINATOR => {

@@ -10,7 +10,8 @@ use wire::ErrorCode;
 use super::TransactionCoordinators;
 use crate::shards::StepOutcome;
 
-/// The errors that depend on the state of a transactional id, and after which a producer gives up its transaction or all its work.
+/// The errors that depend on the state of a transactional id, and after which a producer gives up its transaction or
+/// all its work.
 const FINAL_ERRORS: [ErrorCode; 4] = [
     ErrorCode::PRODUCER_FENCED,
     ErrorCode::INVALID_PRODUCER_ID_MAPPING,
@@ -21,8 +22,9 @@ const FINAL_ERRORS: [ErrorCode; 4] = [
 type ChangeResult<T> = Result<T, TransactionError>;
 
 impl TransactionCoordinators {
-    /// Changes a transactional id that this node coordinates, and waits until the change is safe. `work` gets an unused producer id if it
-    /// asks for one, which `fresh_id` returns. While the producer's previous transaction ends, the request waits for a moment.
+    /// Changes a transactional id that this node coordinates, and waits until the change is safe. `work` gets an unused
+    /// producer id if it asks for one, which `fresh_id` returns. While the producer's previous transaction ends, the
+    /// request waits for a moment.
     ///
     /// # Errors
     /// The error code for the client.
@@ -44,7 +46,8 @@ impl TransactionCoordinators {
             let ran = shard.run(Uuid::ZERO, |state, step| work(state, step, fresh))?;
             match ran.value {
                 Ok(value) => return StepOutcome { value, commit: ran.commit }.committed().await,
-                // A new id may need a request to the controller, so the step is repeated instead of waiting under the lock.
+                // A new id may need a request to the controller, so the step is repeated instead of waiting under the
+                // lock.
                 Err(TransactionError::NeedsProducerId) => fresh = Some(fresh_id().await?),
                 Err(TransactionError::Refused(ErrorCode::CONCURRENT_TRANSACTIONS)) => {
                     let is_over = timeout_at(deadline, ended).await.is_err();
@@ -61,10 +64,12 @@ impl TransactionCoordinators {
         }
     }
 
-    /// Waits until it is certain that this node still coordinates a transactional id, if one of `errors` would make its producer give up.
+    /// Waits until it is certain that this node still coordinates a transactional id, if one of `errors` would make its
+    /// producer give up.
     ///
-    /// Another node may have taken over without this one knowing it. The leaders of partitions then add to the transaction there, and the
-    /// state here is outdated. So this node writes a record, which the other replicas accept only from the present coordinator.
+    /// Another node may have taken over without this one knowing it. The leaders of partitions then add to the
+    /// transaction there, and the state here is outdated. So this node writes a record, which the other replicas accept
+    /// only from the present coordinator.
     ///
     /// # Errors
     /// The error code that replaces `errors`. The producer then looks for its coordinator again.

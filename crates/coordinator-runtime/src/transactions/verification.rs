@@ -1,6 +1,8 @@
 //! Asks the coordinator of a producer before the first batch of a transaction enters a partition (KIP-890).
 //!
-//! With transaction version 2, producers never announce their partitions: the request adds them to the transaction. With version 1 they have announced them, and the request only verifies that. Without it, a late batch could open a transaction that nobody ends.
+//! With transaction version 2, producers never announce their partitions: the request adds them to the transaction.
+//! With version 1 they have announced them, and the request only verifies that. Without it, a late batch could open a
+//! transaction that nobody ends.
 
 use std::pin::pin;
 use std::sync::Arc;

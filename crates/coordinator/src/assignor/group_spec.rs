@@ -1,11 +1,13 @@
-//! The input of the assignors: the members, topics and current assignment of a group, in which indexes stand for names and ids.
+//! The input of the assignors: the members, topics and current assignment of a group, in which indexes stand for names
+//! and ids.
 
 use std::rc::Rc;
 
 /// The value that stands in place of a member's index for a partition without an owner.
 pub(crate) const NO_OWNER: u32 = u32::MAX;
 
-/// The input of an assignor: the members, topics and current assignment of a group, in which indexes stand for names and ids.
+/// The input of an assignor: the members, topics and current assignment of a group, in which indexes stand for names
+/// and ids.
 #[derive(Clone, Debug)]
 pub(crate) struct GroupSpec<'a> {
     /// The members of the group with their subscriptions, sorted by member id.
@@ -32,7 +34,8 @@ impl GroupSpec<'_> {
             .all(|pair| Rc::ptr_eq(&pair[0].topics, &pair[1].topics) || pair[0].topics == pair[1].topics)
     }
 
-    /// Returns for each topic the number of its first partition. The partitions of all topics are numbered in one sequence.
+    /// Returns for each topic the number of its first partition. The partitions of all topics are numbered in one
+    /// sequence.
     pub(super) fn bases(&self) -> Vec<usize> {
         let next = |base: &mut usize, count: &u32| {
             let first = *base;

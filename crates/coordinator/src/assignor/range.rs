@@ -1,8 +1,8 @@
-//! The range assignor: each subscriber of a topic gets a contiguous range of partitions. If the partitions cannot be divided
-//! evenly, the first subscribers get one more.
+//! The range assignor: each subscriber of a topic gets a contiguous range of partitions. If the partitions cannot be
+//! divided evenly, the first subscribers get one more.
 //!
-//! The order of the members is the same for every topic. Topics with equally many partitions and the same subscribers are
-//! therefore co-partitioned: the owner of partition 3 of one topic owns partition 3 of the others.
+//! The order of the members is the same for every topic. Topics with equally many partitions and the same subscribers
+//! are therefore co-partitioned: the owner of partition 3 of one topic owns partition 3 of the others.
 
 use super::group_spec::{GroupSpec, NO_OWNER};
 
@@ -31,8 +31,8 @@ fn split(topic: &mut [u32], subscribers: &[u32]) {
     }
 }
 
-/// Returns the subscribers of each topic: static members sorted by instance id, then dynamic members sorted by member id. A
-/// static member that rejoins with another member id thus keeps its range.
+/// Returns the subscribers of each topic: static members sorted by instance id, then dynamic members sorted by member
+/// id. A static member that rejoins with another member id thus keeps its range.
 fn in_order(spec: &GroupSpec<'_>) -> Vec<Vec<u32>> {
     let mut places: Vec<u32> = (0..spec.members.len() as u32).collect();
     let instance = |member: &u32| spec.members[*member as usize].instance_id;

@@ -27,8 +27,8 @@ fn spec(partitions: &[u32], members: &[&[u32]]) -> GroupSpec<'static> {
     }
 }
 
-/// Returns a group with random subscriptions and random current owners. With `alike`, all members subscribe to all topics. Every
-/// topic has a subscriber; an owner need not subscribe to the topic.
+/// Returns a group with random subscriptions and random current owners. With `alike`, all members subscribe to all
+/// topics. Every topic has a subscriber; an owner need not subscribe to the topic.
 fn random(random: &mut Random, alike: bool) -> GroupSpec<'static> {
     let topics = 1 + random.below(5) as u32;
     let members = 1 + random.below(6) as u32;
@@ -69,8 +69,8 @@ fn assert_whole(spec: &GroupSpec<'_>, owners: &[u32], seed: u64) {
     }
 }
 
-/// Asserts that the assignment is even: no partition could move to a subscriber that has at least two partitions fewer than the
-/// owner.
+/// Asserts that the assignment is even: no partition could move to a subscriber that has at least two partitions fewer
+/// than the owner.
 fn assert_even(spec: &GroupSpec<'_>, owners: &[u32], seed: u64) {
     let loads = loads(spec, owners);
     for (partition, owner) in owners.iter().enumerate() {
@@ -111,8 +111,8 @@ fn uniform_moves_as_few_partitions_as_possible() {
     }
 }
 
-/// Returns the largest number of partitions that can keep their owner in an assignment in which the members' partition counts
-/// differ by one at most.
+/// Returns the largest number of partitions that can keep their owner in an assignment in which the members' partition
+/// counts differ by one at most.
 fn max_unmoved_partitions(spec: &GroupSpec<'_>) -> usize {
     let members = spec.members.len();
     let (least, more) = (spec.owners.len() / members, spec.owners.len() % members);

@@ -1,18 +1,18 @@
 //! The uniform assignor for members with different subscriptions.
 //!
-//! Members keep their partitions. A partition without an owner goes to the subscriber with the fewest partitions, topics with few
-//! subscribers first. Then partitions move, topic by topic, from the subscriber with the most partitions to the one with the
-//! fewest, until no move makes two subscribers more even. Each move reduces the sum of the squares of the members' partition
-//! counts, so the algorithm terminates.
+//! Members keep their partitions. A partition without an owner goes to the subscriber with the fewest partitions,
+//! topics with few subscribers first. Then partitions move, topic by topic, from the subscriber with the most
+//! partitions to the one with the fewest, until no move makes two subscribers more even. Each move reduces the sum of
+//! the squares of the members' partition counts, so the algorithm terminates.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use super::group_spec::{GroupSpec, NO_OWNER};
 
-/// The limit on the steps that balancing takes, as a multiple of the number of partitions and members. A check of a partition or
-/// a subscriber is one step, and so is a move. Only long chains of overlapping subscriptions come near the limit; their
-/// assignment may stay slightly uneven.
+/// The limit on the steps that balancing takes, as a multiple of the number of partitions and members. A check of a
+/// partition or a subscriber is one step, and so is a move. Only long chains of overlapping subscriptions come near the
+/// limit; their assignment may stay slightly uneven.
 const EFFORT_MAX: usize = 1_000;
 
 /// Returns for each partition the index in `spec.members` of the member that is to own it.
@@ -38,8 +38,8 @@ struct HeterogeneousBalancer {
 }
 
 impl HeterogeneousBalancer {
-    /// Starts the balancing from the current owners of the partitions. A partition whose owner is no longer subscribed to the
-    /// topic loses its owner.
+    /// Starts the balancing from the current owners of the partitions. A partition whose owner is no longer subscribed
+    /// to the topic loses its owner.
     fn of(spec: &GroupSpec<'_>) -> HeterogeneousBalancer {
         let mut balance = HeterogeneousBalancer {
             owners: spec.owners.clone(),
@@ -81,8 +81,8 @@ impl HeterogeneousBalancer {
         }
     }
 
-    /// Moves partitions of a topic between subscribers until no move makes the numbers of their partitions more even, or
-    /// `effort` is 0. Subtracts the number of its steps from `effort`. Returns whether any partition moved.
+    /// Moves partitions of a topic between subscribers until no move makes the numbers of their partitions more even,
+    /// or `effort` is 0. Subtracts the number of its steps from `effort`. Returns whether any partition moved.
     fn even_out(&mut self, topic: usize, effort: &mut usize) -> bool {
         if !self.is_uneven(topic, effort) {
             return false;
@@ -123,7 +123,8 @@ impl HeterogeneousBalancer {
         matches!((least, most), (Some(least), Some(most)) if most > least + 1)
     }
 
-    /// Returns the owners of a topic's partitions, each with the numbers of its partitions in this topic, sorted by owner.
+    /// Returns the owners of a topic's partitions, each with the numbers of its partitions in this topic, sorted by
+    /// owner.
     fn held(&self, topic: usize) -> Vec<(u32, Vec<usize>)> {
         let owned = self.range(topic).filter(|partition| self.owners[*partition] != NO_OWNER);
         let mut pairs: Vec<(u32, usize)> = owned.map(|partition| (self.owners[partition], partition)).collect();

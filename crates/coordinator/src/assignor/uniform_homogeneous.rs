@@ -1,5 +1,5 @@
-//! The uniform assignor for members that all subscribe to the same topics. The numbers of partitions of two members differ by one
-//! at most.
+//! The uniform assignor for members that all subscribe to the same topics. The numbers of partitions of two members
+//! differ by one at most.
 
 use super::group_spec::{GroupSpec, NO_OWNER};
 
@@ -12,8 +12,8 @@ pub(super) fn assign(spec: &GroupSpec<'_>) -> Vec<u32> {
     owners
 }
 
-/// Returns the number of partitions that each member is to own. Members that own more than the minimum are the first to get one
-/// of the remaining partitions.
+/// Returns the number of partitions that each member is to own. Members that own more than the minimum are the first to
+/// get one of the remaining partitions.
 fn quotas(owners: &[u32], members: usize) -> Vec<usize> {
     let (least, mut more) = (owners.len() / members, owners.len() % members);
     let mut held = vec![0_usize; members];
@@ -31,8 +31,8 @@ fn quotas(owners: &[u32], members: usize) -> Vec<usize> {
     quotas
 }
 
-/// Takes partitions away from members that own more than their quota. `free` holds the quotas at first, and afterwards the number
-/// of partitions that each member can still get.
+/// Takes partitions away from members that own more than their quota. `free` holds the quotas at first, and afterwards
+/// the number of partitions that each member can still get.
 fn keep(owners: &mut [u32], free: &mut [usize]) {
     for owner in owners.iter_mut().filter(|owner| **owner != NO_OWNER) {
         match &mut free[*owner as usize] {
@@ -42,7 +42,8 @@ fn keep(owners: &mut [u32], free: &mut [usize]) {
     }
 }
 
-/// Assigns the partitions without an owner to the members in turn, so that each topic's partitions are spread over the members.
+/// Assigns the partitions without an owner to the members in turn, so that each topic's partitions are spread over the
+/// members.
 fn deal(owners: &mut [u32], free: &mut [usize]) {
     let mut turn: Vec<u32> = (0..).zip(free.iter()).filter(|(_, free)| **free > 0).map(|(member, _)| member).collect();
     let mut next = 0;

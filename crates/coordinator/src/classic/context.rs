@@ -23,8 +23,8 @@ pub(super) struct ClassicContext<'a, 's> {
 }
 
 impl Shard {
-    /// Returns the classic group with the given name and everything that a request may change, or `None` if there is no such
-    /// classic group.
+    /// Returns the classic group with the given name and everything that a request may change, or `None` if there is no
+    /// such classic group.
     pub(super) fn classic_context<'a, 's>(
         &'a mut self,
         step: &'a mut CoordinatorStep<'s>,
@@ -44,7 +44,8 @@ impl ClassicContext<'_, '_> {
         (0..self.group.members.len()).for_each(|slot| self.begin_session(slot));
     }
 
-    /// Restarts the session timeout of the member at position `slot` of the group's member list after a request from it.
+    /// Restarts the session timeout of the member at position `slot` of the group's member list after a request from
+    /// it.
     pub(super) fn begin_session(&mut self, slot: usize) {
         let timeout = self.group.members.at(slot).session_timeout();
         self.set_session_timer(slot, timeout);

@@ -18,8 +18,8 @@ const NOT_FOUND_SINCE: i16 = 6;
 pub struct DescribedGroup {
     /// The reason why the group cannot be described; `NONE` for success.
     pub error: ErrorCode,
-    /// A text that describes the error for the client's log, from version 6 of DescribeGroups on (KIP-1043); `None` without an
-    /// error.
+    /// A text that describes the error for the client's log, from version 6 of DescribeGroups on (KIP-1043); `None`
+    /// without an error.
     pub error_message: Option<Box<str>>,
     /// The state of the group as Kafka names it, such as `Stable`; `Dead` for a missing group.
     pub state: &'static str,
@@ -49,8 +49,8 @@ pub struct DescribedMember {
 }
 
 impl Shard {
-    /// Returns the description of the classic group `group` for a DescribeGroups response. A missing group has the state `Dead`,
-    /// and from version 6 on an error.
+    /// Returns the description of the classic group `group` for a DescribeGroups response. A missing group has the
+    /// state `Dead`, and from version 6 on an error.
     pub fn describe_group(&self, version: i16, group: &str) -> DescribedGroup {
         match self.groups.get(group) {
             Some(Group::Classic(group)) => group.describe(),

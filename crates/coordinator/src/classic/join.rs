@@ -59,8 +59,8 @@ impl ClassicContext<'_, '_> {
         }
     }
 
-    /// Returns whether `group.max.size` allows another member with this id. During a rebalance only members that have rejoined
-    /// count; if the limit was reduced, the last members to rejoin are refused.
+    /// Returns whether `group.max.size` allows another member with this id. During a rebalance only members that have
+    /// rejoined count; if the limit was reduced, the last members to rejoin are refused.
     fn has_room_for(&self, member_id: &str) -> bool {
         let member = self.group.members.find(member_id);
         match self.group.state {
@@ -75,8 +75,8 @@ impl ClassicContext<'_, '_> {
         }
     }
 
-    /// Returns whether the group fits in one record with the member that wants to join, for at least one protocol that all
-    /// members support. The size of the future assignments is estimated by that of the current ones.
+    /// Returns whether the group fits in one record with the member that wants to join, for at least one protocol that
+    /// all members support. The size of the future assignments is estimated by that of the current ones.
     fn has_room_for_bytes(&self, attempt: JoinAttempt<'_>) -> bool {
         let (request, members) = (attempt.request, &self.group.members);
         let by_instance = request.group_instance_id.and_then(|instance| members.slot_of_instance(instance));
@@ -122,8 +122,8 @@ impl ClassicContext<'_, '_> {
         }
     }
 
-    /// Sends the client its member id with MEMBER_ID_REQUIRED, and expects another JoinGroup with that id within the session
-    /// timeout (KIP-394).
+    /// Sends the client its member id with MEMBER_ID_REQUIRED, and expects another JoinGroup with that id within the
+    /// session timeout (KIP-394).
     fn require_member_id(&mut self, attempt: JoinAttempt<'_>, id: Arc<str>) {
         let timeout = std::time::Duration::from_millis(u64::try_from(attempt.request.session_timeout_ms).unwrap_or(0));
         self.group.pending.insert(Arc::clone(&id));
@@ -156,8 +156,8 @@ impl ClassicContext<'_, '_> {
             self.update(attempt, slot, protocols);
             return self.rebalance(cause);
         }
-        // Either the response to the previous JoinGroup was lost or the member has not changed anything. It can continue with
-        // SyncGroup.
+        // Either the response to the previous JoinGroup was lost or the member has not changed anything. It can
+        // continue with SyncGroup.
         let response = self.join_response(member, leads);
         self.step.respond(attempt.ticket, Response::Join(response));
     }
@@ -196,14 +196,16 @@ impl ClassicContext<'_, '_> {
             syncing: None,
         });
         if let Some(slot) = self.group.members.slot(&id) {
-            // The client sends no heartbeats while its first JoinGroup is parked, so its session timeout can't apply yet.
+            // The client sends no heartbeats while its first JoinGroup is parked, so its session timeout can't apply
+            // yet.
             self.set_session_timer(slot, NEW_MEMBER_JOIN_TIMEOUT);
         }
         self.note_joined(attempt, &id);
         self.rebalance(RebalanceCause::Joined(id));
     }
 
-    /// Gives a new member id to a static member that rejoins without an id, and fences the client with the old one (KIP-345).
+    /// Gives a new member id to a static member that rejoins without an id, and fences the client with the old one
+    /// (KIP-345).
     fn replace(&mut self, attempt: JoinAttempt<'_>, slot: usize, id: Arc<str>) {
         let before = self.rename(slot, &id);
         let led_by = if self.group.is_led_by(&id) { before } else { self.group.leader.clone().unwrap_or_default() };
@@ -213,7 +215,8 @@ impl ClassicContext<'_, '_> {
         self.note_joined(attempt, &id);
         let cause = RebalanceCause::Changed(id);
         match self.group.state {
-            // A restart of a static member causes no rebalance, unless the group would choose another protocol (KIP-345).
+            // A restart of a static member causes no rebalance, unless the group would choose another protocol
+            // (KIP-345).
             GroupState::Stable
                 if self.group.members.preferred_protocol() == self.group.protocol && self.fits_in_record() =>
             {
@@ -244,9 +247,9 @@ impl ClassicContext<'_, '_> {
         before
     }
 
-    /// Lets a restarted static member continue in the current generation, with its old assignment and without a rebalance. If it
-    /// leads the group, it must not compute new assignments: from version 9 on the response says so (KIP-814); before, the
-    /// response names the member's old id as the leader.
+    /// Lets a restarted static member continue in the current generation, with its old assignment and without a
+    /// rebalance. If it leads the group, it must not compute new assignments: from version 9 on the response says so
+    /// (KIP-814); before, the response names the member's old id as the leader.
     fn keep_assignments(&mut self, attempt: JoinAttempt<'_>, slot: usize, led_by: Arc<str>) {
         // No generation follows, so the new member id must be written now, or the next coordinator would fence it.
         self.write_group();
@@ -282,8 +285,9 @@ impl ClassicContext<'_, '_> {
     }
 }
 
-/// Returns a member id in Kafka's format: a name, a hyphen and a random UUID in Java's notation. A name can be as long as the
-/// longest string of the protocol, so only its first 255 bytes are used; otherwise the id would fit in no response and no record.
+/// Returns a member id in Kafka's format: a name, a hyphen and a random UUID in Java's notation. A name can be as long
+/// as the longest string of the protocol, so only its first 255 bytes are used; otherwise the id would fit in no
+/// response and no record.
 fn member_id(name: &str, random: Uuid) -> Arc<str> {
     let name = &name[..name.floor_char_boundary(NAME_BYTES_MAX)];
     let digits = u128::from_be_bytes(random.0);

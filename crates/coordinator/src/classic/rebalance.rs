@@ -11,12 +11,12 @@ use crate::groups::classic_members::ClassicGroupMember;
 use crate::runtime::timers::GroupTimer;
 use crate::{DepartureReason, GroupEvent, JoinResponse, RebalanceCause, Response};
 
-/// The maximum time that the JoinGroup of a new member is parked. A client that does not yet know its member id cannot send
-/// heartbeats; after this time it has to join again.
+/// The maximum time that the JoinGroup of a new member is parked. A client that does not yet know its member id cannot
+/// send heartbeats; after this time it has to join again.
 pub(super) const NEW_MEMBER_JOIN_TIMEOUT: Duration = Duration::from_secs(5 * 60);
 
-/// The minimum time that a rebalance waits for static members when no other members are left and none has rejoined. Their own
-/// rebalance timeouts may be 0.
+/// The minimum time that a rebalance waits for static members when no other members are left and none has rejoined.
+/// Their own rebalance timeouts may be 0.
 const NOBODY_JOINED_WAIT_MIN: Duration = Duration::from_secs(1);
 
 impl ClassicContext<'_, '_> {
@@ -57,8 +57,8 @@ impl ClassicContext<'_, '_> {
         self.set_join_timer(delay);
     }
 
-    /// Ends the time for members to join, and begins the next generation. A new group instead waits again if more members have
-    /// joined meanwhile, but no longer than their rebalance timeout in all.
+    /// Ends the time for members to join, and begins the next generation. A new group instead waits again if more
+    /// members have joined meanwhile, but no longer than their rebalance timeout in all.
     pub(super) fn join_phase_ended(&mut self) {
         let Some(initial) = self.group.initial.filter(|_| self.group.new_member_joined) else {
             return self.complete_join();
@@ -130,8 +130,8 @@ impl ClassicContext<'_, '_> {
         }
     }
 
-    /// Chooses another leader if the current one has not joined. Returns `false` if the group has members and none of them has
-    /// joined.
+    /// Chooses another leader if the current one has not joined. Returns `false` if the group has members and none of
+    /// them has joined.
     fn choose_leader(&mut self) -> bool {
         let leader = self.group.leader.as_deref().and_then(|leader| self.group.members.find(leader));
         if self.group.members.is_empty() || leader.is_some_and(|leader| leader.joining.is_some()) {
@@ -160,8 +160,8 @@ impl ClassicContext<'_, '_> {
         }
     }
 
-    /// Returns the response to the JoinGroup request of a member in the current generation. With `lists_members` the response
-    /// contains all members, as the leader needs them.
+    /// Returns the response to the JoinGroup request of a member in the current generation. With `lists_members` the
+    /// response contains all members, as the leader needs them.
     pub(super) fn join_response(&self, member: &ClassicGroupMember, lists_members: bool) -> JoinResponse {
         let protocol = self.group.protocol.as_deref().unwrap_or_default();
         let members = self.group.members.iter().filter(|_| lists_members);
@@ -195,7 +195,8 @@ impl ClassicContext<'_, '_> {
         self.timers.cancel(&GroupTimer::SyncPhase(Arc::clone(self.name)));
     }
 
-    /// Removes a member from the group. Its parked requests get UNKNOWN_MEMBER_ID, after which a running client rejoins.
+    /// Removes a member from the group. Its parked requests get UNKNOWN_MEMBER_ID, after which a running client
+    /// rejoins.
     pub(super) fn remove(&mut self, id: &str, cause: DepartureReason) {
         let Some(slot) = self.group.members.slot(id) else { return };
         let member = self.group.members.remove(slot);
@@ -212,8 +213,8 @@ impl ClassicContext<'_, '_> {
         self.note(GroupEvent::Left { member: member.id, cause });
     }
 
-    /// Begins a rebalance if `group.max.size` was reduced below the size of a group that was just loaded from the log. The
-    /// members can commit their offsets before some of them are refused.
+    /// Begins a rebalance if `group.max.size` was reduced below the size of a group that was just loaded from the log.
+    /// The members can commit their offsets before some of them are refused.
     pub(super) fn rebalance_if_too_large(&mut self) {
         let last = self.group.members.iter().last().map(|member| Arc::clone(&member.id));
         if let Some(last) = last.filter(|_| self.group.members.len() > self.settings.members_max) {

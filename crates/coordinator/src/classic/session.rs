@@ -57,8 +57,8 @@ impl ClassicContext<'_, '_> {
         Ok(())
     }
 
-    /// Removes the given members from the group after a LeaveGroup request, and returns one result for each. The remaining
-    /// members have to rejoin.
+    /// Removes the given members from the group after a LeaveGroup request, and returns one result for each. The
+    /// remaining members have to rejoin.
     pub(super) fn leave<'r>(&mut self, leaving_members: impl Iterator<Item = LeavingMember<'r>>) -> Vec<LeftMember> {
         let mut first = None;
         let results = leaving_members
@@ -101,8 +101,8 @@ impl ClassicContext<'_, '_> {
     /// Removes a member that sent no heartbeat within its session timeout. A member that waits for a response stays.
     pub(super) fn session_ended(&mut self, id: &Arc<str>) {
         let Some(member) = self.group.members.find(id) else { return };
-        // A member with a parked request is not silent. A new member with a parked request may have gone and joined again with
-        // another id.
+        // A member with a parked request is not silent. A new member with a parked request may have gone and joined
+        // again with another id.
         if !member.is_new && (member.joining.is_some() || member.syncing.is_some()) {
             return;
         }
@@ -118,8 +118,8 @@ impl ClassicContext<'_, '_> {
         }
     }
 
-    /// Removes a member id whose client did not join with it within the session timeout. Begins the next generation if only this
-    /// client was missing.
+    /// Removes a member id whose client did not join with it within the session timeout. Begins the next generation if
+    /// only this client was missing.
     pub(super) fn pending_member_expired(&mut self, id: &str) {
         if self.forget_pending(id) {
             self.complete_join_if_all_joined();

@@ -12,8 +12,8 @@ use crate::runtime::timers::GroupTimer;
 use crate::{DepartureReason, GroupEvent, RebalanceCause, RequestTicket, Response, SyncResponse};
 
 impl ClassicContext<'_, '_> {
-    /// Responds to a SyncGroup request of a member with its assignment. The leader's request contains the assignments, which
-    /// complete the generation; the requests of the other members are parked until then.
+    /// Responds to a SyncGroup request of a member with its assignment. The leader's request contains the assignments,
+    /// which complete the generation; the requests of the other members are parked until then.
     pub(super) fn sync(&mut self, ticket: RequestTicket, request: &SyncGroupRequest<'_>) {
         let slot = match self.validate_sync(request) {
             Ok(slot) => slot,
@@ -85,8 +85,8 @@ impl ClassicContext<'_, '_> {
         }
     }
 
-    /// Rejects the leader's assignment because the group would not fit in one record. Members with a parked SyncGroup receive an
-    /// error, and all members have to rejoin.
+    /// Rejects the leader's assignment because the group would not fit in one record. Members with a parked SyncGroup
+    /// receive an error, and all members have to rejoin.
     fn reject_assignment(&mut self) {
         for slot in 0..self.group.members.len() {
             if let Some(ticket) = self.group.members.set_syncing(slot, None) {
@@ -107,8 +107,8 @@ impl ClassicContext<'_, '_> {
         self.step.respond(ticket, Response::Sync(response));
     }
 
-    /// Removes the members, static ones included, that have joined and have not requested their assignment by SyncGroup within
-    /// the rebalance timeout. The remaining members have to rejoin.
+    /// Removes the members, static ones included, that have joined and have not requested their assignment by SyncGroup
+    /// within the rebalance timeout. The remaining members have to rejoin.
     pub(super) fn sync_phase_ended(&mut self) {
         if !matches!(self.group.state, GroupState::CompletingRebalance | GroupState::Stable) {
             return;

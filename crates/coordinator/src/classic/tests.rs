@@ -1,5 +1,5 @@
-//! Tests of classic groups: the fixture sends requests at given times, and compares the responses and records with the expected
-//! short texts.
+//! Tests of classic groups: the fixture sends requests at given times, and compares the responses and records with the
+//! expected short texts.
 
 mod bad_input;
 mod conversion;

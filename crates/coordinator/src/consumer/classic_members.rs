@@ -1,8 +1,8 @@
 //! Members with the classic protocol in a consumer group (KIP-848).
 //!
-//! The coordinator takes the part of the leader for them. A heartbeat tells such a member to rejoin, its JoinGroup contains its
-//! subscription and owned partitions, and the response to SyncGroup contains its assignment. The member's generation is its
-//! member epoch.
+//! The coordinator takes the part of the leader for them. A heartbeat tells such a member to rejoin, its JoinGroup
+//! contains its subscription and owned partitions, and the response to SyncGroup contains its assignment. The member's
+//! generation is its member epoch.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -56,12 +56,12 @@ impl Shard {
         step.respond(ticket, Response::Join(response));
     }
 
-    /// Converts the group to a classic one after `joining`, which uses the classic protocol, has replaced the last member that
-    /// used the consumer protocol. All members have to rejoin unless each has its target assignment.
+    /// Converts the group to a classic one after `joining`, which uses the classic protocol, has replaced the last
+    /// member that used the consumer protocol. All members have to rejoin unless each has its target assignment.
     fn make_classic_group_of_joining(&mut self, step: &mut CoordinatorStep<'_>, name: &Arc<str>, joining: &Arc<str>) {
         let Some(context) = self.consumer_context(step, name) else { return };
-        // The targets become the assignments of the classic group. Before all members have reached their targets, two members
-        // could get the same partition; then all have to rejoin.
+        // The targets become the assignments of the classic group. Before all members have reached their targets, two
+        // members could get the same partition; then all have to rejoin.
         let group = &*context.group;
         let is_settled = group.assignment_epoch >= group.epoch
             && group.members.values().all(|member| member.is_reconciled_to(group.assignment_epoch));
@@ -69,7 +69,8 @@ impl Shard {
         self.make_classic_group(step, name, cause);
     }
 
-    /// Responds to a SyncGroup request with the assignment of a member that uses the classic protocol in a consumer group.
+    /// Responds to a SyncGroup request with the assignment of a member that uses the classic protocol in a consumer
+    /// group.
     pub(crate) fn sync_consumer_group(
         &mut self,
         step: &mut CoordinatorStep<'_>,
@@ -109,8 +110,8 @@ impl Shard {
                 let found = context.member_to_leave(id, instance).map(Arc::clone);
                 let mut is_first = |id: &Arc<str>| seen.insert(Arc::clone(id));
                 let left = found.and_then(|id| if is_first(&id) { Ok(id) } else { Err(ErrorCode::UNKNOWN_MEMBER_ID) });
-                // The response repeats the ids of the request, empty ones included: the Java admin client finds the results by
-                // them.
+                // The response repeats the ids of the request, empty ones included: the Java admin client finds the
+                // results by them.
                 members.push(LeftMember {
                     member_id: id.into(),
                     instance_id: instance.map(Arc::from),
@@ -126,8 +127,8 @@ impl Shard {
     }
 }
 
-/// Returns the reason why a member that LeaveGroup names is gone, for the history. Only operators name a member by its instance
-/// id alone, with an empty `id`.
+/// Returns the reason why a member that LeaveGroup names is gone, for the history. Only operators name a member by its
+/// instance id alone, with an empty `id`.
 fn departure(id: &str, reason: Text<'_>) -> DepartureReason {
     if id.is_empty() { DepartureReason::Removed(reason.into()) } else { DepartureReason::Left(reason.into()) }
 }
@@ -198,8 +199,9 @@ impl ConsumerContext<'_, '_> {
         self.check_bytes(&requested, &metadata).map_err(|error| error.code())?;
         let updated = self.store_member(requested, metadata, client, &request.reason.unwrap_or_default().to_str());
         self.refresh(client, &updated);
-        // If all members now use the classic protocol, the group becomes a classic one in the epoch of its target assignment. The
-        // member needs this epoch as its generation: the coordinator would refuse its SyncGroup in any other.
+        // If all members now use the classic protocol, the group becomes a classic one in the epoch of its target
+        // assignment. The member needs this epoch as its generation: the coordinator would refuse its SyncGroup in any
+        // other.
         if self.group.classic_members == self.group.members.len() {
             self.assign_at_once();
         }
@@ -247,8 +249,8 @@ impl ConsumerContext<'_, '_> {
             client_id: client.id.into(),
             client_host: client.host.into(),
             subscribed_topic_names: self.names_of(topics),
-            // The classic protocol has no regular expressions. With an earlier one the member would get topics that it does not
-            // subscribe to, and would rejoin forever to revoke them.
+            // The classic protocol has no regular expressions. With an earlier one the member would get topics that it
+            // does not subscribe to, and would rejoin forever to revoke them.
             subscribed_topic_regex: None,
             rebalance_timeout_ms,
             server_assignor: before.server_assignor.clone(),
@@ -259,8 +261,8 @@ impl ConsumerContext<'_, '_> {
         }
     }
 
-    /// Restarts the session timeout of a member that has joined with the classic protocol, and starts the time in which it must
-    /// send SyncGroup.
+    /// Restarts the session timeout of a member that has joined with the classic protocol, and starts the time in which
+    /// it must send SyncGroup.
     fn restart_classic_timers(&mut self, updated: &UpdatedMember) {
         let (group, id, now) = (&self.group.id, &updated.id, self.step.now.monotonic);
         let member = &self.group.members[id];
@@ -286,8 +288,8 @@ impl ConsumerContext<'_, '_> {
             return Err(ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
         }
         let id = Arc::clone(id);
-        // A member with partitions to revoke has already rejoined; a heartbeat tells it to rejoin once it has revoked them. An
-        // epoch without a target assignment changes nothing for the member.
+        // A member with partitions to revoke has already rejoined; a heartbeat tells it to rejoin once it has revoked
+        // them. An epoch without a target assignment changes nothing for the member.
         if self.group.assignment_epoch > member.epoch && member.state != MemberState::UnrevokedPartitions {
             self.start_rejoin_timer(&id);
             return Err(ErrorCode::REBALANCE_IN_PROGRESS);
@@ -318,7 +320,8 @@ impl ConsumerContext<'_, '_> {
         Ok(())
     }
 
-    /// Starts the time in which a member with the classic protocol must send its next JoinGroup, unless it runs already.
+    /// Starts the time in which a member with the classic protocol must send its next JoinGroup, unless it runs
+    /// already.
     fn start_rejoin_timer(&mut self, id: &Arc<str>) {
         let timer = GroupTimer::ClassicRejoin(Arc::clone(&self.group.id), Arc::clone(id));
         // Further heartbeats must not postpone the deadline.
@@ -328,7 +331,8 @@ impl ConsumerContext<'_, '_> {
         }
     }
 
-    /// Returns the full id of the member to remove, which a LeaveGroup request names by member id (`id`) or by instance id alone.
+    /// Returns the full id of the member to remove, which a LeaveGroup request names by member id (`id`) or by instance
+    /// id alone.
     fn member_to_leave(&self, id: &str, instance: Option<&str>) -> Result<&Arc<str>, ErrorCode> {
         let found = match instance {
             Some(instance) if id.is_empty() => {
@@ -352,8 +356,8 @@ impl ConsumerGroup {
     /// Returns the member of a consumer group that sent a request by the classic protocol.
     ///
     /// # Errors
-    /// `UNKNOWN_MEMBER_ID` for a member with the consumer protocol too; `ILLEGAL_GENERATION` if `generation` is not the member's
-    /// epoch.
+    /// `UNKNOWN_MEMBER_ID` for a member with the consumer protocol too; `ILLEGAL_GENERATION` if `generation` is not the
+    /// member's epoch.
     fn classic_member(
         &self,
         id: &str,

@@ -16,8 +16,8 @@ pub(super) struct ConsumerContext<'w, 's> {
 }
 
 impl Shard {
-    /// Returns the consumer group with the given name and everything that a request may change, or `None` if there is no such
-    /// consumer group.
+    /// Returns the consumer group with the given name and everything that a request may change, or `None` if there is
+    /// no such consumer group.
     pub(super) fn consumer_context<'w, 's>(
         &'w mut self,
         step: &'w mut CoordinatorStep<'s>,

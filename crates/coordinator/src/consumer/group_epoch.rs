@@ -1,4 +1,5 @@
-//! Raises the group epoch of a consumer group after each change of its members, their subscriptions or the subscribed topics.
+//! Raises the group epoch of a consumer group after each change of its members, their subscriptions or the subscribed
+//! topics.
 
 use std::collections::BTreeSet;
 use std::collections::hash_map::DefaultHasher;
@@ -20,8 +21,8 @@ impl ConsumerGroup {
         self.topic_subscribers.keys().chain(used.flat_map(|(_, resolved)| &resolved.topics)).collect()
     }
 
-    /// Returns a hash of the ids, partitions and racks of the subscribed topics, by which the group notices their changes
-    /// (KIP-1101); 0 without topics.
+    /// Returns a hash of the ids, partitions and racks of the subscribed topics, by which the group notices their
+    /// changes (KIP-1101); 0 without topics.
     fn hash_of_topics(&mut self, image: &Image) -> i64 {
         match self.volatile.hash {
             Some((at, hash)) if at == image.end() => hash,
@@ -35,8 +36,9 @@ impl ConsumerGroup {
     }
 }
 
-/// Returns the hash of one topic, by which a group notices changes of the topic. `DefaultHasher::new` has no random key, so all
-/// processes of one Ottla version compute the same hash. A version with another hash function causes one rebalance.
+/// Returns the hash of one topic, by which a group notices changes of the topic. `DefaultHasher::new` has no random
+/// key, so all processes of one Ottla version compute the same hash. A version with another hash function causes one
+/// rebalance.
 fn hash_of(image: &Image, topic: &Topic) -> i64 {
     let mut hasher = DefaultHasher::new();
     topic.id.0.hash(&mut hasher);
@@ -51,7 +53,8 @@ fn hash_of(image: &Image, topic: &Topic) -> i64 {
 }
 
 impl ConsumerContext<'_, '_> {
-    /// Raises the group epoch, which leads to a rebalance, if there is a `cause` or if the subscribed topics have changed.
+    /// Raises the group epoch, which leads to a rebalance, if there is a `cause` or if the subscribed topics have
+    /// changed.
     pub(super) fn update_epoch(&mut self, cause: Option<RebalanceCause>) {
         let hash = self.group.hash_of_topics(self.step.image);
         self.group.volatile.metadata_stale = false;

@@ -1,5 +1,5 @@
-//! Adds, updates and removes members of consumer groups after ConsumerGroupHeartbeat requests, and moves each member towards its
-//! target assignment.
+//! Adds, updates and removes members of consumer groups after ConsumerGroupHeartbeat requests, and moves each member
+//! towards its target assignment.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -71,8 +71,8 @@ impl Shard {
         })
     }
 
-    /// Creates the consumer group for its first member, or converts a classic group. Checks the member's metadata first, so that
-    /// a refused request leaves no group behind.
+    /// Creates the consumer group for its first member, or converts a classic group. Checks the member's metadata
+    /// first, so that a refused request leaves no group behind.
     fn create_group_for_joining(
         &mut self,
         step: &mut CoordinatorStep<'_>,
@@ -125,8 +125,8 @@ impl ConsumerContext<'_, '_> {
         Ok(self.response(&updated.id, request.member_epoch == JOIN_GROUP_MEMBER_EPOCH || says_all || moved))
     }
 
-    /// Responds to the most frequent heartbeat, which changes neither the member nor the group. Returns `None` for any other
-    /// heartbeat, which the caller then handles in full.
+    /// Responds to the most frequent heartbeat, which changes neither the member nor the group. Returns `None` for any
+    /// other heartbeat, which the caller then handles in full.
     fn heartbeat_without_news(
         &mut self,
         client: ClientIdentity<'_>,
@@ -159,8 +159,8 @@ impl ConsumerContext<'_, '_> {
         self.response_with(Arc::clone(id), epoch, assignment)
     }
 
-    /// Restarts the session timeout of the member `id`, and returns the response to its heartbeat, with the given epoch and
-    /// assignment.
+    /// Restarts the session timeout of the member `id`, and returns the response to its heartbeat, with the given epoch
+    /// and assignment.
     fn response_with(
         &mut self,
         id: Arc<str>,
@@ -180,7 +180,8 @@ impl ConsumerContext<'_, '_> {
         }
     }
 
-    /// Returns the session timeout and the heartbeat interval of the group, from its own configs or the broker's settings.
+    /// Returns the session timeout and the heartbeat interval of the group, from its own configs or the broker's
+    /// settings.
     pub(super) fn session_and_heartbeat_interval(&self) -> (Duration, Duration) {
         let defaults = &self.settings.consumer;
         match self.step.image.group_configs().of(&self.group.id) {
@@ -220,8 +221,8 @@ impl ConsumerContext<'_, '_> {
         Ok(())
     }
 
-    /// Returns the member that a client with the given id and instance id joins as: an existing one, a new one, or one that
-    /// replaces a static member. `classic` is `true` if the client uses the classic protocol.
+    /// Returns the member that a client with the given id and instance id joins as: an existing one, a new one, or one
+    /// that replaces a static member. `classic` is `true` if the client uses the classic protocol.
     ///
     /// # Errors
     /// Another member, which has not left, has the instance id.
@@ -238,7 +239,8 @@ impl ConsumerContext<'_, '_> {
                 None => RequestedMember::New(fresh()),
             }),
             Some((_, Some((owner, _)))) if **owner == *id => Ok(RequestedMember::Existing(Arc::clone(owner))),
-            // With the consumer protocol the owner must have left first (KIP-848). With the classic one it is fenced (KIP-345).
+            // With the consumer protocol the owner must have left first (KIP-848). With the classic one it is fenced
+            // (KIP-345).
             Some((_, Some((owner, member))))
                 if classic || member.classic().is_some() || member.epoch == LEAVE_GROUP_STATIC_MEMBER_EPOCH =>
             {
@@ -335,8 +337,8 @@ impl ConsumerContext<'_, '_> {
         names.into_iter().map(shared).collect()
     }
 
-    /// Adds a member to the group or updates its metadata, and writes the records for this. `reason` is the member's reason for
-    /// joining.
+    /// Adds a member to the group or updates its metadata, and writes the records for this. `reason` is the member's
+    /// reason for joining.
     pub(super) fn store_member(
         &mut self,
         requested: RequestedMember,
@@ -392,12 +394,13 @@ impl ConsumerContext<'_, '_> {
         self.note(event);
     }
 
-    /// Gives the id `new` to the static member `old`, which has rejoined. The new id gets the metadata, assignment and target of
-    /// the old one.
+    /// Gives the id `new` to the static member `old`, which has rejoined. The new id gets the metadata, assignment and
+    /// target of the old one.
     fn replace(&mut self, old: &Arc<str>, new: &Arc<str>) {
         let mut member = self.group.members[old].clone();
         let target = self.group.targets.get(old).cloned().unwrap_or_default();
-        // The tombstones come first: the old id must release the instance id and the partitions before the new one takes them.
+        // The tombstones come first: the old id must release the instance id and the partitions before the new one
+        // takes them.
         self.remove(old);
         self.cancel_timers(old);
         self.note(GroupEvent::Left { member: Arc::clone(old), cause: DepartureReason::Replaced });
@@ -424,8 +427,8 @@ impl ConsumerContext<'_, '_> {
         records.into_iter().for_each(|record| self.apply(record));
     }
 
-    /// Raises the group epoch if the member or the subscribed topics have changed, and computes a new target assignment if one is
-    /// due.
+    /// Raises the group epoch if the member or the subscribed topics have changed, and computes a new target assignment
+    /// if one is due.
     pub(super) fn refresh(&mut self, client: ClientIdentity<'_>, updated: &UpdatedMember) {
         // Before the epoch, whose hash covers the topics that the expressions match.
         let regex_moved = self.refresh_regex(client, &updated.id);
@@ -440,8 +443,8 @@ impl ConsumerContext<'_, '_> {
         self.assign_if_due();
     }
 
-    /// Takes the next step that moves the member towards its target assignment. `reported` returns the partitions that the member
-    /// reports as owned. Returns whether the member's assignment changed.
+    /// Takes the next step that moves the member towards its target assignment. `reported` returns the partitions that
+    /// the member reports as owned. Returns whether the member's assignment changed.
     pub(super) fn reconcile(
         &mut self,
         updated: &UpdatedMember,
@@ -470,8 +473,8 @@ impl ConsumerContext<'_, '_> {
         Ok(moved)
     }
 
-    /// Starts the time in which a member must revoke partitions, or stops it if there are none to revoke. Members with the
-    /// classic protocol have other timers. Also notes that the member has reached its target assignment, if so.
+    /// Starts the time in which a member must revoke partitions, or stops it if there are none to revoke. Members with
+    /// the classic protocol have other timers. Also notes that the member has reached its target assignment, if so.
     fn update_revocation_timer(&mut self, id: &Arc<str>) {
         let member = &self.group.members[id];
         let timer = GroupTimer::Revocation(Arc::clone(&self.group.id), Arc::clone(id));
@@ -485,8 +488,8 @@ impl ConsumerContext<'_, '_> {
         }
     }
 
-    /// Adds an event to the group's history when the last member has reached its target assignment. One event for each member
-    /// would fill the history of a large group.
+    /// Adds an event to the group's history when the last member has reached its target assignment. One event for each
+    /// member would fill the history of a large group.
     fn note_reconciled(&mut self) {
         let (epoch, now) = (self.group.assignment_epoch, self.step.now.monotonic);
         let are_there = |group: &ConsumerGroup| group.members.values().filter(|m| m.is_reconciled_to(epoch)).count();

@@ -1,4 +1,5 @@
-//! Removes members from consumer groups after they have left for good, and keeps the partitions of static members that restart.
+//! Removes members from consumer groups after they have left for good, and keeps the partitions of static members that
+//! restart.
 
 use std::sync::Arc;
 
@@ -48,8 +49,8 @@ impl Shard {
         })
     }
 
-    /// Removes the members in `gone` from a consumer group. The group becomes a classic one if all remaining members use the
-    /// classic protocol.
+    /// Removes the members in `gone` from a consumer group. The group becomes a classic one if all remaining members
+    /// use the classic protocol.
     pub(super) fn remove_members(
         &mut self,
         step: &mut CoordinatorStep<'_>,
@@ -70,7 +71,8 @@ impl ConsumerContext<'_, '_> {
         let mut value = self.group.members[id].current_assignment();
         value.member_epoch = LEAVE_GROUP_STATIC_MEMBER_EPOCH;
         value.pending_revocation = Partitions::new();
-        // Like Kafka, sets the epochs of the partitions to 0, so that the returning member can commit offsets in any epoch.
+        // Like Kafka, sets the epochs of the partitions to 0, so that the returning member can commit offsets in any
+        // epoch.
         value.set_partition_epochs(|_, _| 0);
         let (group, member) = (Arc::clone(&self.group.id), Arc::clone(id));
         self.apply(Record::ConsumerGroupCurrentMemberAssignment { group, member, value: Some(value) });

@@ -1,7 +1,7 @@
 //! Conversion of groups with members between the classic and the consumer protocol (KIP-848).
 //!
-//! A classic group becomes a consumer group when a member with the consumer protocol joins. A consumer group becomes a classic
-//! group when its last member with the consumer protocol leaves. Members keep their partitions in both cases.
+//! A classic group becomes a consumer group when a member with the consumer protocol joins. A consumer group becomes a
+//! classic group when its last member with the consumer protocol leaves. Members keep their partitions in both cases.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, HashSet};
@@ -34,8 +34,8 @@ const MALFORMED: &str = "the embedded consumer protocol is malformed.";
 const CUSTOM: &str = "an unsupported custom assignor is in use. Please refer to the documentation or switch to a default assignor before re-attempting the upgrade.";
 
 impl Shard {
-    /// Ensures that `name` is a consumer group which the member `joining` can join: creates the group, or converts a classic
-    /// group.
+    /// Ensures that `name` is a consumer group which the member `joining` can join: creates the group, or converts a
+    /// classic group.
     ///
     /// # Errors
     /// The classic group cannot become a consumer group, or it is full.
@@ -101,8 +101,8 @@ impl Shard {
         if upgraded.iter().any(is_too_large) { Err(no(LARGE_MEMBER)) } else { Ok(upgraded) }
     }
 
-    /// Returns whether a consumer group becomes a classic group when the members in `gone` leave. This is so if all remaining
-    /// members use the classic protocol, the migration policy allows it, and the group fits in one record.
+    /// Returns whether a consumer group becomes a classic group when the members in `gone` leave. This is so if all
+    /// remaining members use the classic protocol, the migration policy allows it, and the group fits in one record.
     pub(super) fn downgrades_without(
         &mut self,
         step: &mut CoordinatorStep<'_>,
@@ -142,8 +142,8 @@ impl Shard {
         self.make_classic_group(step, name, cause);
     }
 
-    /// Converts a consumer group to a classic group, and begins a rebalance if `rebalance` gives a cause. All its members must
-    /// use the classic protocol.
+    /// Converts a consumer group to a classic group, and begins a rebalance if `rebalance` gives a cause. All its
+    /// members must use the classic protocol.
     pub(super) fn make_classic_group(
         &mut self,
         step: &mut CoordinatorStep<'_>,
@@ -166,8 +166,8 @@ impl Shard {
 }
 
 impl ConsumerContext<'_, '_> {
-    /// Adds the members of a classic group to the new consumer group, with the classic group's generation as the epoch. The next
-    /// change of the group leads to a new target assignment.
+    /// Adds the members of a classic group to the new consumer group, with the classic group's generation as the epoch.
+    /// The next change of the group leads to a new target assignment.
     fn adopt_members(&mut self, generation: i32, members: Vec<(Arc<str>, ConsumerGroupMember)>) {
         self.note(GroupEvent::Converted { to: "consumer" });
         let group = || Arc::clone(&self.group.id);
@@ -206,8 +206,8 @@ impl ConsumerContext<'_, '_> {
         self.downgraded().record(&self.group.id).batch_bytes() <= self.settings.record_bytes_max
     }
 
-    /// Returns the classic group that this consumer group becomes. The group epoch becomes the generation, and the members'
-    /// target assignments become their assignments.
+    /// Returns the classic group that this consumer group becomes. The group epoch becomes the generation, and the
+    /// members' target assignments become their assignments.
     fn downgraded(&self) -> ClassicGroup {
         let members = self.group.members.iter().map(|(id, member)| {
             let protocols = member.classic().map(|classic| classic.supported_protocols.clone()).unwrap_or_default();
@@ -262,9 +262,9 @@ pub(super) fn partitions_by_id<'a>(image: &Image, named: impl Iterator<Item = To
     partitions
 }
 
-/// Adds partitions to the members' assignments: those that the members reported as owned when they joined a rebalance. The
-/// coordinator may have removed their assignments since, while the members still read the partitions. If two members report a
-/// partition, the one with the higher generation keeps it (KIP-792).
+/// Adds partitions to the members' assignments: those that the members reported as owned when they joined a rebalance.
+/// The coordinator may have removed their assignments since, while the members still read the partitions. If two
+/// members report a partition, the one with the higher generation keeps it (KIP-792).
 fn keep_owned(
     image: &Image,
     group: &ClassicGroup,
@@ -290,8 +290,8 @@ fn keep_owned(
     }
 }
 
-/// Returns the name of the protocol whose version of the member's subscription counts: the protocol that the group has agreed on,
-/// or the member's first one if there is none.
+/// Returns the name of the protocol whose version of the member's subscription counts: the protocol that the group has
+/// agreed on, or the member's first one if there is none.
 fn subscription_protocol<'a>(group: &'a ClassicGroup, member: &'a ClassicGroupMember) -> Option<&'a Arc<str>> {
     group.protocol().or(member.protocols.first().map(|(name, _)| name))
 }

@@ -3,15 +3,16 @@
 //! Crate `regex` compiles them. It takes linear time too, but differs from RE2 in two ways:
 //!
 //! - Syntax: [`translate`] converts an expression to the syntax of `regex`.
-//! - Character classes: `\w` has 140,000 characters in `regex`, and a few such classes exceed the size limit. RE2's `\w`, `\d`
-//!   and `\s` are ASCII only, and so are topic names. All classes are therefore reduced to ASCII.
+//! - Character classes: `\w` has 140,000 characters in `regex`, and a few such classes exceed the size limit. RE2's
+//!   `\w`, `\d` and `\s` are ASCII only, and so are topic names. All classes are therefore reduced to ASCII.
 
 use ::regex::{Regex, RegexBuilder};
 use regex_syntax::hir::{Capture, Class, ClassUnicode, ClassUnicodeRange, Hir, HirKind, Look, Repetition};
 
 use crate::groups::consumer_group_error::ConsumerGroupError;
 
-/// The maximum size in bytes of a compiled regular expression. Expressions with RE2/J's maximum of 1,000 repetitions fit.
+/// The maximum size in bytes of a compiled regular expression. Expressions with RE2/J's maximum of 1,000 repetitions
+/// fit.
 const COMPILED_BYTES_MAX: usize = 256 << 10;
 
 /// Compiles a regular expression in RE2's syntax, which then matches whole topic names.
@@ -27,13 +28,14 @@ pub(super) fn compile(expression: &str) -> Result<Regex, ConsumerGroupError> {
     built.map_err(|error| invalid(error.to_string()))
 }
 
-/// Compiles a regular expression in RE2's syntax, which then matches whole strings. Returns `None` if it is invalid or too large.
+/// Compiles a regular expression in RE2's syntax, which then matches whole strings. Returns `None` if it is invalid or
+/// too large.
 pub(crate) fn whole(expression: &str) -> Option<Regex> {
     compile(expression).ok()
 }
 
-/// Shortens crate `regex`'s error message about an invalid regular expression for topic names to the reason: its last line,
-/// without `error: ` and the final dot.
+/// Shortens crate `regex`'s error message about an invalid regular expression for topic names to the reason: its last
+/// line, without `error: ` and the final dot.
 fn reason(error: &str) -> String {
     let last = error.lines().last().unwrap_or_default();
     last.strip_prefix("error: ").unwrap_or(last).trim_end_matches('.').to_owned()
@@ -78,14 +80,15 @@ fn translate(expression: &str) -> String {
     out
 }
 
-/// Appends `letter` to `out` as a literal of a regular expression, escaped if necessary. Returns the letter's length in bytes.
+/// Appends `letter` to `out` as a literal of a regular expression, escaped if necessary. Returns the letter's length in
+/// bytes.
 fn literal(letter: char, out: &mut String) -> usize {
     out.push_str(&::regex::escape(letter.encode_utf8(&mut [0; 4])));
     letter.len_utf8()
 }
 
-/// Appends the characters between `\Q` and `\E`, or the end of the expression, to `out` as literals. Returns the number of bytes
-/// of `text` that this covers.
+/// Appends the characters between `\Q` and `\E`, or the end of the expression, to `out` as literals. Returns the number
+/// of bytes of `text` that this covers.
 fn quoted(text: &str, out: &mut String) -> usize {
     let quoted = &text[2..];
     let end = quoted.find(r"\E");
@@ -93,8 +96,8 @@ fn quoted(text: &str, out: &mut String) -> usize {
     end.map_or(text.len(), |end| end + 4)
 }
 
-/// Converts the escape sequence at the beginning of `text` and appends it to `out`. An escaped punctuation character stands for
-/// itself. Returns the number of bytes of `text` that this covers.
+/// Converts the escape sequence at the beginning of `text` and appends it to `out`. An escaped punctuation character
+/// stands for itself. Returns the number of bytes of `text` that this covers.
 fn escape(text: &str, out: &mut String) -> usize {
     match text[1..].chars().next() {
         Some(sign) if sign.is_ascii_punctuation() => 1 + literal(sign, out),
@@ -122,9 +125,9 @@ fn is_repetition(text: &str) -> bool {
     }
 }
 
-/// Converts the character class in brackets at the beginning of `text` and appends it to `out`. Returns the number of bytes of
-/// `text` that this covers. Inside brackets, RE2 has no nested classes except `[:name:]` and no operators, and a `-` next to a
-/// class such as `\w` is a literal.
+/// Converts the character class in brackets at the beginning of `text` and appends it to `out`. Returns the number of
+/// bytes of `text` that this covers. Inside brackets, RE2 has no nested classes except `[:name:]` and no operators, and
+/// a `-` next to a class such as `\w` is a literal.
 fn class(text: &str, out: &mut String) -> usize {
     out.push('[');
     let mut at = 1;
@@ -153,8 +156,8 @@ fn class(text: &str, out: &mut String) -> usize {
     at
 }
 
-/// Converts one character or named class inside the brackets of a character class and appends it to `out`. Returns the number of
-/// bytes of `text` that this covers, and whether it was a class.
+/// Converts one character or named class inside the brackets of a character class and appends it to `out`. Returns the
+/// number of bytes of `text` that this covers, and whether it was a class.
 fn item(text: &str, out: &mut String) -> (usize, bool) {
     match text.chars().next() {
         Some('[') if text.starts_with("[:") && text.contains(":]") => {

@@ -1,7 +1,7 @@
 //! Computes the steps by which one member moves from its current assignment to its target (KIP-848).
 //!
-//! The member first revokes the partitions that are not in its target. After it has confirmed this, it enters the new epoch and
-//! gets those partitions of its target that no other member owns. So no partition ever has two owners.
+//! The member first revokes the partitions that are not in its target. After it has confirmed this, it enters the new
+//! epoch and gets those partitions of its target that no other member owns. So no partition ever has two owners.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -26,12 +26,12 @@ pub(super) struct ReconciliationInput<'a> {
     pub(super) subscription_changed: bool,
 }
 
-/// Returns the next assignment on the member's way to its target, without the epochs of its partitions; `None` if nothing
-/// changes.
+/// Returns the next assignment on the member's way to its target, without the epochs of its partitions; `None` if
+/// nothing changes.
 ///
 /// # Errors
-/// [`ConsumerGroupError::UnknownState`] if a later version of the software wrote the member's state and the member still owns
-/// partitions.
+/// [`ConsumerGroupError::UnknownState`] if a later version of the software wrote the member's state and the member
+/// still owns partitions.
 pub(super) fn next(
     member: &ConsumerGroupMember,
     input: &ReconciliationInput<'_>,
@@ -61,15 +61,15 @@ fn is_at(member: &ConsumerGroupMember, next: &CurrentMemberAssignment) -> bool {
         && member.pending_revocation == next.pending_revocation
 }
 
-/// Returns whether the member may still own any partition of `given_up`, according to its request. A request without owned
-/// partitions confirms nothing.
+/// Returns whether the member may still own any partition of `given_up`, according to its request. A request without
+/// owned partitions confirms nothing.
 fn has_any(reported: Option<&Partitions>, given_up: &Partitions) -> bool {
     let Some(reported) = reported else { return true };
     given_up.iter().any(|(topic, given_up)| reported.get(topic).is_some_and(|has| !has.is_disjoint(given_up)))
 }
 
-/// Returns the member's assignment after it has to give up the topics that it no longer subscribes to, without waiting for a new
-/// target; `None` if it owns no partition of such a topic.
+/// Returns the member's assignment after it has to give up the topics that it no longer subscribes to, without waiting
+/// for a new target; `None` if it owns no partition of such a topic.
 fn drop_unsubscribed(member: &ConsumerGroupMember, input: &ReconciliationInput<'_>) -> Option<CurrentMemberAssignment> {
     if !input.subscription_changed || member.assigned.keys().all(input.subscribed) {
         return None;

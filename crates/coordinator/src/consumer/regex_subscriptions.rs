@@ -1,12 +1,12 @@
 //! Subscriptions by regular expression (KIP-848).
 //!
-//! The topics that match an expression are stored in a record. They become outdated when topics are created or deleted, at most
-//! once in [`REFRESH_MIN`], and regularly after `group.consumer.regex.refresh.interval.ms`. The next heartbeat of a subscriber
-//! updates them. [`re2_syntax`](super::re2_syntax) describes the syntax.
+//! The topics that match an expression are stored in a record. They become outdated when topics are created or deleted,
+//! at most once in [`REFRESH_MIN`], and regularly after `group.consumer.regex.refresh.interval.ms`. The next heartbeat
+//! of a subscriber updates them. [`re2_syntax`](super::re2_syntax) describes the syntax.
 //!
-//! An expression matches only topics that the client of this heartbeat may describe; otherwise a member could find the names of
-//! hidden topics letter by letter. Members with the same expression share its topics, as in Apache Kafka. Unlike there, no member
-//! updates the expressions of others, whose ACLs may allow less.
+//! An expression matches only topics that the client of this heartbeat may describe; otherwise a member could find the
+//! names of hidden topics letter by letter. Members with the same expression share its topics, as in Apache Kafka.
+//! Unlike there, no member updates the expressions of others, whose ACLs may allow less.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -22,7 +22,8 @@ use crate::groups::consumer_member::ConsumerGroupMember;
 use crate::records::ResolvedRegularExpression;
 use crate::{ClientIdentity, Record};
 
-/// The minimum time between two updates of the topics that match regular expressions, when topics are created or deleted.
+/// The minimum time between two updates of the topics that match regular expressions, when topics are created or
+/// deleted.
 const REFRESH_MIN: Duration = Duration::from_secs(10);
 /// The maximum number of compiled regular expressions that a group caches.
 const COMPILED_KEPT: usize = 16;
@@ -51,8 +52,8 @@ impl ConsumerGroup {
 }
 
 impl ConsumerContext<'_, '_> {
-    /// Updates the matching topics when a member subscribes to another regular expression. Removes the topics of `before` if no
-    /// subscriber is left, and finds those of `after` if they are unknown.
+    /// Updates the matching topics when a member subscribes to another regular expression. Removes the topics of
+    /// `before` if no subscriber is left, and finds those of `after` if they are unknown.
     pub(super) fn replace_regex(
         &mut self,
         client: ClientIdentity<'_>,
@@ -90,8 +91,8 @@ impl ConsumerContext<'_, '_> {
         member.regex().is_some_and(is_outdated)
     }
 
-    /// Updates the topics that match the regular expression of the member `id`, which belongs to `client`, if they are outdated.
-    /// Returns whether the expression matches other topics than before.
+    /// Updates the topics that match the regular expression of the member `id`, which belongs to `client`, if they are
+    /// outdated. Returns whether the expression matches other topics than before.
     pub(super) fn refresh_regex(&mut self, client: ClientIdentity<'_>, id: &Arc<str>) -> bool {
         let member = &self.group.members[id];
         let Some(regex) = member.regex().filter(|_| self.has_outdated_regex(member)).cloned() else { return false };
@@ -115,8 +116,8 @@ impl ConsumerContext<'_, '_> {
         self.group.volatile.regexes_stale = false;
     }
 
-    /// Finds the topics that one regular expression matches now and that the client may know, and writes them to its record.
-    /// Returns whether they changed.
+    /// Finds the topics that one regular expression matches now and that the client may know, and writes them to its
+    /// record. Returns whether they changed.
     fn resolve(&mut self, client: ClientIdentity<'_>, regex: &Arc<str>) -> bool {
         self.group.volatile.outdated_regexes.remove(regex);
         let topics = self.matches(client, regex);
@@ -136,8 +137,8 @@ impl ConsumerContext<'_, '_> {
 
     fn matches(&mut self, client: ClientIdentity<'_>, expression: &Arc<str>) -> BTreeSet<Arc<str>> {
         if !self.group.volatile.compiled.contains_key(expression) {
-            // The expression was checked when the member joined. Only a record from another version of the software can contain
-            // one that does not compile here.
+            // The expression was checked when the member joined. Only a record from another version of the software can
+            // contain one that does not compile here.
             let Ok(compiled) = compile(expression) else { return BTreeSet::new() };
             self.group.keep_compiled(Arc::clone(expression), compiled);
         }

@@ -8,8 +8,8 @@ use crate::groups::consumer_group::ConsumerGroup;
 use crate::groups::consumer_member::{ConsumerGroupMember, MemberState};
 use crate::records::{ConsumerGroupMemberMetadata, CurrentMemberAssignment, PartitionEpochs, Partitions};
 
-/// Returns the name of the consumer group that a record belongs to; `None` for committed offsets and for records of classic
-/// groups.
+/// Returns the name of the consumer group that a record belongs to; `None` for committed offsets and for records of
+/// classic groups.
 pub(super) fn group_of(record: &Record) -> Option<&Arc<str>> {
     match record {
         Record::ConsumerGroupMetadata { group, .. }
@@ -35,7 +35,8 @@ pub(super) fn is_tombstone(record: &Record) -> bool {
     )
 }
 
-/// Returns the names of the classic protocols, such as assignors, that a member supports. A record may contain a name twice.
+/// Returns the names of the classic protocols, such as assignors, that a member supports. A record may contain a name
+/// twice.
 fn protocols_of(metadata: &ConsumerGroupMemberMetadata) -> HashSet<&Arc<str>> {
     metadata.classic.iter().flat_map(|classic| &classic.supported_protocols).map(|(name, _)| name).collect()
 }
@@ -168,9 +169,9 @@ impl ConsumerGroup {
         self.members.insert(Arc::clone(id), member);
     }
 
-    /// Returns the assignment `value` of the member `id`, completed by the member epoch in which the member got each partition
-    /// (KIP-1251). Partitions that the member has owned without a break keep their epoch. The others get the member
-    /// epoch in `value`, also those that the member has just revoked and gets back.
+    /// Returns the assignment `value` of the member `id`, completed by the member epoch in which the member got each
+    /// partition (KIP-1251). Partitions that the member has owned without a break keep their epoch. The others get the
+    /// member epoch in `value`, also those that the member has just revoked and gets back.
     pub(super) fn with_partition_epochs(
         &self,
         id: &Arc<str>,
@@ -188,8 +189,8 @@ impl ConsumerGroup {
         value
     }
 
-    /// Removes the member's partitions from the group's list of owned partitions. Returns the member epoch in which the member
-    /// got each of them.
+    /// Removes the member's partitions from the group's list of owned partitions. Returns the member epoch in which the
+    /// member got each of them.
     fn release_partitions(&mut self, member: &ConsumerGroupMember) -> HashMap<(record::TopicId, i32), i32> {
         let mut since = HashMap::new();
         for (topic, partitions) in member.assigned.iter().chain(&member.pending_revocation) {
@@ -202,8 +203,9 @@ impl ConsumerGroup {
         since
     }
 
-    /// Adds the member's partitions to the group's list of owned partitions, each with the member epoch in which the member got
-    /// it: the epoch in `told`, which is from the member's record, or else that in `before`, or else the present one.
+    /// Adds the member's partitions to the group's list of owned partitions, each with the member epoch in which the
+    /// member got it: the epoch in `told`, which is from the member's record, or else that in `before`, or else the
+    /// present one.
     fn claim_partitions(
         &mut self,
         member: &ConsumerGroupMember,

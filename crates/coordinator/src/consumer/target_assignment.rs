@@ -16,7 +16,8 @@ use crate::runtime::timers::GroupTimer;
 use crate::{Record, Settings};
 
 impl ConsumerGroup {
-    /// Returns the name of the assignor that most members request; without requests, the first one in `group.consumer.assignors`.
+    /// Returns the name of the assignor that most members request; without requests, the first one in
+    /// `group.consumer.assignors`.
     pub(super) fn assignor(&self, settings: &Settings) -> Arc<str> {
         let known = &settings.consumer.assignors;
         let mut votes = vec![0_usize; known.len()];
@@ -32,8 +33,8 @@ impl ConsumerGroup {
 }
 
 impl ConsumerContext<'_, '_> {
-    /// Computes the target assignment for the current group epoch if it is missing. If the assignment interval has not passed
-    /// since the last assignment, a timer computes it later.
+    /// Computes the target assignment for the current group epoch if it is missing. If the assignment interval has not
+    /// passed since the last assignment, a timer computes it later.
     pub(super) fn assign_if_due(&mut self) {
         if self.group.assignment_epoch >= self.group.epoch {
             return;
@@ -55,8 +56,8 @@ impl ConsumerContext<'_, '_> {
         }
     }
 
-    /// Returns the time until the group may compute its next target assignment. Members that join during the interval share one
-    /// assignment.
+    /// Returns the time until the group may compute its next target assignment. Members that join during the interval
+    /// share one assignment.
     fn time_until_assignment(&self) -> Duration {
         let configs = self.step.image.group_configs().of(&self.group.id);
         let own = configs.and_then(|configs| configs.value("consumer.assignment.interval.ms")?.parse().ok());
@@ -106,8 +107,8 @@ impl ConsumerContext<'_, '_> {
     }
 }
 
-/// The input of an assignor for one consumer group, in which numbers stand for members and topics, with the topics that are
-/// needed to convert the result back.
+/// The input of an assignor for one consumer group, in which numbers stand for members and topics, with the topics that
+/// are needed to convert the result back.
 struct AssignorInput<'a> {
     topics: Vec<&'a Topic>,
     spec: GroupSpec<'a>,
@@ -125,8 +126,8 @@ impl<'a> AssignorInput<'a> {
         AssignorInput { topics, spec: GroupSpec { members, partitions, owners } }
     }
 
-    /// Converts the result of an assignor, the number of each partition's owner, to the partitions of each member, in the order
-    /// of the members.
+    /// Converts the result of an assignor, the number of each partition's owner, to the partitions of each member, in
+    /// the order of the members.
     fn shares(&self, owners: &[u32]) -> Vec<Partitions> {
         let mut shares = vec![Partitions::new(); self.spec.members.len()];
         let mut owners = owners.iter();
@@ -142,7 +143,8 @@ impl<'a> AssignorInput<'a> {
     }
 }
 
-/// A member's subscription by topic names and regular expression, with the numbers that its topics have in the assignor's input.
+/// A member's subscription by topic names and regular expression, with the numbers that its topics have in the
+/// assignor's input.
 type SubscribedTopics<'a> = (&'a [Arc<str>], Option<&'a Arc<str>>, Rc<[u32]>);
 
 fn subscribers<'a>(group: &'a ConsumerGroup, topics: &[&Topic]) -> Vec<Subscriber<'a>> {
@@ -151,8 +153,8 @@ fn subscribers<'a>(group: &'a ConsumerGroup, topics: &[&Topic]) -> Vec<Subscribe
     let mut subscribers = Vec::with_capacity(group.members.len());
     for member in group.members.values() {
         let (names, regex) = (&member.metadata.subscribed_topic_names[..], member.regex());
-        // Most members have the same subscription. A comparison with the last four finds it; more comparisons would cost more
-        // than they save.
+        // Most members have the same subscription. A comparison with the last four finds it; more comparisons would
+        // cost more than they save.
         let known = lists.iter().rev().take(4).find(|list| list.1 == regex && list.0 == names);
         let topics = known.map(|known| Rc::clone(&known.2)).unwrap_or_else(|| {
             let resolved = regex.and_then(|regex| group.resolved_regexes.get(regex));

@@ -26,8 +26,8 @@ use crate::records::Partitions;
 use crate::runtime::step::Now;
 use crate::runtime::timers::GroupTimer;
 
-/// A shard with one consumer group, a clock and topics for tests. The fixture checks after each request and timer that no
-/// partition has two owners.
+/// A shard with one consumer group, a clock and topics for tests. The fixture checks after each request and timer that
+/// no partition has two owners.
 pub(super) struct Fixture {
     pub(super) shard: Shard,
     pub(super) image: Image,
@@ -70,8 +70,8 @@ pub(super) fn join<'a>(member: &'a str, topics: &[&'a str]) -> ConsumerGroupHear
     }
 }
 
-/// Returns a ConsumerGroupHeartbeat request of `member` in the member epoch `epoch`, in which the member reports `has` as its
-/// owned partitions.
+/// Returns a ConsumerGroupHeartbeat request of `member` in the member epoch `epoch`, in which the member reports `has`
+/// as its owned partitions.
 pub(super) fn heartbeat_with<'a>(member: &'a str, epoch: i32, has: &Partitions) -> ConsumerGroupHeartbeatRequest<'a> {
     let topics = has.iter().map(|(topic, partitions)| TopicPartitions {
         topic_id: *topic,

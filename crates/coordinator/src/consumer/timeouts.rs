@@ -86,11 +86,11 @@ impl Shard {
 }
 
 impl ConsumerContext<'_, '_> {
-    /// Starts the timers of a consumer group that was loaded from the log. Each member gets its full timeouts, because the log
-    /// does not show how long it has been silent.
+    /// Starts the timers of a consumer group that was loaded from the log. Each member gets its full timeouts, because
+    /// the log does not show how long it has been silent.
     ///
-    /// The log does not show either which classic members have sent SyncGroup. Those that have will not send it again, so these
-    /// members have only a session timer; a heartbeat tells them when to rejoin.
+    /// The log does not show either which classic members have sent SyncGroup. Those that have will not send it again,
+    /// so these members have only a session timer; a heartbeat tells them when to rejoin.
     fn start_timers(&mut self) {
         let now = self.step.now.monotonic;
         for (id, member) in &self.group.members {

@@ -41,8 +41,8 @@ pub(super) fn check(
         (epoch < LEAVE_GROUP_STATIC_MEMBER_EPOCH, "MemberEpoch is invalid."),
     ];
     match faults.iter().find(|(is_fault, _)| *is_fault) {
-        // librdkafka sends such a heartbeat when an application unsubscribes and subscribes at once. It never recovers from
-        // INVALID_REQUEST, but joins correctly after FENCED_MEMBER_EPOCH.
+        // librdkafka sends such a heartbeat when an application unsubscribes and subscribes at once. It never recovers
+        // from INVALID_REQUEST, but joins correctly after FENCED_MEMBER_EPOCH.
         Some(_) if joins && request.rebalance_timeout_ms == -1 && request.topic_partitions.is_none() => {
             Err(ConsumerGroupError::IncompleteJoin)
         }
@@ -63,8 +63,8 @@ fn check_assignor(name: Option<&str>, settings: &Settings) -> Result<(), Consume
 
 /// Checks the member epoch in a heartbeat.
 ///
-/// The previous epoch is valid too, because the response with the new one may have been lost. In that case all partitions that
-/// the member reports must be in its assignment.
+/// The previous epoch is valid too, because the response with the new one may have been lost. In that case all
+/// partitions that the member reports must be in its assignment.
 pub(super) fn check_epoch(
     member: &ConsumerGroupMember,
     received: i32,
@@ -109,13 +109,13 @@ impl ConsumerGroup {
         Ok((id, state))
     }
 
-    /// Checks that a member of a consumer group may commit offsets. `epoch` is the member epoch in the request, which is the
-    /// generation of a member with the classic protocol. While the group has no members, every client may commit with a negative
-    /// epoch.
+    /// Checks that a member of a consumer group may commit offsets. `epoch` is the member epoch in the request, which
+    /// is the generation of a member with the classic protocol. While the group has no members, every client may commit
+    /// with a negative epoch.
     ///
     /// # Errors
-    /// `UNKNOWN_MEMBER_ID`; `STALE_MEMBER_EPOCH` or `ILLEGAL_GENERATION` for another epoch or generation; `UNSUPPORTED_VERSION`
-    /// if the version of the request has no member epochs.
+    /// `UNKNOWN_MEMBER_ID`; `STALE_MEMBER_EPOCH` or `ILLEGAL_GENERATION` for another epoch or generation;
+    /// `UNSUPPORTED_VERSION` if the version of the request has no member epochs.
     pub(crate) fn validate_offset_commit(&self, member_id: &str, epoch: i32, version: i16) -> Result<(), ErrorCode> {
         // Anyone may commit while the group is empty; operators reset offsets this way.
         if epoch < 0 && self.members.is_empty() {
@@ -129,8 +129,9 @@ impl ConsumerGroup {
         check_same_epoch(member, epoch)
     }
 
-    /// Returns whether a commit in an earlier epoch is valid for a partition, because the member has owned the partition since
-    /// then (KIP-1251). Applies to commits that [`ConsumerGroup::validate_offset_commit`] refuses as stale.
+    /// Returns whether a commit in an earlier epoch is valid for a partition, because the member has owned the
+    /// partition since then (KIP-1251). Applies to commits that [`ConsumerGroup::validate_offset_commit`] refuses as
+    /// stale.
     pub(crate) fn accepts_older_commit(
         &self,
         member_id: &str,
@@ -146,7 +147,8 @@ impl ConsumerGroup {
             && since.is_some_and(|since| *since <= epoch)
     }
 
-    /// Checks that a member of a consumer group may fetch committed offsets. `epoch` is the member epoch in the request.
+    /// Checks that a member of a consumer group may fetch committed offsets. `epoch` is the member epoch in the
+    /// request.
     ///
     /// # Errors
     /// `UNKNOWN_MEMBER_ID`; `STALE_MEMBER_EPOCH` or `ILLEGAL_GENERATION` for another epoch or generation.

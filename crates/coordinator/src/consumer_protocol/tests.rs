@@ -35,7 +35,8 @@ fn a_subscription_has_the_fields_of_its_version() {
     }
 }
 
-/// A consumer's subscription and assignment are encoded to the bytes that the Java client sends: version, topics, null user data.
+/// A consumer's subscription and assignment are encoded to the bytes that the Java client sends: version, topics, null
+/// user data.
 #[test]
 fn the_bytes_equal_those_of_the_java_client() {
     let bytes = [0, 0, 0, 0, 0, 1, 0, 1, b't', 0xff, 0xff, 0xff, 0xff];

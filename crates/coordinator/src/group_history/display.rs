@@ -21,8 +21,8 @@ impl fmt::Display for HumanDuration {
     }
 }
 
-/// The reason that a member gave for joining or leaving, which is printed after a colon. Line breaks are escaped, because they
-/// could forge another entry, and the final full stop is left out, because the sentence has one already.
+/// The reason that a member gave for joining or leaving, which is printed after a colon. Line breaks are escaped,
+/// because they could forge another entry, and the final full stop is left out, because the sentence has one already.
 struct ClientReason<'a>(&'a str);
 
 impl fmt::Display for ClientReason<'_> {

@@ -13,7 +13,8 @@ use super::classic_subscription;
 use crate::Record;
 use crate::records::{BATCH_OVERHEAD, GroupMetadata};
 
-/// The size in bytes of a classic group's record without members and texts: kind, version, lengths, generation and timestamp.
+/// The size in bytes of a classic group's record without members and texts: kind, version, lengths, generation and
+/// timestamp.
 const HEAD_BYTES: usize = 2 + 2 + 2 + 3 * 2 + 4 + 8 + 4;
 
 /// The phase of a classic group's rebalance.
@@ -38,8 +39,8 @@ pub(crate) struct InitialDelay {
     pub(crate) remaining: Duration,
 }
 
-/// A classic group, whose leader assigns the partitions. The log gets each generation as a whole when it is complete; a rebalance
-/// in progress is only in memory.
+/// A classic group, whose leader assigns the partitions. The log gets each generation as a whole when it is complete; a
+/// rebalance in progress is only in memory.
 #[derive(Debug)]
 pub(crate) struct ClassicGroup {
     pub(crate) state: GroupState,
@@ -103,8 +104,8 @@ impl ClassicGroup {
         group
     }
 
-    /// Creates a stable classic group from a consumer group's members and their assignments (KIP-848). The first member becomes
-    /// the leader, and the protocol is the one that most members prefer. `since` is in milliseconds since 1970.
+    /// Creates a stable classic group from a consumer group's members and their assignments (KIP-848). The first member
+    /// becomes the leader, and the protocol is the one that most members prefer. `since` is in milliseconds since 1970.
     pub(crate) fn of_members(
         protocol_type: Arc<str>,
         generation: i32,
@@ -138,8 +139,8 @@ impl ClassicGroup {
         }
     }
 
-    /// Returns the maximum size in bytes of a batch with the record of the group, if the assignments of all members take
-    /// `assigned_bytes`.
+    /// Returns the maximum size in bytes of a batch with the record of the group, if the assignments of all members
+    /// take `assigned_bytes`.
     pub(crate) fn batch_bytes(&self, name: &str, assigned_bytes: usize) -> usize {
         let [protocol_type, protocol, leader] =
             [&self.protocol_type, &self.protocol, &self.leader].map(|text| text.as_deref().unwrap_or_default());
@@ -161,7 +162,8 @@ impl ClassicGroup {
         self.protocol_type.as_ref()
     }
 
-    /// Returns the name of the protocol that the members agreed on, such as the assignor `range`; `None` if there is none.
+    /// Returns the name of the protocol that the members agreed on, such as the assignor `range`; `None` if there is
+    /// none.
     pub(crate) fn protocol(&self) -> Option<&Arc<str>> {
         self.protocol.as_ref()
     }
@@ -192,14 +194,14 @@ impl ClassicGroup {
         self.protocol_type.is_none() && self.is_empty() && self.pending.is_empty()
     }
 
-    /// Returns whether the members are consumers, whose subscriptions and assignments consist of topics. Members of other
-    /// protocol types, such as Kafka Connect's, assign something else.
+    /// Returns whether the members are consumers, whose subscriptions and assignments consist of topics. Members of
+    /// other protocol types, such as Kafka Connect's, assign something else.
     pub(crate) fn has_consumer_protocol_type(&self) -> bool {
         self.protocol_type.as_deref() == Some("consumer")
     }
 
-    /// Returns the time at which the group entered its current state, in milliseconds since 1970; `None` if the group's record is
-    /// too old to hold it (KIP-211).
+    /// Returns the time at which the group entered its current state, in milliseconds since 1970; `None` if the group's
+    /// record is too old to hold it (KIP-211).
     pub(crate) fn current_state_timestamp(&self) -> Option<i64> {
         self.state_since
     }
@@ -238,7 +240,8 @@ impl ClassicGroup {
     /// # Errors
     /// `UNKNOWN_MEMBER_ID`; `FENCED_INSTANCE_ID` if another member has taken over the instance id (KIP-345).
     pub(crate) fn validate_member(&self, member_id: &str, instance_id: Option<&str>) -> Result<usize, ErrorCode> {
-        // The instance id comes first: a replaced process must get FENCED_INSTANCE_ID and stop, not join again (KIP-345).
+        // The instance id comes first: a replaced process must get FENCED_INSTANCE_ID and stop, not join again
+        // (KIP-345).
         if let Some(instance) = instance_id {
             let owner = self.members.slot_of_instance(instance).ok_or(ErrorCode::UNKNOWN_MEMBER_ID)?;
             if *self.members.at(owner).id != *member_id {
@@ -262,11 +265,12 @@ impl ClassicGroup {
         if generation == self.generation { Ok(slot) } else { Err(ErrorCode::ILLEGAL_GENERATION) }
     }
 
-    /// Checks that the sender of an OffsetCommit may commit offsets. Clients that use the group only to store offsets send a
-    /// negative generation, which is accepted while the group is empty.
+    /// Checks that the sender of an OffsetCommit may commit offsets. Clients that use the group only to store offsets
+    /// send a negative generation, which is accepted while the group is empty.
     ///
     /// # Errors
-    /// Those of [`ClassicGroup::validate_member`]; `ILLEGAL_GENERATION`; `REBALANCE_IN_PROGRESS` while the leader assigns.
+    /// Those of [`ClassicGroup::validate_member`]; `ILLEGAL_GENERATION`; `REBALANCE_IN_PROGRESS` while the leader
+    /// assigns.
     pub(crate) fn validate_offset_commit(
         &self,
         member_id: &str,
@@ -309,8 +313,8 @@ impl ClassicGroup {
     }
 }
 
-/// Returns the maximum size in bytes of a batch with a classic group's record, without the members. `texts` are the strings that
-/// belong to the group itself, such as its name.
+/// Returns the maximum size in bytes of a batch with a classic group's record, without the members. `texts` are the
+/// strings that belong to the group itself, such as its name.
 pub(crate) fn head_bytes(texts: &[&str; 4]) -> usize {
     BATCH_OVERHEAD + HEAD_BYTES + texts.iter().map(|text| text.len()).sum::<usize>()
 }

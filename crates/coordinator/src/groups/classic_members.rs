@@ -9,8 +9,8 @@ use wire::messages::join_group::JoinGroupRequest;
 use crate::records::MemberMetadata;
 use crate::{JoinedMember, RequestTicket};
 
-/// The name of a protocol that a member supports, such as an assignor, and the member's subscription in the format of that
-/// protocol.
+/// The name of a protocol that a member supports, such as an assignor, and the member's subscription in the format of
+/// that protocol.
 pub(crate) type SupportedProtocol = (Arc<str>, Arc<[u8]>);
 
 /// A member of a classic group, with its timeouts, protocols and assignment.
@@ -26,7 +26,8 @@ pub(crate) struct ClassicGroupMember {
     pub rebalance_timeout_ms: i32,
     /// The time in milliseconds after which a member without heartbeats is removed from the group.
     pub session_timeout_ms: i32,
-    /// The protocols that the member supports, such as assignors, in the order of its preference and without duplicates.
+    /// The protocols that the member supports, such as assignors, in the order of its preference and without
+    /// duplicates.
     pub protocols: Vec<SupportedProtocol>,
     /// The member's partitions as the group's leader encoded them; empty without an assignment.
     pub assignment: Arc<[u8]>,
@@ -39,7 +40,8 @@ pub(crate) struct ClassicGroupMember {
 }
 
 impl ClassicGroupMember {
-    /// Creates a member from its record in `__consumer_offsets` and the protocols that it supports, without parked requests.
+    /// Creates a member from its record in `__consumer_offsets` and the protocols that it supports, without parked
+    /// requests.
     pub(crate) fn of(metadata: &MemberMetadata, protocols: Vec<SupportedProtocol>) -> ClassicGroupMember {
         let rebalance_timeout_ms = match metadata.rebalance_timeout {
             // Version 0 of the record has a session timeout only.
@@ -112,8 +114,8 @@ fn milliseconds(timeout: i32) -> Duration {
     Duration::from_millis(u64::try_from(timeout).unwrap_or(0))
 }
 
-/// All members of a classic group. They are in the order in which they joined, except that the last member takes the place of one
-/// that leaves.
+/// All members of a classic group. They are in the order in which they joined, except that the last member takes the
+/// place of one that leaves.
 #[derive(Debug, Default)]
 pub(crate) struct ClassicGroupMembers {
     slots: Vec<ClassicGroupMember>,
@@ -179,8 +181,8 @@ impl ClassicGroupMembers {
         self.to_sync > 0
     }
 
-    /// Adds a member to the group. Removes members with the same id or instance id first, and sends no response to their parked
-    /// requests.
+    /// Adds a member to the group. Removes members with the same id or instance id first, and sends no response to
+    /// their parked requests.
     pub(crate) fn insert(&mut self, member: ClassicGroupMember) {
         let double = member.instance_id.as_deref().and_then(|instance| self.slot_of_instance(instance));
         if let Some(double) = double {
@@ -244,8 +246,8 @@ impl ClassicGroupMembers {
         self.slots[slot].session_timeout_ms = session_ms;
     }
 
-    /// Stores the ticket of the parked JoinGroup request of the member at position `slot` of the member list; `None` when no
-    /// request is parked any more. Returns the previous ticket.
+    /// Stores the ticket of the parked JoinGroup request of the member at position `slot` of the member list; `None`
+    /// when no request is parked any more. Returns the previous ticket.
     pub(crate) fn set_joining(&mut self, slot: usize, ticket: Option<RequestTicket>) -> Option<RequestTicket> {
         let before = std::mem::replace(&mut self.slots[slot].joining, ticket);
         self.joining += usize::from(ticket.is_some());
@@ -253,8 +255,8 @@ impl ClassicGroupMembers {
         before
     }
 
-    /// Stores the ticket of the parked SyncGroup request of the member at position `slot` of the member list; `None` when no
-    /// request is parked any more. Returns the previous ticket.
+    /// Stores the ticket of the parked SyncGroup request of the member at position `slot` of the member list; `None`
+    /// when no request is parked any more. Returns the previous ticket.
     pub(crate) fn set_syncing(&mut self, slot: usize, ticket: Option<RequestTicket>) -> Option<RequestTicket> {
         std::mem::replace(&mut self.slots[slot].syncing, ticket)
     }
@@ -284,8 +286,8 @@ impl ClassicGroupMembers {
         self.support.get(protocol).map_or(0, |support| support.members) == self.slots.len()
     }
 
-    /// Returns the number of bytes that all members take in the group's record if the group uses `protocol`, without the
-    /// assignments.
+    /// Returns the number of bytes that all members take in the group's record if the group uses `protocol`, without
+    /// the assignments.
     pub(crate) fn bytes(&self, protocol: &str) -> usize {
         self.bytes + self.support.get(protocol).map_or(0, |support| support.bytes)
     }
@@ -295,8 +297,8 @@ impl ClassicGroupMembers {
         self.assigned_bytes
     }
 
-    /// Returns the protocol that most members prefer among those that all support; `None` if there is no such protocol. If
-    /// several protocols have equally many votes, the vote of the earliest member decides.
+    /// Returns the protocol that most members prefer among those that all support; `None` if there is no such protocol.
+    /// If several protocols have equally many votes, the vote of the earliest member decides.
     pub(crate) fn preferred_protocol(&self) -> Option<Arc<str>> {
         let mut votes: Vec<(&Arc<str>, usize)> = Vec::new();
         for member in &self.slots {
@@ -310,8 +312,8 @@ impl ClassicGroupMembers {
         votes.iter().find(|(_, count)| *count == most).map(|(name, _)| Arc::clone(name))
     }
 
-    /// Returns the protocols that a member names in its JoinGroup request, such as assignors. Only the first of several protocols
-    /// with the same name counts. A name that the group already stores is not copied.
+    /// Returns the protocols that a member names in its JoinGroup request, such as assignors. Only the first of several
+    /// protocols with the same name counts. A name that the group already stores is not copied.
     pub(crate) fn protocols_of(&self, request: &JoinGroupRequest<'_>) -> Vec<SupportedProtocol> {
         let mut seen = HashSet::new();
         let protocols = request.protocols.iter().filter(|protocol| seen.insert(protocol.name));

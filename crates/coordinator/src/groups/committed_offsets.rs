@@ -99,8 +99,9 @@ pub(crate) struct DeletedTopics {
 }
 
 impl CommittedOffsets {
-    /// Returns the group, topic and partition of the pending offsets that belong to the topics of the current scan. Omits
-    /// a partition that also has an offset of a newer topic with the same name, because a tombstone would remove both.
+    /// Returns the group, topic and partition of the pending offsets that belong to the topics of the current scan.
+    /// Omits a partition that also has an offset of a newer topic with the same name, because a tombstone would remove
+    /// both.
     pub(crate) fn pending_of_deleted(&self) -> Vec<(Arc<str>, Arc<str>, i32)> {
         let is_gone = |(group, topic, partition): &(&Arc<str>, &Arc<str>, i32)| {
             let mut all = self.pending.of(group, topic, *partition).chain(self.offset(group, topic, *partition));
@@ -112,8 +113,8 @@ impl CommittedOffsets {
 }
 
 impl DeletedTopics {
-    /// Returns the group, topic and partition of up to `room` committed offsets of deleted topics, which the caller then removes.
-    /// Fewer than `room` mean that all groups were searched.
+    /// Returns the group, topic and partition of up to `room` committed offsets of deleted topics, which the caller
+    /// then removes. Fewer than `room` mean that all groups were searched.
     pub(crate) fn take_offsets(
         &mut self,
         groups: &BTreeMap<Arc<str>, GroupOffsets>,

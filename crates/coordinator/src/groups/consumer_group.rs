@@ -11,7 +11,8 @@ use super::consumer_group_error::ConsumerGroupError;
 use super::consumer_member::ConsumerGroupMember;
 use crate::records::{Partitions, ResolvedRegularExpression};
 
-/// A consumer group (KIP-848). All of its state follows from its records in `__consumer_offsets`, except for `volatile`.
+/// A consumer group (KIP-848). All of its state follows from its records in `__consumer_offsets`, except for
+/// `volatile`.
 #[derive(Debug)]
 pub(crate) struct ConsumerGroup {
     pub(crate) id: Arc<str>,
@@ -26,8 +27,8 @@ pub(crate) struct ConsumerGroup {
     pub(crate) static_members: HashMap<Arc<str>, Arc<str>>,
     /// The partitions that each member is to own after the rebalance, by member id.
     pub(crate) targets: BTreeMap<Arc<str>, Partitions>,
-    /// The partitions that members own, each with the member epoch in which its owner got it. Partitions that a member has still
-    /// to revoke count as owned.
+    /// The partitions that members own, each with the member epoch in which its owner got it. Partitions that a member
+    /// has still to revoke count as owned.
     pub(crate) partition_epochs: HashMap<TopicId, HashMap<i32, i32>>,
     /// The topics that members subscribe to by name, each with the number of subscribers.
     pub(crate) topic_subscribers: HashMap<Arc<str>, usize>,
@@ -36,32 +37,32 @@ pub(crate) struct ConsumerGroup {
     /// The names of the topics that match each regular expression.
     pub(crate) resolved_regexes: BTreeMap<Arc<str>, ResolvedRegularExpression>,
     pub(crate) classic_members: usize,
-    /// The protocols, such as assignors, that the members with the classic protocol support, each with the number of these
-    /// members.
+    /// The protocols, such as assignors, that the members with the classic protocol support, each with the number of
+    /// these members.
     pub(crate) protocols: HashMap<Arc<str>, usize>,
     pub(crate) volatile: VolatileState,
 }
 
-/// The state of a consumer group that is only in memory and has no record in `__consumer_offsets`, such as compiled regular
-/// expressions.
+/// The state of a consumer group that is only in memory and has no record in `__consumer_offsets`, such as compiled
+/// regular expressions.
 #[derive(Debug, Default)]
 pub(crate) struct VolatileState {
     /// `true` if subscribed topics may have changed, so that the next heartbeat compares them with the assignment.
     pub(crate) metadata_stale: bool,
     /// `true` if topics were created or deleted, so that the group's regular expressions may match others.
     pub(crate) regexes_stale: bool,
-    /// The monotonic time at which the group last began to update the matches of all its regular expressions; `None` before the
-    /// first time.
+    /// The monotonic time at which the group last began to update the matches of all its regular expressions; `None`
+    /// before the first time.
     pub(crate) regexes_refreshed: Option<Duration>,
     /// The regular expressions whose matching topics the next heartbeat of a subscriber must update.
     pub(crate) outdated_regexes: HashSet<Arc<str>>,
     /// A cache of compiled regular expressions, by their text.
     pub(crate) compiled: HashMap<Arc<str>, ::regex::Regex>,
-    /// The members' progress towards the newest target assignment, for the event that the group's history gets when all have
-    /// reached it; `None` before the first assignment, and after a restart until a member has reached the target.
+    /// The members' progress towards the newest target assignment, for the event that the group's history gets when all
+    /// have reached it; `None` before the first assignment, and after a restart until a member has reached the target.
     pub(crate) reconciling: Option<ReconciliationProgress>,
-    /// The hash of the subscribed topics, with the end of the metadata log for which it was computed; `None` if it must be
-    /// computed again.
+    /// The hash of the subscribed topics, with the end of the metadata log for which it was computed; `None` if it must
+    /// be computed again.
     pub(crate) hash: Option<(LogEnd, i64)>,
 }
 
@@ -70,13 +71,12 @@ pub(crate) struct VolatileState {
 pub(crate) struct ReconciliationProgress {
     /// The group epoch of the target assignment that the members move to.
     pub(crate) epoch: i32,
-    /// The monotonic time at which the target assignment was computed; after a restart, the time at which the first member
-    /// reached it.
+    /// The monotonic time at which the target assignment was computed; after a restart, the time at which the first
+    /// member reached it.
     pub(crate) began: Duration,
     /// The number of times that a member reached its target assignment.
     pub(crate) completions: usize,
-    /// `true` if the group's history already contains the event that all members have reached
-    /// this target assignment.
+    /// `true` if the group's history already contains the event that all members have reached this target assignment.
     pub(crate) noted: bool,
 }
 

@@ -81,7 +81,8 @@ pub(crate) enum ConsumerGroupError {
     /// The group is full: it has as many members as `group.consumer.max.size` allows, which is the number in the field.
     #[error("The consumer group has reached its maximum capacity of {0} members.")]
     GroupFull(usize),
-    /// The member's record would be larger than a batch of `__consumer_offsets` may be. The field has the maximum in bytes.
+    /// The member's record would be larger than a batch of `__consumer_offsets` may be. The field has the maximum in
+    /// bytes.
     #[error("The record of the member would be larger than {0} bytes.")]
     RecordTooLarge(usize),
     /// The member requests an assignor that `group.consumer.assignors` does not contain.

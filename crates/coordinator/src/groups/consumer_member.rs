@@ -94,8 +94,8 @@ impl ConsumerGroupMember {
         held
     }
 
-    /// Returns the subscription and settings that a member with the classic protocol sent in JoinGroup; `None` for the consumer
-    /// protocol.
+    /// Returns the subscription and settings that a member with the classic protocol sent in JoinGroup; `None` for the
+    /// consumer protocol.
     pub(crate) fn classic(&self) -> Option<&ClassicMemberMetadata> {
         self.metadata.classic.as_ref()
     }
@@ -109,8 +109,8 @@ impl ConsumerGroupMember {
         Duration::from_millis(u64::try_from(self.metadata.rebalance_timeout_ms).unwrap_or(0))
     }
 
-    /// Returns the member's assignment, epoch and state for its record in `__consumer_offsets`. The result lacks the epochs in
-    /// which the member got its partitions, because the group stores them.
+    /// Returns the member's assignment, epoch and state for its record in `__consumer_offsets`. The result lacks the
+    /// epochs in which the member got its partitions, because the group stores them.
     pub(crate) fn current_assignment(&self) -> CurrentMemberAssignment {
         CurrentMemberAssignment {
             member_epoch: self.epoch,

@@ -1,5 +1,5 @@
-//! The offsets that open transactions will commit. Until then they don't count, and OffsetFetch can tell a consumer to wait for
-//! them (KIP-447).
+//! The offsets that open transactions will commit. Until then they don't count, and OffsetFetch can tell a consumer to
+//! wait for them (KIP-447).
 //!
 //! Of all committed offsets of a partition, the one with the latest record counts, in whichever order their
 //! transactions end. A compaction of `__consumer_offsets` keeps that record, so it changes no offset.

@@ -18,8 +18,8 @@ pub(super) struct OffsetCommitContext {
     pub(super) expire_timestamp: Option<i64>,
 }
 
-/// Returns the id of a topic in an OffsetCommit request: the one in the request, which exists from version 10 on, or the current
-/// id of the topic with this name.
+/// Returns the id of a topic in an OffsetCommit request: the one in the request, which exists from version 10 on, or
+/// the current id of the topic with this name.
 pub(super) fn topic_id_of(image: &Image, topic: &OffsetCommitRequestTopic<'_>) -> TopicId {
     match topic.topic_id {
         TopicId::ZERO => image.topic(topic.name).map_or(TopicId::ZERO, |topic| topic.id),
@@ -28,8 +28,8 @@ pub(super) fn topic_id_of(image: &Image, topic: &OffsetCommitRequestTopic<'_>) -
 }
 
 impl Shard {
-    /// Commits the offsets in an OffsetCommit request. Returns one error code for each partition, in the order of the request.
-    /// The caller must have removed unknown topics and partitions, and added missing topic names.
+    /// Commits the offsets in an OffsetCommit request. Returns one error code for each partition, in the order of the
+    /// request. The caller must have removed unknown topics and partitions, and added missing topic names.
     pub fn offset_commit(
         &mut self,
         step: &mut CoordinatorStep<'_>,
@@ -76,8 +76,9 @@ impl Shard {
         }
     }
 
-    /// Returns an error if the text that a client commits with an offset is too long, which Kafka counts in UTF-16 code units.
-    /// Every offset is valid, as in Kafka: some clients commit -1 to remove an offset, and read a negative offset as none.
+    /// Returns an error if the text that a client commits with an offset is too long, which Kafka counts in UTF-16 code
+    /// units. Every offset is valid, as in Kafka: some clients commit -1 to remove an offset, and read a negative
+    /// offset as none.
     pub(super) fn offset_error(&self, partition: &OffsetCommitRequestPartition<'_>) -> ErrorCode {
         let metadata = partition.committed_metadata.unwrap_or_default().to_str();
         let max = self.settings.offset_metadata_bytes_max;
@@ -99,7 +100,8 @@ impl Shard {
             "" => Arc::clone(self.offsets.no_metadata()),
             metadata => metadata.into(),
         };
-        // Records with an expiry time use a version without these two fields. The state in memory must equal the record.
+        // Records with an expiry time use a version without these two fields. The state in memory must equal the
+        // record.
         let (leader_epoch, topic_id) = match commit.expire_timestamp {
             None => (partition.committed_leader_epoch.max(-1), topic_id),
             Some(_) => (-1, TopicId::ZERO),
@@ -114,8 +116,8 @@ impl Shard {
         }
     }
 
-    /// Applies the record of a committed offset to the state of the shard. Creates an empty classic group if the group is
-    /// unknown.
+    /// Applies the record of a committed offset to the state of the shard. Creates an empty classic group if the group
+    /// is unknown.
     pub(crate) fn replay_offset(&mut self, record: &Record) {
         let Record::OffsetCommit { group, topic, partition, value } = record else { return };
         let Some(value) = value else {

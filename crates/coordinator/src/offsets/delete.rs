@@ -12,8 +12,8 @@ use crate::runtime::timers::GroupTimer;
 use crate::{CoordinatorStep, Record, Shard};
 
 impl Shard {
-    /// Removes the committed offsets that an OffsetDelete request names (KIP-496). Returns one error code for each partition, in
-    /// the order of the request. A partition without an offset is no error.
+    /// Removes the committed offsets that an OffsetDelete request names (KIP-496). Returns one error code for each
+    /// partition, in the order of the request. A partition without an offset is no error.
     ///
     /// # Errors
     /// The group does not exist, or it has members whose subscriptions are unknown.
@@ -54,7 +54,8 @@ impl Shard {
         Ok(errors)
     }
 
-    /// Deletes a group that has no members, with its committed offsets (DeleteGroups). Returns the error code of the response.
+    /// Deletes a group that has no members, with its committed offsets (DeleteGroups). Returns the error code of the
+    /// response.
     pub fn delete_group(&mut self, step: &mut CoordinatorStep<'_>, group: &str) -> ErrorCode {
         let Some((name, found)) = self.groups.get_key_value(group) else { return ErrorCode::GROUP_ID_NOT_FOUND };
         if !found.is_empty() {
@@ -76,8 +77,8 @@ impl Shard {
         ErrorCode::NONE
     }
 
-    /// Removes the committed offsets of deleted topics from all groups: some at once, the others later by a timer. Offsets of a
-    /// newer topic with the same name stay.
+    /// Removes the committed offsets of deleted topics from all groups: some at once, the others later by a timer.
+    /// Offsets of a newer topic with the same name stay.
     pub fn topics_deleted(&mut self, step: &mut CoordinatorStep<'_>, topics: &[(Arc<str>, TopicId)]) {
         self.offsets.deleted.next.extend_from_slice(topics);
         // A scan that is under way takes these topics up when it has ended.

@@ -1,8 +1,9 @@
-//! Removes the committed offsets that no member needs when `offsets.retention.minutes` have passed since their commit, or since
-//! their classic group became empty (KIP-211). Then removes each group that has neither members nor offsets left.
+//! Removes the committed offsets that no member needs when `offsets.retention.minutes` have passed since their commit,
+//! or since their classic group became empty (KIP-211). Then removes each group that has neither members nor offsets
+//! left.
 //!
-//! A scan of all groups runs in several steps. Each removes a bounded number of offsets, so that it does not block requests for
-//! long.
+//! A scan of all groups runs in several steps. Each removes a bounded number of offsets, so that it does not block
+//! requests for long.
 
 use std::ops::Bound;
 use std::sync::Arc;
@@ -15,8 +16,8 @@ use crate::runtime::timers::GroupTimer;
 use crate::shard::Group;
 use crate::{CoordinatorStep, Shard};
 
-/// The maximum number of records that are written at a time to remove expired offsets and empty groups. The last group may add a
-/// few more.
+/// The maximum number of records that are written at a time to remove expired offsets and empty groups. The last group
+/// may add a few more.
 pub(super) const DELETED_PER_STEP_MAX: usize = 1_000;
 
 /// The time between the removals of two parts of the expired offsets, in which requests can run.
@@ -33,8 +34,8 @@ impl Shard {
         self.timers.set(GroupTimer::OffsetExpiry, step.now.monotonic + pause);
     }
 
-    /// Removes up to [`DELETED_PER_STEP_MAX`] expired offsets. Returns the group and topic with which the next call continues;
-    /// `None` when all groups were scanned.
+    /// Removes up to [`DELETED_PER_STEP_MAX`] expired offsets. Returns the group and topic with which the next call
+    /// continues; `None` when all groups were scanned.
     fn expire_some(&mut self, step: &mut CoordinatorStep<'_>) -> Option<ExpiryCursor> {
         let clock = self.offsets.expiry_clock(step.now);
         let before = step.records().len();
@@ -61,8 +62,8 @@ impl Shard {
         }
     }
 
-    /// Removes up to `room` expired offsets of a group, beginning with the topic `from`. Returns the topic to continue with, or
-    /// `None` if the group has no more. Also removes a group that has neither members nor offsets left.
+    /// Removes up to `room` expired offsets of a group, beginning with the topic `from`. Returns the topic to continue
+    /// with, or `None` if the group has no more. Also removes a group that has neither members nor offsets left.
     fn expire_group(
         &mut self,
         step: &mut CoordinatorStep<'_>,

@@ -12,9 +12,9 @@ use crate::records::OffsetCommit;
 use crate::{CoordinatorStep, Shard};
 
 impl Shard {
-    /// Returns the committed offsets of one group for OffsetFetch: those of the given partitions, or all. `member` has the member
-    /// id and epoch of the request; `None` stands for a null id and the epoch -1. With `require_stable`, a partition whose offset
-    /// an open transaction will change gets UNSTABLE_OFFSET_COMMIT instead (KIP-447).
+    /// Returns the committed offsets of one group for OffsetFetch: those of the given partitions, or all. `member` has
+    /// the member id and epoch of the request; `None` stands for a null id and the epoch -1. With `require_stable`, a
+    /// partition whose offset an open transaction will change gets UNSTABLE_OFFSET_COMMIT instead (KIP-447).
     ///
     /// # Errors
     /// The group does not have the member, or the member is in another epoch.
@@ -33,7 +33,8 @@ impl Shard {
             Some(partitions) => self.fetch_some(step.image, offsets, partitions),
             None => self.fetch_all(step.image, offsets),
         };
-        // The new owner of a partition would otherwise read records again that an open transaction has processed (KIP-447).
+        // The new owner of a partition would otherwise read records again that an open transaction has processed
+        // (KIP-447).
         if require_stable && self.offsets.pending.has_group(group) {
             let is_pending = |one: &&mut CommittedPartition| self.offsets.pending.has(group, &one.topic, one.partition);
             for unstable in fetched.iter_mut().filter(is_pending) {
@@ -62,8 +63,8 @@ impl Shard {
         partitions.iter().map(fetch).collect()
     }
 
-    /// Returns all committed offsets of a group whose partitions exist. Earlier versions of Ottla also stored offsets of other
-    /// partitions, and Kafka's tools would ask forever for the log end offsets of these.
+    /// Returns all committed offsets of a group whose partitions exist. Earlier versions of Ottla also stored offsets
+    /// of other partitions, and Kafka's tools would ask forever for the log end offsets of these.
     fn fetch_all(&self, image: &Image, offsets: Option<&GroupOffsets>) -> Vec<CommittedPartition> {
         let mut fetched = Vec::new();
         for (topic, partitions) in offsets.into_iter().flatten() {
@@ -96,14 +97,14 @@ impl Shard {
     }
 }
 
-/// Returns whether a committed offset belongs to the topic with this id, not to a deleted one with the same name. Also returns
-/// `true` if either topic id is unknown.
+/// Returns whether a committed offset belongs to the topic with this id, not to a deleted one with the same name. Also
+/// returns `true` if either topic id is unknown.
 fn is_of(commit: &OffsetCommit, topic_id: TopicId) -> bool {
     commit.topic_id == topic_id || commit.topic_id == TopicId::ZERO || topic_id == TopicId::ZERO
 }
 
-/// The name and id of the topic that was looked up last. They are kept because the partitions of a topic usually follow each
-/// other in a request.
+/// The name and id of the topic that was looked up last. They are kept because the partitions of a topic usually follow
+/// each other in a request.
 #[derive(Default)]
 struct TopicIdCache {
     last: Option<(Arc<str>, TopicId)>,

@@ -15,10 +15,11 @@ use crate::{CoordinatorStep, Record, Shard};
 pub(super) enum ExpiryRule {
     /// The group's offsets do not expire, because its members will need them.
     Never,
-    /// A committed offset expires when the retention time has passed since its commit, unless a member subscribes to the topic.
+    /// A committed offset expires when the retention time has passed since its commit, unless a member subscribes to
+    /// the topic.
     SinceCommit,
-    /// All committed offsets expire when the retention time has passed since the group became empty, at the given time in
-    /// milliseconds since 1970.
+    /// All committed offsets expire when the retention time has passed since the group became empty, at the given time
+    /// in milliseconds since 1970.
     SinceEmpty(i64),
 }
 
@@ -60,7 +61,8 @@ impl Group {
         }
     }
 
-    /// Returns whether the topics that the members subscribe to are known. Only then can the offsets of other topics be removed.
+    /// Returns whether the topics that the members subscribe to are known. Only then can the offsets of other topics be
+    /// removed.
     pub(super) fn has_known_subscriptions(&self) -> bool {
         self.protocol_type() == "consumer"
     }
@@ -97,8 +99,8 @@ impl Group {
 }
 
 impl Shard {
-    /// Checks that the sender of an OffsetCommit request may commit offsets. Returns the name of the group, shared if the group
-    /// exists.
+    /// Checks that the sender of an OffsetCommit request may commit offsets. Returns the name of the group, shared if
+    /// the group exists.
     pub(super) fn validate_offset_commit(
         &mut self,
         step: &mut CoordinatorStep<'_>,
@@ -126,8 +128,9 @@ impl Shard {
     }
 }
 
-/// Checks that the sender of an OffsetCommit request may commit offsets in a consumer group. A member that does not know its new
-/// epoch yet may commit in an earlier one if it has owned all partitions of the request since then (KIP-1251).
+/// Checks that the sender of an OffsetCommit request may commit offsets in a consumer group. A member that does not
+/// know its new epoch yet may commit in an earlier one if it has owned all partitions of the request since then
+/// (KIP-1251).
 fn validate_in_consumer_group(
     group: &ConsumerGroup,
     image: &Image,

@@ -6,8 +6,8 @@ use super::ListedGroup;
 use crate::Shard;
 
 impl Shard {
-    /// Returns the groups with one of the given states (KIP-518) and types (KIP-848) for ListGroups. Names are compared without
-    /// regard to case. An empty list matches all groups, an unknown name none.
+    /// Returns the groups with one of the given states (KIP-518) and types (KIP-848) for ListGroups. Names are compared
+    /// without regard to case. An empty list matches all groups, an unknown name none.
     pub fn list_groups(&self, states: &[&str], types: &[&str]) -> Vec<ListedGroup> {
         let is_listed = |wanted: &[&str], name: &str| {
             wanted.is_empty() || wanted.iter().any(|wanted| wanted.eq_ignore_ascii_case(name))

@@ -1,5 +1,5 @@
-//! Tests that committed offsets are stored, returned, deleted and expired at the right times, on a simulated clock. Groups are
-//! restored from records, as after a restart.
+//! Tests that committed offsets are stored, returned, deleted and expired at the right times, on a simulated clock.
+//! Groups are restored from records, as after a restart.
 
 mod commit;
 mod delete;
@@ -213,7 +213,8 @@ pub(crate) fn empty(group: &str, protocol_type: &str, ago: u64) -> Record {
     Record::GroupMetadata { group: group.into(), value: Some(value) }
 }
 
-/// Returns the records of a consumer group in epoch 5, whose member `m` subscribes to `topics` and owns partition 0 of `t9`.
+/// Returns the records of a consumer group in epoch 5, whose member `m` subscribes to `topics` and owns partition 0 of
+/// `t9`.
 pub(crate) fn consumer(group: &str, topics: &[&str]) -> Vec<Record> {
     let (group, member): (Arc<str>, Arc<str>) = (group.into(), "m".into());
     let wants = ConsumerGroupMemberMetadata {

@@ -18,8 +18,9 @@ use crate::transactions::ProducerIdentity;
 use crate::{CoordinatorStep, Record, Shard};
 
 impl Shard {
-    /// Stores the offsets in a TxnOffsetCommit request until the transaction of the producer ends. Returns one error code for each
-    /// partition, in the order of the request. The caller must have removed unknown topics and partitions.
+    /// Stores the offsets in a TxnOffsetCommit request until the transaction of the producer ends. Returns one error
+    /// code for each partition, in the order of the request. The caller must have removed unknown topics and
+    /// partitions.
     pub fn txn_offset_commit(
         &mut self,
         step: &mut CoordinatorStep<'_>,
@@ -54,8 +55,8 @@ impl Shard {
         errors
     }
 
-    /// Checks that the sender of a TxnOffsetCommit request may commit offsets. Producers that don't name a member always may, as
-    /// before KIP-447. Returns the name of the group, shared if the group exists.
+    /// Checks that the sender of a TxnOffsetCommit request may commit offsets. Producers that don't name a member
+    /// always may, as before KIP-447. Returns the name of the group, shared if the group exists.
     fn validate_txn_offset_commit(
         &self,
         image: &Image,

@@ -42,8 +42,9 @@ pub enum DecodeError {
 }
 
 impl Record {
-    /// Decodes a record of `__consumer_offsets` from its key and value; a missing value means a tombstone. Returns `None` for
-    /// types that this crate does not use, such as those of share groups. Ignores bytes after the last field, as Kafka does.
+    /// Decodes a record of `__consumer_offsets` from its key and value; a missing value means a tombstone. Returns
+    /// `None` for types that this crate does not use, such as those of share groups. Ignores bytes after the last
+    /// field, as Kafka does.
     ///
     /// # Errors
     /// The bytes are damaged, or a later version of Kafka wrote them.
@@ -109,9 +110,9 @@ struct EncodedValue<'a> {
 }
 
 impl<'a> EncodedValue<'a> {
-    /// Decodes the value of a record of `__consumer_offsets`, and converts it by the function `made`; returns `None` for a
-    /// tombstone. The value begins with its version, which must be 0 to `newest`. From the version `flexible` on, it has the
-    /// flexible encoding (KIP-482).
+    /// Decodes the value of a record of `__consumer_offsets`, and converts it by the function `made`; returns `None`
+    /// for a tombstone. The value begins with its version, which must be 0 to `newest`. From the version `flexible` on,
+    /// it has the flexible encoding (KIP-482).
     fn read<M: Message<'a>, T>(
         self,
         newest: i16,
@@ -164,7 +165,8 @@ fn group_metadata(value: GroupMetadataValue<'_>) -> GroupMetadata {
     }
 }
 
-/// Converts a member in a classic group's record. Version 0 has no rebalance timeout; the session timeout serves as both.
+/// Converts a member in a classic group's record. Version 0 has no rebalance timeout; the session timeout serves as
+/// both.
 fn group_member(member: GroupMember<'_>) -> MemberMetadata {
     let rebalance_timeout = match member.rebalance_timeout {
         -1 => member.session_timeout,

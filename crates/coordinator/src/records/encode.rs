@@ -119,7 +119,8 @@ fn bytes<'a>(head: i16, message: &impl Message<'a>, version: i16, flexible: bool
     out
 }
 
-/// Encodes the value of a committed offset's record. Only version 1 has an expiry time; it has neither leader epoch nor topic id.
+/// Encodes the value of a committed offset's record. Only version 1 has an expiry time; it has neither leader epoch nor
+/// topic id.
 fn offset_commit(value: &OffsetCommit) -> Vec<u8> {
     let layout = OffsetCommitValue {
         offset: value.offset,

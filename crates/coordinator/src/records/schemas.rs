@@ -1,6 +1,7 @@
 //! The fields of the records of `__consumer_offsets` in Kafka's order, with the versions that have them.
 //!
-//! Keys have a single version. The values of classic groups have several versions, those of consumer groups (KIP-848) one.
+//! Keys have a single version. The values of classic groups have several versions, those of consumer groups (KIP-848)
+//! one.
 
 use record::Uuid;
 use wire::{Array, DecodeError, Field, Message, Reader, Writer};
@@ -19,8 +20,8 @@ pub(super) struct GroupKey<'a> {
     pub group: &'a str,
 }
 
-/// The key of a record about a part of a consumer group (record types 5, 7, 8 and 16). `name` is a member id, for type 16 a
-/// regular expression.
+/// The key of a record about a part of a consumer group (record types 5, 7, 8 and 16). `name` is a member id, for type
+/// 16 a regular expression.
 #[derive(Clone, Debug, PartialEq, Message)]
 pub(super) struct GroupAndNameKey<'a> {
     pub group: &'a str,
@@ -89,8 +90,8 @@ pub(super) struct MemberMetadataValue<'a> {
     pub classic: OptionalClassicMember<'a>,
 }
 
-/// The data of a consumer group's member that uses the classic protocol; `None` for the consumer protocol. The record stores them
-/// in a tagged field. If the field is missing, the member uses the classic protocol, with default values.
+/// The data of a consumer group's member that uses the classic protocol; `None` for the consumer protocol. The record
+/// stores them in a tagged field. If the field is missing, the member uses the classic protocol, with default values.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct OptionalClassicMember<'a>(pub Option<ClassicMember<'a>>);
 
@@ -140,8 +141,8 @@ pub(super) struct TargetMemberValue<'a> {
     pub topic_partitions: Array<'a, TopicPartitions<'a>>,
 }
 
-/// Partitions of one topic that belong to a member. `epochs` has the member epoch in which the member got each partition, or is
-/// empty (KIP-1251).
+/// Partitions of one topic that belong to a member. `epochs` has the member epoch in which the member got each
+/// partition, or is empty (KIP-1251).
 #[derive(Clone, Debug, PartialEq, Message)]
 pub(super) struct TopicPartitions<'a> {
     pub topic_id: Uuid,

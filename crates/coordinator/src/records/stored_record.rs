@@ -7,8 +7,8 @@ pub trait StoredRecord: Sized + Send + 'static {
     /// Encodes the record for the log.
     fn encode(&self) -> EncodedRecord;
 
-    /// Decodes a record from its key and value; a missing value means a tombstone. Returns `None` for types that this version
-    /// doesn't use.
+    /// Decodes a record from its key and value; a missing value means a tombstone. Returns `None` for types that this
+    /// version doesn't use.
     ///
     /// # Errors
     /// The bytes are damaged, or a later version of Kafka wrote them.

@@ -86,8 +86,8 @@ fn the_older_versions_of_a_group_are_read() {
     }
 }
 
-/// The decoded member uses the classic protocol if its record lacks the tagged field, because the field's default is not null in
-/// Kafka's schema.
+/// The decoded member uses the classic protocol if its record lacks the tagged field, because the field's default is
+/// not null in Kafka's schema.
 #[test]
 fn a_member_without_the_tag_uses_the_classic_protocol() {
     let fields: &[&[u8]] = &[b"\0\0", b"\0\0\x02c\x02h\x01\0", b"\0\0\0\x05", b"\0"];

@@ -1,4 +1,5 @@
-//! The interface of all coordinators: the state of one partition of an internal topic, which consists of the partition's records.
+//! The interface of all coordinators: the state of one partition of an internal topic, which consists of the
+//! partition's records.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -40,7 +41,8 @@ pub trait CoordinatorStateMachine: Sized + Send + 'static {
     /// Runs all timers that have expired.
     fn tick(&mut self, step: &mut StateMachineStep<'_, Self>);
 
-    /// Returns the monotonic time until which [`CoordinatorStateMachine::tick`] has nothing to do; `None` without timers.
+    /// Returns the monotonic time until which [`CoordinatorStateMachine::tick`] has nothing to do; `None` without
+    /// timers.
     fn next_due(&self) -> Option<Duration>;
 
     /// Adapts the state to the deletion of topics, which have these names and ids.

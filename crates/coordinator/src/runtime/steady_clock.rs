@@ -2,8 +2,8 @@
 
 use super::step::Now;
 
-/// A wall clock that advances no faster than the monotonic clock since the state was loaded. So a wall clock that jumps ahead makes
-/// nothing expire.
+/// A wall clock that advances no faster than the monotonic clock since the state was loaded. So a wall clock that jumps
+/// ahead makes nothing expire.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct SteadyClock(Option<Now>);
 

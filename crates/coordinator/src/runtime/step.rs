@@ -37,13 +37,14 @@ impl<'s, R, A> CoordinatorStep<'s, R, A> {
         CoordinatorStep { now, image, fresh_id, records: Vec::new(), responses: Vec::new(), transaction: None }
     }
 
-    /// Adds a record to those that the caller appends to the log. The record must already have been applied to the state.
+    /// Adds a record to those that the caller appends to the log. The record must already have been applied to the
+    /// state.
     pub fn write(&mut self, record: R) {
         self.records.push(record);
     }
 
-    /// Adds the response to a request, the present one or a parked one. The caller sends the response when the records of this
-    /// call to the shard are committed.
+    /// Adds the response to a request, the present one or a parked one. The caller sends the response when the records
+    /// of this call to the shard are committed.
     pub fn respond(&mut self, ticket: RequestTicket, response: A) {
         self.responses.push((ticket, response));
     }
@@ -58,8 +59,8 @@ impl<'s, R, A> CoordinatorStep<'s, R, A> {
         self.transaction
     }
 
-    /// Returns the results of the call to the shard: the records to append to the log, in order, and the responses, each with the
-    /// ticket of its request.
+    /// Returns the results of the call to the shard: the records to append to the log, in order, and the responses,
+    /// each with the ticket of its request.
     pub fn into_effects(self) -> (Vec<R>, Vec<(RequestTicket, A)>) {
         (self.records, self.responses)
     }

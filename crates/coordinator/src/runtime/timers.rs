@@ -1,7 +1,8 @@
 //! The timers of the groups and members in a shard.
 //!
-//! Each heartbeat extends a session, long before its timer expires. This does not change the heap: when the old entry reaches the
-//! top, it is found to be early and inserted again. An entry that is not the earliest of its timer is ignored.
+//! Each heartbeat extends a session, long before its timer expires. This does not change the heap: when the old entry
+//! reaches the top, it is found to be early and inserted again. An entry that is not the earliest of its timer is
+//! ignored.
 
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap};
@@ -46,7 +47,8 @@ struct TimerDeadline {
 #[derive(Debug)]
 pub struct Timers<T = GroupTimer> {
     due: HashMap<T, TimerDeadline>,
-    /// A heap with an entry for each timer at its expiry time or earlier, and perhaps outdated entries, which are ignored.
+    /// A heap with an entry for each timer at its expiry time or earlier, and perhaps outdated entries, which are
+    /// ignored.
     queue: BinaryHeap<Reverse<(Duration, T)>>,
 }
 
@@ -77,8 +79,8 @@ impl<T: Clone + Ord + Hash> Timers<T> {
         self.shrink();
     }
 
-    /// Removes outdated entries from the heap if they outnumber the timers, which happens when timers are often cancelled or set
-    /// to an earlier time.
+    /// Removes outdated entries from the heap if they outnumber the timers, which happens when timers are often
+    /// cancelled or set to an earlier time.
     fn shrink(&mut self) {
         if self.queue.len() > 64 + 4 * self.due.len() {
             self.due.values_mut().for_each(|due| due.queued = due.at);

@@ -15,8 +15,8 @@ use crate::offsets::tests::{
 };
 
 impl Shard {
-    /// Returns the state that must survive a restart as text: the type of each group, and each offset. Omits groups without
-    /// members, offsets and records.
+    /// Returns the state that must survive a restart as text: the type of each group, and each offset. Omits groups
+    /// without members, offsets and records.
     fn durable_state(&self) -> Vec<String> {
         let mut lines = Vec::new();
         for (name, group) in &self.groups {

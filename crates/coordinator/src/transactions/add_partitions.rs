@@ -24,7 +24,8 @@ impl TransactionalIdStates {
     /// Adds partitions to the transaction of a producer, which begins with the first ones.
     ///
     /// # Errors
-    /// CONCURRENT_TRANSACTIONS while the previous transaction ends, or the error code for an unknown or fenced producer.
+    /// CONCURRENT_TRANSACTIONS while the previous transaction ends, or the error code for an unknown or fenced
+    /// producer.
     pub fn add_partitions(
         &mut self,
         step: &mut TransactionStep<'_>,

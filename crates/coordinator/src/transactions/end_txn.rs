@@ -34,8 +34,8 @@ enum EndTxnAction {
 }
 
 impl TransactionalIdStates {
-    /// Ends the transaction of a producer. Returns the id and epoch with which the producer continues; those of version 1 stay the
-    /// same. `fresh` is an unused producer id.
+    /// Ends the transaction of a producer. Returns the id and epoch with which the producer continues; those of version
+    /// 1 stay the same. `fresh` is an unused producer id.
     ///
     /// # Errors
     /// CONCURRENT_TRANSACTIONS while a transaction of version 2 already ends, INVALID_TXN_STATE if it has ended in the
@@ -68,7 +68,8 @@ impl TransactionalIdStates {
         // A producer that isn't sure may abort although it has begun nothing.
         let is_open = transaction.state == TransactionState::Ongoing;
         let ended = Transaction {
-            // The markers get a higher epoch than the records, so partitions refuse a late batch of this transaction (KIP-890).
+            // The markers get a higher epoch than the records, so partitions refuse a late batch of this transaction
+            // (KIP-890).
             epoch: next_epoch(transaction.epoch),
             next_producer_id,
             has_own_epoch: true,
@@ -121,7 +122,8 @@ impl TransactionalIdStates {
         if !transaction.state.is_ending() || transaction.identity() != ending.producer {
             return;
         }
-        // Only the end is written to the log: after a change of the coordinator all partitions get a marker again, which does no harm.
+        // Only the end is written to the log: after a change of the coordinator all partitions get a marker again,
+        // which does no harm.
         for (topic, marked) in partitions {
             if let Some(left) = transaction.partitions.get_mut(topic) {
                 left.retain(|partition| !marked.contains(partition));
@@ -158,8 +160,8 @@ impl TransactionState {
     }
 }
 
-/// Answers a producer of version 2. A request with the epoch before the present one is a repeated one, for the transaction that has
-/// ended last.
+/// Answers a producer of version 2. A request with the epoch before the present one is a repeated one, for the
+/// transaction that has ended last.
 fn answer_with_own_epochs(
     transaction: &Transaction,
     producer: ProducerIdentity,

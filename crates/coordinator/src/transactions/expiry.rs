@@ -21,8 +21,8 @@ impl TransactionalIdStates {
         self.fence(step, id, transaction.clone(), ProducerId::NONE);
     }
 
-    /// Removes the next part of the transactional ids that have expired, and sets the timer for the part after it or for the next
-    /// search.
+    /// Removes the next part of the transactional ids that have expired, and sets the timer for the part after it or
+    /// for the next search.
     pub(super) fn expire(&mut self, step: &mut TransactionStep<'_>) {
         let clock = self.clock.read(step.now);
         let expiration = i64::try_from(self.settings.id_expiration.as_millis()).unwrap_or(i64::MAX);
@@ -31,7 +31,8 @@ impl TransactionalIdStates {
         let (mut expired, mut last, mut looked_at) = (Vec::new(), None, 0);
         for (id, entry) in self.transactions.range::<str, _>((from, Bound::Unbounded)).take(LOOKED_AT_MAX) {
             let (state, updated_at) = (entry.transaction.state, entry.transaction.updated_at);
-            // Without its state, an unfinished transaction would never get its markers, and would block consumers for ever.
+            // Without its state, an unfinished transaction would never get its markers, and would block consumers for
+            // ever.
             let is_used = state == TransactionState::Ongoing || state.is_ending();
             if !is_used && clock.saturating_sub(updated_at) >= expiration {
                 expired.push(Arc::clone(id));

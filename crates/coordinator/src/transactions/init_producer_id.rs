@@ -21,7 +21,8 @@ pub struct ProducerInitRequest<'r> {
 }
 
 impl TransactionalIdStates {
-    /// Gives a transactional producer its id and epoch. Earlier instances of the producer are fenced. `fresh` is an unused producer id.
+    /// Gives a transactional producer its id and epoch. Earlier instances of the producer are fenced. `fresh` is an
+    /// unused producer id.
     ///
     /// # Errors
     /// CONCURRENT_TRANSACTIONS while a transaction ends. If one is open, it is aborted first.
@@ -59,7 +60,8 @@ impl TransactionalIdStates {
                             true => fresh.ok_or(TransactionError::NeedsProducerId)?,
                             false => ProducerId::NONE,
                         };
-                        // The new instance must wait until all partitions have aborted the old one's records. It retries after this error.
+                        // The new instance must wait until all partitions have aborted the old one's records. It
+                        // retries after this error.
                         self.fence(step, &id, transaction, next_id);
                         return Err(ErrorCode::CONCURRENT_TRANSACTIONS.into());
                     }
@@ -147,7 +149,8 @@ fn restart(
 }
 
 impl Transaction {
-    /// Returns whether the coordinator gave this id to the present instance of the producer, now or before its epochs were used up.
+    /// Returns whether the coordinator gave this id to the present instance of the producer, now or before its epochs
+    /// were used up.
     fn was_given(&self, present: ProducerIdentity) -> bool {
         present.id == self.producer_id || present.id == self.previous_producer_id && present.epoch >= EPOCH_MAX
     }

@@ -1,4 +1,5 @@
-//! The records of `__transaction_state` in Kafka's format. There is one for each transactional id; the newest one counts.
+//! The records of `__transaction_state` in Kafka's format. There is one for each transactional id; the newest one
+//! counts.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -25,8 +26,8 @@ pub struct Transaction {
     pub producer_id: ProducerId,
     /// The producer id before the last change of the state; -1 if unknown.
     pub previous_producer_id: ProducerId,
-    /// The producer id that the transactional id gets when the transaction has ended, because the epochs of the present one are used
-    /// up; -1 for none.
+    /// The producer id that the transactional id gets when the transaction has ended, because the epochs of the present
+    /// one are used up; -1 for none.
     pub next_producer_id: ProducerId,
     /// The epoch of the producer id.
     pub epoch: ProducerEpoch,

@@ -158,8 +158,8 @@ fn a_transaction_ends_when_all_partitions_have_a_marker() {
     fixture.add(next, true, &[0]).unwrap();
 }
 
-/// The table in Kafka's TransactionCoordinator, for a producer of version 2 that ends a transaction although none is open. "Retry" has
-/// the epoch of the transaction that has ended last.
+/// The table in Kafka's TransactionCoordinator, for a producer of version 2 that ends a transaction although none is
+/// open. "Retry" has the epoch of the transaction that has ended last.
 #[test]
 fn ends_without_an_open_transaction_are_answered_like_kafka_does() {
     type Expected = Result<(), ErrorCode>;

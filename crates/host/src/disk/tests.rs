@@ -1,4 +1,5 @@
-//! Tests that a simulated filesystem behaves like a real one: the same calls return the same results and leave the same contents.
+//! Tests that a simulated filesystem behaves like a real one: the same calls return the same results and leave the same
+//! contents.
 
 use std::sync::Arc;
 
@@ -23,7 +24,8 @@ impl RealAndSimDisk {
         RealAndSimDisk { _temporary: temporary, sides }
     }
 
-    /// Calls `of` for the real and for the simulated filesystem, checks that the results are equal, and returns the result.
+    /// Calls `of` for the real and for the simulated filesystem, checks that the results are equal, and returns the
+    /// result.
     fn same<T: PartialEq + std::fmt::Debug>(&self, of: impl Fn(&Disk, &Path) -> T) -> T {
         let [real, sim] = self.sides.each_ref().map(|(disk, root)| of(disk, root));
         assert_eq!(sim, real, "the simulated disk (left) differs");

@@ -10,8 +10,8 @@ use super::operations::{FileName, FilesystemChange, Inode, InodeRef, NameInDir};
 
 /// The directories and files of a simulated filesystem at one moment.
 ///
-/// [`DirectoryTree::apply`] accepts changes in any order, because after a power failure there may be a name without content or a content
-/// without a name.
+/// [`DirectoryTree::apply`] accepts changes in any order, because after a power failure there may be a name without
+/// content or a content without a name.
 #[derive(Clone, Debug, Default)]
 pub(super) struct DirectoryTree {
     /// The contents of all files. Copies of a tree share each content until one of them changes it.
@@ -34,15 +34,15 @@ impl DirectoryTree {
         self.dirs.get(&dir).into_iter().flatten().map(|(name, entry)| (name, *entry))
     }
 
-    /// Returns the disk space in bytes that all files with a name take together. `room_of` returns the disk space that one file
-    /// takes.
+    /// Returns the disk space in bytes that all files with a name take together. `room_of` returns the disk space that
+    /// one file takes.
     pub(super) fn bytes(&self, room_of: impl Fn(Inode) -> u64) -> u64 {
         let named = self.dirs.values().flatten().filter(|(_, entry)| !entry.is_dir);
         named.map(|(_, entry)| room_of(entry.inode)).sum()
     }
 
-    /// Returns all files and directories below the directory `dir`, each with its name. The content of a directory comes before
-    /// the directory itself.
+    /// Returns all files and directories below the directory `dir`, each with its name. The content of a directory
+    /// comes before the directory itself.
     pub(super) fn below(&self, dir: Inode) -> Vec<(NameInDir, Inode)> {
         let mut found = Vec::new();
         for (name, entry) in self.entries(dir) {
@@ -143,8 +143,8 @@ impl DirectoryTree {
         }
     }
 
-    /// Removes the old name of the renamed file or directory `inode`: `from`, or the name that it still has because a power
-    /// failure lost an earlier rename.
+    /// Removes the old name of the renamed file or directory `inode`: `from`, or the name that it still has because a
+    /// power failure lost an earlier rename.
     fn take_name(&mut self, from: &NameInDir, inode: Inode) {
         if self.entry(from).is_some_and(|entry| entry.inode == inode) {
             self.unlink(from, inode);

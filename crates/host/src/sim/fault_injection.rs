@@ -38,9 +38,11 @@ impl OpKind {
 /// The ways in which a call on a simulated disk fails.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum InjectedFailure {
-    /// `EIO`: nothing was done. Changes that a failed sync should have covered never become durable, though later syncs succeed.
+    /// `EIO`: nothing was done. Changes that a failed sync should have covered never become durable, though later syncs
+    /// succeed.
     Io,
-    /// `ENOSPC`: the disk is full, and nothing was done. Changes that a failed sync should have covered never become durable.
+    /// `ENOSPC`: the disk is full, and nothing was done. Changes that a failed sync should have covered never become
+    /// durable.
     NoSpace,
     /// `EMFILE`: the process has too many open files.
     NoDescriptors,
@@ -114,7 +116,8 @@ impl PlannedFaults {
         self.check_transfer(kind).map(drop)
     }
 
-    /// Counts a read or write. Returns the largest number of bytes that it may transfer, or the error that was planned for it.
+    /// Counts a read or write. Returns the largest number of bytes that it may transfer, or the error that was planned
+    /// for it.
     pub(super) fn check_transfer(&mut self, kind: OpKind) -> io::Result<usize> {
         self.calls[kind as usize] += 1;
         let failure =

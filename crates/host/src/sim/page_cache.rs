@@ -7,11 +7,11 @@ use super::surviving_changes::SurvivingChanges;
 /// The guarantees that a simulated disk gives after a power failure, besides keeping synced contents.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CrashModel {
-    /// The guarantees of POSIX: a name is durable only after a sync of its directory. Before that, any of the name changes may
-    /// survive.
+    /// The guarantees of POSIX: a name is durable only after a sync of its directory. Before that, any of the name
+    /// changes may survive.
     Posix,
-    /// The guarantees of ext4's journal: name changes become durable in the order in which they were made. Syncing a file or
-    /// directory makes the name changes durable that concern it, and all before them.
+    /// The guarantees of ext4's journal: name changes become durable in the order in which they were made. Syncing a
+    /// file or directory makes the name changes durable that concern it, and all before them.
     Ext4,
 }
 
@@ -94,9 +94,9 @@ impl PageCache {
         covered.collect()
     }
 
-    /// Returns the number of pending changes up to the last one that gives `inode` a name or changes a name in the directory
-    /// `inode`. With ext4's journal, a sync of `inode` makes all name changes among them durable. Returns 0 for
-    /// [`CrashModel::Posix`], which has no journal.
+    /// Returns the number of pending changes up to the last one that gives `inode` a name or changes a name in the
+    /// directory `inode`. With ext4's journal, a sync of `inode` makes all name changes among them durable. Returns 0
+    /// for [`CrashModel::Posix`], which has no journal.
     fn journal_end(&self, inode: Inode) -> usize {
         let concerns = |change: &FilesystemChange| change.is_naming() && (change.is_in(inode) || change.names(inode));
         match self.model {

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use super::operations::{FilesystemChange, Inode};
 use crate::Rng;
 
-/// The choice of the changes that survive a power failure, out of those that no sync has covered. They are numbered from 0, the
-/// oldest first.
+/// The choice of the changes that survive a power failure, out of those that no sync has covered. They are numbered
+/// from 0, the oldest first.
 ///
 /// With [`super::CrashModel::Ext4`] a lost name change takes all later ones with it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -19,8 +19,9 @@ pub enum SurvivingChanges {
     Only(usize),
     /// Only the pending change with this number is lost in the power failure.
     AllBut(usize),
-    /// The seed decides for each pending change whether the change survives the power failure. A write may also survive in part:
-    /// its first bytes, some of its 512-byte sectors, or only the new length of the file, with zeros as content.
+    /// The seed decides for each pending change whether the change survives the power failure. A write may also survive
+    /// in part: its first bytes, some of its 512-byte sectors, or only the new length of the file, with zeros as
+    /// content.
     Random(u64),
 }
 
@@ -31,8 +32,8 @@ impl SurvivingChanges {
         both.chain(singles).chain((0..random).map(SurvivingChanges::Random))
     }
 
-    /// Returns those of the `pending` changes that survive the power failure. If `in_order` is `true`, a lost name change takes
-    /// all later name changes with it.
+    /// Returns those of the `pending` changes that survive the power failure. If `in_order` is `true`, a lost name
+    /// change takes all later name changes with it.
     pub(super) fn survivors(self, pending: &[FilesystemChange], in_order: bool) -> Vec<FilesystemChange> {
         let rule = SurvivalRule::new(self);
         let mut naming_lost = false;

@@ -1,5 +1,5 @@
-//! Tests which changes on a simulated disk survive a crash: all that were synced, and any of the others that the crash model
-//! allows.
+//! Tests which changes on a simulated disk survive a crash: all that were synced, and any of the others that the crash
+//! model allows.
 
 use std::collections::BTreeSet;
 
@@ -32,8 +32,8 @@ fn content(sim: SimDisk, path: &str) -> Option<Vec<u8>> {
     disk.exists(Path::new(path)).unwrap().then(|| disk.read(Path::new(path)).unwrap())
 }
 
-/// Returns all contents that a file may have after a power failure, depending on the changes that survive; `None` if the file is
-/// gone.
+/// Returns all contents that a file may have after a power failure, depending on the changes that survive; `None` if
+/// the file is gone.
 fn outcomes(sim: &SimDisk, path: &str, random: u64) -> BTreeSet<Option<Vec<u8>>> {
     sim.subsets(random).map(|subset| content(sim.power_failure(subset), path)).collect()
 }
@@ -192,8 +192,9 @@ fn syncing_a_directory_does_not_sync_its_name_in_the_parent() {
     }
 }
 
-/// After a failed sync the written bytes can still be read, but they are lost in a power failure even if a later sync succeeds,
-/// because ext4 and XFS mark the pages clean (Rebello et al., "Can Applications Recover from fsync Failures?", ATC 2020).
+/// After a failed sync the written bytes can still be read, but they are lost in a power failure even if a later sync
+/// succeeds, because ext4 and XFS mark the pages clean (Rebello et al., "Can Applications Recover from fsync
+/// Failures?", ATC 2020).
 #[test]
 fn after_a_failed_sync_the_data_is_read_but_never_durable() {
     let (sim, disk) = disk(CrashModel::Posix);
@@ -284,8 +285,8 @@ fn a_seed_decides_a_power_failure() {
     assert_ne!(cut(1), cut(2));
 }
 
-/// After a power failure at any moment of [`Disk::write_atomic`], the file has the old or the new content. Once the call has
-/// returned, it has the new one.
+/// After a power failure at any moment of [`Disk::write_atomic`], the file has the old or the new content. Once the
+/// call has returned, it has the new one.
 #[test]
 fn write_atomic_is_atomic_and_durable() {
     for model in [CrashModel::Posix, CrashModel::Ext4] {

@@ -1,4 +1,5 @@
-//! Finds the process that listens on a port, with `/proc/net/tcp` and the descriptors of the processes that this one may inspect.
+//! Finds the process that listens on a port, with `/proc/net/tcp` and the descriptors of the processes that this one
+//! may inspect.
 
 use std::fs;
 

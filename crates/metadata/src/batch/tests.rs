@@ -30,8 +30,8 @@ fn batches_round_trip() {
     assert_eq!(topics().end(), LogEnd { offset: Offset(9), epoch: LeaderEpoch(4) });
 }
 
-/// Apache Kafka 4.3.1 wrote this batch to its metadata log when a topic with one config and two partitions was created. The bytes
-/// are a part of `__cluster_metadata-0/00000000000000000000.log`.
+/// Apache Kafka 4.3.1 wrote this batch to its metadata log when a topic with one config and two partitions was created.
+/// The bytes are a part of `__cluster_metadata-0/00000000000000000000.log`.
 #[test]
 fn a_batch_has_kafkas_bytes() {
     let hex = "0000000000000020000001090000000102e91ad994000000000003000001a2918087e2000001a2918087e2ffffffffffffff\

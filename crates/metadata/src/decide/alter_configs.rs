@@ -24,8 +24,8 @@ pub const MAX_SUBSCRIPTIONS: usize = 256;
 pub struct AlterConfigs {
     /// The changes of configs, one entry for each resource.
     pub resources: Vec<ResourceChanges>,
-    /// If set, all keys without a change return to their defaults, as in AlterConfigs. Otherwise they keep their values, as in
-    /// IncrementalAlterConfigs.
+    /// If set, all keys without a change return to their defaults, as in AlterConfigs. Otherwise they keep their
+    /// values, as in IncrementalAlterConfigs.
     pub replace: bool,
     /// If set, the controller only validates the request and changes nothing.
     pub validate_only: bool,
@@ -106,7 +106,8 @@ pub trait ConfigRules: fmt::Debug + Send + Sync {
     /// The reason why a key or a value is invalid.
     fn check(&self, resource: &ConfigResource, configs: &BTreeMap<&str, &str>) -> Result<(), Refusal>;
 
-    /// Returns the default items of a config whose value is a list, to which items can be added; `None` for other configs.
+    /// Returns the default items of a config whose value is a list, to which items can be added; `None` for other
+    /// configs.
     fn list_default(&self, resource: &ConfigResource, name: &str) -> Option<&'static str>;
 }
 
@@ -151,8 +152,8 @@ pub(super) fn decide(image: &Image, intent: &AlterConfigs) -> Result<Decision<Ve
     Ok(Decision { records, reply })
 }
 
-/// Returns the records in `changed`, which change the configs of one resource. Refuses them if they would create more than
-/// [`MAX_SUBSCRIPTIONS`] client metrics subscriptions. `subscriptions` counts these, the new one included.
+/// Returns the records in `changed`, which change the configs of one resource. Refuses them if they would create more
+/// than [`MAX_SUBSCRIPTIONS`] client metrics subscriptions. `subscriptions` counts these, the new one included.
 fn within(
     subscriptions: &mut usize,
     image: &Image,
@@ -208,8 +209,8 @@ fn chooses_one_in_sync(resource: &ConfigResource, next: &BTreeMap<&str, Option<S
     *resource == ConfigResource::DefaultBroker && value.is_some_and(|value| value.trim().parse() == Ok(1))
 }
 
-/// Refuses a config value that is longer than [`CONFIG_BYTES_MAX`]. Lists grow with each APPEND, and a longer value would fit in
-/// no response.
+/// Refuses a config value that is longer than [`CONFIG_BYTES_MAX`]. Lists grow with each APPEND, and a longer value
+/// would fit in no response.
 fn check_len(key: &str, value: &str) -> Result<(), Refusal> {
     match value.len() {
         0..=CONFIG_BYTES_MAX => Ok(()),
@@ -301,8 +302,8 @@ fn joined<'p>(parts: impl Iterator<Item = &'p str>) -> String {
     parts.collect::<Vec<_>>().join(",")
 }
 
-/// Checks all configs that a resource would have after a change against the rules of the request. `next` has the new values by
-/// key; `None` resets a config to its default.
+/// Checks all configs that a resource would have after a change against the rules of the request. `next` has the new
+/// values by key; `None` resets a config to its default.
 fn check_whole(
     intent: &AlterConfigs,
     resource: &ConfigResource,

@@ -2,8 +2,8 @@
 
 use crate::Record;
 
-/// The records and the reply that result from a decision of the controller. Without records nothing has to be committed, and the
-/// reply is valid at once.
+/// The records and the reply that result from a decision of the controller. Without records nothing has to be
+/// committed, and the reply is valid at once.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Decision<T> {
     /// The changes of the cluster metadata, which the controller commits as one batch.

@@ -1,4 +1,5 @@
-//! Decisions on the leaders and in-sync replicas of partitions. `partition_change` has the rules that all of them follow.
+//! Decisions on the leaders and in-sync replicas of partitions. `partition_change` has the rules that all of them
+//! follow.
 
 pub(super) mod alter_partitions;
 pub(super) mod elections;

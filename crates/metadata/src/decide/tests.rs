@@ -1,5 +1,5 @@
-//! Whatever brokers and clients request, in any order, the metadata keeps the invariants of KIP-966, and no committed record is lost by a
-//! clean election.
+//! Whatever brokers and clients request, in any order, the metadata keeps the invariants of KIP-966, and no committed
+//! record is lost by a clean election.
 
 use std::collections::BTreeSet;
 

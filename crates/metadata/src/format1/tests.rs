@@ -1,4 +1,5 @@
-//! Metadata of format 1 becomes the same cluster in the present format. The bytes are those that releases with that format wrote.
+//! Metadata of format 1 becomes the same cluster in the present format. The bytes are those that releases with that
+//! format wrote.
 
 use record::Uuid;
 

@@ -16,7 +16,8 @@ pub struct Acls(BTreeMap<Uuid, AclEntry>);
 #[derive(Debug, Clone, PartialEq)]
 struct AclEntry {
     record: AccessControlEntryRecord,
-    /// The ACL in `record`; `None` if a newer version of Apache Kafka wrote it, with numbers that this software doesn't know.
+    /// The ACL in `record`; `None` if a newer version of Apache Kafka wrote it, with numbers that this software doesn't
+    /// know.
     acl: Option<Arc<Acl>>,
 }
 

@@ -38,8 +38,8 @@ impl Broker {
         self.endpoints.iter().find(|endpoint| &*endpoint.listener == listener)
     }
 
-    /// Returns the address at which the broker serves other brokers: that of `listener`, or else of the first listener with the same
-    /// protection.
+    /// Returns the address at which the broker serves other brokers: that of `listener`, or else of the first listener
+    /// with the same protection.
     pub fn endpoint_for_brokers(&self, listener: &str, protocol: SecurityProtocol) -> Option<&Endpoint> {
         self.endpoint(listener).or_else(|| self.endpoints.iter().find(|other| other.security_protocol == protocol))
     }
@@ -49,8 +49,8 @@ impl Broker {
         !self.fenced && !self.in_controlled_shutdown
     }
 
-    /// Returns whether the broker supports `level` of a feature. Every broker supports level 0, in which the feature is off, of a
-    /// feature that it does not know.
+    /// Returns whether the broker supports `level` of a feature. Every broker supports level 0, in which the feature is
+    /// off, of a feature that it does not know.
     pub fn supports(&self, feature: &str, level: i16) -> bool {
         match self.features.iter().find(|range| &*range.name == feature) {
             Some(range) => range.contains(level),
@@ -58,8 +58,8 @@ impl Broker {
         }
     }
 
-    /// Returns whether the broker takes part in quick failover and in the recovery of partitions. Brokers of Apache Kafka and of
-    /// earlier releases don't.
+    /// Returns whether the broker takes part in quick failover and in the recovery of partitions. Brokers of Apache
+    /// Kafka and of earlier releases don't.
     pub fn is_self_healing(&self) -> bool {
         self.supports(crate::features::OTTLA_FEATURE, crate::features::SELF_HEALING)
     }

@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use crate::records::ConfigRecord;
 
-/// The configs that were set for one resource, such as a topic, with their values as text. A missing key has its default.
+/// The configs that were set for one resource, such as a topic, with their values as text. A missing key has its
+/// default.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Configs(BTreeMap<Arc<str>, Arc<str>>);
 
@@ -33,13 +34,14 @@ impl Configs {
     }
 }
 
-/// The configs of groups, or of client metrics subscriptions, by name. These resources exist only through their configs, and
-/// disappear with the last one.
+/// The configs of groups, or of client metrics subscriptions, by name. These resources exist only through their
+/// configs, and disappear with the last one.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct NamedConfigs(BTreeMap<Arc<str>, Arc<Configs>>);
 
 impl NamedConfigs {
-    /// Returns the configs of a consumer group, or of a client metrics subscription, by its name; `None` if it has none.
+    /// Returns the configs of a consumer group, or of a client metrics subscription, by its name; `None` if it has
+    /// none.
     pub fn of(&self, name: &str) -> Option<&Arc<Configs>> {
         self.0.get(name)
     }

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use crate::Record;
 use crate::records::DelegationTokenRecord;
 
-/// The delegation tokens of the cluster by their ids. They contain no secrets: the password of a token results from its id and the secret
-/// key in the settings of the nodes.
+/// The delegation tokens of the cluster by their ids. They contain no secrets: the password of a token results from its
+/// id and the secret key in the settings of the nodes.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct DelegationTokens(BTreeMap<Arc<str>, Arc<DelegationTokenRecord>>);
 

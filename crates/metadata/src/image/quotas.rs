@@ -44,8 +44,8 @@ enum QuotaEntityMatch {
     Not,
 }
 
-/// The ways in which a quota can name the user and the client id of a client. The first one for which there is a quota applies, as in
-/// Apache Kafka.
+/// The ways in which a quota can name the user and the client id of a client. The first one for which there is a quota
+/// applies, as in Apache Kafka.
 const PRECEDENCE: [(QuotaEntityMatch, QuotaEntityMatch); 8] = [
     (QuotaEntityMatch::Itself, QuotaEntityMatch::Itself),
     (QuotaEntityMatch::Itself, QuotaEntityMatch::ByDefault),
@@ -88,7 +88,8 @@ impl ClientQuotas {
         self.0.get(owner)?.get(key).copied()
     }
 
-    /// Returns the quota `key` that applies to a client of this user with this client id; `None` if the client has no such limit.
+    /// Returns the quota `key` that applies to a client of this user with this client id; `None` if the client has no
+    /// such limit.
     pub fn of_client(&self, key: &str, user: &str, client_id: &str) -> Option<AppliedQuota> {
         PRECEDENCE.iter().find_map(|(by_user, by_client_id)| {
             // Sorted by type.

@@ -31,7 +31,8 @@ impl ScramUsers {
         self.users.get(user)?.get(&mechanism)
     }
 
-    /// Returns the credentials of a user, in the order of the mechanisms' numbers. There are none if the user doesn't exist.
+    /// Returns the credentials of a user, in the order of the mechanisms' numbers. There are none if the user doesn't
+    /// exist.
     pub fn of(&self, user: &str) -> impl Iterator<Item = &Arc<UserScramCredentialRecord>> {
         self.users.get(user).into_iter().flat_map(BTreeMap::values)
     }
@@ -46,8 +47,9 @@ impl ScramUsers {
         self.users.is_empty()
     }
 
-    /// Returns the look of one of the credentials for the mechanism with this number; `None` without any. `choice` is a random number,
-    /// which chooses each credential equally often. Servers let users who don't exist resemble that one, so that nobody can find out names.
+    /// Returns the look of one of the credentials for the mechanism with this number; `None` without any. `choice` is a
+    /// random number, which chooses each credential equally often. Servers let users who don't exist resemble that one,
+    /// so that nobody can find out names.
     pub fn look(&self, mechanism: i8, choice: u64) -> Option<ScramCredentialShape> {
         let looks =
             || self.looks.iter().filter(|((of, _), _)| *of == mechanism).map(|((_, look), count)| (look, *count));

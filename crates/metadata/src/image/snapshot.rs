@@ -14,8 +14,8 @@ use crate::records::{
 const METADATA_VERSION: &str = "metadata.version";
 
 impl Image {
-    /// Returns the records that create this image from an empty one, in a fixed order. A checkpoint of the metadata log consists
-    /// of these records and [`Image::end`].
+    /// Returns the records that create this image from an empty one, in a fixed order. A checkpoint of the metadata log
+    /// consists of these records and [`Image::end`].
     pub fn records(&self) -> Vec<Record> {
         let mut records = Vec::new();
         let (first, others): (Vec<_>, Vec<_>) = self.features().partition(|(name, _)| &***name == METADATA_VERSION);

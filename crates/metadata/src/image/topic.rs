@@ -12,8 +12,8 @@ use crate::records::{PartitionChangeRecord, PartitionRecord, TopicRecord};
 
 /// All topics of the cluster, by name and by id.
 ///
-/// Names map to ids, and ids to topics. Each topic is thus stored once, and can be changed without a copy if no other image
-/// shares it.
+/// Names map to ids, and ids to topics. Each topic is thus stored once, and can be changed without a copy if no other
+/// image shares it.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct Topics {
     ids: BTreeMap<Arc<str>, TopicId>,
@@ -161,8 +161,8 @@ impl Topic {
     }
 }
 
-/// The number of partitions before a new one that are searched for equal lists, which the new one then shares. As many brokers
-/// can take turns in the lists.
+/// The number of partitions before a new one that are searched for equal lists, which the new one then shares. As many
+/// brokers can take turns in the lists.
 const SHARERS: usize = 8;
 
 /// The replicas, the leader and the epochs of one partition.
@@ -210,8 +210,8 @@ impl Partition {
         self.rare.as_ref().map_or(&[], |rare| &rare.elr)
     }
 
-    /// Returns the ids of the brokers that were eligible leaders until they crashed (KIP-966). Where replicas can't compare their
-    /// logs, the list has the last leader instead, as in Apache Kafka.
+    /// Returns the ids of the brokers that were eligible leaders until they crashed (KIP-966). Where replicas can't
+    /// compare their logs, the list has the last leader instead, as in Apache Kafka.
     pub fn last_known_elr(&self) -> &[BrokerId] {
         self.rare.as_ref().map_or(&[], |rare| &rare.last_known_elr)
     }
@@ -221,7 +221,8 @@ impl Partition {
         [&*self.isr, self.elr(), self.last_known_elr()].iter().any(|list| list.contains(&broker))
     }
 
-    /// Returns 1 if an unclean election chose the leader, and the leader has not confirmed that it has recovered; otherwise 0.
+    /// Returns 1 if an unclean election chose the leader, and the leader has not confirmed that it has recovered;
+    /// otherwise 0.
     pub fn leader_recovery_state(&self) -> i8 {
         self.rare.as_ref().map_or(0, |rare| rare.leader_recovery_state)
     }
@@ -244,8 +245,8 @@ impl Partition {
         self.directories.get(at).copied()
     }
 
-    /// Returns the state of a new partition. Lists that equal one of `before` are shared with it, because a cluster has many
-    /// partitions and few different lists.
+    /// Returns the state of a new partition. Lists that equal one of `before` are shared with it, because a cluster has
+    /// many partitions and few different lists.
     fn new(r: &PartitionRecord, before: &[Partition]) -> Partition {
         let replicas = shared(&r.replicas, before.iter().map(|partition| &partition.replicas));
         let isr = shared(&r.isr, [&replicas].into_iter().chain(before.iter().map(|partition| &partition.isr)));

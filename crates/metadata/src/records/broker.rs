@@ -15,8 +15,8 @@ pub struct RegisterBrokerRecord {
     pub is_migrating_zk_broker: bool,
     /// A random id that the broker's process chose at its start, by which a restart is noticed.
     pub incarnation_id: Uuid,
-    /// The epoch of the registration, which rises with each new process. Requests of the broker with an earlier epoch are
-    /// refused.
+    /// The epoch of the registration, which rises with each new process. Requests of the broker with an earlier epoch
+    /// are refused.
     pub broker_epoch: i64,
     /// The listeners that clients and other nodes connect to.
     pub end_points: Vec<Endpoint>,
@@ -78,7 +78,8 @@ impl SecurityProtocol {
         }
     }
 
-    /// Returns the protocol with Kafka's name `name`, such as `SASL_SSL`, in upper or lower case; `None` if there is none.
+    /// Returns the protocol with Kafka's name `name`, such as `SASL_SSL`, in upper or lower case; `None` if there is
+    /// none.
     pub fn parse(name: &str) -> Option<SecurityProtocol> {
         match name.to_ascii_uppercase().as_str() {
             "PLAINTEXT" => Some(SecurityProtocol::Plaintext),
@@ -169,7 +170,8 @@ pub struct FenceBrokerRecord {
     pub epoch: i64,
 }
 
-/// The end of a broker's fencing in the form of old Kafka versions. Newer ones write a [`BrokerRegistrationChangeRecord`].
+/// The end of a broker's fencing in the form of old Kafka versions. Newer ones write a
+/// [`BrokerRegistrationChangeRecord`].
 #[derive(Debug, Clone, PartialEq, Eq, Message)]
 pub struct UnfenceBrokerRecord {
     /// The id of the broker that may lead partitions again.

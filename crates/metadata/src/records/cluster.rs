@@ -37,7 +37,8 @@ pub struct ZkMigrationStateRecord {
     pub zk_migration_state: i8,
 }
 
-/// The beginning of a transaction, whose records take effect together at its [`EndTransactionRecord`], or never (KIP-868).
+/// The beginning of a transaction, whose records take effect together at its [`EndTransactionRecord`], or never
+/// (KIP-868).
 #[derive(Debug, Clone, PartialEq, Eq, Message)]
 pub struct BeginTransactionRecord {
     /// The purpose of the transaction, for people who read the log.

@@ -60,7 +60,8 @@ pub enum ConfigResource {
 }
 
 impl ConfigResource {
-    /// Returns Kafka's number for the kind of the resource and the name of the resource, as records and requests contain them.
+    /// Returns Kafka's number for the kind of the resource and the name of the resource, as records and requests
+    /// contain them.
     pub fn type_and_name(&self) -> (i8, Arc<str>) {
         match self {
             ConfigResource::Topic(name) => (TOPIC, Arc::clone(name)),

@@ -1,4 +1,5 @@
-//! Control records, which describe the metadata log or a checkpoint, and not the cluster. They stand in batches of their own.
+//! Control records, which describe the metadata log or a checkpoint, and not the cluster. They stand in batches of
+//! their own.
 
 use std::sync::Arc;
 
@@ -44,7 +45,8 @@ pub struct SnapshotFooterRecord {
     pub version: i16,
 }
 
-/// The level of the feature `kraft.version`. From level 1 on, the members of the quorum are in a [`VotersRecord`] (KIP-853).
+/// The level of the feature `kraft.version`. From level 1 on, the members of the quorum are in a [`VotersRecord`]
+/// (KIP-853).
 #[derive(Debug, Clone, PartialEq, Eq, Message)]
 pub struct KRaftVersionRecord {
     /// The version of the record, which is always 0.
@@ -67,7 +69,8 @@ pub struct VotersRecord {
 pub struct Voter {
     /// The node id of the member.
     pub node: BrokerId,
-    /// The id of the directory in which the member stores the metadata log. A node that lost its disk becomes a new member.
+    /// The id of the directory in which the member stores the metadata log. A node that lost its disk becomes a new
+    /// member.
     pub directory: Uuid,
     /// The listeners of the member, to which the other members and the brokers connect.
     pub endpoints: Vec<VoterEndpoint>,

@@ -67,8 +67,8 @@ pub struct PartitionChangeRecord {
     /// The ids of the brokers whose replica is in sync after the change.
     #[kafka(tag = 0)]
     pub isr: Option<Vec<BrokerId>>,
-    /// The id of the leader after the change, [`BrokerId::NONE`] for none, or [`SAME_LEADER`](Self::SAME_LEADER). Every other
-    /// value than the last begins a new leader epoch, also the id of the present leader.
+    /// The id of the leader after the change, [`BrokerId::NONE`] for none, or [`SAME_LEADER`](Self::SAME_LEADER). Every
+    /// other value than the last begins a new leader epoch, also the id of the present leader.
     #[kafka(tag = 1, default = PartitionChangeRecord::SAME_LEADER)]
     pub leader: BrokerId,
     /// The ids of the brokers that have a replica after the change.

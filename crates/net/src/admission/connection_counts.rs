@@ -16,7 +16,8 @@ use crate::ConnectionLimits;
 pub(crate) struct AcceptedConnection {
     pub stream: TcpStream,
     pub peer: SocketAddr,
-    /// The index of the listener that accepted the connection, in the order given to [`Server::start`](crate::Server::start).
+    /// The index of the listener that accepted the connection, in the order given to
+    /// [`Server::start`](crate::Server::start).
     pub listener: usize,
     /// The certificates and keys of the listener; `None` if its connections are unencrypted.
     pub tls: Option<Arc<tls::Listener>>,
@@ -47,7 +48,8 @@ struct ListenerCounts {
     pace: CreationRateLimiter,
 }
 
-/// The pace of new connections: the time at which all of them so far fit into the largest rate; `None` before the first one.
+/// The pace of new connections: the time at which all of them so far fit into the largest rate; `None` before the first
+/// one.
 #[derive(Debug, Default)]
 struct CreationRateLimiter(Option<Instant>);
 
@@ -62,7 +64,8 @@ pub(crate) enum ConnectionLimitReached {
     Listener,
 }
 
-/// The right to have one connection open within the limits on open connections. Dropping it makes room for another connection.
+/// The right to have one connection open within the limits on open connections. Dropping it makes room for another
+/// connection.
 #[derive(Debug)]
 pub(crate) struct ConnectionPermit {
     connections: Arc<ConnectionCounter>,
@@ -71,8 +74,8 @@ pub(crate) struct ConnectionPermit {
 }
 
 impl ConnectionCounter {
-    /// Counts a new connection at the listener with this index at the time `now`, and returns the time after which the listener may accept
-    /// the next one.
+    /// Counts a new connection at the listener with this index at the time `now`, and returns the time after which the
+    /// listener may accept the next one.
     pub fn pause_after(&self, listener: usize, limits: &ConnectionLimits, now: Instant) -> Duration {
         let own = limits.at(listener);
         let common = limits.rate.filter(|_| !own.is_only_for_nodes);
@@ -118,8 +121,8 @@ impl ConnectionCounter {
 }
 
 impl CreationRateLimiter {
-    /// Counts a new connection at the time `now`, and returns the time after which the next one fits into `rate`, a number of connections
-    /// per second.
+    /// Counts a new connection at the time `now`, and returns the time after which the next one fits into `rate`, a
+    /// number of connections per second.
     fn pause_after(&mut self, rate: Option<u32>, now: Instant) -> Duration {
         let Some(rate) = rate else { return Duration::ZERO };
         // A time in the past counts as now: a quiet hour earns no more than one burst.

@@ -13,9 +13,11 @@ pub struct ConnectionLimits {
     /// The largest numbers of open connections from single addresses, for which `max_per_ip` doesn't count
     /// (`max.connections.per.ip.overrides`).
     pub max_of_ip: HashMap<IpAddr, usize>,
-    /// The largest number of new connections per second (`max.connection.creation.rate`); `None` for no limit. Others wait in the kernel.
+    /// The largest number of new connections per second (`max.connection.creation.rate`); `None` for no limit. Others
+    /// wait in the kernel.
     pub rate: Option<u32>,
-    /// The limits of single listeners, in the order given to [`Server::start`](crate::Server::start). Further listeners have none.
+    /// The limits of single listeners, in the order given to [`Server::start`](crate::Server::start). Further listeners
+    /// have none.
     pub at_listeners: Vec<ListenerLimits>,
 }
 
@@ -24,10 +26,11 @@ pub struct ConnectionLimits {
 pub struct ListenerLimits {
     /// The largest number of open connections (`listener.name.NAME.max.connections`); `None` for no limit.
     pub max: Option<usize>,
-    /// The largest number of new connections per second (`listener.name.NAME.max.connection.creation.rate`); `None` for no limit.
+    /// The largest number of new connections per second (`listener.name.NAME.max.connection.creation.rate`); `None` for
+    /// no limit.
     pub rate: Option<u32>,
-    /// `true` if only nodes connect to the listener. [`ConnectionLimits::max`] and [`ConnectionLimits::rate`] don't limit it, so that clients
-    /// can't lock nodes out. Its connections still count.
+    /// `true` if only nodes connect to the listener. [`ConnectionLimits::max`] and [`ConnectionLimits::rate`] don't
+    /// limit it, so that clients can't lock nodes out. Its connections still count.
     pub is_only_for_nodes: bool,
 }
 

@@ -1,5 +1,5 @@
-//! Work on a blocking pool waits while the pool is full, closes its connection when it panics, and runs to its end when the pool
-//! stops.
+//! Work on a blocking pool waits while the pool is full, closes its connection when it panics, and runs to its end when
+//! the pool stops.
 
 use std::pin::pin;
 use std::sync::mpsc;

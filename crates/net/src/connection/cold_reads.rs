@@ -1,8 +1,8 @@
 //! Reads from the disk on threads of their own, so that a consumer far behind never blocks an event loop.
 //!
-//! Before `sendfile` sends a range of a file, the event loop asks whether it is in the page cache. If not, a thread reads the
-//! range into the page cache, and the event loop serves other connections meanwhile. The process keeps none of these bytes, so
-//! slow peers cost no memory, however many there are.
+//! Before `sendfile` sends a range of a file, the event loop asks whether it is in the page cache. If not, a thread
+//! reads the range into the page cache, and the event loop serves other connections meanwhile. The process keeps none
+//! of these bytes, so slow peers cost no memory, however many there are.
 
 use std::cell::RefCell;
 use std::future::Future;
@@ -20,7 +20,8 @@ const READ_BYTES: usize = 128 << 10;
 /// The number of threads that read from the disk at the same time. Disks serve several requests at once.
 const THREADS: usize = 4;
 
-/// The threads that read file ranges into the page cache before they are sent, so that no event loop waits for the disk.
+/// The threads that read file ranges into the page cache before they are sent, so that no event loop waits for the
+/// disk.
 #[derive(Debug)]
 pub(crate) struct ColdReadPool {
     pool: BlockingPool,

@@ -22,8 +22,8 @@ const WARNINGS_PER_TICK: u32 = 5;
 /// The present activity of a connection, which decides its deadline.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ConnectionPhase {
-    /// The peer of an encrypted listener has not completed the TLS handshake. Limited by [`Config::handshake`], which progress
-    /// does not extend.
+    /// The peer of an encrypted listener has not completed the TLS handshake. Limited by [`Config::handshake`], which
+    /// progress does not extend.
     Handshake,
     /// The connection is between two requests. Limited by [`Config::idle`].
     Idle,
@@ -31,8 +31,8 @@ pub(crate) enum ConnectionPhase {
     PartialFrame,
     /// The connection waits for memory, for the service, or for the disk, without a deadline of its own.
     Waiting,
-    /// The connection waits for the service, and the peer has finished sending: it may wait for the response or may have closed.
-    /// Limited by [`Config::write_deadline`].
+    /// The connection waits for the service, and the peer has finished sending: it may wait for the response or may
+    /// have closed. Limited by [`Config::write_deadline`].
     WaitingForFinishedPeer,
     /// The connection sends a response. Limited by [`Config::write_deadline`].
     Sending,
@@ -43,7 +43,8 @@ pub(crate) struct ConnectionMonitor {
     phase: Cell<ConnectionPhase>,
     /// The number of sweeps that had been made when the connection's present deadline started.
     since: Cell<u32>,
-    /// The number of sweeps that had been made when the connection began, until the service trusts its client; `None` from then on.
+    /// The number of sweeps that had been made when the connection began, until the service trusts its client; `None`
+    /// from then on.
     untrusted_since: Cell<Option<u32>>,
     close_cause: Cell<Option<CloseCause>>,
     waker: RefCell<Option<Waker>>,
@@ -61,8 +62,8 @@ pub(crate) enum CloseCause {
 }
 
 impl ConnectionMonitor {
-    /// Stores the waker of the connection's task, unless it is stored already. The event loop wakes the task to close the
-    /// connection.
+    /// Stores the waker of the connection's task, unless it is stored already. The event loop wakes the task to close
+    /// the connection.
     pub fn set_waker(&self, cx: &Context<'_>) {
         self.waker.borrow_mut().get_or_insert_with(|| cx.waker().clone());
     }
@@ -139,8 +140,8 @@ impl ConnectionRegistry {
         }
     }
 
-    /// Adds a new connection, whose deadlines are checked from now on. The caller must call [`ConnectionRegistry::remove`] when the
-    /// connection ends.
+    /// Adds a new connection, whose deadlines are checked from now on. The caller must call
+    /// [`ConnectionRegistry::remove`] when the connection ends.
     pub fn add(&self) -> Rc<ConnectionMonitor> {
         let monitor = Rc::new(ConnectionMonitor {
             phase: Cell::new(ConnectionPhase::Idle),
@@ -183,8 +184,8 @@ impl ConnectionRegistry {
         self.is_draining.get()
     }
 
-    /// Lets all connections finish their pending responses and waits until they have closed. Closes those that are left after
-    /// `grace`.
+    /// Lets all connections finish their pending responses and waits until they have closed. Closes those that are left
+    /// after `grace`.
     pub async fn drain(&self, grace: Duration) {
         self.is_draining.set(true);
         // Idle connections wait for their sockets and would not see the flag.
@@ -196,8 +197,8 @@ impl ConnectionRegistry {
         }
     }
 
-    /// Closes, once per period, the connections whose deadline has passed and, while memory from `budget` is short, those that
-    /// are too slow.
+    /// Closes, once per period, the connections whose deadline has passed and, while memory from `budget` is short,
+    /// those that are too slow.
     pub async fn sweep_forever(&self, budget: &MemoryBudget) {
         let mut ticks = tokio::time::interval(self.period);
         // Deadlines count sweeps. A burst of missed ones after a stall would close peers that had no time to act.
@@ -262,14 +263,13 @@ impl ConnectionRegistry {
 #[derive(Default)]
 pub(crate) struct WarningRateLimit {
     tick: Cell<u32>,
-    /// The number of warnings about connections since the last sweep, those that were not logged
-    /// included.
+    /// The number of warnings about connections since the last sweep, those that were not logged included.
     logged: Cell<u32>,
 }
 
 impl WarningRateLimit {
-    /// Counts one more warning about a connection and returns whether it may be logged. `tick` is the number of sweeps so
-    /// far; after each, a few more warnings are allowed.
+    /// Counts one more warning about a connection and returns whether it may be logged. `tick` is the number of sweeps
+    /// so far; after each, a few more warnings are allowed.
     pub fn allow(&self, tick: u32) -> bool {
         if self.tick.replace(tick) != tick {
             self.logged.set(0);

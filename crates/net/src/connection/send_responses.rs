@@ -10,12 +10,12 @@ use crate::socket::plain_stream::SendResult;
 use crate::socket::stream::Stream;
 use crate::socket::{SendStep, Socket};
 
-/// The number of bytes that one connection may send before the other tasks of its event loop run; sending them takes about half a
-/// millisecond.
+/// The number of bytes that one connection may send before the other tasks of its event loop run; sending them takes
+/// about half a millisecond.
 const BYTES_PER_POLL: u64 = 4 << 20;
 
-/// Sends responses until the outbox is empty or its next bytes must first be read from the disk. Calls `on_sent` with the number
-/// of bytes whenever the socket took some.
+/// Sends responses until the outbox is empty or its next bytes must first be read from the disk. Calls `on_sent` with
+/// the number of bytes whenever the socket took some.
 pub(crate) fn poll_send_outbox(
     socket: &mut Socket,
     outbox: &mut Outbox,
@@ -50,7 +50,8 @@ fn send_segment(
         // An encrypted stream may hold the rest of the last write.
         None => stream.flush().map(|()| SendStep::Done),
         Some(OutboxPart::Bytes { bytes, is_before_file }) => {
-            // The head of a response may share a packet with the body that follows, unless the body must wait for the disk.
+            // The head of a response may share a packet with the body that follows, unless the body must wait for the
+            // disk.
             let sent = stream.send(bytes, is_before_file && !needs_disk)?;
             // The socket may have taken only a part; the rest stays in the outbox.
             outbox.advance_bytes(sent.len);

@@ -1,9 +1,9 @@
 //! Congestion control of connections within this machine.
 //!
-//! BBR paces a connection: it sends small portions, each started by a timer, at the rate that it estimates for the network.
-//! Between two processes of one machine there is no network to congest, and the portions cost the broker several times the CPU.
-//! So where BBR is the system's default (`net.ipv4.tcp_congestion_control`), these connections use Reno, which every Linux has
-//! and every process may use.
+//! BBR paces a connection: it sends small portions, each started by a timer, at the rate that it estimates for the
+//! network. Between two processes of one machine there is no network to congest, and the portions cost the broker
+//! several times the CPU. So where BBR is the system's default (`net.ipv4.tcp_congestion_control`), these connections
+//! use Reno, which every Linux has and every process may use.
 
 use std::io;
 use std::net::{SocketAddr, TcpListener, TcpStream};
@@ -19,15 +19,15 @@ const UNPACED: &str = "reno";
 pub(crate) enum CongestionControl {
     /// All connections use the system's default congestion control.
     SystemDefault,
-    /// All connections start with Reno, because pacing cannot be ended on a connection that started with it. Connections from
-    /// other machines go back to the system's default.
+    /// All connections start with Reno, because pacing cannot be ended on a connection that started with it.
+    /// Connections from other machines go back to the system's default.
     RenoWithinMachine { system_default: String },
 }
 
 impl CongestionControl {
-    /// Chooses the congestion control for the connections of a listener, and sets it on the listener, from which they inherit it:
-    /// Reno if the system's default is BBR, which paces connections, and can be restored later; otherwise the default. Returns
-    /// the choice, which [`CongestionControl::apply`] needs for each connection.
+    /// Chooses the congestion control for the connections of a listener, and sets it on the listener, from which they
+    /// inherit it: Reno if the system's default is BBR, which paces connections, and can be restored later; otherwise
+    /// the default. Returns the choice, which [`CongestionControl::apply`] needs for each connection.
     pub fn prepare(listener: &TcpListener) -> CongestionControl {
         tcp_congestion(listener)
             .map_or(CongestionControl::SystemDefault, |system| CongestionControl::with_default(listener, system))
@@ -58,8 +58,9 @@ impl CongestionControl {
     }
 }
 
-/// Returns whether this process can switch a connection from Reno back to `system`, the default congestion control. Linux may
-/// reserve that for privileged processes (`net.ipv4.tcp_allowed_congestion_control`). Then all connections keep the default.
+/// Returns whether this process can switch a connection from Reno back to `system`, the default congestion control.
+/// Linux may reserve that for privileged processes (`net.ipv4.tcp_allowed_congestion_control`). Then all connections
+/// keep the default.
 fn can_be_restored(system: &str) -> bool {
     let changed = Socket::new(Domain::IPV4, Type::STREAM, None).and_then(|socket| {
         Ok(set_tcp_congestion(&socket, UNPACED).and_then(|()| set_tcp_congestion(&socket, system))?)

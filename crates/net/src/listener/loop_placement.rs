@@ -1,7 +1,7 @@
 //! The choice of the event loop for a new connection: the first one that is not busy.
 //!
-//! Event loops are filled one after the other, not evenly. A producer and a consumer of one partition that share an event loop
-//! wake each other without a system call, while a wake-up across cores costs both sides 20-25 us of CPU.
+//! Event loops are filled one after the other, not evenly. A producer and a consumer of one partition that share an
+//! event loop wake each other without a system call, while a wake-up across cores costs both sides 20-25 us of CPU.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -33,8 +33,8 @@ struct LoopLoad {
     metrics: RuntimeMetrics,
     /// The total time that the event loop had worked when its load was last measured.
     busy: Duration,
-    /// The fraction of time that the event loop spent working between the last two measurements, plus the assumed load of newer
-    /// connections.
+    /// The fraction of time that the event loop spent working between the last two measurements, plus the assumed load
+    /// of newer connections.
     load: f64,
 }
 

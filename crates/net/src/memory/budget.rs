@@ -1,8 +1,9 @@
-//! The memory that the connections of all event loops may hold together, in three shares that never wait for each other.
+//! The memory that the connections of all event loops may hold together, in three shares that never wait for each
+//! other.
 //!
-//! Most requests are small, and their clients should not notice other clients with huge requests. So frames above 1/32 of the
-//! budget share a quarter of it, and all other frames share the rest. Responses that peers are slow to take have a share of their
-//! own, as large as the whole budget. They are never refused; closing the slowest readers limits them
+//! Most requests are small, and their clients should not notice other clients with huge requests. So frames above 1/32
+//! of the budget share a quarter of it, and all other frames share the rest. Responses that peers are slow to take have
+//! a share of their own, as large as the whole budget. They are never refused; closing the slowest readers limits them
 //! ([`slow_peers`](crate::memory::slow_peers)).
 
 use std::sync::Arc;
@@ -30,7 +31,8 @@ pub(crate) enum MemoryUse {
     Responses,
 }
 
-/// A number of bytes that a connection holds and that are charged to a share of the memory budget. Dropping it releases them.
+/// A number of bytes that a connection holds and that are charged to a share of the memory budget. Dropping it releases
+/// them.
 pub(crate) struct BudgetCharge {
     budget: Arc<MemoryBudget>,
     purpose: MemoryUse,
@@ -70,7 +72,8 @@ impl MemoryBudget {
         MemoryBudget { small_frame_max: bytes / LARGE_FRAME_DIVISOR, shares }
     }
 
-    /// Returns the purpose under which the memory for a request frame of `frame_len` bytes is charged: a small or a large frame.
+    /// Returns the purpose under which the memory for a request frame of `frame_len` bytes is charged: a small or a
+    /// large frame.
     pub fn use_of_frame(&self, frame_len: usize) -> MemoryUse {
         if frame_len as u64 <= self.small_frame_max { MemoryUse::SmallFrames } else { MemoryUse::LargeFrames }
     }
@@ -79,7 +82,8 @@ impl MemoryBudget {
         &self.shares[purpose as usize]
     }
 
-    /// Returns whether request frames of any connection wait for memory, or one of them exceeds its share of the budget.
+    /// Returns whether request frames of any connection wait for memory, or one of them exceeds its share of the
+    /// budget.
     pub fn is_short(&self) -> bool {
         self.share(MemoryUse::SmallFrames).is_short() || self.share(MemoryUse::LargeFrames).is_short()
     }

@@ -1,9 +1,9 @@
 //! One share of the memory budget, and the queue of frames that wait for memory from it.
 //!
-//! While enough is left, a reservation is one atomic operation. When too little is left, frames that want to grow wait in order
-//! of age. One of them, the oldest, has the *overdraft*: it may exceed the share until it is complete. So there is always
-//! progress, and never more than one frame beyond the share. Bytes that were received already, a small number per connection, are
-//! charged without waiting.
+//! While enough is left, a reservation is one atomic operation. When too little is left, frames that want to grow wait
+//! in order of age. One of them, the oldest, has the *overdraft*: it may exceed the share until it is complete. So
+//! there is always progress, and never more than one frame beyond the share. Bytes that were received already, a small
+//! number per connection, are charged without waiting.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
@@ -21,7 +21,8 @@ pub(crate) struct BudgetShare {
     /// The number of bytes left in the share; negative when more is charged than the share has.
     free: AtomicI64,
     next_age: AtomicU64,
-    /// `true` while request frames wait for memory from the share, or one of them may exceed the share until it is complete.
+    /// `true` while request frames wait for memory from the share, or one of them may exceed the share until it is
+    /// complete.
     is_short: AtomicBool,
     queue: Mutex<FrameWaitQueue>,
 }
@@ -45,8 +46,8 @@ struct WaitingFrame {
     wake: Option<Wake>,
 }
 
-/// A shortage of memory: the oldest waiting request frame and the bytes that it needs, or `None` when no frame waits but more is
-/// charged than the share of the memory budget has.
+/// A shortage of memory: the oldest waiting request frame and the bytes that it needs, or `None` when no frame waits
+/// but more is charged than the share of the memory budget has.
 type Shortage = Option<(FrameAge, usize)>;
 
 impl BudgetShare {
@@ -64,7 +65,8 @@ impl BudgetShare {
         FrameAge(self.next_age.fetch_add(1, Ordering::Relaxed))
     }
 
-    /// Returns whether request frames wait for memory from this share, or one of them may exceed the share until it is complete.
+    /// Returns whether request frames wait for memory from this share, or one of them may exceed the share until it is
+    /// complete.
     pub fn is_short(&self) -> bool {
         self.is_short.load(Ordering::Relaxed)
     }
@@ -74,8 +76,9 @@ impl BudgetShare {
         self.free.load(Ordering::Relaxed)
     }
 
-    /// Returns for how long the present shortage has lasted: since the oldest waiting frame was first found waiting for this much
-    /// memory, or more was first found charged than the share has. Zero without a shortage, and when a shortage is first found.
+    /// Returns for how long the present shortage has lasted: since the oldest waiting frame was first found waiting for
+    /// this much memory, or more was first found charged than the share has. Zero without a shortage, and when a
+    /// shortage is first found.
     pub fn shortage(&self, now: Instant) -> Duration {
         let mut queue = self.queue();
         let oldest = queue.waiting.first_key_value().map(|(&age, waiting)| (age, waiting.bytes));
@@ -100,7 +103,8 @@ impl BudgetShare {
         self.free.fetch_sub(bytes as i64, Ordering::AcqRel);
     }
 
-    /// Reserves `bytes` of the share and returns `true` if enough are left and no frame waits; reserves nothing otherwise.
+    /// Reserves `bytes` of the share and returns `true` if enough are left and no frame waits; reserves nothing
+    /// otherwise.
     pub fn try_reserve(&self, bytes: usize) -> bool {
         // A new frame must not overtake those that wait, or they could wait forever.
         !self.is_short() && self.try_take(bytes)
@@ -116,14 +120,15 @@ impl BudgetShare {
         }
     }
 
-    /// Reserves `bytes` for the frame of this age, or queues the frame until enough are left or it may exceed the share. The
-    /// caller must call [`BudgetShare::finish`] when the frame is complete or given up.
+    /// Reserves `bytes` for the frame of this age, or queues the frame until enough are left or it may exceed the
+    /// share. The caller must call [`BudgetShare::finish`] when the frame is complete or given up.
     pub fn poll_reserve(&self, age: FrameAge, bytes: usize, cx: &Context<'_>) -> Poll<()> {
         if self.try_reserve(bytes) {
             return Poll::Ready(());
         }
         let mut queue = self.queue();
-        // The flag is set before the second attempt. So a release in between either is seen by that attempt or wakes the queue.
+        // The flag is set before the second attempt. So a release in between either is seen by that attempt or wakes
+        // the queue.
         self.is_short.store(true, Ordering::SeqCst);
         queue.waiting.insert(age, WaitingFrame { bytes, wake: Some(Wake::of(cx)) });
         let is_oldest = queue.waiting.first_key_value().is_some_and(|(&first, _)| first == age);
@@ -143,8 +148,8 @@ impl BudgetShare {
         Poll::Ready(())
     }
 
-    /// Removes the request frame of this age from the queue for memory, and ends its right to exceed the share, because the frame
-    /// is complete or given up.
+    /// Removes the request frame of this age from the queue for memory, and ends its right to exceed the share, because
+    /// the frame is complete or given up.
     pub fn finish(&self, age: FrameAge) {
         // The flag is set while any frame is queued or has the overdraft, so this frame has nothing to give up.
         if !self.is_short() {
@@ -157,7 +162,8 @@ impl BudgetShare {
         self.unqueue(&mut queue, age);
     }
 
-    /// Removes a request frame from the queue for memory, and wakes the oldest frame left, which tries again to reserve memory.
+    /// Removes a request frame from the queue for memory, and wakes the oldest frame left, which tries again to reserve
+    /// memory.
     fn unqueue(&self, queue: &mut FrameWaitQueue, age: FrameAge) {
         queue.waiting.remove(&age);
         // One release may be enough for several frames, so each frame that leaves the queue wakes the next.
@@ -177,8 +183,8 @@ impl BudgetShare {
 }
 
 impl FrameWaitQueue {
-    /// Wakes the oldest request frame that waits for memory, unless that was done already. If the frame still has to wait, it
-    /// queues again with a new waker.
+    /// Wakes the oldest request frame that waits for memory, unless that was done already. If the frame still has to
+    /// wait, it queues again with a new waker.
     fn wake_oldest(&mut self) {
         if let Some(wake) = self.waiting.first_entry().and_then(|mut oldest| oldest.get_mut().wake.take()) {
             wake.wake();

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use crate::Outbox;
 use crate::memory::budget::MemoryBudget;
 
-/// The size of the buffer that all connections of an event loop read into, in bytes: large enough for several requests per
-/// `recv`, small enough to stay in the core's cache.
+/// The size of the buffer that all connections of an event loop read into, in bytes: large enough for several requests
+/// per `recv`, small enough to stay in the core's cache.
 pub(crate) const READ_BUFFER_BYTES: usize = 256 << 10;
 /// The size of the smallest buffer that is kept for later use, in bytes. For a smaller one the allocator is as fast.
 const SPARE_BYTES_MIN: usize = 64 << 10;
@@ -37,14 +37,14 @@ impl BufferPool {
         }
     }
 
-    /// Borrows the buffer that all connections of the event loop read into. A task must give it back before it lets other tasks
-    /// run.
+    /// Borrows the buffer that all connections of the event loop read into. A task must give it back before it lets
+    /// other tasks run.
     pub fn read_buffer(&self) -> RefMut<'_, Box<[u8]>> {
         self.read_buffer.borrow_mut()
     }
 
-    /// Returns an initialised buffer of at least `len` bytes, if possible a spare one, whose memory the system has provided
-    /// already.
+    /// Returns an initialised buffer of at least `len` bytes, if possible a spare one, whose memory the system has
+    /// provided already.
     pub fn take(&self, len: usize) -> Vec<u8> {
         let mut spares = self.spares.borrow_mut();
         let fits = |spare: &Vec<u8>| len >= SPARE_BYTES_MIN && spare.len() >= len;
@@ -69,7 +69,8 @@ impl BufferPool {
         self.outboxes.borrow_mut().pop().unwrap_or_default()
     }
 
-    /// Clears `outbox` and keeps it for another connection. Frees it if the event loop keeps enough empty outboxes already.
+    /// Clears `outbox` and keeps it for another connection. Frees it if the event loop keeps enough empty outboxes
+    /// already.
     pub fn give_outbox(&self, mut outbox: Box<Outbox>) {
         outbox.clear();
         let mut outboxes = self.outboxes.borrow_mut();

@@ -1,8 +1,8 @@
-//! The bytes that a connection keeps between reads: a partial frame, or frames that came after a request whose response is
-//! pending.
+//! The bytes that a connection keeps between reads: a partial frame, or frames that came after a request whose response
+//! is pending.
 //!
-//! The buffer grows with the bytes that arrived, never with the size that a peer declared, and its memory is charged to the
-//! budget.
+//! The buffer grows with the bytes that arrived, never with the size that a peer declared, and its memory is charged to
+//! the budget.
 
 use std::rc::Rc;
 use std::task::{Context, Poll, ready};
@@ -12,17 +12,17 @@ use crate::memory::budget::MemoryUse;
 use crate::memory::budget_share::FrameAge;
 use crate::memory::buffer_pool::BufferPool;
 
-/// The size up to which a receive buffer grows without waiting for the memory budget, in bytes. So large requests never keep
-/// small ones waiting.
+/// The size up to which a receive buffer grows without waiting for the memory budget, in bytes. So large requests never
+/// keep small ones waiting.
 pub(crate) const NO_WAIT_BYTES_MAX: usize = 16 << 10;
 /// The smallest buffer for a partial frame, in bytes, unless the frame itself is smaller.
 const CAPACITY_MIN: usize = 512;
-/// The largest ratio of a receive buffer to the bytes that arrived, unless [`STEP_BYTES`] is more. The budget is charged for the
-/// whole buffer; the system provides memory only where bytes arrive. Smaller steps would leave more outgrown buffers behind,
-/// which the allocator keeps for a while.
+/// The largest ratio of a receive buffer to the bytes that arrived, unless [`STEP_BYTES`] is more. The budget is
+/// charged for the whole buffer; the system provides memory only where bytes arrive. Smaller steps would leave more
+/// outgrown buffers behind, which the allocator keeps for a while.
 const GROWTH: usize = 4;
-/// The least capacity of a receive buffer above [`NO_WAIT_BYTES_MAX`], in bytes, unless the frame is smaller. An ordinary batch
-/// needs no more, so few requests hold a part of their memory while they wait for the rest.
+/// The least capacity of a receive buffer above [`NO_WAIT_BYTES_MAX`], in bytes, unless the frame is smaller. An
+/// ordinary batch needs no more, so few requests hold a part of their memory while they wait for the rest.
 const STEP_BYTES: usize = 1 << 20;
 
 /// The received bytes of one connection that are not handled yet. An empty buffer owns no memory.
@@ -35,8 +35,8 @@ pub(crate) struct ReceiveBuffer {
     charged_to: MemoryUse,
     start: usize,
     end: usize,
-    /// The share of the memory budget from which the frame at the front reserved memory, and the frame's age there. `None` until
-    /// the frame first does so.
+    /// The share of the memory budget from which the frame at the front reserved memory, and the frame's age there.
+    /// `None` until the frame first does so.
     reservation: Option<(MemoryUse, FrameAge)>,
 }
 
@@ -58,19 +58,20 @@ impl ReceiveBuffer {
         &self.bytes[self.start..self.end]
     }
 
-    /// Returns the number of bytes of memory that the buffer holds, and the share of the memory budget that they are charged to.
+    /// Returns the number of bytes of memory that the buffer holds, and the share of the memory budget that they are
+    /// charged to.
     pub fn charged(&self) -> (MemoryUse, usize) {
         (self.charged_to, self.bytes.len())
     }
 
-    /// Returns whether the service must be called before another read: the buffer starts with a whole frame, or with an invalid
-    /// size, which ends the connection.
+    /// Returns whether the service must be called before another read: the buffer starts with a whole frame, or with an
+    /// invalid size, which ends the connection.
     pub fn is_turn_ready(&self) -> bool {
         !matches!(split(self.unhandled(), self.max_frame_bytes), Ok(None))
     }
 
-    /// Grows the buffer for the rest of the partial frame, in proportion to the bytes that arrived. Waits for memory from the
-    /// budget if necessary.
+    /// Grows the buffer for the rest of the partial frame, in proportion to the bytes that arrived. Waits for memory
+    /// from the budget if necessary.
     pub fn poll_grow(&mut self, cx: &Context<'_>) -> Poll<()> {
         let wanted = capacity(self.end - self.start, self.expected_len());
         if self.is_empty() || wanted <= self.bytes.len() - self.start {
@@ -89,8 +90,8 @@ impl ReceiveBuffer {
         Poll::Ready(())
     }
 
-    /// Returns the age of the frame at the front in the budget's share for `purpose`. The frame before it may have used another
-    /// share.
+    /// Returns the age of the frame at the front in the budget's share for `purpose`. The frame before it may have used
+    /// another share.
     fn age_in(&mut self, purpose: MemoryUse) -> FrameAge {
         match self.reservation {
             Some((reserved_from, age)) if reserved_from == purpose => age,
@@ -121,7 +122,8 @@ impl ReceiveBuffer {
         self.end += n;
     }
 
-    /// Completes the partial frame, if there is one, with bytes from the front of `from`, and returns the number of bytes taken.
+    /// Completes the partial frame, if there is one, with bytes from the front of `from`, and returns the number of
+    /// bytes taken.
     pub fn complete_frame(&mut self, from: &[u8]) -> Result<usize, BadFrameSize> {
         let mut taken = 0;
         // Two rounds if the size prefix is incomplete: only the prefix tells how much is missing.
@@ -163,8 +165,8 @@ impl ReceiveBuffer {
         }
     }
 
-    /// Returns the length of the frame at the front, or of its size prefix while that is incomplete. With an invalid size, which
-    /// the next turn reports, the result is the number of bytes in the buffer.
+    /// Returns the length of the frame at the front, or of its size prefix while that is incomplete. With an invalid
+    /// size, which the next turn reports, the result is the number of bytes in the buffer.
     fn expected_len(&self) -> usize {
         self.expected_len_of(self.unhandled())
     }
@@ -173,8 +175,8 @@ impl ReceiveBuffer {
         frame_len(bytes, self.max_frame_bytes).map_or(bytes.len(), |len| len.unwrap_or(PREFIX_LEN))
     }
 
-    /// Replaces the buffer by one for `need` bytes that have arrived. The new one has the full `capacity` only if that is small
-    /// or the budget has enough left.
+    /// Replaces the buffer by one for `need` bytes that have arrived. The new one has the full `capacity` only if that
+    /// is small or the budget has enough left.
     fn grow_without_waiting(&mut self, need: usize, capacity: usize, purpose: MemoryUse) {
         if capacity > NO_WAIT_BYTES_MAX && self.buffers.budget.share(purpose).try_reserve(capacity) {
             self.replace(capacity.max(need), capacity, purpose);
@@ -183,7 +185,8 @@ impl ReceiveBuffer {
         }
     }
 
-    /// Moves the unhandled bytes to the front of a buffer of at least `len` bytes, of which `reserved` are charged already.
+    /// Moves the unhandled bytes to the front of a buffer of at least `len` bytes, of which `reserved` are charged
+    /// already.
     fn replace(&mut self, len: usize, reserved: usize, purpose: MemoryUse) {
         let new = self.buffers.take(len);
         // A spare buffer may be larger than `len`. All of it is charged, because `give_back` releases all of it.

@@ -1,9 +1,10 @@
 //! The choice of peers that are too slow for the memory that they hold while others wait for it.
 //!
-//! A partial frame, or a response that the peer does not take, may stay as long as memory is left. During a shortage the
-//! throughput that a peer needs rises with the time that others have waited. So stalled peers are closed first, then the slowest
-//! ones, and no peer is closed while a slower one holds the same kind of memory. A thin link (64 KB/s) is safe for the first
-//! eight seconds of a shortage, and a shortage ends as soon as closed connections have freed enough.
+//! A partial frame, or a response that the peer does not take, may stay as long as memory is left. During a shortage
+//! the throughput that a peer needs rises with the time that others have waited. So stalled peers are closed first,
+//! then the slowest ones, and no peer is closed while a slower one holds the same kind of memory. A thin link (64 KB/s)
+//! is safe for the first eight seconds of a shortage, and a shortage ends as soon as closed connections have freed
+//! enough.
 
 use std::cell::Cell;
 use std::fmt;
@@ -11,8 +12,8 @@ use std::time::Duration;
 
 use crate::memory::budget::MemoryUse;
 
-/// The throughput that a peer with held memory must reach to stay connected, in bytes per second for each second that others have
-/// waited for memory.
+/// The throughput that a peer with held memory must reach to stay connected, in bytes per second for each second that
+/// others have waited for memory.
 const THROUGHPUT_RISE: u64 = 8 << 10;
 /// The least memory for which a peer is closed as too slow, in bytes. Closing one that holds less frees too little.
 const HELD_BYTES_MIN: usize = 1 << 10;
@@ -22,8 +23,8 @@ const HELD_BYTES_MIN: usize = 1 << 10;
 pub(crate) struct PeerThroughput {
     /// The number of bytes sent and received on the connection so far.
     total_bytes: Cell<u64>,
-    /// The values of `total_bytes` at the last two checks of the connection, the latest first, from which the throughput is
-    /// computed.
+    /// The values of `total_bytes` at the last two checks of the connection, the latest first, from which the
+    /// throughput is computed.
     samples: Cell<[u64; 2]>,
     held: Cell<HeldMemory>,
 }
@@ -33,14 +34,14 @@ pub(crate) struct PeerThroughput {
 pub(crate) struct HeldMemory {
     /// The number of bytes held for the peer, for each [`MemoryUse`].
     pub bytes: [usize; 3],
-    /// The value of [`PeerThroughput::total_bytes`] when the broker began to hold the memory. Only later bytes count for the peer's
-    /// throughput.
+    /// The value of [`PeerThroughput::total_bytes`] when the broker began to hold the memory. Only later bytes count
+    /// for the peer's throughput.
     pub since: u64,
 }
 
 impl HeldMemory {
-    /// Creates the record of `bytes` held for a partial request. `since` is the value of [`PeerThroughput::total_bytes`] when the
-    /// broker began to hold them.
+    /// Creates the record of `bytes` held for a partial request. `since` is the value of
+    /// [`PeerThroughput::total_bytes`] when the broker began to hold them.
     pub fn new((purpose, bytes): (MemoryUse, usize), since: u64) -> HeldMemory {
         let mut held = HeldMemory { since, ..HeldMemory::default() };
         held.bytes[purpose as usize] = bytes;
@@ -91,8 +92,8 @@ impl PeerThroughput {
         self.held.get()
     }
 
-    /// Returns the connection's throughput over the last two periods, in bytes per second; `None` if the broker did not hold the
-    /// peer's present memory all that time. Must be called once per `period`.
+    /// Returns the connection's throughput over the last two periods, in bytes per second; `None` if the broker did not
+    /// hold the peer's present memory all that time. Must be called once per `period`.
     pub fn sample(&self, period: Duration) -> Option<u64> {
         let (total, [last, before]) = (self.total_bytes.get(), self.samples.get());
         self.samples.set([total, last]);
@@ -102,8 +103,8 @@ impl PeerThroughput {
     }
 }
 
-/// Returns the figures for the log if a peer with this throughput must be closed; `None` if it may stay. `shortages` has for each
-/// [`MemoryUse`] the time for which others have waited for memory.
+/// Returns the figures for the log if a peer with this throughput must be closed; `None` if it may stay. `shortages`
+/// has for each [`MemoryUse`] the time for which others have waited for memory.
 pub(crate) fn too_slow(held: HeldMemory, bytes_per_second: u64, shortages: [Duration; 3]) -> Option<SlowPeerReport> {
     held.bytes.into_iter().zip(shortages).find_map(|(held_bytes, shortage)| {
         let least = u128::from(THROUGHPUT_RISE) * shortage.as_millis() / 1000;

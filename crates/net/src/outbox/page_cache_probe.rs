@@ -4,21 +4,21 @@ use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 
 use host::File;
 
-/// The number of useless disk reads in a row after which all bytes count as cached, so that `sendfile` itself reads from the
-/// disk. A read is useless when its bytes are not reported as cached afterwards: some filesystems (overlayfs, for one) never
-/// report them.
+/// The number of useless disk reads in a row after which all bytes count as cached, so that `sendfile` itself reads
+/// from the disk. A read is useless when its bytes are not reported as cached afterwards: some filesystems (overlayfs,
+/// for one) never report them.
 const USELESS_READS_MAX: u32 = 16;
 
-/// Finds out which bytes of a file are in the page cache, so that only these are sent without a disk read. Shared by all event
-/// loops.
+/// Finds out which bytes of a file are in the page cache, so that only these are sent without a disk read. Shared by
+/// all event loops.
 #[derive(Debug, Default)]
 pub(crate) struct PageCacheProbe {
     useless_reads: AtomicU32,
 }
 
 impl PageCacheProbe {
-    /// Returns the number of the `len` bytes from `position` that must be read from the disk before they are sent; 0 where the
-    /// filesystem does not report it.
+    /// Returns the number of the `len` bytes from `position` that must be read from the disk before they are sent; 0
+    /// where the filesystem does not report it.
     pub fn missing_bytes(&self, file: &File, position: u64, len: u32) -> u32 {
         if self.useless_reads.load(Relaxed) >= USELESS_READS_MAX {
             return 0;
@@ -31,8 +31,9 @@ impl PageCacheProbe {
         }
     }
 
-    /// Records whether the bytes of a disk read were reported as cached afterwards. After 16 reads in a row that were not,
-    /// [`PageCacheProbe::missing_bytes`] returns 0 for good, because no further read is made that could be recorded.
+    /// Records whether the bytes of a disk read were reported as cached afterwards. After 16 reads in a row that were
+    /// not, [`PageCacheProbe::missing_bytes`] returns 0 for good, because no further read is made that could be
+    /// recorded.
     pub fn record_read(&self, is_cached: bool) {
         if is_cached {
             self.useless_reads.store(0, Relaxed);
@@ -44,9 +45,9 @@ impl PageCacheProbe {
     }
 }
 
-/// Returns whether the kernel is still reading the page with the byte at `last`. A page that is read ahead counts as cached from
-/// the start, but `sendfile` would wait for it. The kernel reads ahead in order, so the last page of a range mostly stands for
-/// all.
+/// Returns whether the kernel is still reading the page with the byte at `last`. A page that is read ahead counts as
+/// cached from the start, but `sendfile` would wait for it. The kernel reads ahead in order, so the last page of a
+/// range mostly stands for all.
 fn is_being_filled(file: &File, last: u64) -> bool {
     // A read error occurs again, and is reported, when the bytes are sent.
     matches!(file.read_cached_at(&mut [0], last), Ok(false))

@@ -70,8 +70,8 @@ fn small_large_and_empty_bodies_are_sent_in_any_order() {
     }
 }
 
-/// Removes the file from the page cache. Returns `false` if its bytes are still there, as on a filesystem that keeps them only in
-/// memory.
+/// Removes the file from the page cache. Returns `false` if its bytes are still there, as on a filesystem that keeps
+/// them only in memory.
 fn evict(file: &host::File) -> bool {
     rustix::fs::fadvise(file.fd().unwrap(), 0, None, rustix::fs::Advice::DontNeed).unwrap();
     !file.is_cached(0, 1)
@@ -109,8 +109,8 @@ fn bodies_missing_from_the_page_cache_are_sent_from_the_file_in_their_places() {
         let want: Vec<u8> = bodies.iter().flat_map(|&(_, len)| [b"<", &bytes[len..2 * len], b">"].concat()).collect();
         assert!(drain(&mut outbox) == want, "{bodies:?}");
     }
-    // A small body is copied if its bytes are there at once. A fast disk sometimes has even evicted ones before the kernel would have
-    // to wait.
+    // A small body is copied if its bytes are there at once. A fast disk sometimes has even evicted ones before the
+    // kernel would have to wait.
     assert!(small_from_file > 0);
 }
 

@@ -12,9 +12,9 @@ pub struct Backoff {
 }
 
 impl Backoff {
-    /// Returns the pause before a retry, after `tries` earlier retries. The pause begins with `first`, doubles with each retry up
-    /// to `max`, and is then up to a fifth shorter or longer (KIP-580), so that clients that failed together do not retry
-    /// together. `random` has 64 random bits.
+    /// Returns the pause before a retry, after `tries` earlier retries. The pause begins with `first`, doubles with
+    /// each retry up to `max`, and is then up to a fifth shorter or longer (KIP-580), so that clients that failed
+    /// together do not retry together. `random` has 64 random bits.
     pub fn pause(self, tries: u32, random: u64) -> Duration {
         let Backoff { first, max } = self;
         let doubled = first.saturating_mul(1_u32.checked_shl(tries).unwrap_or(u32::MAX)).min(max.max(first));

@@ -1,4 +1,5 @@
-//! One TCP connection that this process opens to a broker. Requests leave in the order of the calls, and Kafka responds in that order.
+//! One TCP connection that this process opens to a broker. Requests leave in the order of the calls, and Kafka responds
+//! in that order.
 //!
 //! ```text
 //! call() --requests--> writer task --> socket --> reader task --> the call's oneshot
@@ -29,14 +30,14 @@ use super::response_frame::ResponseFrame;
 use super::sasl_login::{EncodedRequest, LoginError, LoginExchange, LoginProgress, Sasl};
 use super::tls_client::Tls;
 
-/// The number of requests that may wait to be written, and of those that may wait for a response. Further calls wait until there
-/// is room.
+/// The number of requests that may wait to be written, and of those that may wait for a response. Further calls wait
+/// until there is room.
 const QUEUE_LEN: usize = 64;
-/// The memory that is allocated for a response before its bytes arrive, in bytes, unless the previous response was larger. The
-/// size that the broker declares is only an upper limit.
+/// The memory that is allocated for a response before its bytes arrive, in bytes, unless the previous response was
+/// larger. The size that the broker declares is only an upper limit.
 const FIRST_READ_BYTES: usize = 64 << 10;
-/// The first two bytes of a TLS alert: its type and the upper half of the version. A client without TLS takes them for the upper
-/// half of a response's size.
+/// The first two bytes of a TLS alert: its type and the upper half of the version. A client without TLS takes them for
+/// the upper half of a response's size.
 const TLS_ALERT: i64 = 0x1503;
 
 /// An open connection to a broker whose API versions are known. Several requests may be under way at a time.
@@ -77,7 +78,8 @@ struct OutgoingRequest {
     completion: CallCompletion,
 }
 
-/// The event that completes a call: the response, or for Produce with `acks=0`, which has no response, the end of the write.
+/// The event that completes a call: the response, or for Produce with `acks=0`, which has no response, the end of the
+/// write.
 enum CallCompletion {
     Response(oneshot::Sender<Result<Vec<u8>, CallError>>),
     Written(oneshot::Sender<()>),
@@ -123,8 +125,8 @@ impl PendingResponse {
         &self.connection.address
     }
 
-    /// Stops waiting for the response. Closes the connection if the broker has not responded for `patience`, so that other
-    /// requests do not wait for it as well.
+    /// Stops waiting for the response. Closes the connection if the broker has not responded for `patience`, so that
+    /// other requests do not wait for it as well.
     pub fn abandon(self, patience: Duration) {
         if self.begun.elapsed() >= patience {
             self.connection.close();
@@ -133,12 +135,12 @@ impl PendingResponse {
 }
 
 impl Connection {
-    /// Connects to a broker and requests the API versions that it supports. The tasks of the connection run on the tokio runtime
-    /// of the caller.
+    /// Connects to a broker and requests the API versions that it supports. The tasks of the connection run on the
+    /// tokio runtime of the caller.
     ///
     /// # Errors
-    /// Nobody responds at the address in time, the responding server is no broker, the TLS handshake fails, or the broker refuses the
-    /// login.
+    /// Nobody responds at the address in time, the responding server is no broker, the TLS handshake fails, or the
+    /// broker refuses the login.
     pub async fn open(address: &Address, options: &ConnectOptions) -> Result<Connection, ConnectError> {
         let connecting = timeout(options.connect_timeout, Connection::connect(address, options)).await;
         let mut connection = connecting
@@ -181,8 +183,8 @@ impl Connection {
         }
     }
 
-    /// Opens the socket to a broker and starts the tasks that read and write it. Plain and encrypted connections differ only
-    /// here.
+    /// Opens the socket to a broker and starts the tasks that read and write it. Plain and encrypted connections differ
+    /// only here.
     async fn connect(address: &Address, options: &ConnectOptions) -> Result<Connection, ConnectError> {
         let stream = connect(address).await?;
         let Some(tls) = &options.protection.tls else {
@@ -257,14 +259,15 @@ impl Connection {
     /// Sends a request in the highest version that both the broker and this client support, and waits for the response.
     ///
     /// # Errors
-    /// The versions do not match, the connection has ended, or the response is missing after the request timeout, which closes
-    /// the connection.
+    /// The versions do not match, the connection has ended, or the response is missing after the request timeout, which
+    /// closes the connection.
     pub async fn call<'q, Q: Request + Message<'q>>(&self, request: &Q) -> Result<ResponseFrame, CallError> {
         self.call_up_to(i16::MAX, request, Duration::ZERO).await
     }
 
-    /// Sends a request in the highest version up to `ceiling` that both the broker and this client support, and waits for the
-    /// response. `extra_time` is the time for which the request itself allows the broker to wait; it is added to the timeout.
+    /// Sends a request in the highest version up to `ceiling` that both the broker and this client support, and waits
+    /// for the response. `extra_time` is the time for which the request itself allows the broker to wait; it is added
+    /// to the timeout.
     ///
     /// # Errors
     /// Those of [`Connection::call`].
@@ -277,8 +280,8 @@ impl Connection {
         self.call_in(self.version_of::<Q>(ceiling)?, request, extra_time).await
     }
 
-    /// Sends a request in exactly this version, and waits for the response. `extra_time` is the time for which the request itself
-    /// allows the broker to wait; it is added to the timeout.
+    /// Sends a request in exactly this version, and waits for the response. `extra_time` is the time for which the
+    /// request itself allows the broker to wait; it is added to the timeout.
     ///
     /// # Errors
     /// Those of [`Connection::call`]. A broker that does not support the version closes the connection.
@@ -294,7 +297,8 @@ impl Connection {
         self.call_encoded(Q::API_KEY, version, self.encode(version, request), extra_time).await
     }
 
-    /// Sends a request whose body is encoded already, such as one that is forwarded for a client, and waits for the response.
+    /// Sends a request whose body is encoded already, such as one that is forwarded for a client, and waits for the
+    /// response.
     ///
     /// # Errors
     /// Those of [`Connection::call`]. A broker that does not support the version closes the connection.
@@ -315,9 +319,9 @@ impl Connection {
         self.call_in(Q::VERSIONS.min, request, Duration::ZERO).await
     }
 
-    /// Hands a request to the writer task, in the highest version up to `ceiling` that both the broker and this client support.
-    /// Requests leave in the order of these calls. `extra_time` is the time for which the request itself allows the broker to
-    /// wait; it is added to the timeout.
+    /// Hands a request to the writer task, in the highest version up to `ceiling` that both the broker and this client
+    /// support. Requests leave in the order of these calls. `extra_time` is the time for which the request itself
+    /// allows the broker to wait; it is added to the timeout.
     ///
     /// # Errors
     /// The versions do not match, or the connection has ended.
@@ -388,7 +392,8 @@ impl Connection {
         })
     }
 
-    /// Records that the connection has failed with `error`, so that no later call uses it. Earlier ones may still get responses.
+    /// Records that the connection has failed with `error`, so that no later call uses it. Earlier ones may still get
+    /// responses.
     fn failed_with(&self, error: CallError) -> CallError {
         self.has_failed.store(true, Ordering::Relaxed);
         error
@@ -400,8 +405,8 @@ impl Connection {
         self.tasks.iter().for_each(AbortHandle::abort);
     }
 
-    /// Requests the API versions of the broker. A broker that does not know this version of the request responds in version 0
-    /// and names the versions that it knows (KIP-511).
+    /// Requests the API versions of the broker. A broker that does not know this version of the request responds in
+    /// version 0 and names the versions that it knows (KIP-511).
     async fn fetch_versions(&self, software: &str) -> Result<Vec<ApiVersion>, CallError> {
         let request = ApiVersionsRequest {
             client_software_name: software.into(),
@@ -456,8 +461,8 @@ async fn connect(address: &Address) -> Result<TcpStream, ConnectError> {
     Ok(stream)
 }
 
-/// Returns the error for a server that did not answer the first request of a connection properly. A server whose listener is
-/// encrypted closes a plain connection, or sends a TLS alert, whose first bytes read as a size of 352 MB.
+/// Returns the error for a server that did not answer the first request of a connection properly. A server whose
+/// listener is encrypted closes a plain connection, or sends a TLS alert, whose first bytes read as a size of 352 MB.
 fn refused_at_start(address: &Address, error: CallError, tls: Option<&Tls>) -> ConnectError {
     let address = address.clone();
     match (error, tls) {
@@ -567,8 +572,8 @@ struct ResponseReader<R> {
 impl<R: AsyncRead + Unpin> ResponseReader<R> {
     async fn read_responses(mut self, mut awaited: mpsc::Receiver<AwaitedResponse>) {
         while let Some(frame) = self.next_frame().await.transpose() {
-            // The writer task registers a request before it sends it. So a response without a registered request comes from a
-            // broken peer.
+            // The writer task registers a request before it sends it. So a response without a registered request comes
+            // from a broken peer.
             let Ok(next) = awaited.try_recv() else { return };
             let frame = frame.and_then(|frame| self.check_correlation_id(frame, next.correlation_id));
             // After an error the stream is out of step, and later responses cannot be matched.

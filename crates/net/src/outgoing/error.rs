@@ -48,8 +48,8 @@ pub enum ConnectError {
     Io {
         /// The address to which the connection failed.
         address: Address,
-        /// The operating system's error, or the cause of a failed TLS handshake or of a refused login. The last one has the kind
-        /// [`io::ErrorKind::PermissionDenied`].
+        /// The operating system's error, or the cause of a failed TLS handshake or of a refused login. The last one has
+        /// the kind [`io::ErrorKind::PermissionDenied`].
         source: io::Error,
     },
     /// The metadata of the cluster does not contain the broker with this id.
@@ -61,8 +61,8 @@ pub enum ConnectError {
 }
 
 impl Clone for ConnectError {
-    /// Returns a copy of the error for another caller that waited for the same connection. The copy of an I/O error has its kind
-    /// and its text.
+    /// Returns a copy of the error for another caller that waited for the same connection. The copy of an I/O error has
+    /// its kind and its text.
     fn clone(&self) -> ConnectError {
         let same = |source: &io::Error| io::Error::new(source.kind(), source.to_string());
         match self {

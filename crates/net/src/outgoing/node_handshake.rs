@@ -8,15 +8,16 @@ use wire::messages::node_state::{NodeStateRequest, NodeStateResponse};
 use super::connection::Connection;
 use super::error::LinkFailure;
 
-/// The first exchange on a new connection, which decides whether the right node responds. The second argument is the id that the
-/// node must have, if it is known.
+/// The first exchange on a new connection, which decides whether the right node responds. The second argument is the id
+/// that the node must have, if it is known.
 pub type NodeGreeting = Arc<dyn Fn(Arc<Connection>, Option<i32>) -> GreetingResult + Send + Sync>;
 
 /// The future result of a [`NodeGreeting`]. An error keeps the link from using the connection.
 type GreetingResult = Pin<Box<dyn Future<Output = Result<(), LinkFailure>> + Send>>;
 
-/// Returns the greeting of a node that describes itself by `own`. It refuses nodes of other clusters, nodes with another id than the
-/// expected one, and nodes that do not support the version of the protocol in `own`. Apache Kafka's nodes close the connection.
+/// Returns the greeting of a node that describes itself by `own`. It refuses nodes of other clusters, nodes with
+/// another id than the expected one, and nodes that do not support the version of the protocol in `own`. Apache Kafka's
+/// nodes close the connection.
 pub fn greeting_of(own: NodeStateRequest<'static>) -> NodeGreeting {
     Arc::new(move |connection, expected| {
         let own = own.clone();

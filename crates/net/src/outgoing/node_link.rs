@@ -7,7 +7,8 @@
 //!    '------------------ Pausing <----------------'
 //! ```
 //!
-//! One task opens the connections. Requests wait while the task connects, and fail at once during the pause after a failed attempt.
+//! One task opens the connections. Requests wait while the task connects, and fail at once during the pause after a
+//! failed attempt.
 
 use std::mem;
 use std::sync::Arc;
@@ -27,8 +28,8 @@ use super::error::{CallError, ConnectError, LinkError, LinkFailure};
 use super::node_handshake::NodeGreeting;
 use super::response_frame::ResponseFrame;
 
-/// The lasting relation to one node, which may have several addresses. A link opens a connection when a request needs one, and a
-/// new one after a failure. Dropping the link closes its connection.
+/// The lasting relation to one node, which may have several addresses. A link opens a connection when a request needs
+/// one, and a new one after a failure. Dropping the link closes its connection.
 pub struct Link {
     status: Arc<watch::Sender<SharedLinkStatus>>,
     addresses: watch::Sender<Arc<[Address]>>,
@@ -38,8 +39,9 @@ pub struct Link {
 }
 
 impl Link {
-    /// Creates a link to the node that responds at one of `addresses`, which are tried in order. `node` is the id that the node
-    /// must have, if it is known. All work of the link runs on `runtime`; its requests may come from other threads.
+    /// Creates a link to the node that responds at one of `addresses`, which are tried in order. `node` is the id that
+    /// the node must have, if it is known. All work of the link runs on `runtime`; its requests may come from other
+    /// threads.
     pub fn new(runtime: &Handle, node: Option<i32>, addresses: Vec<Address>, options: LinkOptions) -> Link {
         let status = Arc::new(watch::Sender::new(SharedLinkStatus { step: LinkPhase::Unused, failed: None }));
         let (addresses, current_addresses) = watch::channel(addresses.into());
@@ -60,8 +62,8 @@ impl Link {
     /// Returns the connection to the node for one request, and opens it if there is none.
     ///
     /// # Errors
-    /// [`LinkOptions::requests_max`] requests wait already; no connection can be opened; or an attempt to open one failed a moment
-    /// ago, and the pause before the next one has not passed.
+    /// [`LinkOptions::requests_max`] requests wait already; no connection can be opened; or an attempt to open one
+    /// failed a moment ago, and the pause before the next one has not passed.
     pub async fn connection(&self) -> Result<LinkedConnection<'_>, LinkError> {
         // Refused instead of queued: requests to a node that hangs must not pile up.
         let permit = self.requests.try_acquire().map_err(|_| LinkError::Full { max: self.requests_max })?;
@@ -77,7 +79,8 @@ impl Link {
         }
     }
 
-    /// Replaces the addresses of the node. If its present connection has another address, later requests use a new connection.
+    /// Replaces the addresses of the node. If its present connection has another address, later requests use a new
+    /// connection.
     pub fn set_addresses(&self, addresses: Vec<Address>) {
         self.addresses.send_if_modified(|known| {
             let is_new = **known != *addresses;
@@ -146,7 +149,8 @@ pub struct LinkOptions {
 /// The state of a link, for operators.
 #[derive(Clone, Debug)]
 pub enum LinkState {
-    /// The link has no connection, because no request has needed one since the link began or since the last connection ended.
+    /// The link has no connection, because no request has needed one since the link began or since the last connection
+    /// ended.
     Unused,
     /// The link has a connection to this address.
     Connected(Address),
@@ -159,7 +163,8 @@ pub enum LinkState {
     },
 }
 
-/// The open connection of a link, lent for one request. It counts towards [`LinkOptions::requests_max`] until it is dropped.
+/// The open connection of a link, lent for one request. It counts towards [`LinkOptions::requests_max`] until it is
+/// dropped.
 pub struct LinkedConnection<'l> {
     connection: Arc<Connection>,
     _permit: SemaphorePermit<'l>,
@@ -192,7 +197,8 @@ enum LinkPhase {
 }
 
 impl SharedLinkStatus {
-    /// Makes the link's task connect, unless it does so already or has a reason not to. Returns whether the step has changed.
+    /// Makes the link's task connect, unless it does so already or has a reason not to. Returns whether the step has
+    /// changed.
     fn request_connection(&mut self) -> bool {
         let is_unused = matches!(self.step, LinkPhase::Unused);
         if is_unused {
@@ -201,8 +207,8 @@ impl SharedLinkStatus {
         is_unused
     }
 
-    /// Records a failed attempt to connect. Returns whether the reason is news, because the attempt before succeeded or failed for
-    /// another one.
+    /// Records a failed attempt to connect. Returns whether the reason is news, because the attempt before succeeded or
+    /// failed for another one.
     fn fail(&mut self, failure: LinkFailure) -> bool {
         let before = self.failed.take();
         // A node that stays down is logged once, not at each attempt.
@@ -217,8 +223,8 @@ impl SharedLinkStatus {
         self.failed.as_ref().map(|(_, failure)| failure)
     }
 
-    /// Returns the open connection, or the reason why there is none; `None` if a request has to wait. `known` is the latest
-    /// failure at the time when the request came. A later one ends its wait, even if the pause after it is over.
+    /// Returns the open connection, or the reason why there is none; `None` if a request has to wait. `known` is the
+    /// latest failure at the time when the request came. A later one ends its wait, even if the pause after it is over.
     fn connection(&self, known: Option<&Arc<LinkFailure>>) -> Option<Result<Arc<Connection>, LinkError>> {
         let is_known = |failure: &Arc<LinkFailure>| known.is_some_and(|known| Arc::ptr_eq(known, failure));
         match &self.step {
@@ -267,8 +273,8 @@ impl ConnectTask {
         }
     }
 
-    /// Opens a connection to the first address at which the right node responds. If there is none, the error is that of the first
-    /// address, or that of a node which was refused.
+    /// Opens a connection to the first address at which the right node responds. If there is none, the error is that of
+    /// the first address, or that of a node which was refused.
     async fn open(&mut self) -> Result<Arc<Connection>, LinkFailure> {
         let addresses = Arc::clone(&self.addresses.borrow_and_update());
         let mut reason = None;
@@ -291,8 +297,8 @@ impl ConnectTask {
         Ok(connection)
     }
 
-    /// Lets requests use the connection until it ends or the node has other addresses. Fails if the connection ends so soon that a
-    /// pause must precede the next one.
+    /// Lets requests use the connection until it ends or the node has other addresses. Fails if the connection ends so
+    /// soon that a pause must precede the next one.
     async fn serve(&mut self, connection: Arc<Connection>) -> Result<(), LinkFailure> {
         let (begun, address) = (Instant::now(), connection.address().clone());
         tracing::info!(node = self.node, %address, "connected to a node");

@@ -9,8 +9,8 @@ use super::address::Address;
 use super::error::{CallError, ConnectError, LinkError};
 use super::node_link::{Link, LinkOptions, LinkState};
 
-/// The links to all other nodes of a cluster, by node id. Brokers respond in the order of the requests, so requests that may wait
-/// long, such as fetches, need `Links` of their own.
+/// The links to all other nodes of a cluster, by node id. Brokers respond in the order of the requests, so requests
+/// that may wait long, such as fetches, need `Links` of their own.
 pub struct Links {
     runtime: Handle,
     options: LinkOptions,
@@ -23,8 +23,8 @@ impl Links {
         Links { runtime, options, links: Mutex::default() }
     }
 
-    /// Replaces the nodes and their addresses by those of newer metadata. Links to nodes that remain go on; those to other nodes
-    /// end, and their requests fail.
+    /// Replaces the nodes and their addresses by those of newer metadata. Links to nodes that remain go on; those to
+    /// other nodes end, and their requests fail.
     pub fn replace_nodes(&self, nodes: impl IntoIterator<Item = (i32, Vec<Address>)>) {
         let mut links = self.links();
         let mut before = std::mem::take(&mut *links);

@@ -15,13 +15,14 @@ pub struct ResponseFrame {
 }
 
 impl ResponseFrame {
-    /// Returns `bytes`, a part of this response, without a copy. The whole response stays in memory as long as the result does.
+    /// Returns `bytes`, a part of this response, without a copy. The whole response stays in memory as long as the
+    /// result does.
     pub fn share(&self, bytes: &[u8]) -> Bytes {
         if bytes.is_empty() { Bytes::new() } else { self.frame.slice_ref(bytes) }
     }
 
-    /// Returns the encoded body of the response, which follows its header. The whole response stays in memory as long as the
-    /// result does.
+    /// Returns the encoded body of the response, which follows its header. The whole response stays in memory as long
+    /// as the result does.
     ///
     /// # Errors
     /// The header of the response is malformed.

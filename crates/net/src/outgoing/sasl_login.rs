@@ -17,7 +17,8 @@ use super::tls_client::Tls;
 
 /// The correlation id of all requests with which a client logs in. Only one of them is under way at a time.
 const CORRELATION_ID: i32 = i32::MAX;
-/// The part of a session's lifetime after which the client logs in again, in percent. Kafka's clients choose from 85 to 95.
+/// The part of a session's lifetime after which the client logs in again, in percent. Kafka's clients choose from 85
+/// to 95.
 const RENEWAL_PERCENT: u32 = 85;
 
 /// The protection of connections that this process opens. By default there is none.
@@ -88,8 +89,8 @@ impl Sasl {
         Sasl(LoginSource::TokenFile(Arc::new(path)))
     }
 
-    /// Reads Kafka's settings for the login of a client. `value_of` returns the value of a key such as `sasl.mechanism`, or `None` if it
-    /// isn't set. Without a mechanism, the client uses `default`.
+    /// Reads Kafka's settings for the login of a client. `value_of` returns the value of a key such as
+    /// `sasl.mechanism`, or `None` if it isn't set. Without a mechanism, the client uses `default`.
     ///
     /// # Errors
     /// A value is missing or invalid.
@@ -113,7 +114,8 @@ impl Sasl {
         }
     }
 
-    /// Creates a login by a password. The mechanism must be PLAIN or one of SCRAM; OAUTHBEARER sends the password as the token.
+    /// Creates a login by a password. The mechanism must be PLAIN or one of SCRAM; OAUTHBEARER sends the password as
+    /// the token.
     pub fn with_password(mechanism: Mechanism, user: String, password: Password) -> Sasl {
         Sasl::new(match mechanism {
             Mechanism::Plain => Login::Plain { user, password },
@@ -178,7 +180,8 @@ pub(super) enum LoginProgress {
 }
 
 impl LoginExchange {
-    /// Begins to log in. `max_version` is the highest version of SaslAuthenticate that the broker supports, if it says so.
+    /// Begins to log in. `max_version` is the highest version of SaslAuthenticate that the broker supports, if it says
+    /// so.
     pub fn new(sasl: &Sasl, client_id: &str, max_version: Option<i16>) -> Result<LoginExchange, LoginError> {
         let mut nonce = [0; NONCE_LEN];
         Rng::os().fill(&mut nonce);

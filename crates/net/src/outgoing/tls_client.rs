@@ -20,7 +20,8 @@ const NEEDS_CERTIFICATE: &str =
 const NEEDS_TRUSTSTORE: &str = "the listener through which nodes connect to each other has no truststore, so this node trusts no \
      other one: set ssl.truststore.location";
 
-/// The TLS settings of a client's connections: the authorities that it trusts, and its own certificate. Clones are cheap.
+/// The TLS settings of a client's connections: the authorities that it trusts, and its own certificate. Clones are
+/// cheap.
 #[derive(Clone)]
 pub struct Tls {
     source: TlsConfigSource,
@@ -48,11 +49,11 @@ impl TlsError {
 }
 
 impl Tls {
-    /// Reads Kafka's settings for encrypted connections, and the files that they name. `value_of` returns the value of a key such
-    /// as `ssl.truststore.location`, or `None` for its default.
+    /// Reads Kafka's settings for encrypted connections, and the files that they name. `value_of` returns the value of
+    /// a key such as `ssl.truststore.location`, or `None` for its default.
     ///
-    /// Without a truststore, the client trusts the public authorities that the system trusts. Files may be in PEM, PKCS#12 or
-    /// JKS, whatever `ssl.truststore.type` says. Settings without an effect are logged as warnings.
+    /// Without a truststore, the client trusts the public authorities that the system trusts. Files may be in PEM,
+    /// PKCS#12 or JKS, whatever `ssl.truststore.type` says. Settings without an effect are logged as warnings.
     ///
     /// # Errors
     /// A value is invalid, or a file cannot be read.
@@ -63,13 +64,14 @@ impl Tls {
         Ok(Tls { source: TlsConfigSource::Fixed(config) })
     }
 
-    /// Returns settings with which a node connects to other nodes through listeners like its own `listener`: with the certificate
-    /// and the truststore that `listener` has when the connection is opened.
+    /// Returns settings with which a node connects to other nodes through listeners like its own `listener`: with the
+    /// certificate and the truststore that `listener` has when the connection is opened.
     pub fn of_listener(listener: Arc<tls::Listener>) -> Tls {
         Tls { source: TlsConfigSource::Listener(listener) }
     }
 
-    /// Returns the TLS configuration for a new connection; `None` if the listener from which it comes has no truststore.
+    /// Returns the TLS configuration for a new connection; `None` if the listener from which it comes has no
+    /// truststore.
     pub(super) fn config(&self) -> Option<Arc<ClientConfig>> {
         match &self.source {
             TlsConfigSource::Fixed(config) => Some(Arc::clone(config)),
@@ -77,8 +79,8 @@ impl Tls {
         }
     }
 
-    /// Makes the TLS handshake over `stream` and returns the encrypted stream. Checks that the server's certificate is valid for
-    /// `host`.
+    /// Makes the TLS handshake over `stream` and returns the encrypted stream. Checks that the server's certificate is
+    /// valid for `host`.
     pub(super) async fn encrypt<S: AsyncRead + AsyncWrite + Unpin>(
         &self,
         host: &str,
@@ -121,8 +123,8 @@ impl Tls {
         }))
     }
 
-    /// Returns the reason why the server ended the connection with this TLS alert. Servers that miss a client's certificate send
-    /// various alerts.
+    /// Returns the reason why the server ended the connection with this TLS alert. Servers that miss a client's
+    /// certificate send various alerts.
     fn explain_alert(&self, alert: AlertDescription) -> String {
         use AlertDescription as Alert;
         match alert {

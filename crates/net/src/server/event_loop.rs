@@ -20,7 +20,8 @@ use crate::memory::budget::MemoryBudget;
 use crate::memory::buffer_pool::BufferPool;
 use crate::{Config, LoopStats, Service};
 
-/// A handle to a running event loop, for other threads: to send messages, to read its counters, and to wait for its end.
+/// A handle to a running event loop, for other threads: to send messages, to read its counters, and to wait for its
+/// end.
 #[derive(Debug)]
 pub(crate) struct LoopHandle {
     pub inbox: Arc<LoopInbox>,
@@ -79,8 +80,9 @@ impl Drop for InboxCloseGuard {
     }
 }
 
-/// Creates the runtime of an event loop, whose tasks stay on this thread. A wake-up on the thread itself is a push to the
-/// runtime's queue. A `LocalSet` in another kind of runtime would write an eventfd whenever the I/O driver wakes a task.
+/// Creates the runtime of an event loop, whose tasks stay on this thread. A wake-up on the thread itself is a push to
+/// the runtime's queue. A `LocalSet` in another kind of runtime would write an eventfd whenever the I/O driver wakes a
+/// task.
 fn runtime() -> io::Result<LocalRuntime> {
     Builder::new_current_thread().enable_io().enable_time().build_local(LocalOptions::default())
 }

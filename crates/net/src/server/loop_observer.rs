@@ -34,8 +34,8 @@ impl LoopObserver {
         self.metrics.worker_park_count(0)
     }
 
-    /// Sends a ping to the event loop, even before the returned future is polled. The future returns `true` when the loop has
-    /// replied, and `false` when the loop has ended.
+    /// Sends a ping to the event loop, even before the returned future is polled. The future returns `true` when the
+    /// loop has replied, and `false` when the loop has ended.
     pub fn ping(&self) -> impl Future<Output = bool> + use<> {
         let (ping, pong) = oneshot::channel();
         self.inbox.post(|messages| messages.pings.push(ping));

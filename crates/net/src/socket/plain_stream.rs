@@ -1,4 +1,5 @@
-//! An unencrypted TCP stream: the only code that reads from a client's socket, writes to it, or passes it to `sendfile`.
+//! An unencrypted TCP stream: the only code that reads from a client's socket, writes to it, or passes it to
+//! `sendfile`.
 //!
 //! A stream only moves bytes; [`Socket`](crate::socket::Socket) decides when to call it.
 
@@ -56,8 +57,8 @@ impl PlainStream {
         self.0.poll_write_ready(cx)
     }
 
-    /// Records that the socket has no bytes to receive, so that [`PlainStream::poll_readable`] waits for the next event of the
-    /// kernel.
+    /// Records that the socket has no bytes to receive, so that [`PlainStream::poll_readable`] waits for the next event
+    /// of the kernel.
     pub fn clear_readable(&self) {
         // Tokio clears the readiness when the closure reports `WouldBlock`; no system call is made.
         let _: io::Result<()> = self.0.try_io(Interest::READABLE, || Err(ErrorKind::WouldBlock.into()));
@@ -79,8 +80,8 @@ impl PlainStream {
         Ok(ReceiveResult { len, is_drained: len < room })
     }
 
-    /// Sends `bytes` with one `send`. `more_follows` lets the kernel delay
-    /// an incomplete packet until the next call (`MSG_MORE`).
+    /// Sends `bytes` with one `send`. `more_follows` lets the kernel delay an incomplete packet until the next call
+    /// (`MSG_MORE`).
     pub fn send(&mut self, bytes: &[u8], more_follows: bool) -> io::Result<SendResult> {
         let more = if more_follows { SendFlags::MORE } else { SendFlags::empty() };
         // `NOSIGNAL`: a closed peer gives an error, not SIGPIPE.
@@ -88,8 +89,9 @@ impl PlainStream {
         Ok(SendResult { len, is_full: len < bytes.len() })
     }
 
-    /// Sends at most `len` bytes from the start of `slice` with one `sendfile`; none at the end of the file. Fewer bytes than
-    /// asked for may mean either a full socket or the end of the file, so only another call shows whether the socket is full.
+    /// Sends at most `len` bytes from the start of `slice` with one `sendfile`; none at the end of the file. Fewer
+    /// bytes than asked for may mean either a full socket or the end of the file, so only another call shows whether
+    /// the socket is full.
     ///
     /// # Panics
     /// If the file has no descriptor, as on a simulated disk.

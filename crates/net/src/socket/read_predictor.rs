@@ -1,29 +1,32 @@
 //! Prediction of whether a peer has sent another request while its last ones were handled.
 //!
-//! Producers send several requests without waiting for responses. A read right after a turn finds the next request without a call
-//! of `epoll_wait`. For a peer that waits for its response first, such a read is a wasted system call, so it is rarely tried.
+//! Producers send several requests without waiting for responses. A read right after a turn finds the next request
+//! without a call of `epoll_wait`. For a peer that waits for its response first, such a read is a wasted system call,
+//! so it is rarely tried.
 
-/// The number of reads that wait for an event of the kernel after too many reads without waiting have found nothing. Then a read
-/// without waiting is tried again.
+/// The number of reads that wait for an event of the kernel after too many reads without waiting have found nothing.
+/// Then a read without waiting is tried again.
 const READS_TO_SKIP: u8 = 16;
 /// The number of further reads without waiting for an event that may find nothing, after one such read has found bytes.
 const FAILURES_PER_SUCCESS: u8 = 2;
-/// The largest number of reads without waiting for an event that may find nothing in a row, before the connection waits for
-/// events again.
+/// The largest number of reads without waiting for an event that may find nothing in a row, before the connection waits
+/// for events again.
 const FAILURES_MAX: u8 = 4;
 
-/// The outcome of the latest early reads of one connection, by which the next ones are decided. An early read is one that does
-/// not wait for an event of the kernel.
+/// The outcome of the latest early reads of one connection, by which the next ones are decided. An early read is one
+/// that does not wait for an event of the kernel.
 #[derive(Debug, Default)]
 pub(crate) struct ReadPredictor {
     /// The number of reads that wait for an event of the kernel until a read without waiting is tried again.
     reads_to_skip: u8,
-    /// The number of reads without waiting for an event that may still find nothing before the connection waits for events again.
+    /// The number of reads without waiting for an event that may still find nothing before the connection waits for
+    /// events again.
     failures_left: u8,
 }
 
 impl ReadPredictor {
-    /// Returns whether to read from the connection at once instead of waiting for an event. Must be called once after each read.
+    /// Returns whether to read from the connection at once instead of waiting for an event. Must be called once after
+    /// each read.
     pub fn should_read_early(&mut self) -> bool {
         if self.failures_left == 0 && self.reads_to_skip > 0 {
             self.reads_to_skip -= 1;
@@ -47,8 +50,8 @@ impl ReadPredictor {
 mod tests {
     use super::*;
 
-    /// Returns the indexes of those of `reads` reads after which the predictor tries to read without waiting for an event.
-    /// `finds_bytes` gives the outcome of each attempt.
+    /// Returns the indexes of those of `reads` reads after which the predictor tries to read without waiting for an
+    /// event. `finds_bytes` gives the outcome of each attempt.
     fn early_reads(reads: usize, finds_bytes: impl Fn(usize) -> bool) -> Vec<usize> {
         let mut predictor = ReadPredictor::default();
         let mut is_early = |read: &usize| {

@@ -39,8 +39,8 @@ impl Stream {
         }
     }
 
-    /// Sends as many bytes from the front of `bytes` as the stream takes. `more_follows` lets the kernel delay an incomplete
-    /// packet until the next call (`MSG_MORE`).
+    /// Sends as many bytes from the front of `bytes` as the stream takes. `more_follows` lets the kernel delay an
+    /// incomplete packet until the next call (`MSG_MORE`).
     pub fn send(&mut self, bytes: &[u8], more_follows: bool) -> io::Result<SendResult> {
         match self {
             Stream::Plain(stream) => stream.send(bytes, more_follows),
@@ -72,7 +72,8 @@ impl Stream {
         }
     }
 
-    /// Returns the number of bytes that the stream accepted for sending and holds in memory, because the kernel did not take them.
+    /// Returns the number of bytes that the stream accepted for sending and holds in memory, because the kernel did not
+    /// take them.
     pub fn unsent_len(&self) -> usize {
         match self {
             Stream::Plain(_) => 0,

@@ -2,20 +2,20 @@
 
 use std::cell::{RefCell, RefMut};
 
-/// The largest number of bytes that one write to an encrypted stream encrypts. So much memory is held for a peer that reads
-/// nothing.
+/// The largest number of bytes that one write to an encrypted stream encrypts. So much memory is held for a peer that
+/// reads nothing.
 pub(crate) const WRITE_BYTES_MAX: usize = 64 << 10;
 /// The largest TLS record, in bytes.
 pub(crate) const RECORD_BYTES_MAX: usize = 17 << 10;
-/// The size of the shared buffer for received encrypted bytes. The longest handshake message (64 KiB) fits, and a large read
-/// beside it.
+/// The size of the shared buffer for received encrypted bytes. The longest handshake message (64 KiB) fits, and a large
+/// read beside it.
 const INCOMING_BYTES: usize = 256 << 10;
-/// The size of the shared buffer for encrypted bytes to send: one write, what encryption adds to it, and a few messages of the
-/// TLS protocol itself.
+/// The size of the shared buffer for encrypted bytes to send: one write, what encryption adds to it, and a few messages
+/// of the TLS protocol itself.
 const OUTGOING_BYTES: usize = WRITE_BYTES_MAX + (16 << 10);
 
-/// The buffers that the encrypted streams of one event loop share. Each is allocated at its first use, so unencrypted listeners
-/// cost nothing.
+/// The buffers that the encrypted streams of one event loop share. Each is allocated at its first use, so unencrypted
+/// listeners cost nothing.
 #[derive(Default)]
 pub(crate) struct TlsBuffers {
     incoming: RefCell<Vec<u8>>,

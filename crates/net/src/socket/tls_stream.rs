@@ -1,7 +1,8 @@
 //! A TCP stream that is encrypted with TLS. It has the methods of [`PlainStream`], and a handshake comes before them.
 //!
-//! The streams of one event loop share the buffers for large reads and writes ([`TlsBuffers`]). A stream itself keeps an
-//! incomplete TLS record, and the part of one write that the socket did not take. So an idle or slow peer holds little memory.
+//! The streams of one event loop share the buffers for large reads and writes ([`TlsBuffers`]). A stream itself keeps
+//! an incomplete TLS record, and the part of one write that the socket did not take. So an idle or slow peer holds
+//! little memory.
 
 use std::io::{self, ErrorKind};
 use std::rc::Rc;
@@ -49,8 +50,8 @@ impl TlsStream {
         Ok(TlsStream { tcp, tls, buffers, partial, decrypted, unsent, is_new: true, is_closed_by_peer: false })
     }
 
-    /// Completes the TLS handshake. The peer gets the alert that belongs to an error, but only if it speaks TLS: a client that
-    /// expects an unencrypted connection would take an alert for the size of a huge response (KAFKA-4090).
+    /// Completes the TLS handshake. The peer gets the alert that belongs to an error, but only if it speaks TLS: a
+    /// client that expects an unencrypted connection would take an alert for the size of a huge response (KAFKA-4090).
     pub fn poll_handshake(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), TlsError>> {
         loop {
             // Sending comes first: the peer answers only when it has all messages so far.
@@ -81,7 +82,8 @@ impl TlsStream {
         self.tls.peer_certificates()
     }
 
-    /// Receives decrypted bytes, which fill `first`, then `second`. Reads from the socket at most until the first of them arrive.
+    /// Receives decrypted bytes, which fill `first`, then `second`. Reads from the socket at most until the first of
+    /// them arrive.
     pub fn receive(&mut self, first: &mut [u8], second: &mut [u8]) -> io::Result<ReceiveResult> {
         if !self.decrypted.is_empty() {
             let len = self.decrypted.take_into(first);
@@ -101,8 +103,8 @@ impl TlsStream {
         }
     }
 
-    /// Encrypts as many bytes from the front of `bytes` as fit into one write, and sends them with one `send`. `more_follows`
-    /// lets the kernel delay an incomplete packet until the next call (`MSG_MORE`).
+    /// Encrypts as many bytes from the front of `bytes` as fit into one write, and sends them with one `send`.
+    /// `more_follows` lets the kernel delay an incomplete packet until the next call (`MSG_MORE`).
     pub fn send(&mut self, bytes: &[u8], more_follows: bool) -> io::Result<SendResult> {
         // Records must leave in order, and a peer that reads nothing holds at most one write.
         self.flush()?;
@@ -110,8 +112,8 @@ impl TlsStream {
         self.send_encrypted(&bytes[..len], more_follows || len < bytes.len())
     }
 
-    /// Encrypts and sends at most `len` bytes from the start of the file range `slice`. They are copied once, from the page
-    /// cache.
+    /// Encrypts and sends at most `len` bytes from the start of the file range `slice`. They are copied once, from the
+    /// page cache.
     pub fn send_file(&mut self, slice: &FileSlice, len: u32) -> io::Result<SendResult> {
         self.flush()?;
         let len = slice.len.min(len).min(WRITE_BYTES_MAX as u32) as usize;
@@ -121,8 +123,8 @@ impl TlsStream {
         self.send_encrypted(&file[..len], slice.len as usize > len)
     }
 
-    /// Sends the encrypted bytes that the socket did not take before. Fails with `WouldBlock` if the socket does not take all of
-    /// them now.
+    /// Sends the encrypted bytes that the socket did not take before. Fails with `WouldBlock` if the socket does not
+    /// take all of them now.
     pub fn flush(&mut self) -> io::Result<()> {
         while !self.unsent.is_empty() {
             let sent = self.tcp.send(self.unsent.bytes(), false)?;
@@ -136,7 +138,8 @@ impl TlsStream {
         self.unsent.is_empty()
     }
 
-    /// Returns the number of encrypted bytes in memory that the socket did not take at once, including those sent since.
+    /// Returns the number of encrypted bytes in memory that the socket did not take at once, including those sent
+    /// since.
     pub fn unsent_len(&self) -> usize {
         self.unsent.len()
     }
@@ -162,13 +165,15 @@ impl TlsStream {
 }
 
 impl TlsStream {
-    /// Reads from the socket once, and decrypts the complete TLS records into `first`, then `second`, then `self.decrypted`.
+    /// Reads from the socket once, and decrypts the complete TLS records into `first`, then `second`, then
+    /// `self.decrypted`.
     fn read_records(&mut self, first: &mut [u8], second: &mut [u8]) -> Result<RecordsRead, TlsError> {
         let buffers = Rc::clone(&self.buffers);
         let mut incoming = buffers.incoming();
         let kept = self.partial.len();
         incoming[..kept].copy_from_slice(&self.partial);
-        // Decrypted bytes are fewer than encrypted ones, so the reader's room is enough for them, except for the rest of a record.
+        // Decrypted bytes are fewer than encrypted ones, so the reader's room is enough for them, except for the rest
+        // of a record.
         let room = (first.len() + second.len()).max(RECORD_BYTES_MAX);
         let end = (kept + room).min(incoming.len());
         let received = self.tcp.receive(&mut [], &mut incoming[kept..end])?;
@@ -260,8 +265,8 @@ struct DecryptedRecords {
     is_closed_by_peer: bool,
 }
 
-/// Decrypts the complete TLS records in `incoming` into `target`, and appends the protocol messages that must be sent in reply to
-/// `replies`.
+/// Decrypts the complete TLS records in `incoming` into `target`, and appends the protocol messages that must be sent
+/// in reply to `replies`.
 fn process(
     tls: &mut UnbufferedServerConnection,
     incoming: &mut [u8],

@@ -1,4 +1,5 @@
-//! Peers that neither send nor read are closed when their deadline has passed, or earlier when others need their memory.
+//! Peers that neither send nor read are closed when their deadline has passed, or earlier when others need their
+//! memory.
 
 use super::*;
 
@@ -74,8 +75,8 @@ fn a_peer_that_stalls_is_closed_only_while_others_wait_for_its_memory() {
     until(|| fixture.stats().connections_too_slow.value() == 1);
 }
 
-/// Other clients are served while many peers have stalled within a large or small frame: within the size prefix, below the size
-/// that never waits for memory, and above it.
+/// Other clients are served while many peers have stalled within a large or small frame: within the size prefix, below
+/// the size that never waits for memory, and above it.
 #[test]
 fn many_stalled_peers_keep_no_other_from_sending() {
     let fixture = TestServer::new(with_short_sweep(16 << 20));

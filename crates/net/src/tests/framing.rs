@@ -1,4 +1,5 @@
-//! Request frames are handled correctly when their bytes arrive in pieces of any size, and an invalid size closes the connection.
+//! Request frames are handled correctly when their bytes arrive in pieces of any size, and an invalid size closes the
+//! connection.
 
 use super::*;
 

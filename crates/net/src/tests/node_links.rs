@@ -1,5 +1,5 @@
-//! Links between nodes: requests over plain and encrypted connections, and peers that are silent, slow, gone, or of another
-//! cluster.
+//! Links between nodes: requests over plain and encrypted connections, and peers that are silent, slow, gone, or of
+//! another cluster.
 
 use tls::{Authority, ClientAuth, Settings};
 use tokio::runtime::Handle;
@@ -25,10 +25,11 @@ const NO_PAUSE: Backoff = Backoff { first: Duration::ZERO, max: Duration::ZERO }
 /// Settings with which a link makes only one attempt to connect during a test.
 const LONG_PAUSE: Backoff = Backoff { first: PATIENCE, max: PATIENCE };
 
-/// Node 2 of a cluster for tests, which responds to ApiVersions, NodeState and Metadata. The first topic in a Metadata request is a command.
+/// Node 2 of a cluster for tests, which responds to ApiVersions, NodeState and Metadata. The first topic in a Metadata
+/// request is a command.
 ///
-/// `late`: the response comes after the gate opens. `silent`: no response. `close`: the connection closes. `huge`: the response
-/// declares 1 GiB. `partial`: the response declares 64 KiB and has less.
+/// `late`: the response comes after the gate opens. `silent`: no response. `close`: the connection closes. `huge`: the
+/// response declares 1 GiB. `partial`: the response declares 64 KiB and has less.
 struct TestNode {
     cluster: &'static str,
     gate: Arc<ResponseGate>,

@@ -1,4 +1,5 @@
-//! Responses come in the order of their requests and complete, with parked requests, file ranges and slow readers among them.
+//! Responses come in the order of their requests and complete, with parked requests, file ranges and slow readers among
+//! them.
 
 use super::*;
 

@@ -1,4 +1,5 @@
-//! Tests that limits on connections hold, that a shutdown waits for pending responses, and that other threads wake an event loop.
+//! Tests that limits on connections hold, that a shutdown waits for pending responses, and that other threads wake an
+//! event loop.
 
 use std::net::TcpListener;
 

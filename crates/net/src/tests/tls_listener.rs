@@ -1,5 +1,5 @@
-//! Requests over an encrypted listener get the same responses as over a plain one, and failed TLS handshakes are counted by
-//! reason.
+//! Requests over an encrypted listener get the same responses as over a plain one, and failed TLS handshakes are
+//! counted by reason.
 
 use rustls::pki_types::ServerName;
 use rustls::{ClientConfig, ClientConnection, StreamOwned};
@@ -27,8 +27,8 @@ impl TlsTestServer {
         TlsTestServer::signed_at(now_ms(), Settings { client_auth, ..Settings::default() }, config, service)
     }
 
-    /// Starts a server whose certificate is valid for a year from `signed_ms` on, in milliseconds since 1970. `settings` has
-    /// everything except the stores.
+    /// Starts a server whose certificate is valid for a year from `signed_ms` on, in milliseconds since 1970.
+    /// `settings` has everything except the stores.
     fn signed_at(signed_ms: i64, settings: Settings, config: Config, service: TestService) -> TlsTestServer {
         let dir = tempfile::tempdir().unwrap();
         let authority = Authority::open(&Disk::real(), dir.path(), signed_ms).unwrap();
@@ -43,8 +43,8 @@ impl TlsTestServer {
         TlsTestServer { fixture: TestServer { server, gate }, authority, dir }
     }
 
-    /// Returns the TLS configuration of a client that trusts the server. If `name` is given, the client presents a certificate
-    /// for that name.
+    /// Returns the TLS configuration of a client that trusts the server. If `name` is given, the client presents a
+    /// certificate for that name.
     fn client_config(&self, name: Option<&str>) -> Arc<ClientConfig> {
         let keystore_location = name.map(|name| {
             let file = self.dir.path().join(name);
@@ -96,8 +96,8 @@ fn requests_of_many_sizes_are_answered() {
     assert_eq!(encrypted.fixture.stats().handshakes.value(), 1);
 }
 
-/// A client that reads only after it has sent everything gets every byte, although the responses are larger than all buffers on
-/// the way.
+/// A client that reads only after it has sent everything gets every byte, although the responses are larger than all
+/// buffers on the way.
 #[test]
 fn a_slow_reader_gets_every_byte_of_files_and_echoes() {
     let content = noise(6 << 20);
@@ -152,8 +152,8 @@ fn only_clients_with_a_trusted_certificate_pass_a_listener_that_requires_one() {
     until(|| encrypted.failures(HandshakeFailure::ClientMissing) == 1);
 }
 
-/// A client without TLS is closed without a TLS alert. It would take the bytes of the alert for the size of a response, and
-/// allocate 352 MB (KAFKA-4090).
+/// A client without TLS is closed without a TLS alert. It would take the bytes of the alert for the size of a response,
+/// and allocate 352 MB (KAFKA-4090).
 #[test]
 fn a_client_without_tls_gets_no_alert() {
     let encrypted = TlsTestServer::new(Config::default(), ClientAuth::None, TestService::default());
@@ -232,8 +232,8 @@ fn peers_that_never_complete_the_handshake_are_closed_while_others_are_served() 
     assert_eq!(read(&mut client, request.len()), request, "a connection outlives the deadline of its handshake");
 }
 
-/// The encrypted bytes that a socket does not take are the only memory held for a peer that reads no file, because the rest of the
-/// response stays in the file.
+/// The encrypted bytes that a socket does not take are the only memory held for a peer that reads no file, because the
+/// rest of the response stays in the file.
 #[test]
 fn encrypted_peers_that_read_no_file_are_closed_when_memory_is_short() {
     let dir = tempfile::tempdir().unwrap();
@@ -243,7 +243,8 @@ fn encrypted_peers_that_read_no_file_are_closed_when_memory_is_short() {
     let config = Config { budget_bytes: 1, sweep: Duration::from_millis(20), ..Config::default() };
     let encrypted = TlsTestServer::new(config, ClientAuth::None, TestService { file, ..TestService::default() });
     let range = [0_u32.to_be_bytes(), (16_u32 << 20).to_be_bytes()].concat();
-    // Each peer reads an echo of another length before, so that the sockets are full at different positions of the file.
+    // Each peer reads an echo of another length before, so that the sockets are full at different positions of the
+    // file.
     let _peers = [0, 5_000, 11_000, 17_000].map(|len| {
         let mut client = encrypted.connect_as(None);
         let echoed = frame(b'e', &noise(len));

@@ -9,8 +9,8 @@ use crate::ReportedLeader;
 use crate::error_codes::INCONSISTENT_CLUSTER_ID;
 use crate::testing::{CLUSTER, FakeQuorum};
 
-/// The metadata log of an Apache Kafka 4.3.1 node. It has a transaction, a deleted topic, a quota, and at offsets 68 and 109 a
-/// SCRAM user that is added and removed.
+/// The metadata log of an Apache Kafka 4.3.1 node. It has a transaction, a deleted topic, a quota, and at offsets 68
+/// and 109 a SCRAM user that is added and removed.
 const LOG: &[u8] = include_bytes!("../../tests/kafka-4.3.1/00000000000000000000.log");
 /// The checkpoint that the node wrote before the SCRAM user was added.
 const CHECKPOINT: &[u8] = include_bytes!("../../tests/kafka-4.3.1/00000000000000000062-0000000001.checkpoint");

@@ -35,8 +35,8 @@ pub enum TopicKey {
 pub struct FetchedTopic {
     /// The name or id with which the fetch request identifies the topic.
     pub key: TopicKey,
-    /// The name of the topic; `None` if the request has an id that no topic of the cluster has had. If no topic has the id now,
-    /// the error code for the client depends on this name.
+    /// The name of the topic; `None` if the request has an id that no topic of the cluster has had. If no topic has the
+    /// id now, the error code for the client depends on this name.
     name: Option<Arc<str>>,
 }
 
@@ -48,11 +48,11 @@ pub struct PartitionRequest {
     /// The offset of the first record that the client wants.
     pub fetch_offset: Offset,
     max_bytes: i32,
-    /// The leader epoch that the partition has as far as the client knows; -1 if the client doesn't say. If it is not the
-    /// partition's present epoch, the client gets an error (KIP-320).
+    /// The leader epoch that the partition has as far as the client knows; -1 if the client doesn't say. If it is not
+    /// the partition's present epoch, the client gets an error (KIP-320).
     current_leader_epoch: LeaderEpoch,
-    /// The leader epoch of the last record that the client has; negative for none. It shows whether the client's log diverges
-    /// (KIP-595).
+    /// The leader epoch of the last record that the client has; negative for none. It shows whether the client's log
+    /// diverges (KIP-595).
     last_fetched_epoch: LeaderEpoch,
     /// The end up to which the client reads: that of the log for followers, the high watermark for consumers.
     pub end: ReadUpperBound,
@@ -69,11 +69,11 @@ pub struct PartitionRequest {
 pub struct ReadAttemptOptions<'s> {
     /// The client that sent the fetch.
     pub sender: &'s FetchRequester,
-    /// `true` until a read attempt of this request has succeeded. Only the first one tells the leader how far a follower has got: the
-    /// follower may have removed records since.
+    /// `true` until a read attempt of this request has succeeded. Only the first one tells the leader how far a
+    /// follower has got: the follower may have removed records since.
     pub is_first: bool,
-    /// The file position of the first record to return, if an earlier read attempt found it. It saves a lookup in the offset
-    /// index. With `None`, the read makes that lookup.
+    /// The file position of the first record to return, if an earlier read attempt found it. It saves a lookup in the
+    /// offset index. With `None`, the read makes that lookup.
     pub position: Option<LogPosition>,
     /// The most bytes of records to read from the partition.
     pub max_bytes: u32,
@@ -99,10 +99,11 @@ pub struct PartitionRead {
     pub log_start_offset: Offset,
     /// The file range of the batches to return; `None` when there are none.
     pub records: Option<FileSlice>,
-    /// The end of the last leader epoch that the client's log shares with the partition's log; `None` unless the logs diverge
-    /// before `fetch_offset` (KIP-595).
+    /// The end of the last leader epoch that the client's log shares with the partition's log; `None` unless the logs
+    /// diverge before `fetch_offset` (KIP-595).
     pub divergence: Option<EpochEndOffset>,
-    /// The broker from which the consumer should read the partition, because it is closer (KIP-392); `None` for this node.
+    /// The broker from which the consumer should read the partition, because it is closer (KIP-392); `None` for this
+    /// node.
     preferred_read_replica: Option<BrokerId>,
     /// `true` when the follower waits for a higher high watermark or log start offset, and there is one.
     has_offsets: bool,
@@ -112,8 +113,8 @@ pub struct PartitionRead {
     pub needs_disk: bool,
 }
 
-/// The bytes and errors of all partitions that one read attempt of a fetch has read so far. They decide whether the response is
-/// due.
+/// The bytes and errors of all partitions that one read attempt of a fetch has read so far. They decide whether the
+/// response is due.
 #[derive(Debug, Default)]
 pub struct ReadTotals {
     /// The bytes of records that the response would contain.
@@ -137,8 +138,8 @@ impl FetchedTopic {
         FetchedTopic { key: TopicKey::Name(Arc::clone(&name)), name: Some(name) }
     }
 
-    /// Looks up a topic that a fetch request names, by its name or, from version 13 on, by its id. `version` is that of the
-    /// request.
+    /// Looks up a topic that a fetch request names, by its name or, from version 13 on, by its id. `version` is that of
+    /// the request.
     pub fn of_request(view: &View, version: i16, topic: &FetchTopic<'_>) -> FetchedTopic {
         FetchedTopic::new(view, version, topic.topic, topic.topic_id)
     }
@@ -166,8 +167,9 @@ impl FetchedTopic {
         self.name().len()
     }
 
-    /// Returns the partition that the fetch requests, or the error code for the client if it may not read the partition. Each read
-    /// attempt checks whether this node leads the partition, because that may change while the fetch waits.
+    /// Returns the partition that the fetch requests, or the error code for the client if it may not read the
+    /// partition. Each read attempt checks whether this node leads the partition, because that may change while the
+    /// fetch waits.
     pub fn partition<'v>(
         &mut self,
         view: &'v View,
@@ -185,8 +187,8 @@ impl FetchedTopic {
         request.check_access().map(|()| partition)
     }
 
-    /// Returns Apache Kafka's error code for a topic id that no topic has. It depends on whether the id was ever known, and on
-    /// whether another topic has its name now.
+    /// Returns Apache Kafka's error code for a topic id that no topic has. It depends on whether the id was ever known,
+    /// and on whether another topic has its name now.
     fn missing_id(&self, view: &View, index: PartitionIndex) -> ErrorCode {
         let Some(name) = &self.name else { return ErrorCode::UNKNOWN_TOPIC_ID };
         let is_taken = view.topic(name).is_some_and(|topic| topic.replica(index).is_ok());
@@ -195,7 +197,8 @@ impl FetchedTopic {
 }
 
 impl PartitionRequest {
-    /// Converts a partition of a fetch request, which has this version. `is_follower` says that a follower broker sent the request.
+    /// Converts a partition of a fetch request, which has this version. `is_follower` says that a follower broker sent
+    /// the request.
     pub fn new(partition: &FetchPartition, version: i16, is_follower: bool) -> PartitionRequest {
         PartitionRequest {
             index: PartitionIndex(partition.partition),
@@ -219,8 +222,8 @@ impl PartitionRequest {
         checked(self) == checked(other)
     }
 
-    /// Returns whether this request may use a file position that was found for `other`. It may not after a change of the leader, which
-    /// may have truncated the log.
+    /// Returns whether this request may use a file position that was found for `other`. It may not after a change of
+    /// the leader, which may have truncated the log.
     pub fn shares_positions(&self, other: &PartitionRequest) -> bool {
         self.current_leader_epoch == other.current_leader_epoch
     }
@@ -232,8 +235,8 @@ impl PartitionRequest {
         }
     }
 
-    /// Returns whether a follower waits for these offsets, because it knows lower ones. With them, consumers of the follower see new
-    /// records, and DeleteRecords ends.
+    /// Returns whether a follower waits for these offsets, because it knows lower ones. With them, consumers of the
+    /// follower see new records, and DeleteRecords ends.
     fn waits_for(&self, high_watermark: Offset, log_start_offset: Offset) -> bool {
         self.known_high_watermark
             .is_some_and(|known| high_watermark > known || log_start_offset > self.log_start_offset)
@@ -248,8 +251,8 @@ impl PartitionRequest {
         if self.max_bytes < 0 { Err(ErrorCode::INVALID_REQUEST) } else { Ok(()) }
     }
 
-    /// Checks that `partition` serves this request now: it is in service in the leader epoch that the client knows, and this node leads
-    /// it, unless the client may read from a follower. Returns the error code for the client otherwise.
+    /// Checks that `partition` serves this request now: it is in service in the leader epoch that the client knows, and
+    /// this node leads it, unless the client may read from a follower. Returns the error code for the client otherwise.
     pub fn check_served(&self, partition: &Partition) -> Result<(), ErrorCode> {
         if partition.is_retired() {
             return Err(append_failure(&partition.retired_error()).code);
@@ -260,8 +263,8 @@ impl PartitionRequest {
         }
     }
 
-    /// Notes the progress of the follower that sent this request, after its partition was read up to `end`. `epoch` is the leader epoch
-    /// in which the request was checked.
+    /// Notes the progress of the follower that sent this request, after its partition was read up to `end`. `epoch` is
+    /// the leader epoch in which the request was checked.
     fn note_follower(
         &self,
         partition: &Arc<Partition>,
@@ -295,8 +298,8 @@ impl PartitionRequest {
         })
     }
 
-    /// Returns the end of the last leader epoch that the client's log shares with the partition's; `None` unless the logs diverge
-    /// before `fetch_offset`.
+    /// Returns the end of the last leader epoch that the client's log shares with the partition's; `None` unless the
+    /// logs diverge before `fetch_offset`.
     fn divergence(&self, partition: &Partition) -> Result<Option<EpochEndOffset>, ErrorCode> {
         let epoch = self.last_fetched_epoch;
         if epoch.0 < 0 {
@@ -326,8 +329,8 @@ impl From<ReadError> for FollowerProgressError {
 }
 
 impl PartitionRead {
-    /// Reads records from `partition`, from the requested offset up to the end that the client may see. If a follower sent the request,
-    /// notes how far it has got.
+    /// Reads records from `partition`, from the requested offset up to the end that the client may see. If a follower
+    /// sent the request, notes how far it has got.
     pub fn new(
         partition: &Arc<Partition>,
         request: &PartitionRequest,
@@ -432,8 +435,8 @@ impl PartitionRead {
         self.has_offsets || self.is_urgent()
     }
 
-    /// Returns whether the response may not wait for more records: the partition has an error, the client's log diverges, or the client
-    /// should read elsewhere.
+    /// Returns whether the response may not wait for more records: the partition has an error, the client's log
+    /// diverges, or the client should read elsewhere.
     fn is_urgent(&self) -> bool {
         self.preferred_read_replica.is_some() || self.error_code != ErrorCode::NONE || self.divergence.is_some()
     }
@@ -449,10 +452,10 @@ impl PartitionRead {
         self.records.as_ref().map_or(0, |records| u64::from(records.len))
     }
 
-    /// Returns the bytes that count against the fetch's `min_bytes`, as Apache Kafka's `DelayedFetch` counts them: everything up
-    /// to the end for the client, also what the response has no room for, but at most the partition's own limit. For an offset below
-    /// the last segment it returns `u64::MAX`, because such a fetch never waits. `max_bytes` is the limit that the partition was
-    /// read with.
+    /// Returns the bytes that count against the fetch's `min_bytes`, as Apache Kafka's `DelayedFetch` counts them:
+    /// everything up to the end for the client, also what the response has no room for, but at most the partition's own
+    /// limit. For an offset below the last segment it returns `u64::MAX`, because such a fetch never waits. `max_bytes`
+    /// is the limit that the partition was read with.
     pub fn available(&self, request: &PartitionRequest, max_bytes: u32) -> u64 {
         let has_more = |end: &LogPosition| request.fetch_offset < end.offset && !self.is_throttled;
         let Some(end) = self.end.filter(has_more) else { return 0 };
@@ -466,8 +469,8 @@ impl PartitionRead {
         available.max(self.len())
     }
 
-    /// Returns the file position from which the client will read next, if the records of this response, or their absence, end where the
-    /// partition does; `None` otherwise.
+    /// Returns the file position from which the client will read next, if the records of this response, or their
+    /// absence, end where the partition does; `None` otherwise.
     pub fn next_position(&self, fetch_offset: Offset) -> Option<LogPosition> {
         let is_at_end = |end: &LogPosition| match &self.records {
             // A read from the last segment on stays in it.
@@ -481,8 +484,8 @@ impl PartitionRead {
 
     /// Returns the partition's part of the response to a fetch.
     ///
-    /// Clients that read committed records get a list of aborted transactions. Apache Kafka sends the list also with the error for an
-    /// unknown topic or partition.
+    /// Clients that read committed records get a list of aborted transactions. Apache Kafka sends the list also with
+    /// the error for an unknown topic or partition.
     pub fn response(&self, index: PartitionIndex, read_committed: bool) -> PartitionData<'_> {
         let high_watermark = self.high_watermark.0;
         let lists_aborted = match self.error_code {
@@ -511,8 +514,8 @@ impl PartitionRead {
 }
 
 impl ReadTotals {
-    /// Adds the bytes and the error of one partition's read to the totals of the read attempt. `max_bytes` is the limit that the
-    /// partition was read with.
+    /// Adds the bytes and the error of one partition's read to the totals of the read attempt. `max_bytes` is the limit
+    /// that the partition was read with.
     pub fn add(&mut self, request: &PartitionRequest, read: &PartitionRead, max_bytes: u32) {
         self.bytes += read.len();
         self.available = self.available.saturating_add(read.available(request, max_bytes));
@@ -525,8 +528,8 @@ impl ReadTotals {
         self.has_offsets || self.is_due_now(limits)
     }
 
-    /// Returns whether the response has nothing but offsets for a follower. It can then wait for a moment: records that follow soon bring
-    /// the offsets, too.
+    /// Returns whether the response has nothing but offsets for a follower. It can then wait for a moment: records that
+    /// follow soon bring the offsets, too.
     pub fn has_only_offsets(&self, limits: &FetchLimits) -> bool {
         self.has_offsets && !self.is_due_now(limits)
     }

@@ -18,8 +18,8 @@ use crate::replication_throttle::ReplicationThrottles;
 pub enum FetchRequester {
     /// A consumer, which reads up to the high watermark.
     Consumer {
-        /// The brokers that are in the consumer's rack, if this node is in another one and consumers should read from the closest
-        /// replica (KIP-392); empty otherwise.
+        /// The brokers that are in the consumer's rack, if this node is in another one and consumers should read from
+        /// the closest replica (KIP-392); empty otherwise.
         nearer: Box<[BrokerId]>,
         /// `true` when the consumer reads only records of committed transactions (`isolation.level=read_committed`).
         read_committed: bool,
@@ -28,7 +28,8 @@ pub enum FetchRequester {
     },
     /// A broker that copies the partitions, and reads up to the end of their logs. It has proved that it may.
     Follower(FollowerBroker),
-    /// A client that reads as a follower, but may not act as a node of the cluster. It gets an error for each partition.
+    /// A client that reads as a follower, but may not act as a node of the cluster. It gets an error for each
+    /// partition.
     UnauthorizedFollower,
 }
 
@@ -55,8 +56,8 @@ pub struct LeaderFetchContext {
 }
 
 impl FetchRequester {
-    /// Returns the sender of a fetch request, who has this `authorization`. `leader` returns the parts of this node that followers need, and
-    /// `nearer` the brokers to which a consumer in the given rack is closer than to this node.
+    /// Returns the sender of a fetch request, who has this `authorization`. `leader` returns the parts of this node
+    /// that followers need, and `nearer` the brokers to which a consumer in the given rack is closer than to this node.
     pub fn of(
         version: i16,
         request: &FetchRequest<'_>,
@@ -65,7 +66,8 @@ impl FetchRequester {
         nearer: impl FnOnce(&str) -> Box<[BrokerId]>,
     ) -> FetchRequester {
         if is_from_follower(version, request) {
-            // A follower reads uncommitted records and raises the high watermark, so it needs the cluster's permission, as in Kafka.
+            // A follower reads uncommitted records and raises the high watermark, so it needs the cluster's permission,
+            // as in Kafka.
             if authorization.check(Operation::ClusterAction, Resource::CLUSTER).is_err() {
                 return FetchRequester::UnauthorizedFollower;
             }
@@ -82,10 +84,11 @@ impl FetchRequester {
 }
 
 impl FetchRequester {
-    /// Returns whether the sender may open a fetch session (KIP-227), in which it names a partition only when something has changed.
+    /// Returns whether the sender may open a fetch session (KIP-227), in which it names a partition only when something
+    /// has changed.
     ///
-    /// A follower without a broker epoch may not, because its fetches don't count. So it names all partitions again as soon as it knows
-    /// its epoch, also those without new records.
+    /// A follower without a broker epoch may not, because its fetches don't count. So it names all partitions again as
+    /// soon as it knows its epoch, also those without new records.
     pub fn may_open_session(&self) -> bool {
         !matches!(self, FetchRequester::Follower(FollowerBroker { epoch: -1, .. }))
     }
@@ -117,8 +120,8 @@ impl FetchRequester {
 }
 
 impl FollowerBroker {
-    /// Returns whether `partition` must not send records to this follower now. Replicas in sync are never throttled: they would fall
-    /// out of sync.
+    /// Returns whether `partition` must not send records to this follower now. Replicas in sync are never throttled:
+    /// they would fall out of sync.
     pub fn must_pause(&self, partition: &Partition) -> bool {
         let LeaderFetchContext { clock, throttles, .. } = &self.leader;
         self.is_throttled(partition)

@@ -1,10 +1,10 @@
-//! Keeps one fetch session (KIP-227): the partitions that a client fetches again and again. Each request names only what has
-//! changed, and each response contains only changes.
+//! Keeps one fetch session (KIP-227): the partitions that a client fetches again and again. Each request names only
+//! what has changed, and each response contains only changes.
 //!
-//! A session belongs to the node, not to a connection, as in Apache Kafka: a client may continue it on a new connection and on
-//! another event loop. So the session has a lock, which only its own requests take. No request holds the lock while it blocks
-//! on the disk: it checks the partitions out ([`FetchSession::check_out`]), and other requests of the session are rejected
-//! meanwhile.
+//! A session belongs to the node, not to a connection, as in Apache Kafka: a client may continue it on a new connection
+//! and on another event loop. So the session has a lock, which only its own requests take. No request holds the lock
+//! while it blocks on the disk: it checks the partitions out ([`FetchSession::check_out`]), and other requests of the
+//! session are rejected meanwhile.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
@@ -18,7 +18,8 @@ pub const INITIAL_EPOCH: i32 = 0;
 /// The session epoch of a fetch request that closes its session, or that has none (KIP-227).
 pub const FINAL_EPOCH: i32 = -1;
 
-/// One fetch session (KIP-227): the partitions that a client fetches again and again, and the epoch of its next request.
+/// One fetch session (KIP-227): the partitions that a client fetches again and again, and the epoch of its next
+/// request.
 pub struct FetchSession {
     /// Never 0, which stands for no session.
     id: i32,
@@ -34,8 +35,8 @@ struct SessionState {
     partitions: Option<SessionPartitions>,
 }
 
-/// The partitions of a fetch session while one request reads them and may block on the disk. Dropping this value returns them to
-/// the session, also after a panic.
+/// The partitions of a fetch session while one request reads them and may block on the disk. Dropping this value
+/// returns them to the session, also after a panic.
 pub struct BorrowedPartitions<'s> {
     session: &'s FetchSession,
     /// The partitions of the fetch session.
@@ -45,15 +46,15 @@ pub struct BorrowedPartitions<'s> {
 /// The epoch and the size of a fetch session after a request has changed its partitions.
 #[derive(Debug, PartialEq, Eq)]
 pub struct UpdatedSession {
-    /// The session epoch that the next request of the fetch session must have. It identifies the present request within the
-    /// session.
+    /// The session epoch that the next request of the fetch session must have. It identifies the present request within
+    /// the session.
     pub next_epoch: i32,
     /// The number of partitions in the fetch session, and the memory that they take.
     pub size: SessionSize,
 }
 
-/// Checks that a fetch request with this session epoch and API version may continue a session that expects `next_epoch`. Returns
-/// the error code for the client otherwise.
+/// Checks that a fetch request with this session epoch and API version may continue a session that expects
+/// `next_epoch`. Returns the error code for the client otherwise.
 fn check(next_epoch: i32, uses_topic_ids: bool, epoch: i32, version: i16) -> Result<(), ErrorCode> {
     if epoch != next_epoch {
         return Err(ErrorCode::INVALID_FETCH_SESSION_EPOCH);
@@ -64,15 +65,15 @@ fn check(next_epoch: i32, uses_topic_ids: bool, epoch: i32, version: i16) -> Res
     Ok(())
 }
 
-/// Returns the session epoch after `epoch`. The largest is followed by 1, because 0 and negative epochs have meanings of their
-/// own.
+/// Returns the session epoch after `epoch`. The largest is followed by 1, because 0 and negative epochs have meanings
+/// of their own.
 fn epoch_after(epoch: i32) -> i32 {
     epoch.checked_add(1).unwrap_or(1)
 }
 
 impl FetchSession {
-    /// Creates a fetch session with these partitions and this id. Its next request must have epoch 1, and with `uses_topic_ids`
-    /// all its requests must name topics by id.
+    /// Creates a fetch session with these partitions and this id. Its next request must have epoch 1, and with
+    /// `uses_topic_ids` all its requests must name topics by id.
     pub fn new(id: i32, uses_topic_ids: bool, partitions: SessionPartitions) -> FetchSession {
         let state = SessionState { next_epoch: epoch_after(INITIAL_EPOCH), partitions: Some(partitions) };
         FetchSession { id, uses_topic_ids, state: Mutex::new(state) }
@@ -83,13 +84,13 @@ impl FetchSession {
         self.id
     }
 
-    /// Checks the session epoch and the API version of a fetch request, then applies its changes to the partitions with `update`.
-    /// Returns `None` when the session has no partitions left.
+    /// Checks the session epoch and the API version of a fetch request, then applies its changes to the partitions with
+    /// `update`. Returns `None` when the session has no partitions left.
     ///
     /// # Errors
-    /// INVALID_FETCH_SESSION_EPOCH also while an earlier request has the partitions checked out. Apache Kafka would serve this
-    /// request and reject the earlier one, but here it would have to wait for the disk. Only a client that doesn't wait for
-    /// responses sees it.
+    /// INVALID_FETCH_SESSION_EPOCH also while an earlier request has the partitions checked out. Apache Kafka would
+    /// serve this request and reject the earlier one, but here it would have to wait for the disk. Only a client that
+    /// doesn't wait for responses sees it.
     pub fn advance(
         &self,
         epoch: i32,
@@ -109,16 +110,18 @@ impl FetchSession {
         Ok(Some(UpdatedSession { next_epoch: state.next_epoch, size }))
     }
 
-    /// Calls `work` with the partitions of the session, and returns its result. `next_epoch` identifies the request: returns
-    /// `None` when a later request has advanced the session, or while another one reads the partitions from the disk.
+    /// Calls `work` with the partitions of the session, and returns its result. `next_epoch` identifies the request:
+    /// returns `None` when a later request has advanced the session, or while another one reads the partitions from the
+    /// disk.
     pub fn with_partitions<T>(&self, next_epoch: i32, work: impl FnOnce(&mut SessionPartitions) -> T) -> Option<T> {
         let mut state = self.lock();
         let is_latest = state.next_epoch == next_epoch;
         state.partitions.as_mut().filter(|_| is_latest).map(work)
     }
 
-    /// Takes the partitions out of the session, for a read that may block on the disk. `next_epoch` identifies the request:
-    /// returns `None` when a later request has advanced the session, or another one has taken the partitions out.
+    /// Takes the partitions out of the session, for a read that may block on the disk. `next_epoch` identifies the
+    /// request: returns `None` when a later request has advanced the session, or another one has taken the partitions
+    /// out.
     pub fn check_out(&self, next_epoch: i32) -> Option<BorrowedPartitions<'_>> {
         let mut state = self.lock();
         let partitions = if state.next_epoch == next_epoch { state.partitions.take() } else { None };

@@ -1,4 +1,5 @@
-//! Keeps all fetch sessions of a node, and evicts some for new ones when there are too many or they take too much memory.
+//! Keeps all fetch sessions of a node, and evicts some for new ones when there are too many or they take too much
+//! memory.
 //!
 //! Followers have a table of their own, so consumers can neither evict their sessions nor use up the room for them.
 //! Without a session, each fetch of a follower names all its partitions, and every acknowledgement waits for that.
@@ -11,11 +12,12 @@ use host::Rng;
 use super::session::FetchSession;
 use super::session_partitions::{NewSessionPartition, SessionPartitions, SessionSize};
 
-/// The time in milliseconds that protects fetch sessions from eviction. One whose last use is longer ago may be evicted for any
-/// other session, and one that was opened longer ago for a session with more partitions. The value is Apache Kafka's.
+/// The time in milliseconds that protects fetch sessions from eviction. One whose last use is longer ago may be evicted
+/// for any other session, and one that was opened longer ago for a session with more partitions. The value is Apache
+/// Kafka's.
 const EVICTION_MS: i64 = 120_000;
-/// The largest memory of all fetch sessions together, in bytes: enough for about 200,000 partitions. Apache Kafka has no such
-/// limit.
+/// The largest memory of all fetch sessions together, in bytes: enough for about 200,000 partitions. Apache Kafka has
+/// no such limit.
 const BYTES_MAX: usize = 64 << 20;
 /// The largest memory of one fetch session, in bytes, so that no client can evict all others.
 const SESSION_BYTES_MAX: usize = BYTES_MAX / 8;
@@ -43,19 +45,19 @@ struct SessionTables<S> {
     followers: SessionTable<S>,
 }
 
-/// The fetch sessions by id, with the values that decide which are evicted. `S` is the type of a session; tests use a simpler
-/// one.
+/// The fetch sessions by id, with the values that decide which are evicted. `S` is the type of a session; tests use a
+/// simpler one.
 struct SessionTable<S> {
     slots: usize,
     bytes_max: usize,
     session_bytes_max: usize,
     bytes: usize,
     entries: HashMap<i32, CachedSession<S>>,
-    /// The time of the latest use, in milliseconds since 1970, and the id of every fetch session. The session that is unused for
-    /// longest comes first.
+    /// The time of the latest use, in milliseconds since 1970, and the id of every fetch session. The session that is
+    /// unused for longest comes first.
     by_use: BTreeSet<(i64, i32)>,
-    /// The number of partitions and the id of every fetch session that was opened more than `EVICTION_MS` ago, and may be
-    /// evicted for one with more partitions. The smallest comes first.
+    /// The number of partitions and the id of every fetch session that was opened more than `EVICTION_MS` ago, and may
+    /// be evicted for one with more partitions. The smallest comes first.
     by_size: BTreeSet<(usize, i32)>,
 }
 
@@ -90,8 +92,8 @@ impl FetchSessions {
         FetchSessions(Mutex::new(SessionTables::new(slots)))
     }
 
-    /// Opens a fetch session with `partitions` and returns its id. Evicts other sessions if necessary; returns 0 when there is no
-    /// room.
+    /// Opens a fetch session with `partitions` and returns its id. Evicts other sessions if necessary; returns 0 when
+    /// there is no room.
     pub fn open<'p>(
         &self,
         owner: SessionOwner,
@@ -137,8 +139,8 @@ impl FetchSessions {
         }
     }
 
-    /// Records that a fetch session was used and has `size` now. Returns `false` when the session is gone, also if it was removed
-    /// because its new size has no room.
+    /// Records that a fetch session was used and has `size` now. Returns `false` when the session is gone, also if it
+    /// was removed because its new size has no room.
     pub fn touch(&self, id: i32, now_ms: i64, size: SessionSize) -> bool {
         let mut tables = self.lock();
         let table = tables.with(id);
@@ -192,14 +194,15 @@ impl<S> SessionTable<S> {
         SessionTable { slots, bytes_max, session_bytes_max, bytes: 0, entries: HashMap::new(), by_use, by_size }
     }
 
-    /// Evicts fetch sessions until `needed` fits, and returns them. Returns `None` and evicts none when that is impossible.
+    /// Evicts fetch sessions until `needed` fits, and returns them. Returns `None` and evicts none when that is
+    /// impossible.
     fn make_room(&mut self, now_ms: i64, needed: RequiredCapacity) -> Option<Vec<S>> {
         let victims = self.victims(now_ms, needed)?;
         Some(victims.into_iter().filter_map(|id| self.remove(id)).collect())
     }
 
-    /// Returns the ids of the fetch sessions to evict so that `needed` fits: first unused ones, the longest unused first, then
-    /// old sessions with fewer partitions, the smallest first. Returns `None` when that is impossible.
+    /// Returns the ids of the fetch sessions to evict so that `needed` fits: first unused ones, the longest unused
+    /// first, then old sessions with fewer partitions, the smallest first. Returns `None` when that is impossible.
     fn victims(&self, now_ms: i64, needed: RequiredCapacity) -> Option<Vec<i32>> {
         let RequiredCapacity { slots, size, growing } = needed;
         if size.bytes > self.session_bytes_max {
@@ -235,8 +238,8 @@ impl<S> SessionTable<S> {
         self.entries.insert(id, CachedSession { session, created_ms: now_ms, used_ms: now_ms, size });
     }
 
-    /// Records a use of a fetch session and its new size. Returns the sessions that were evicted for it, or the session itself
-    /// when it has no room any more.
+    /// Records a use of a fetch session and its new size. Returns the sessions that were evicted for it, or the session
+    /// itself when it has no room any more.
     fn touch(&mut self, id: i32, now_ms: i64, size: SessionSize) -> Vec<S> {
         let Some(entry) = self.entries.get_mut(&id) else { return Vec::new() };
         let (used_ms, before) = (entry.used_ms, entry.size);

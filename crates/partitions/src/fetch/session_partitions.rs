@@ -1,12 +1,12 @@
-//! Keeps the partitions of one fetch session: the client's request for each, the offsets that it knows, and the partitions that
-//! may have changed.
+//! Keeps the partitions of one fetch session: the client's request for each, the offsets that it knows, and the
+//! partitions that may have changed.
 //!
-//! A partition is *queued* when the next read attempt has to read it. Otherwise the client knows everything about it, and the
-//! partition adds itself to the [`FetchSessionChanges`] at its next change. Invariant: for every partition that is not queued,
-//! either its registration with the partition's waiters is active, or its number is among the changes.
+//! A partition is *queued* when the next read attempt has to read it. Otherwise the client knows everything about it,
+//! and the partition adds itself to the [`FetchSessionChanges`] at its next change. Invariant: for every partition that
+//! is not queued, either its registration with the partition's waiters is active, or its number is among the changes.
 //!
-//! Read attempts take the partitions in the order of the queue. A partition that returned records moves to the end, so that one
-//! with many records doesn't delay the others.
+//! Read attempts take the partitions in the order of the queue. A partition that returned records moves to the end, so
+//! that one with many records doesn't delay the others.
 
 use std::collections::{HashMap, VecDeque};
 use std::mem::size_of;
@@ -25,8 +25,8 @@ use super::requester::{FetchRequester, is_from_follower};
 use crate::partition::{FetchSessionChanges, Partition, ReadUpperBound, WaiterId};
 use crate::view::View;
 
-/// A partition of the fetch request that opens a session. The session keeps the partition, so that later requests need not name
-/// it.
+/// A partition of the fetch request that opens a session. The session keeps the partition, so that later requests need
+/// not name it.
 pub struct NewSessionPartition<'p> {
     /// The topic of the partition, as the fetch request names it.
     pub topic: FetchedTopic,
@@ -38,7 +38,8 @@ pub struct NewSessionPartition<'p> {
     pub read: &'p PartitionRead,
 }
 
-/// The memory that one partition of a fetch session takes, in bytes. Its registration for changes takes about 64 bytes of it.
+/// The memory that one partition of a fetch session takes, in bytes. Its registration for changes takes about 64 bytes
+/// of it.
 const PARTITION_BYTES: usize = size_of::<SessionPartition>() + 2 * size_of::<(TopicKey, PartitionIndex, u32)>() + 64;
 
 /// The size of a fetch session, which counts against the limits on sessions.
@@ -50,8 +51,8 @@ pub struct SessionSize {
     pub bytes: usize,
 }
 
-/// The partitions of one fetch session. Each partition has a number within the session. Another partition may get the number
-/// after the client has removed the first one.
+/// The partitions of one fetch session. Each partition has a number within the session. Another partition may get the
+/// number after the client has removed the first one.
 #[derive(Default)]
 pub struct SessionPartitions {
     /// The partitions of the fetch session, indexed by their number within the session; `None` for a free number.
@@ -59,7 +60,8 @@ pub struct SessionPartitions {
     free_numbers: Vec<u32>,
     numbers: HashMap<(TopicKey, PartitionIndex), u32>,
     queue: VecDeque<u32>,
-    /// The partitions of the fetch session that have changed since its latest read attempt, by their number within the session.
+    /// The partitions of the fetch session that have changed since its latest read attempt, by their number within the
+    /// session.
     changes: Arc<FetchSessionChanges>,
     name_bytes: usize,
     /// `true` from the arrival of a request until its first complete read attempt. Only then is the client known to be
@@ -70,12 +72,12 @@ pub struct SessionPartitions {
 struct SessionPartition {
     topic: FetchedTopic,
     request: PartitionRequest,
-    /// The partition, or the error that the client gets instead. The reference is weak, so that an idle fetch session doesn't
-    /// keep the log of a deleted topic.
+    /// The partition, or the error that the client gets instead. The reference is weak, so that an idle fetch session
+    /// doesn't keep the log of a deleted topic.
     partition: Result<Weak<Partition>, ErrorCode>,
     known: KnownOffsets,
-    /// The file position at which the partition's next record will be written, if an earlier read attempt reached the end of the
-    /// partition. It saves a lookup in the offset index. With `None`, the next read makes that lookup.
+    /// The file position at which the partition's next record will be written, if an earlier read attempt reached the
+    /// end of the partition. It saves a lookup in the offset index. With `None`, the next read makes that lookup.
     next_position: Option<LogPosition>,
     /// The registration that reports the partition's next change to the session; `None` when there is none.
     registration: Option<WaiterId>,
@@ -84,7 +86,8 @@ struct SessionPartition {
     is_first: bool,
 }
 
-/// The offsets of a partition that the client knows from earlier responses. A response repeats them only after a change.
+/// The offsets of a partition that the client knows from earlier responses. A response repeats them only after a
+/// change.
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct KnownOffsets {
     high_watermark: Offset,
@@ -95,8 +98,8 @@ struct KnownOffsets {
 pub struct SessionRead {
     parts: Vec<(u32, PartitionRead)>,
     totals: ReadTotals,
-    /// `true` when the attempt ended at a partition whose read would have blocked on the disk. The next attempt begins with that
-    /// partition.
+    /// `true` when the attempt ended at a partition whose read would have blocked on the disk. The next attempt begins
+    /// with that partition.
     pub needs_disk: bool,
 }
 
@@ -111,8 +114,8 @@ pub struct SessionPartitionChange {
 }
 
 impl SessionRead {
-    /// Returns whether the fetch of the session must respond before its deadline: enough bytes are available, or a partition has
-    /// an error.
+    /// Returns whether the fetch of the session must respond before its deadline: enough bytes are available, or a
+    /// partition has an error.
     pub fn is_response_due(&self, limits: &FetchLimits) -> bool {
         self.totals.is_response_due(limits)
     }
@@ -127,8 +130,8 @@ impl KnownOffsets {
     /// The offsets for a client that knows none. They differ from those of every partition.
     const NONE: KnownOffsets = KnownOffsets { high_watermark: Offset(-1), log_start_offset: Offset(-1) };
 
-    /// Returns the offsets that a client knows after a response that contains `read`, the result for the partition. An error
-    /// makes it forget the offsets, so the next response repeats them.
+    /// Returns the offsets that a client knows after a response that contains `read`, the result for the partition. An
+    /// error makes it forget the offsets, so the next response repeats them.
     fn after(read: &PartitionRead) -> KnownOffsets {
         match read.error_code {
             ErrorCode::NONE => {
@@ -205,8 +208,8 @@ impl SessionPartitions {
         self.remove(removed);
     }
 
-    /// Adds a partition to the session and to its queue for the next read attempt, or replaces the client's request for a
-    /// partition that the session has already. Returns the partition's number within the session.
+    /// Adds a partition to the session and to its queue for the next read attempt, or replaces the client's request for
+    /// a partition that the session has already. Returns the partition's number within the session.
     fn add_or_change(
         &mut self,
         topic: FetchedTopic,
@@ -267,8 +270,8 @@ impl SessionPartitions {
         }
     }
 
-    /// Makes one attempt to read the partitions in the queue, those that may have changed. An unchanged partition leaves the
-    /// queue if it will report its next change.
+    /// Makes one attempt to read the partitions in the queue, those that may have changed. An unchanged partition
+    /// leaves the queue if it will report its next change.
     pub fn read(&mut self, view: &View, sender: &FetchRequester, limits: &FetchLimits, mode: ReadMode) -> SessionRead {
         self.enqueue_changed();
         let parts = Vec::with_capacity(self.queue.len());
@@ -296,13 +299,14 @@ impl SessionPartitions {
             result.totals.add(&queued.request, &read, max_bytes);
             result.parts.push((number, read));
         }
-        // An attempt that stopped for the disk has not reached all partitions, so the request stays new for the next one.
+        // An attempt that stopped for the disk has not reached all partitions, so the request stays new for the next
+        // one.
         self.is_new_request &= result.needs_disk;
         result
     }
 
-    /// Returns those partitions in `result`, the latest read attempt, that have something new for the client, to be sent in the
-    /// response to `sender`. Records that the client knows their offsets from now on.
+    /// Returns those partitions in `result`, the latest read attempt, that have something new for the client, to be
+    /// sent in the response to `sender`. Records that the client knows their offsets from now on.
     pub fn take_changes(&mut self, result: SessionRead, sender: &FetchRequester) -> Vec<SessionPartitionChange> {
         let mut changes = Vec::new();
         let mut with_records = Vec::new();
@@ -333,8 +337,8 @@ impl SessionPartitions {
         changes
     }
 
-    /// Registers the task of `cx`, which the next change of any partition of the session wakes. The caller must read again
-    /// afterwards, because a partition may have changed before.
+    /// Registers the task of `cx`, which the next change of any partition of the session wakes. The caller must read
+    /// again afterwards, because a partition may have changed before.
     pub fn register(&mut self, cx: &Context<'_>) {
         self.changes.wake_on_change(cx);
         // A partition that has reported a change lost its registration and gets a new one. Later reports wake the task.
@@ -373,8 +377,8 @@ impl SessionPartition {
         self.request = request;
     }
 
-    /// Returns the partition, or the error code for the client. A partition that was missing or is retired is looked up in the
-    /// view again.
+    /// Returns the partition, or the error code for the client. A partition that was missing or is retired is looked up
+    /// in the view again.
     fn partition(&mut self, view: &View) -> Result<Arc<Partition>, ErrorCode> {
         let known = self.partition.as_ref().ok().and_then(Weak::upgrade).filter(|partition| !partition.is_retired());
         if let Some(partition) = known {
@@ -428,15 +432,15 @@ impl SessionPartition {
         end.offset <= self.request.fetch_offset
     }
 
-    /// Returns whether the response can leave the partition out: `read` has nothing that the client doesn't know, and the client
-    /// has all records.
+    /// Returns whether the response can leave the partition out: `read` has nothing that the client doesn't know, and
+    /// the client has all records.
     fn is_unchanged(&self, read: &PartitionRead) -> bool {
         let has_all_records = read.end.is_some_and(|end| self.has_all_up_to(end));
         !read.has_news() && read.records.is_none() && has_all_records && KnownOffsets::after(read) == self.known
     }
 
-    /// Registers the session for the partition's next change, unless it is registered already. Returns whether the client still
-    /// knows the partition's offsets: if so, `changes` gets every later change.
+    /// Registers the session for the partition's next change, unless it is registered already. Returns whether the
+    /// client still knows the partition's offsets: if so, `changes` gets every later change.
     fn register(&mut self, number: u32, changes: &Arc<FetchSessionChanges>) -> bool {
         let Some(partition) = self.partition.as_ref().ok().and_then(Weak::upgrade) else { return false };
         let end = self.request.end;

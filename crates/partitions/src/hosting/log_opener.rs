@@ -30,8 +30,8 @@ pub enum LogUnavailableError {
     /// The log cannot be opened or created, for the reason in the error.
     #[error(transparent)]
     Open(#[from] OpenError),
-    /// No working log directory has the log. It is not created either: a missing or failed directory may have it, or no directory
-    /// takes new logs.
+    /// No working log directory has the log. It is not created either: a missing or failed directory may have it, or no
+    /// directory takes new logs.
     #[error(
         "no log directory in use has the log, and none may create it: a directory is missing or failed, or all are \
          cordoned"
@@ -49,8 +49,8 @@ impl From<io::Error> for LogUnavailableError {
 pub struct LogOpener {
     /// The log directories in which logs are opened and created.
     pub dirs: Arc<LogDirs>,
-    /// For each log directory, the way in which the last process stopped: cleanly, by a crash, or by a power failure. The
-    /// recovery of its logs depends on it.
+    /// For each log directory, the way in which the last process stopped: cleanly, by a crash, or by a power failure.
+    /// The recovery of its logs depends on it.
     pub stops: Vec<LastShutdown>,
     /// The number of threads that open logs in parallel in each log directory.
     pub threads: usize,
@@ -60,8 +60,8 @@ pub struct LogOpener {
     pub metrics: Arc<Metrics>,
 }
 
-/// The logs to open and to create in one log directory. Each log comes with its index in the list of all logs that are to be
-/// opened or created.
+/// The logs to open and to create in one log directory. Each log comes with its index in the list of all logs that are
+/// to be opened or created.
 #[derive(Default)]
 struct DirOpenPlan {
     existing: Vec<(usize, (String, Arc<LogConfig>))>,
@@ -71,10 +71,10 @@ struct DirOpenPlan {
 type OpenedLog = Result<Log, LogUnavailableError>;
 
 impl LogOpener {
-    /// Opens each needed log. Creates a log that does not exist: its topic is new, or a crash came after the topic was committed
-    /// and before the log was created. Returns the results in the order of `needed`. `log_counts` has the number of open logs in
-    /// each log directory, by which the directories of new logs are chosen. `listed` has the logs that the start has found
-    /// already, so that they need no search.
+    /// Opens each needed log. Creates a log that does not exist: its topic is new, or a crash came after the topic was
+    /// committed and before the log was created. Returns the results in the order of `needed`. `log_counts` has the
+    /// number of open logs in each log directory, by which the directories of new logs are chosen. `listed` has the
+    /// logs that the start has found already, so that they need no search.
     pub fn open_all(&self, needed: Vec<LogToOpen>, log_counts: Vec<usize>, listed: &ListedLogs) -> Vec<OpenedLog> {
         let mut results: Vec<Option<OpenedLog>> = needed.iter().map(|_| None).collect();
         let work = self.assign_dirs(needed, log_counts, listed, &mut results);
@@ -93,8 +93,8 @@ impl LogOpener {
         results.into_iter().map(|result| result.unwrap_or(Err(LogUnavailableError::Missing))).collect()
     }
 
-    /// Assigns each needed log to the log directory that opens or creates it. Stores an error in `results` for each log that no
-    /// directory can open or create.
+    /// Assigns each needed log to the log directory that opens or creates it. Stores an error in `results` for each log
+    /// that no directory can open or create.
     fn assign_dirs(
         &self,
         needed: Vec<LogToOpen>,
@@ -115,7 +115,8 @@ impl LogOpener {
                     log_counts[dir] += 1;
                     work[dir].new.push((index, NewLog { name, topic_id, config }));
                 }
-                // The log may lie in a directory that is missing or has failed. An empty log in its place would lose its records.
+                // The log may lie in a directory that is missing or has failed. An empty log in its place would lose
+                // its records.
                 Ok(LogLocation::NotFound) if !is_new && self.dirs.may_hide_logs() => {
                     results[index] = Some(Err(LogUnavailableError::Missing));
                 }
@@ -136,7 +137,8 @@ impl LogOpener {
         work
     }
 
-    /// Opens and creates the logs of one log directory. Returns each result with the log's index in the list of all needed logs.
+    /// Opens and creates the logs of one log directory. Returns each result with the log's index in the list of all
+    /// needed logs.
     fn open_in_dir(&self, dir: usize, work: DirOpenPlan, opening: &OpeningProgress<'_>) -> Vec<(usize, OpenedLog)> {
         let stop = self.stops[dir];
         let dir = &self.dirs.all()[dir];
@@ -188,8 +190,8 @@ impl ProgressLogInterval {
         ProgressLogInterval { next: now + Duration::from_secs(1) }
     }
 
-    /// Returns whether a log message about opened logs is due at `now`: a second has passed since the latest one, or since the
-    /// first log was to be opened. If so, the next second begins.
+    /// Returns whether a log message about opened logs is due at `now`: a second has passed since the latest one, or
+    /// since the first log was to be opened. If so, the next second begins.
     fn is_over(&mut self, now: Duration) -> bool {
         let is_over = now >= self.next;
         if is_over {

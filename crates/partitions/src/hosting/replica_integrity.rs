@@ -1,11 +1,12 @@
 //! Tells whether the replicas of this broker still have the records that they had when they were in sync.
 //!
-//! A partition without a replica in sync relies on those that were in sync last. Such a replica is *doubtful* if the last stop can have
-//! lost records of it, or if its log is shorter than before. A killed process on a machine that kept running has lost none, and a power
-//! failure takes none from a topic with `flush.messages=1`.
+//! A partition without a replica in sync relies on those that were in sync last. Such a replica is *doubtful* if the
+//! last stop can have lost records of it, or if its log is shorter than before. A killed process on a machine that kept
+//! running has lost none, and a power failure takes none from a topic with `flush.messages=1`.
 //!
-//! The next process must not vouch for a doubtful replica either, so each log directory has a note with the doubts. The note also has
-//! the broker's epoch: the controllers rely on a crashed broker only if it names the epoch of its last registration.
+//! The next process must not vouch for a doubtful replica either, so each log directory has a note with the doubts. The
+//! note also has the broker's epoch: the controllers rely on a crashed broker only if it names the epoch of its last
+//! registration.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -24,7 +25,8 @@ type PartitionKey = (TopicId, PartitionIndex);
 pub struct DoubtfulReplicas(Arc<Mutex<BTreeSet<PartitionKey>>>);
 
 impl DoubtfulReplicas {
-    /// Describes the logs that `broker` has in `view` of the partitions without a leader. Returns none while the broker is fenced.
+    /// Describes the logs that `broker` has in `view` of the partitions without a leader. Returns none while the broker
+    /// is fenced.
     pub fn leaderless_logs(&self, view: &View, broker: BrokerId) -> ReplicaLogs {
         let mut logs = ReplicaLogs::new();
         let Some(registered) = view.image().broker(broker).filter(|registered| !registered.fenced) else { return logs };
@@ -68,7 +70,8 @@ struct PreviousDirState {
 }
 
 impl ReplicaIntegrity {
-    /// Reads the notes in the log directories of `broker`, each of which comes with the way in which the last process stopped.
+    /// Reads the notes in the log directories of `broker`, each of which comes with the way in which the last process
+    /// stopped.
     pub fn read(broker: BrokerId, dirs: impl IntoIterator<Item = (Arc<LogDir>, LastShutdown)>) -> ReplicaIntegrity {
         let read = |(dir, stop): (Arc<LogDir>, LastShutdown)| PreviousDirState { note: dir.replicas_note(), dir, stop };
         let dirs: Vec<PreviousDirState> = dirs.into_iter().map(read).collect();
@@ -88,8 +91,9 @@ impl ReplicaIntegrity {
         self.doubts.clone()
     }
 
-    /// Finds the replicas of which the last stop can have lost records. Must be called before the logs are opened, with metadata that
-    /// have the registration of this process: once the logs are verified, a crash looks like one that lost nothing.
+    /// Finds the replicas of which the last stop can have lost records. Must be called before the logs are opened, with
+    /// metadata that have the registration of this process: once the logs are verified, a crash looks like one that
+    /// lost nothing.
     pub fn before_opening(&mut self, image: &Image) {
         for topic in image.topics().iter() {
             for (index, partition) in topic.partitions() {
@@ -111,7 +115,8 @@ impl ReplicaIntegrity {
         self.note(image, self.noted_synced());
     }
 
-    /// Finds the replicas whose logs were opened shorter than they were, or not at all. `view` is the first one with the logs.
+    /// Finds the replicas whose logs were opened shorter than they were, or not at all. `view` is the first one with
+    /// the logs.
     pub fn after_opening(&mut self, view: &View) {
         if self.expected.is_empty() {
             return;
@@ -125,7 +130,8 @@ impl ReplicaIntegrity {
         self.note(view.image(), self.noted_synced());
     }
 
-    /// Notes that topics outside of `synced` may get records that are not on disk. Must be called before their settings change.
+    /// Notes that topics outside of `synced` may get records that are not on disk. Must be called before their settings
+    /// change.
     pub fn before_settings(&mut self, synced: &SyncedTopics) {
         if let Some(noted) = &self.noted {
             // The intersection: a topic that becomes synced counts only once its log has been flushed.
@@ -133,8 +139,8 @@ impl ReplicaIntegrity {
         }
     }
 
-    /// Forgets the doubts that no partition of `image` depends on any more, and renews the notes. `synced` are the topics whose logs
-    /// are on disk up to their high watermarks.
+    /// Forgets the doubts that no partition of `image` depends on any more, and renews the notes. `synced` are the
+    /// topics whose logs are on disk up to their high watermarks.
     pub fn update(&mut self, image: &Image, synced: SyncedTopics) {
         let is_relied_on = |(topic, index): &PartitionKey| {
             let partition = image.topic_by_id(*topic).and_then(|topic| topic.partition(*index));
@@ -144,8 +150,8 @@ impl ReplicaIntegrity {
         self.note(image, synced);
     }
 
-    /// Returns whether the metadata say that this broker had all committed records of `partition`, although it does not copy or lead
-    /// it at the moment.
+    /// Returns whether the metadata say that this broker had all committed records of `partition`, although it does not
+    /// copy or lead it at the moment.
     fn is_relied_on(&self, partition: &metadata::Partition) -> bool {
         let is_in_sync = partition.leader.is_some() && partition.isr.contains(&self.broker);
         partition.replicas.len() > 1 && partition.had_all_records(self.broker) && !is_in_sync

@@ -1,12 +1,13 @@
 //! Compares the log directories with the cluster metadata when the node starts.
 //!
-//! A log is deleted only if the metadata log records the deletion of its topic, or if its partition now has other replicas. A log
-//! whose topic is missing from the metadata may be all that is left of that topic, for example after the metadata log was restored
-//! from an older backup. Such a log becomes a stray: it is renamed and kept, and each start warns about it. Once the metadata has
-//! its topic again, the log is restored.
+//! A log is deleted only if the metadata log records the deletion of its topic, or if its partition now has other
+//! replicas. A log whose topic is missing from the metadata may be all that is left of that topic, for example after
+//! the metadata log was restored from an older backup. Such a log becomes a stray: it is renamed and kept, and each
+//! start warns about it. Once the metadata has its topic again, the log is restored.
 //!
-//! A node that is behind knows too little for this comparison: a topic that it doesn't know yet may have been created long ago, and
-//! its log holds live data. [`KnownTopics::new`] therefore demands metadata with the registration of this very process.
+//! A node that is behind knows too little for this comparison: a topic that it doesn't know yet may have been created
+//! long ago, and its log holds live data. [`KnownTopics::new`] therefore demands metadata with the registration of this
+//! very process.
 
 use std::collections::{BTreeMap, HashSet};
 use std::io;
@@ -19,8 +20,8 @@ use storage::{LeftoverDir, LeftoverKind, LogDir};
 
 use crate::log_dirs::LogDirs;
 
-/// The topics that exist in the cluster metadata, and the deleted ones that the metadata log records. The metadata is at least as
-/// new as the start of this process, and so as new as all logs that the process finds.
+/// The topics that exist in the cluster metadata, and the deleted ones that the metadata log records. The metadata is
+/// at least as new as the start of this process, and so as new as all logs that the process finds.
 pub struct KnownTopics<'i> {
     image: &'i Image,
     /// The id of this node.
@@ -37,12 +38,13 @@ pub enum LogOwner {
     OtherBrokers,
     /// The log belongs to a topic whose deletion the metadata log records, so it is deleted.
     DeletedTopic,
-    /// The log is a stray: the metadata has neither its topic nor a record of the topic's deletion, the topic has no such
-    /// partition, or decisions on the partition may have been lost with a quorum.
+    /// The log is a stray: the metadata has neither its topic nor a record of the topic's deletion, the topic has no
+    /// such partition, or decisions on the partition may have been lost with a quorum.
     Unknown,
 }
 
-/// The action that a start takes for a directory that is no log in service: a deleted log, an unfinished copy, or a stray.
+/// The action that a start takes for a directory that is no log in service: a deleted log, an unfinished copy, or a
+/// stray.
 #[derive(Debug, PartialEq, Eq)]
 enum LeftoverAction {
     Remove,
@@ -52,9 +54,9 @@ enum LeftoverAction {
 }
 
 impl KnownTopics<'_> {
-    /// Combines the topics of the cluster metadata `image` with the ids of `deleted` topics, for the node `broker`. Returns `None`
-    /// unless the image contains the registration of this process, which has chosen the id `incarnation` at its start: older
-    /// metadata may lack topics whose logs are in use.
+    /// Combines the topics of the cluster metadata `image` with the ids of `deleted` topics, for the node `broker`.
+    /// Returns `None` unless the image contains the registration of this process, which has chosen the id `incarnation`
+    /// at its start: older metadata may lack topics whose logs are in use.
     pub fn new(
         image: &Image,
         broker: BrokerId,
@@ -65,8 +67,8 @@ impl KnownTopics<'_> {
         is_current.then(|| KnownTopics { image, broker, deleted: deleted.into_iter().collect() })
     }
 
-    /// Returns the topics for a node that is only a controller, and so has no logs to compare with them. Returns `None` until the node
-    /// has got metadata from its cluster.
+    /// Returns the topics for a node that is only a controller, and so has no logs to compare with them. Returns `None`
+    /// until the node has got metadata from its cluster.
     pub fn without_logs(image: &Image) -> Option<KnownTopics<'_>> {
         let has_metadata = image.cluster_id() != Uuid::ZERO;
         has_metadata.then(|| KnownTopics { image, broker: BrokerId::NONE, deleted: HashSet::new() })
@@ -77,8 +79,8 @@ impl KnownTopics<'_> {
         self.image.topic_by_id(topic).is_some() || self.deleted.contains(&topic)
     }
 
-    /// Returns the owner of the log `name`: a partition of this node or of others, a deleted topic, or none. `topic` is the topic
-    /// id in the log's files.
+    /// Returns the owner of the log `name`: a partition of this node or of others, a deleted topic, or none. `topic` is
+    /// the topic id in the log's files.
     pub fn owner(&self, name: &str, topic: Uuid) -> LogOwner {
         let Some((topic_name, index)) = name.rsplit_once('-') else { return LogOwner::Unknown };
         match self.image.topic_by_id(topic) {
@@ -94,8 +96,8 @@ impl KnownTopics<'_> {
         self.image.topic(topic).is_some_and(|topic| self.owner_of_partition(topic, index) == LogOwner::Partition)
     }
 
-    /// Returns the owner of the renamed log `leftover`, and the name that the log had before. The metadata gives the topic's name,
-    /// because the name of the directory may be truncated.
+    /// Returns the owner of the renamed log `leftover`, and the name that the log had before. The metadata gives the
+    /// topic's name, because the name of the directory may be truncated.
     fn owner_of_leftover(&self, leftover: &LeftoverDir, topic: Uuid) -> (LogOwner, String) {
         let name = leftover.log_name();
         match (self.image.topic_by_id(topic), name.rsplit_once('-')) {
@@ -118,8 +120,8 @@ impl KnownTopics<'_> {
     }
 }
 
-/// Restores, removes or keeps the renamed logs in `leftovers`, each with the index of its log directory, and warns about strays.
-/// Returns the paths that the caller must remove, and the number of strays.
+/// Restores, removes or keeps the renamed logs in `leftovers`, each with the index of its log directory, and warns
+/// about strays. Returns the paths that the caller must remove, and the number of strays.
 pub fn handle_leftovers(
     dirs: &LogDirs,
     known: &KnownTopics<'_>,

@@ -37,8 +37,8 @@ fn hosting(sim: &SimDisk) -> HostedLogs {
     HostedLogs::new(opener, BROKER, TopicConfig::default(), Vec::new(), vec![pool], trash, replication)
 }
 
-/// Returns cluster metadata with the topic `t`, which has `partitions` partitions on this node, and with `configs`: each is a
-/// resource, a key and its value.
+/// Returns cluster metadata with the topic `t`, which has `partitions` partitions on this node, and with `configs`:
+/// each is a resource, a key and its value.
 fn image(partitions: i32, configs: &[(ConfigResource, &str, &str)]) -> Image {
     let mut records = topic(&vec![(&[1][..], Some(1), 0); partitions as usize]);
     let config = |(resource, key, value): &(ConfigResource, &str, &str)| {
@@ -81,7 +81,8 @@ fn partition(view: &View, index: i32) -> &Arc<Partition> {
     view.topic("t").unwrap().open_partition(PartitionIndex(index)).unwrap()
 }
 
-/// Returns the error for a client that wants to use a partition of the topic `t`; `NONE` if this node serves the partition.
+/// Returns the error for a client that wants to use a partition of the topic `t`; `NONE` if this node serves the
+/// partition.
 fn error(view: &View, index: i32) -> ErrorCode {
     let found = view.topic("t").unwrap().partition(PartitionIndex(index));
     found.map_or_else(|error| error.code, |_| ErrorCode::NONE)
@@ -162,7 +163,8 @@ fn a_partition_that_could_not_be_opened_is_opened_later_beside_the_others() {
     publish(&mut hosting(&sim), &View::default(), image(3, &[]));
     let mut hosting = hosting(&sim);
     compare(&mut hosting, &image(3, &[]));
-    // Without the list of logs, six opens read the checkpoints and one the topic id of a log. The next one is for a single log.
+    // Without the list of logs, six opens read the checkpoints and one the topic id of a log. The next one is for a
+    // single log.
     hosting.listed = ListedLogs::default();
     sim.inject(Fault::next(OpKind::Open, InjectedFailure::Io).after(7));
     let view = publish(&mut hosting, &View::default(), image(3, &[]));
@@ -177,8 +179,8 @@ fn a_partition_that_could_not_be_opened_is_opened_later_beside_the_others() {
     assert!(hosting.open_offline(&view).is_empty());
 }
 
-/// Tests that a start of the node opens one file for each log, to read the topic id, and few others: with thousands of logs each
-/// file counts.
+/// Tests that a start of the node opens one file for each log, to read the topic id, and few others: with thousands of
+/// logs each file counts.
 #[test]
 fn a_start_reads_the_topic_id_of_each_log_once() {
     let opens = |partitions: i32| {
@@ -270,7 +272,8 @@ fn a_start_removes_the_log_of_a_replica_that_has_moved_meanwhile() {
     assert_eq!(logs(&hosting), ["t-0"]);
 }
 
-/// The process was killed after it had made the directory of a log and before the topic's id was in it. Then the topic was deleted.
+/// The process was killed after it had made the directory of a log and before the topic's id was in it. Then the topic
+/// was deleted.
 #[test]
 fn a_start_removes_a_log_whose_creation_was_interrupted_if_its_topic_is_gone() {
     let sim = SimDisk::new();

@@ -22,8 +22,8 @@ struct PreferredDir {
 }
 
 impl PreferredDirs {
-    /// Stores a client's choice: the log `name` is to be created in the log directory with the index `dir`. It replaces an
-    /// earlier choice.
+    /// Stores a client's choice: the log `name` is to be created in the log directory with the index `dir`. It replaces
+    /// an earlier choice.
     pub(super) fn add(&mut self, name: String, dir: usize) {
         self.take(&name);
         if self.choices.len() == CHOICES_MAX
@@ -37,8 +37,8 @@ impl PreferredDirs {
         self.choices.insert(name, PreferredDir { dir, number });
     }
 
-    /// Removes the client's choice for the log `name`, and returns the index of the chosen log directory; `None` without a
-    /// choice.
+    /// Removes the client's choice for the log `name`, and returns the index of the chosen log directory; `None`
+    /// without a choice.
     pub(super) fn take(&mut self, name: &str) -> Option<usize> {
         let PreferredDir { dir, number } = self.choices.remove(name)?;
         self.names.remove(&number);

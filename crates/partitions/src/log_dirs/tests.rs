@@ -30,7 +30,8 @@ fn append(log: &mut Log) -> Result<(), AppendError> {
     log.append(&[record::validate(&bytes, &rules).unwrap()], LeaderEpoch(0), now, &mut AppendOutcomes::new())
 }
 
-/// Makes a log directory full by an append for which its disk has no room. The directory must be the only one on the disk.
+/// Makes a log directory full by an append for which its disk has no room. The directory must be the only one on the
+/// disk.
 fn fill(sim: &SimDisk, dir: &Arc<LogDir>) {
     let mut log = Log::create(dir, "fills-0", OTHER, LogConfig::default()).unwrap();
     sim.set_capacity(1 << 20);
@@ -38,7 +39,8 @@ fn fill(sim: &SimDisk, dir: &Arc<LogDir>) {
     assert!(dir.is_full() && !dir.failed());
 }
 
-/// Leaves the log `t-0` in both log directories, as a power failure between the two renames of a move from `from` to `to` does.
+/// Leaves the log `t-0` in both log directories, as a power failure between the two renames of a move from `from` to
+/// `to` does.
 fn cut_move(from: &Arc<LogDir>, to: &Arc<LogDir>) {
     for dir in [from, to] {
         let mut log = Log::create(dir, "t-0", TOPIC, LogConfig::default()).unwrap();

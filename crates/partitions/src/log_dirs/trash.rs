@@ -9,14 +9,14 @@ use std::time::Duration;
 
 use host::{Disk, Pool};
 
-/// Renamed files and directories of deleted logs, which are removed from the disk when they are due. A clone is another handle to
-/// the same files.
+/// Renamed files and directories of deleted logs, which are removed from the disk when they are due. A clone is another
+/// handle to the same files.
 #[derive(Clone)]
 pub struct Trash {
     disk: Disk,
     pool: Arc<Pool>,
-    /// The paths of deleted files and directories, in the order of the times at which they are to be removed, on the monotonic
-    /// clock.
+    /// The paths of deleted files and directories, in the order of the times at which they are to be removed, on the
+    /// monotonic clock.
     waiting: Arc<Mutex<VecDeque<(Duration, PathBuf)>>>,
     is_removing: Arc<AtomicBool>,
 }
@@ -35,8 +35,8 @@ impl Trash {
         waiting.insert(index, (due, path));
     }
 
-    /// Begins to remove the files of deleted logs that are due at `now`, in the background. Uses one thread of the pool at a
-    /// time, because other work needs the pool too.
+    /// Begins to remove the files of deleted logs that are due at `now`, in the background. Uses one thread of the pool
+    /// at a time, because other work needs the pool too.
     pub fn remove_due(&self, now: Duration) {
         let is_due = self.lock().front().is_some_and(|(due, _)| *due <= now);
         if !is_due || self.is_removing.swap(true, Ordering::AcqRel) {
@@ -69,7 +69,8 @@ impl Trash {
     }
 }
 
-/// Removes the directory of a deleted log, or one file of a segment. A file that is gone together with its log is no error.
+/// Removes the directory of a deleted log, or one file of a segment. A file that is gone together with its log is no
+/// error.
 fn remove(disk: &Disk, path: &Path) -> io::Result<()> {
     let is_log = path.to_string_lossy().ends_with("-delete");
     let removed = if is_log { disk.remove_dir_all(path) } else { disk.remove_file(path) };

@@ -1,8 +1,8 @@
 //! The log cleaner: threads that compact the logs of topics with `cleanup.policy=compact`, the dirtiest one first.
 //!
-//! [`storage`] does the work, without the lock on the log. This module decides which log is next, keeps the work within its budget of
-//! I/O, and sets logs aside that can't be compacted, so that the others go on. It tries these again after a growing pause, or once they have
-//! changed. Each broker compacts its replicas on its own.
+//! [`storage`] does the work, without the lock on the log. This module decides which log is next, keeps the work within
+//! its budget of I/O, and sets logs aside that can't be compacted, so that the others go on. It tries these again after
+//! a growing pause, or once they have changed. Each broker compacts its replicas on its own.
 
 mod next_log;
 
@@ -70,7 +70,8 @@ impl CleanerThreads {
         Ok(CleanerThreads(cleaner))
     }
 
-    /// Ends the threads of the log cleaner. A compaction that is running is given up. Must be called before the logs are closed.
+    /// Ends the threads of the log cleaner. A compaction that is running is given up. Must be called before the logs
+    /// are closed.
     pub fn stop(self) {
         self.0.stop.set();
         loop {
@@ -103,8 +104,8 @@ impl Cleaner {
         self.threads.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Runs the thread `cleaner-<index>`, which compacts one log after the other until the node stops. The thread pauses while
-    /// `log.cleaner.threads` is `index` or less.
+    /// Runs the thread `cleaner-<index>`, which compacts one log after the other until the node stops. The thread
+    /// pauses while `log.cleaner.threads` is `index` or less.
     fn run(self: &Arc<Self>, index: usize) {
         let mut pause = Duration::ZERO;
         // The logs that could not be compacted just now, because they are copied for example. The others come first.
@@ -125,8 +126,8 @@ impl Cleaner {
         }
     }
 
-    /// Compacts the dirtiest log that is not in `postponed`. Adds the log to `postponed` if it can't be compacted now. Returns `false`
-    /// if no log needs a compaction.
+    /// Compacts the dirtiest log that is not in `postponed`. Adds the log to `postponed` if it can't be compacted now.
+    /// Returns `false` if no log needs a compaction.
     pub fn clean_dirtiest(&self, settings: &CleanerConfig, postponed: &mut Vec<Arc<Partition>>) -> bool {
         let now = Timestamp(self.clock.now_ms());
         let Some(partition) = self.dirtiest(now, postponed) else { return false };
@@ -230,7 +231,8 @@ impl Cleaner {
         }
     }
 
-    /// Notes that the log of `partition` can't be compacted for now, and reports the reason if it is a new one. All records stay readable.
+    /// Notes that the log of `partition` can't be compacted for now, and reports the reason if it is a new one. All
+    /// records stay readable.
     fn set_aside(&self, partition: &Partition, error: &CompactionError) {
         let is_passing = matches!(error, CompactionError::GivenUp | CompactionError::StorageFull);
         // The log of a partition out of service may be anywhere, and a failed directory is reported elsewhere.

@@ -1,7 +1,8 @@
-//! Runs the threads for periodic work on the logs: retention, flushes, checkpoints, checks of the disk space, removal of files.
+//! Runs the threads for periodic work on the logs: retention, flushes, checkpoints, checks of the disk space, removal
+//! of files.
 //!
-//! Each log directory has its own thread, so none waits for the disk of another. `schedule` decides which task is due. No task
-//! changes the cluster metadata.
+//! Each log directory has its own thread, so none waits for the disk of another. `schedule` decides which task is due.
+//! No task changes the cluster metadata.
 
 mod clock_jumps;
 mod schedule;
@@ -39,8 +40,8 @@ pub struct PeriodicTasksThread {
 pub struct PeriodicTasks {
     /// The log directory whose logs this thread works on.
     pub dir: Arc<LogDir>,
-    /// The time at which offline partitions are tried again. The threads of all log directories share it, so that only one of
-    /// them does this work.
+    /// The time at which offline partitions are tried again. The threads of all log directories share it, so that only
+    /// one of them does this work.
     pub open_offline: Arc<SharedTaskDeadline>,
     /// The latest view of the cluster, with the open partitions.
     pub published: Arc<ArcSwap<View>>,
@@ -105,7 +106,8 @@ impl PeriodicTasks {
     fn perform(&self, task: PeriodicTaskKind, jumps: &mut ClockJumpDetector) {
         let now = Timestamp(self.clock.now_ms());
         match task {
-            // Every thread does this task, because any of them may hang with its disk. The trash runs one removal at a time.
+            // Every thread does this task, because any of them may hang with its disk. The trash runs one removal at a
+            // time.
             PeriodicTaskKind::Trash => self.trash.remove_due(self.clock.monotonic()),
             PeriodicTaskKind::Room => self.check_room(),
             PeriodicTaskKind::Flush => self.each(|partition| partition.flush_if_due(now)),
@@ -134,8 +136,8 @@ impl PeriodicTasks {
         all.filter(|(_, partition)| Arc::ptr_eq(partition.dir(), &self.dir))
     }
 
-    /// Removes expired records from all logs of the directory. The new log start offsets are on disk before the first record
-    /// disappears, so no crash brings one back.
+    /// Removes expired records from all logs of the directory. The new log start offsets are on disk before the first
+    /// record disappears, so no crash brings one back.
     fn apply_retention(&self, now: Timestamp, set_ahead_ms: i64) {
         if self.dir.failed() {
             return;
@@ -191,8 +193,8 @@ impl PeriodicTasks {
     }
 }
 
-/// Returns the value of `result`; `None` after an error of removing expired records, which is logged unless the partition went
-/// out of service meanwhile.
+/// Returns the value of `result`; `None` after an error of removing expired records, which is logged unless the
+/// partition went out of service meanwhile.
 fn unless_retired<T>(topic: &HostedTopic, partition: &Partition, result: Result<T, RetentionError>) -> Option<T> {
     let logged = |error: &RetentionError| {
         if !partition.is_retired() {

@@ -1,4 +1,5 @@
-//! The scrubber: a thread that reads old segments from the disks, so that damage is found while another replica still has the records.
+//! The scrubber: a thread that reads old segments from the disks, so that damage is found while another replica still
+//! has the records.
 //!
 //! ```text
 //! due segments --> check: are all batches on the disk valid? --> report the damage --> repair with the records of another replica
@@ -6,7 +7,9 @@
 //!                                                                                        '--> try again later
 //! ```
 //!
-//! [`storage`] does the work, without the lock on the log. This module decides which segments are due (`schedule`), keeps the reads within their budget, reads other replicas (`remote_replicas`), and remembers failed repairs (`failed_repairs`).
+//! [`storage`] does the work, without the lock on the log. This module decides which segments are due (`schedule`),
+//! keeps the reads within their budget, reads other replicas (`remote_replicas`), and remembers failed repairs
+//! (`failed_repairs`).
 
 mod failed_repairs;
 mod remote_replicas;
@@ -43,7 +46,8 @@ pub struct ScrubberThread {
 
 /// The parts of a node that its scrubber needs.
 pub struct Scrubber {
-    /// The time in which each old segment is checked once, as set at startup; 0 for never. The value in the cluster metadata comes on top.
+    /// The time in which each old segment is checked once, as set at startup; 0 for never. The value in the cluster
+    /// metadata comes on top.
     pub interval: Duration,
     /// The settings of the log cleaner, whose memory repairs use as well.
     pub cleaner: CleanerConfig,
@@ -146,7 +150,8 @@ impl Scrubber {
         }
     }
 
-    /// Checks the segments that have become due since `checked_until`, the earliest first. Returns the time up to which all were checked.
+    /// Checks the segments that have become due since `checked_until`, the earliest first. Returns the time up to which
+    /// all were checked.
     fn check_due(&self, checked_until: Timestamp, interval: Duration, failures: &mut FailedRepairs) -> Timestamp {
         let now = Timestamp(self.clock.now_ms());
         let window = ScrubWindow::new(checked_until, now, interval);

@@ -4,8 +4,8 @@ use record::Offset;
 
 use super::leadership::LeadershipTenure;
 
-/// The state that a partition must reach before records are acknowledged, or before a client learns of a change that depends on
-/// them.
+/// The state that a partition must reach before records are acknowledged, or before a client learns of a change that
+/// depends on them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct AckPoint {
     /// The offset below which the log of this node must be durable (`flush.messages`).

@@ -19,7 +19,8 @@ pub struct AckWaiter {
 }
 
 impl Partition {
-    /// Returns `Ok` when the partition has reached `point`, an error when it never will, and `None` while neither is known.
+    /// Returns `Ok` when the partition has reached `point`, an error when it never will, and `None` while neither is
+    /// known.
     pub fn acknowledgement(&self, point: &AckPoint) -> Option<Result<(), PartitionAppendError>> {
         let is_durable = self.reader.durable_end().offset >= point.durable;
         if is_durable && point.committed.is_none() {

@@ -20,7 +20,8 @@ impl Partition {
         }
     }
 
-    /// Returns the part of the log that may be compacted at the time `now`. Nothing is compacted that is not committed and stable.
+    /// Returns the part of the log that may be compacted at the time `now`. Nothing is compacted that is not committed
+    /// and stable.
     pub fn dirty_part(&self, now: Timestamp) -> Result<DirtyPart, ReadError> {
         let compacted_to = self.dir.compacted_to(&self.reader.log_name())?;
         // Up to the last stable offset: a record that may still be aborted or truncated must not replace an older one.

@@ -8,7 +8,8 @@ use std::time::Duration;
 use record::Timestamp;
 use storage::{CompactionError, LogReader, UncleanableSegment};
 
-/// The state of a partition's log for the log cleaner and for metrics: how dirty it is, and the result of the last compaction.
+/// The state of a partition's log for the log cleaner and for metrics: how dirty it is, and the result of the last
+/// compaction.
 #[derive(Debug)]
 pub struct CleanerState {
     /// `true` while a thread compacts or repairs the log.
@@ -89,8 +90,9 @@ impl CleanerState {
         failure.as_ref().is_none_or(|failure| now >= failure.next_attempt)
     }
 
-    /// Sets `log` aside after a compaction has failed at the time `now` of the monotonic clock. The next attempt follows after a pause that
-    /// grows with each failure, or as soon as the log has changed. Returns whether the reason is a new one.
+    /// Sets `log` aside after a compaction has failed at the time `now` of the monotonic clock. The next attempt
+    /// follows after a pause that grows with each failure, or as soon as the log has changed. Returns whether the
+    /// reason is a new one.
     pub fn set_aside(&self, error: &CompactionError, log: &LogReader, now: Duration) -> bool {
         let (mut failure, reason) = (self.lock_failure(), error.to_string());
         let before = failure.take();
@@ -108,8 +110,8 @@ impl CleanerState {
         self.is_suspect.store(true, Relaxed);
     }
 
-    /// Returns whether the scrubber must check the whole log for damage, and clears that request. A compaction that fails for a new reason
-    /// makes the request, and so does [`CleanerState::suspect`].
+    /// Returns whether the scrubber must check the whole log for damage, and clears that request. A compaction that
+    /// fails for a new reason makes the request, and so does [`CleanerState::suspect`].
     pub fn take_suspicion(&self) -> bool {
         self.is_suspect.swap(false, Relaxed)
     }

@@ -8,7 +8,8 @@ pub enum PartitionAppendError {
     /// The topic of the partition was deleted, or the node is stopping.
     #[error("the partition was deleted")]
     Deleted,
-    /// The partition's log now lies in another log directory, or on other brokers. Clients refresh their metadata and retry.
+    /// The partition's log now lies in another log directory, or on other brokers. Clients refresh their metadata and
+    /// retry.
     #[error("the partition has moved to another log directory or broker")]
     Moved,
     /// Another broker leads the partition, or none does. Clients refresh their metadata and retry.
@@ -23,8 +24,8 @@ pub enum PartitionAppendError {
     /// The partition's log has the records, but the disk failed to sync them: a power failure may lose them.
     #[error("the records could not be made durable")]
     NotDurable,
-    /// The partition's log has the records, but the request's timeout ended before they were durable, or before all replicas in sync
-    /// had them.
+    /// The partition's log has the records, but the request's timeout ended before they were durable, or before all
+    /// replicas in sync had them.
     #[error("the records were not durable, or not on all replicas in sync, in time")]
     TimedOut,
     /// The partition's log has the records, but by now fewer replicas are in sync than `min.insync.replicas` demands.

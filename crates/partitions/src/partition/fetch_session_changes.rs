@@ -1,5 +1,5 @@
-//! Collects the partitions of one fetch session that have changed since the session's latest read attempt, and wakes the fetch
-//! that waits for a change (KIP-227).
+//! Collects the partitions of one fetch session that have changed since the session's latest read attempt, and wakes
+//! the fetch that waits for a change (KIP-227).
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::task::Context;
@@ -12,14 +12,15 @@ pub struct FetchSessionChanges(Mutex<ChangedPartitions>);
 
 #[derive(Default)]
 struct ChangedPartitions {
-    /// The changed partitions, by the numbers that the session gave to them. A waiter adds its number once, so the registered
-    /// waiters bound the length.
+    /// The changed partitions, by the numbers that the session gave to them. A waiter adds its number once, so the
+    /// registered waiters bound the length.
     changed: Vec<u32>,
     wake: Option<Wake>,
 }
 
 impl FetchSessionChanges {
-    /// Adds the partition that the session knows as `number` to the changed ones, and wakes the fetch that waits for a change.
+    /// Adds the partition that the session knows as `number` to the changed ones, and wakes the fetch that waits for a
+    /// change.
     pub fn add(&self, number: u32) {
         // The task is woken without the lock, because it takes the changes first.
         let wake = {
@@ -32,8 +33,9 @@ impl FetchSessionChanges {
         }
     }
 
-    /// Registers the task of `cx`, which the next change of a partition of the fetch session wakes. Wakes a task that was
-    /// registered before. The caller must call [`FetchSessionChanges::take`] after this, not before, or it misses a change in between.
+    /// Registers the task of `cx`, which the next change of a partition of the fetch session wakes. Wakes a task that
+    /// was registered before. The caller must call [`FetchSessionChanges::take`] after this, not before, or it misses a
+    /// change in between.
     pub fn wake_on_change(&self, cx: &Context<'_>) {
         let mut state = self.lock();
         if state.wake.as_ref().is_some_and(|wake| wake.will_wake(cx)) {
@@ -47,7 +49,8 @@ impl FetchSessionChanges {
         }
     }
 
-    /// Removes the collected changes, and returns the changed partitions by the numbers that the fetch session gave to them.
+    /// Removes the collected changes, and returns the changed partitions by the numbers that the fetch session gave to
+    /// them.
     pub fn take(&self) -> Vec<u32> {
         std::mem::take(&mut self.lock().changed)
     }

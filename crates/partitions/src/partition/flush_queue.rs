@@ -1,7 +1,8 @@
-//! Flushes partitions whose logs must become durable: a queue, and the threads that take partitions from it (group commit).
+//! Flushes partitions whose logs must become durable: a queue, and the threads that take partitions from it (group
+//! commit).
 //!
-//! One thread at a time flushes a partition. The next flush covers all batches that are appended while one is running, so one
-//! `fdatasync` serves many of them.
+//! One thread at a time flushes a partition. The next flush covers all batches that are appended while one is running,
+//! so one `fdatasync` serves many of them.
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU8, Ordering};
@@ -13,21 +14,21 @@ use metrics::Metrics;
 /// The largest number of partitions that are flushed at the same time in one log directory.
 pub const FLUSHES_MAX: usize = 8;
 
-/// A queue of partitions (`P`) to flush, which the threads of a pool take first come, first served. A clone is another handle to
-/// the same queue.
+/// A queue of partitions (`P`) to flush, which the threads of a pool take first come, first served. A clone is another
+/// handle to the same queue.
 pub struct FlushQueue<P>(Arc<SharedFlushQueue<P>>);
 
 struct SharedFlushQueue<P> {
-    /// The pool of threads that flush partitions. The reference is weak, because the last partition may be dropped on a thread of
-    /// the pool, and a pool cannot wait for its own thread.
+    /// The pool of threads that flush partitions. The reference is weak, because the last partition may be dropped on a
+    /// thread of the pool, and a pool cannot wait for its own thread.
     pool: Weak<Pool>,
     metrics: Arc<Metrics>,
     flush: fn(&P),
     queue: Mutex<PendingFlushes<P>>,
 }
 
-/// The partitions that wait for a flush, with the number of threads that flush. Each partition is queued at most once, which
-/// bounds the length.
+/// The partitions that wait for a flush, with the number of threads that flush. Each partition is queued at most once,
+/// which bounds the length.
 struct PendingFlushes<P> {
     partitions: VecDeque<Arc<P>>,
     workers: usize,
@@ -53,8 +54,9 @@ impl<P> Clone for FlushQueue<P> {
 }
 
 impl<P: AsRef<FlushState> + Send + Sync + 'static> FlushQueue<P> {
-    /// Creates an empty queue. The threads of `pool` take partitions from it and call `flush` with each. Nothing else may use
-    /// `pool`, because [`FlushQueue::add`] must not block. Once the caller drops the pool, the queue flushes nothing more.
+    /// Creates an empty queue. The threads of `pool` take partitions from it and call `flush` with each. Nothing else
+    /// may use `pool`, because [`FlushQueue::add`] must not block. Once the caller drops the pool, the queue flushes
+    /// nothing more.
     pub fn new(pool: &Arc<Pool>, metrics: Arc<Metrics>, flush: fn(&P)) -> FlushQueue<P> {
         let queue = Mutex::new(PendingFlushes { partitions: VecDeque::new(), workers: 0 });
         FlushQueue(Arc::new(SharedFlushQueue { pool: Arc::downgrade(pool), metrics, flush, queue }))
@@ -87,7 +89,8 @@ impl<P: AsRef<FlushState> + Send + Sync + 'static> FlushQueue<P> {
         let worker = FlushWorkerGuard(&self.0);
         while let Some(partition) = worker.0.next() {
             let state: &FlushState = (*partition).as_ref();
-            // Before the flush reads the log end: a request from now on may concern later records, and causes another flush.
+            // Before the flush reads the log end: a request from now on may concern later records, and causes another
+            // flush.
             state.begin();
             worker.0.metrics.time_flush(|| (worker.0.flush)(&partition));
             // A busy partition goes to the end of the queue, so that the others get their turn.
@@ -98,7 +101,8 @@ impl<P: AsRef<FlushState> + Send + Sync + 'static> FlushQueue<P> {
     }
 }
 
-/// A thread that flushes partitions. When it panics, another may take its place; the log that it flushed is out of service then.
+/// A thread that flushes partitions. When it panics, another may take its place; the log that it flushed is out of
+/// service then.
 struct FlushWorkerGuard<'s, P>(&'s SharedFlushQueue<P>);
 
 impl<P> Drop for FlushWorkerGuard<'_, P> {
@@ -110,8 +114,8 @@ impl<P> Drop for FlushWorkerGuard<'_, P> {
 }
 
 impl<P> SharedFlushQueue<P> {
-    /// Returns the next partition to flush. Returns `None` when the queue is empty: the calling thread no longer counts as a
-    /// worker and must end.
+    /// Returns the next partition to flush. Returns `None` when the queue is empty: the calling thread no longer counts
+    /// as a worker and must end.
     fn next(&self) -> Option<Arc<P>> {
         let mut queue = self.lock();
         let next = queue.partitions.pop_front();
@@ -127,7 +131,8 @@ impl<P> SharedFlushQueue<P> {
 }
 
 impl FlushState {
-    /// Records the request for a flush of the partition. Returns whether the caller must put the partition in the queue.
+    /// Records the request for a flush of the partition. Returns whether the caller must put the partition in the
+    /// queue.
     fn request(&self) -> bool {
         let before = self.0.fetch_update(Ordering::AcqRel, Ordering::Acquire, |state| match state {
             IDLE => Some(QUEUED),

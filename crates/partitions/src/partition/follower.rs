@@ -1,7 +1,8 @@
-//! The follower's side of a partition: where it continues to copy its leader's log, and how it applies the leader's responses.
+//! The follower's side of a partition: where it continues to copy its leader's log, and how it applies the leader's
+//! responses.
 //!
-//! Every change of the log checks the leader epoch under the lock of the log. So nothing that an earlier leader has sent gets into
-//! the log after a change of leaders (KIP-101).
+//! Every change of the log checks the leader epoch under the lock of the log. So nothing that an earlier leader has
+//! sent gets into the log after a change of leaders (KIP-101).
 
 mod truncated_records;
 
@@ -31,8 +32,8 @@ pub struct NextMetadataFetch {
     pub epoch: LeaderEpoch,
     /// The end of the follower's log. A fetch from there acknowledges all records before.
     pub end: Offset,
-    /// The leader epoch of the last record in the follower's log; -1 if there is none. It shows the leader whether the logs
-    /// diverge.
+    /// The leader epoch of the last record in the follower's log; -1 if there is none. It shows the leader whether the
+    /// logs diverge.
     pub last_epoch: LeaderEpoch,
     /// The first offset of the follower's log.
     pub log_start: Offset,
@@ -117,8 +118,8 @@ impl From<AppendError> for FollowerAppendError {
 }
 
 impl Partition {
-    /// Returns the position at which this follower continues to copy; `None` if this node leads the partition, or its log is out of
-    /// service.
+    /// Returns the position at which this follower continues to copy; `None` if this node leads the partition, or its
+    /// log is out of service.
     pub fn fetch_from(&self) -> Option<NextMetadataFetch> {
         let place = self.log.with(|log| {
             let Leadership { epoch, is_here } = self.leadership.load();
@@ -129,8 +130,8 @@ impl Partition {
         place.ok().flatten()
     }
 
-    /// Appends `records`, the leader's response to a fetch from `fetched`, byte for byte. Then takes over the leader's high watermark
-    /// and log start offset. Returns the files that have left the log.
+    /// Appends `records`, the leader's response to a fetch from `fetched`, byte for byte. Then takes over the leader's
+    /// high watermark and log start offset. Returns the files that have left the log.
     ///
     /// If the leader has compacted records that this follower never saw, the log begins anew instead: they may have
     /// been tombstones or markers ([`replica::has_gap`]).
@@ -138,7 +139,8 @@ impl Partition {
     /// Requests a flush if acknowledged records must be on disk: see [`Partition::has_safe_copies`].
     ///
     /// # Errors
-    /// The log is unchanged after all errors but [`FollowerAppendError::Log`], after which it may have some of the batches.
+    /// The log is unchanged after all errors but [`FollowerAppendError::Log`], after which it may have some of the
+    /// batches.
     pub fn append_copies(
         self: &Arc<Self>,
         fetched: &NextMetadataFetch,
@@ -149,7 +151,8 @@ impl Partition {
         // Checksums are checked before the lock of the log is taken.
         let batches = ReplicatedBatches::check(records)?;
         match batches.last() {
-            // This node must learn of that epoch from the metadata first, or its log would be ahead of its own leader epoch.
+            // This node must learn of that epoch from the metadata first, or its log would be ahead of its own leader
+            // epoch.
             Some(last) if last.partition_leader_epoch > fetched.epoch => {
                 return Err(FollowerAppendError::LaterEpoch(last.partition_leader_epoch));
             }
@@ -193,8 +196,9 @@ impl Partition {
         Ok(removed)
     }
 
-    /// Removes the records after the place where this log and that of the leader diverge. `leaders` is the diverging epoch in the
-    /// response to a fetch in `epoch`. The logs may still differ afterwards, and then the next response says so.
+    /// Removes the records after the place where this log and that of the leader diverge. `leaders` is the diverging
+    /// epoch in the response to a fetch in `epoch`. The logs may still differ afterwards, and then the next response
+    /// says so.
     pub fn truncate_diverging(&self, epoch: LeaderEpoch, leaders: EpochEnd) -> Result<Truncation, FollowerAppendError> {
         self.truncate_copy(epoch, |log, copy, end| {
             let own = log.end_of_epoch(leaders.epoch).map(|(epoch, end)| EpochEnd { epoch, end });
@@ -207,8 +211,8 @@ impl Partition {
         })
     }
 
-    /// Brings this log into the range of the leader's log, which begins and ends at these offsets, after the leader has refused a
-    /// fetch in `epoch` because of its offset or its last leader epoch.
+    /// Brings this log into the range of the leader's log, which begins and ends at these offsets, after the leader has
+    /// refused a fetch in `epoch` because of its offset or its last leader epoch.
     pub fn realign(
         &self,
         epoch: LeaderEpoch,
@@ -233,11 +237,11 @@ impl Partition {
         })
     }
 
-    /// Removes everything from the first damaged record on, so that this follower copies it from its leader again. A fetch from the end
-    /// of the log would acknowledge the lost records. Returns the files that are no longer needed.
+    /// Removes everything from the first damaged record on, so that this follower copies it from its leader again. A
+    /// fetch from the end of the log would acknowledge the lost records. Returns the files that are no longer needed.
     ///
-    /// Does nothing while the cluster relies on the replica of this node, the broker `this`, because it is in sync or may lead. After a
-    /// crash it is neither.
+    /// Does nothing while the cluster relies on the replica of this node, the broker `this`, because it is in sync or
+    /// may lead. After a crash it is neither.
     pub fn drop_damage(&self, assignment: &metadata::Partition, this: BrokerId) -> Vec<PathBuf> {
         let is_relied_on = assignment.isr.contains(&this) || assignment.elr().contains(&this);
         if is_relied_on || assignment.leader.is_none_or(|leader| leader == this) {
@@ -274,13 +278,14 @@ impl Partition {
         }
     }
 
-    /// Returns whether the leader may learn of the end of this log. That is false while an acknowledgement guarantees that records
-    /// are on disk and the last ones are not: a fetch would acknowledge them.
+    /// Returns whether the leader may learn of the end of this log. That is false while an acknowledgement guarantees
+    /// that records are on disk and the last ones are not: a fetch would acknowledge them.
     pub fn has_safe_copies(&self) -> bool {
         self.safe_copies_end() <= self.reader.durable_end().offset
     }
 
-    /// Returns whether the leader may learn of the end of this log, as [`Partition::has_safe_copies`] does. Requests a flush otherwise.
+    /// Returns whether the leader may learn of the end of this log, as [`Partition::has_safe_copies`] does. Requests a
+    /// flush otherwise.
     pub fn flush_copies(self: &Arc<Self>) -> bool {
         let is_safe = self.has_safe_copies();
         if !is_safe {
@@ -294,13 +299,14 @@ impl Partition {
         FollowerFlushFuture { partition: self, waiter: None }.await;
     }
 
-    /// Returns whether the configs of the topic limit the rate at which this replica, on the broker `this`, is copied from its leader.
+    /// Returns whether the configs of the topic limit the rate at which this replica, on the broker `this`, is copied
+    /// from its leader.
     pub fn is_throttled_follower(&self, this: BrokerId) -> bool {
         self.settings.load().topic.throttled_followers.contains(self.index, this)
     }
 
-    /// Returns the number of times that records were removed from the end of this log. A copy in another log directory is useless
-    /// after that.
+    /// Returns the number of times that records were removed from the end of this log. A copy in another log directory
+    /// is useless after that.
     pub fn truncations(&self) -> u64 {
         self.truncations.load(Ordering::SeqCst)
     }
@@ -309,8 +315,8 @@ impl Partition {
         self.settings.load().log.durable_before_ack(self.reader.end().offset)
     }
 
-    /// Calls `work` with the log, its state and its end if this node still follows the leader of `epoch`. `work` removes
-    /// records.
+    /// Calls `work` with the log, its state and its end if this node still follows the leader of `epoch`. `work`
+    /// removes records.
     fn truncate_copy(
         &self,
         epoch: LeaderEpoch,
@@ -333,7 +339,8 @@ impl Partition {
         truncated
     }
 
-    /// Calls `work` with the log and its state, under the lock of the log, if this node still follows the leader of `epoch`.
+    /// Calls `work` with the log and its state, under the lock of the log, if this node still follows the leader of
+    /// `epoch`.
     fn change_copy<T>(
         &self,
         epoch: LeaderEpoch,
@@ -361,7 +368,8 @@ impl Future for FollowerFlushFuture<'_> {
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<()> {
         self.withdraw();
         let partition = self.partition;
-        // Registers before it checks, so that no flush is missed. A waiter is woken when the durable end passes its offset.
+        // Registers before it checks, so that no flush is missed. A waiter is woken when the durable end passes its
+        // offset.
         let last = Offset(partition.safe_copies_end().0 - 1);
         self.waiter = Some(partition.flush_waiters.register(last, Wake::of(cx)));
         let is_over = partition.has_safe_copies() || partition.dir.failed() || partition.is_retired();

@@ -1,5 +1,5 @@
-//! Applies the role that the cluster metadata gives to this node's replica, and keeps the leader's side of replication: the fetches
-//! of followers, the high watermark and the in-sync set.
+//! Applies the role that the cluster metadata gives to this node's replica, and keeps the leader's side of replication:
+//! the fetches of followers, the high watermark and the in-sync set.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -18,9 +18,10 @@ use super::replication::{FollowerState, ReplicationState, position_in};
 use super::{Partition, ReadUpperBound};
 
 impl Partition {
-    /// Applies the newest metadata of the partition, from the next batch on: its leader, its leader epoch and its replicas. `this` is
-    /// the id of this node, and `now` the time on the monotonic clock. A change of the leadership wakes every request that waits for
-    /// the partition: if this node no longer leads it, they fail, and their clients look for the new leader.
+    /// Applies the newest metadata of the partition, from the next batch on: its leader, its leader epoch and its
+    /// replicas. `this` is the id of this node, and `now` the time on the monotonic clock. A change of the leadership
+    /// wakes every request that waits for the partition: if this node no longer leads it, they fail, and their clients
+    /// look for the new leader.
     pub fn follow(self: &Arc<Self>, assignment: &metadata::Partition, this: BrokerId, now: Duration) {
         let (before, next) = (self.leadership.load(), Leadership::of(assignment, this));
         let is_replicated = assignment.replicas.len() > 1 || self.replication.get().is_some();
@@ -31,10 +32,12 @@ impl Partition {
             if is_replicated {
                 self.replicate(log, next, assignment, this, now);
             }
-            // Stored last: `replicate` compares with the old leadership, and whoever sees the new one finds its state ready.
+            // Stored last: `replicate` compares with the old leadership, and whoever sees the new one finds its state
+            // ready.
             self.leadership.store(next);
         };
-        // Applied under the lock, so that no batch gets the epoch of a leadership that has ended. Without a log there are no batches.
+        // Applied under the lock, so that no batch gets the epoch of a leadership that has ended. Without a log there
+        // are no batches.
         self.log.with(|log| apply(Some(log))).unwrap_or_else(|_| apply(None));
         // Fewer replicas may be in sync, which the high watermark no longer waits for.
         self.advance_high_watermark();
@@ -45,7 +48,8 @@ impl Partition {
         }
     }
 
-    /// Applies the role `next` to the state that the partition has with several replicas. The caller holds the lock of the log.
+    /// Applies the role `next` to the state that the partition has with several replicas. The caller holds the lock of
+    /// the log.
     fn replicate(
         self: &Arc<Self>,
         log: Option<&Log>,
@@ -83,14 +87,15 @@ impl Partition {
         }
     }
 
-    /// Returns the high watermark with which the partition begins to have several replicas: its own if it has served clients alone,
-    /// otherwise that of the latest checkpoint.
+    /// Returns the high watermark with which the partition begins to have several replicas: its own if it has served
+    /// clients alone, otherwise that of the latest checkpoint.
     fn committed_before_replication(&self) -> LogPosition {
         if self.is_led_here() {
             return self.reader.visible_end(&self.settings.load().log);
         }
         let (start, end) = (self.reader.log_start_offset(), self.reader.end());
-        // An older high watermark is right, too, and the lowest one is the start of the log. It only takes longer to catch up.
+        // An older high watermark is right, too, and the lowest one is the start of the log. It only takes longer to
+        // catch up.
         let lowest = LogPosition { offset: start, segment: start, position: 0 };
         let noted = self.dir.high_watermark(&self.reader.log_name()).ok().flatten();
         // A crash may have left the log shorter than its checkpoint.
@@ -105,8 +110,8 @@ impl Partition {
         if log.is_some_and(is_stored) { Offset(0) } else { self.reader.end().offset }
     }
 
-    /// Publishes the end of the log after it has risen: wakes the fetches that can read more now, and raises the high watermark if no
-    /// other replica holds it back.
+    /// Publishes the end of the log after it has risen: wakes the fetches that can read more now, and raises the high
+    /// watermark if no other replica holds it back.
     pub(super) fn log_has_grown(&self) {
         if let Some(replication) = self.replication.get() {
             replication.follower_waiters.notify(self.reader.end().offset);
@@ -121,13 +126,14 @@ impl Partition {
             replication.advance(|| self.reader.visible_end(&settings.log), |leader| self.needed_in_sync(leader));
         }
         let high_watermark = self.high_watermark().offset;
-        // A transaction holds the last stable offset back until its marker is committed. Done before consumers are woken.
+        // A transaction holds the last stable offset back until its marker is committed. Done before consumers are
+        // woken.
         self.reader.forget_ended(high_watermark);
         self.fetch_waiters.notify(high_watermark);
     }
 
-    /// Applies the leader's high watermark to this follower, which never shows clients more than its own log has. Must also be called
-    /// after the end of the log was removed.
+    /// Applies the leader's high watermark to this follower, which never shows clients more than its own log has. Must
+    /// also be called after the end of the log was removed.
     pub fn leaders_high_watermark(&self, of_leader: Offset) {
         let Some(replication) = self.replication.get() else { return };
         if let Err(error) = replication.follow(of_leader, &self.reader) {
@@ -140,11 +146,12 @@ impl Partition {
         self.fetch_waiters.notify(self.high_watermark().offset);
     }
 
-    /// Notes a fetch of a follower, which acknowledges all records before the offset of the fetch. Call this after the log was read
-    /// for the response. `epoch` is the leader epoch in which the fetch was checked.
+    /// Notes a fetch of a follower, which acknowledges all records before the offset of the fetch. Call this after the
+    /// log was read for the response. `epoch` is the leader epoch in which the fetch was checked.
     ///
     /// # Errors
-    /// The error code for the follower. UNKNOWN_LEADER_EPOCH says that its broker has no replica, as far as this node knows.
+    /// The error code for the follower. UNKNOWN_LEADER_EPOCH says that its broker has no replica, as far as this node
+    /// knows.
     pub fn fetched_by(
         self: &Arc<Self>,
         fetch: &FollowerFetch,
@@ -171,9 +178,9 @@ impl Partition {
         Ok(())
     }
 
-    /// Returns the change of the in-sync set that this node, as the leader, must request from the controller now; `None` if there is
-    /// none. Pass the result to [`Partition::altered`]. `image` is the newest cluster metadata, `max_lag` is `replica.lag.time.max.ms`,
-    /// and `now` the time on the monotonic clock.
+    /// Returns the change of the in-sync set that this node, as the leader, must request from the controller now;
+    /// `None` if there is none. Pass the result to [`Partition::altered`]. `image` is the newest cluster metadata,
+    /// `max_lag` is `replica.lag.time.max.ms`, and `now` the time on the monotonic clock.
     pub fn alteration(&self, image: &Image, max_lag: Duration, now: Duration) -> Option<IsrAlteration> {
         let replication = self.replication.get().filter(|_| self.is_led_here())?;
         let assignment = image.topic_by_id(self.topic_id()).and_then(|topic| topic.partition(self.index()));
@@ -181,7 +188,8 @@ impl Partition {
         let may_join = |id| {
             // Only a broker that is neither fenced nor shutting down may join the in-sync set (KIP-841).
             let broker = image.broker(id).filter(|broker| broker.is_active())?;
-            // A follower in a failed log directory no longer fetches. It seems to have all records while nothing is written.
+            // A follower in a failed log directory no longer fetches. It seems to have all records while nothing is
+            // written.
             let directory = assignment.and_then(|assignment| assignment.directory(id));
             directory.is_none_or(|directory| broker.has_online_dir(directory)).then_some(broker.epoch)
         };
@@ -246,8 +254,9 @@ impl Partition {
         replication.and_then(|of| of.with_leader(|leader| leader.followers().collect())).unwrap_or_default()
     }
 
-    /// Returns the follower from which a consumer should read the record at `offset` (KIP-392): one of the brokers `nearer` that is in
-    /// sync and has the record, the one with most records. Returns `None` if there is none, or this node doesn't lead the partition.
+    /// Returns the follower from which a consumer should read the record at `offset` (KIP-392): one of the brokers
+    /// `nearer` that is in sync and has the record, the one with most records. Returns `None` if there is none, or this
+    /// node doesn't lead the partition.
     pub fn closest_of(&self, nearer: &[BrokerId], offset: Offset) -> Option<BrokerId> {
         self.replication.get()?.with_leader(|leader| {
             let has_record =
@@ -265,7 +274,8 @@ impl Partition {
         replication.and_then(|of| of.with_leader(|leader| leader.in_sync().contains(&broker))).unwrap_or(false)
     }
 
-    /// Returns whether the configs of the topic limit the rate at which followers copy the partition from this node, the broker `this`.
+    /// Returns whether the configs of the topic limit the rate at which followers copy the partition from this node,
+    /// the broker `this`.
     pub fn is_throttled_leader(&self, this: BrokerId) -> bool {
         self.settings.load().topic.throttled_leaders.contains(self.index, this)
     }
@@ -275,7 +285,8 @@ impl Partition {
         self.replication.get()?.with_leader(|leader| leader.in_sync().len())
     }
 
-    /// Checks whether enough replicas are in sync for records that all of them have to acknowledge (`min.insync.replicas`).
+    /// Checks whether enough replicas are in sync for records that all of them have to acknowledge
+    /// (`min.insync.replicas`).
     ///
     /// # Errors
     /// NOT_ENOUGH_REPLICAS when fewer replicas are in sync.
@@ -304,8 +315,8 @@ impl Partition {
         })
     }
 
-    /// Returns the number of replicas that must be in sync before a producer with `acks=all` may write, if the partition has this many.
-    /// As in Apache Kafka, `min.insync.replicas` never demands more than there are.
+    /// Returns the number of replicas that must be in sync before a producer with `acks=all` may write, if the
+    /// partition has this many. As in Apache Kafka, `min.insync.replicas` never demands more than there are.
     pub fn min_in_sync(&self, replicas: usize) -> usize {
         replicas.min(self.settings.load().topic.min_insync_replicas as usize)
     }
@@ -313,8 +324,8 @@ impl Partition {
     /// Returns the latest offset for a client that reads up to `end`.
     ///
     /// # Errors
-    /// OFFSET_NOT_AVAILABLE while a new leader doesn't know yet which records of earlier leaders are committed (KIP-207). Followers need
-    /// not wait for that.
+    /// OFFSET_NOT_AVAILABLE while a new leader doesn't know yet which records of earlier leaders are committed
+    /// (KIP-207). Followers need not wait for that.
     pub fn latest_offset(&self, end: ReadUpperBound) -> Result<Offset, ErrorCode> {
         if end == ReadUpperBound::LogEnd {
             return Ok(self.reader.end().offset);
@@ -329,7 +340,8 @@ impl Partition {
         }
     }
 
-    /// Returns the lowest log start offset of all replicas whose brokers are alive. It is -1 while a follower has not reported its own.
+    /// Returns the lowest log start offset of all replicas whose brokers are alive. It is -1 while a follower has not
+    /// reported its own.
     pub fn low_watermark(&self, is_alive: impl Fn(BrokerId) -> bool) -> Offset {
         let followers = self.followers().into_iter().filter(|one| is_alive(one.follower));
         let starts = followers.map(|one| one.log_start.unwrap_or(Offset(-1)));

@@ -14,8 +14,8 @@ pub struct Leadership {
     pub is_here: bool,
 }
 
-/// One unbroken time in which this node leads a partition, or doesn't, also across several leader epochs. While a tenure lasts, no
-/// other leader changes the log.
+/// One unbroken time in which this node leads a partition, or doesn't, also across several leader epochs. While a
+/// tenure lasts, no other leader changes the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LeadershipTenure(u32);
 
@@ -42,8 +42,8 @@ impl Leadership {
     }
 }
 
-/// A leadership that one thread changes while others read it. The high half is the leader epoch. The low half is the number of the
-/// tenure, which is odd while this node leads.
+/// A leadership that one thread changes while others read it. The high half is the leader epoch. The low half is the
+/// number of the tenure, which is odd while this node leads.
 pub struct SharedLeadership(AtomicU64);
 
 impl Default for SharedLeadership {
@@ -66,7 +66,8 @@ impl SharedLeadership {
 
     /// Replaces the leadership of the partition. Calls must not overlap.
     ///
-    /// Each election raises the leader epoch by one. So if the epoch rises by more, another broker may have led in between.
+    /// Each election raises the leader epoch by one. So if the epoch rises by more, another broker may have led in
+    /// between.
     pub fn store(&self, next: Leadership) {
         let (before, LeadershipTenure(tenure)) = (self.load(), self.tenure());
         let changes = match (before.is_here, next.is_here) {

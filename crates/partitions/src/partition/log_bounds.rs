@@ -1,7 +1,7 @@
 //! Raises the log start offset of a partition, and finds the end offsets of its leader epochs.
 //!
-//! Retention and DeleteRecords take two steps. The first one notes the new log start offset. Once the log directory has written
-//! its checkpoints, the new start survives a crash, and the second step removes the records.
+//! Retention and DeleteRecords take two steps. The first one notes the new log start offset. Once the log directory has
+//! written its checkpoints, the new start survives a crash, and the second step removes the records.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -13,9 +13,9 @@ use super::Partition;
 use super::errors::{DeleteRecordsError, PartitionAppendError, RetentionError};
 
 impl Partition {
-    /// Takes the first step of retention: finds the log start offset that `retention.ms` and `retention.bytes` demand, stores it
-    /// for the next checkpoint if it is a higher one, and returns it. [`Partition::advance_start`] takes the second step.
-    /// `set_ahead_ms` is the time by which somebody has set the wall clock ahead since the last call.
+    /// Takes the first step of retention: finds the log start offset that `retention.ms` and `retention.bytes` demand,
+    /// stores it for the next checkpoint if it is a higher one, and returns it. [`Partition::advance_start`] takes the
+    /// second step. `set_ahead_ms` is the time by which somebody has set the wall clock ahead since the last call.
     pub fn mark_expired(&self, now: Timestamp, set_ahead_ms: i64) -> Result<Offset, RetentionError> {
         let settings = self.settings.load();
         let noted = self.log.with(|log| log.note_written(now, set_ahead_ms))?;
@@ -50,8 +50,9 @@ impl Partition {
         &self.dir
     }
 
-    /// Raises the partition's log start offset to `start`, unless it is higher already. Returns the files that are no longer
-    /// needed, which the caller removes. Appends continue in between: the lock is held for a few segments at a time.
+    /// Raises the partition's log start offset to `start`, unless it is higher already. Returns the files that are no
+    /// longer needed, which the caller removes. Appends continue in between: the lock is held for a few segments at a
+    /// time.
     pub fn advance_start(&self, start: Offset, now: Timestamp) -> Result<Vec<PathBuf>, PartitionAppendError> {
         let has_expired = start > self.log_start_offset();
         let mut removed = Vec::new();
@@ -72,8 +73,8 @@ impl Partition {
 
     /// Stores the partition's high watermark for the next checkpoint of the log directory.
     pub fn note_high_watermark(&self) {
-        // A partition whose log was taken away has nothing to note. The note is made in memory; only the first one reads the
-        // checkpoint file, and if that fails, writing the checkpoint fails too and is reported.
+        // A partition whose log was taken away has nothing to note. The note is made in memory; only the first one
+        // reads the checkpoint file, and if that fails, writing the checkpoint fails too and is reported.
         let _ = self.log.with(|log| {
             let high_watermark = self.high_watermark().offset;
             // After a clean stop the next process trusts the checkpoint, which may still be too low.
@@ -87,21 +88,24 @@ impl Partition {
         });
     }
 
-    /// Returns the leader epoch of the record at `offset`. For the log end offset it is the epoch that the next record will get.
+    /// Returns the leader epoch of the record at `offset`. For the log end offset it is the epoch that the next record
+    /// will get.
     pub fn epoch_at(&self, offset: Offset) -> LeaderEpoch {
         let written = self.log.with(|log| (offset < self.reader.end().offset).then(|| log.epoch_at(offset)));
         written.ok().flatten().unwrap_or_else(|| self.leader_epoch())
     }
 
-    /// Returns the partition's largest leader epoch that is not above `epoch`, with its end offset (KIP-101, KIP-279); `None`
-    /// when `epoch` is -1 or above this leader's. An epoch below the first one of the log ends at the log start offset.
+    /// Returns the partition's largest leader epoch that is not above `epoch`, with its end offset (KIP-101, KIP-279);
+    /// `None` when `epoch` is -1 or above this leader's. An epoch below the first one of the log ends at the log start
+    /// offset.
     pub fn end_of_epoch(&self, epoch: LeaderEpoch) -> Result<Option<(LeaderEpoch, Offset)>, PartitionAppendError> {
         let present = self.leader_epoch();
         self.log.with(|log| match epoch {
             LeaderEpoch::NONE => None,
             newer if newer > present => None,
             current if current == present => Some((current, self.reader.end().offset)),
-            // This leader's own epoch may have no records yet. Then the latest one that has records ends at the log end.
+            // This leader's own epoch may have no records yet. Then the latest one that has records ends at the log
+            // end.
             older => log
                 .end_of_epoch(older)
                 .or_else(|| log.end_of_epoch(log.latest_epoch()))

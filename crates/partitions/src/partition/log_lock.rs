@@ -28,9 +28,11 @@ pub struct LogLock {
 pub enum LogState {
     /// The partition owns its log and appends to it.
     InUse,
-    /// An append panicked and may have left the log half changed. Nothing more is written; the next start recovers the log.
+    /// An append panicked and may have left the log half changed. Nothing more is written; the next start recovers the
+    /// log.
     Broken,
-    /// The log of the partition now lies in another log directory, where a new partition serves it, or on other brokers.
+    /// The log of the partition now lies in another log directory, where a new partition serves it, or on other
+    /// brokers.
     Moved,
     /// The log was taken away from the partition, because its topic is deleted or the node is stopping.
     Retired,
@@ -72,8 +74,8 @@ impl LogLock {
         }
     }
 
-    /// Takes the partition's log out of service for good, and returns the log if the partition still has it. `next` is the reason:
-    /// [`LogState::Retired`], or [`LogState::Moved`] to other brokers.
+    /// Takes the partition's log out of service for good, and returns the log if the partition still has it. `next` is
+    /// the reason: [`LogState::Retired`], or [`LogState::Moved`] to other brokers.
     pub fn retire(&self, next: LogState) -> RetiredLog {
         let mut log = self.lock();
         // Taken and marked under one lock, so that whoever finds no log also finds the reason.
@@ -88,8 +90,8 @@ impl LogLock {
         }
     }
 
-    /// Takes the log away, to be replaced by its copy in another log directory. Returns `None`, and changes nothing, when the
-    /// log is not in use.
+    /// Takes the log away, to be replaced by its copy in another log directory. Returns `None`, and changes nothing,
+    /// when the log is not in use.
     pub fn take_to_move(&self) -> Option<Log> {
         let mut log = self.lock();
         let taken = log.take()?;
@@ -115,8 +117,8 @@ impl LogLock {
 }
 
 impl LogState {
-    /// Returns whether the partition no longer has its log, because the log was moved or retired. A broken log still belongs to
-    /// the partition.
+    /// Returns whether the partition no longer has its log, because the log was moved or retired. A broken log still
+    /// belongs to the partition.
     pub fn is_retired(self) -> bool {
         matches!(self, LogState::Moved | LogState::Retired)
     }

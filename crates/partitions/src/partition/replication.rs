@@ -1,7 +1,8 @@
-//! Keeps what a partition needs only with several replicas: the progress of the followers, and the high watermark that follows
-//! from it.
+//! Keeps what a partition needs only with several replicas: the progress of the followers, and the high watermark that
+//! follows from it.
 //!
-//! A partition gets this state when it first has several replicas. The high watermark of the others is an end of their log.
+//! A partition gets this state when it first has several replicas. The high watermark of the others is an end of their
+//! log.
 
 mod follower_state;
 
@@ -15,12 +16,14 @@ use storage::{LogPosition, LogReader, PositionCell, ReadError, ReadMode};
 use super::waiters::Waiters;
 pub use follower_state::FollowerState;
 
-/// The state of a partition with several replicas: the followers' progress while this node leads, and the high watermark.
+/// The state of a partition with several replicas: the followers' progress while this node leads, and the high
+/// watermark.
 pub struct ReplicationState {
-    /// The followers' progress and the in-sync set; `None` while this node doesn't lead the partition. A thread that needs the lock
-    /// of the log, too, takes that one first.
+    /// The followers' progress and the in-sync set; `None` while this node doesn't lead the partition. A thread that
+    /// needs the lock of the log, too, takes that one first.
     leader: Mutex<Option<Leader>>,
-    /// The offset below which all replicas in sync have the records, with its position. It changes only while `leader` is locked.
+    /// The offset below which all replicas in sync have the records, with its position. It changes only while `leader`
+    /// is locked.
     high_watermark: PositionCell,
     /// The state of this replica as a follower. It is locked only while the log is.
     copy: Mutex<FollowerState>,
@@ -52,8 +55,8 @@ impl ReplicationState {
         self.high_watermark.load()
     }
 
-    /// Applies newer metadata of a partition that this node, the broker `own`, leads. In a new leader epoch, which begins at
-    /// `epoch_start`, no follower has fetched yet. Returns whether the in-sync set should change.
+    /// Applies newer metadata of a partition that this node, the broker `own`, leads. In a new leader epoch, which
+    /// begins at `epoch_start`, no follower has fetched yet. Returns whether the in-sync set should change.
     pub fn lead(&self, own: BrokerId, term: PartitionState, epoch_start: LogPosition, now: Duration) -> bool {
         let mut leader = self.lock();
         match &mut *leader {
@@ -85,14 +88,15 @@ impl ReplicationState {
         *self.lock() = None;
     }
 
-    /// Calls `work` with the followers' progress and the in-sync set. Returns `None` if this node doesn't lead the partition.
+    /// Calls `work` with the followers' progress and the in-sync set. Returns `None` if this node doesn't lead the
+    /// partition.
     pub fn with_leader<T>(&self, work: impl FnOnce(&mut Leader) -> T) -> Option<T> {
         self.lock().as_mut().map(work)
     }
 
-    /// Raises the high watermark if the replicas in sync have more records than before, and wakes the followers, which don't know it
-    /// yet. Does nothing while this node doesn't lead the partition. `own_end` returns the end of the own log that counts, and
-    /// `min_in_sync` the number of replicas that must be in sync.
+    /// Raises the high watermark if the replicas in sync have more records than before, and wakes the followers, which
+    /// don't know it yet. Does nothing while this node doesn't lead the partition. `own_end` returns the end of the own
+    /// log that counts, and `min_in_sync` the number of replicas that must be in sync.
     pub fn advance(&self, own_end: impl FnOnce() -> LogPosition, min_in_sync: impl FnOnce(&Leader) -> usize) {
         let raised = {
             let mut leader = self.lock();
@@ -112,8 +116,8 @@ impl ReplicationState {
         }
     }
 
-    /// Applies the high watermark `of_leader` on a follower, whose log `reader` reads. The own one never exceeds the end of the own
-    /// log, and goes back only when that end does.
+    /// Applies the high watermark `of_leader` on a follower, whose log `reader` reads. The own one never exceeds the
+    /// end of the own log, and goes back only when that end does.
     ///
     /// # Errors
     /// The position of the high watermark could not be read. The old high watermark stays, which is still right.

@@ -60,8 +60,8 @@ pub fn follow(partition: &Arc<Partition>, assignment: &metadata::Partition) {
     partition.follow(assignment, BrokerId(THIS), Duration::ZERO);
 }
 
-/// Returns the metadata of a partition with these brokers as replicas, in-sync replicas and leader. The partition epoch is that of the
-/// leader.
+/// Returns the metadata of a partition with these brokers as replicas, in-sync replicas and leader. The partition epoch
+/// is that of the leader.
 pub fn assignment(replicas: &[i32], isr: &[i32], leader: Option<i32>, epoch: i32) -> metadata::Partition {
     let ids = |ids: &[i32]| ids.iter().copied().map(BrokerId).collect();
     let partition = PartitionRecord {

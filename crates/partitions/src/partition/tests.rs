@@ -17,8 +17,8 @@ const NOW: Timestamp = Timestamp(1_000_000);
 
 /// A partition on a simulated disk, with the pool of threads that flush it, for the tests.
 struct PartitionFixture {
-    /// The sender of a channel for which the only flush thread waits, so that it flushes nothing until the sender is dropped. The
-    /// field order matters: the pool waits for that thread when it is dropped.
+    /// The sender of a channel for which the only flush thread waits, so that it flushes nothing until the sender is
+    /// dropped. The field order matters: the pool waits for that thread when it is dropped.
     held: Option<mpsc::SyncSender<()>>,
     partition: Arc<Partition>,
     _pool: Arc<Pool>,

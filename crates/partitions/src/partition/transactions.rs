@@ -15,7 +15,8 @@ use super::errors::{MarkerAppendError, PartitionAppendError};
 use super::leadership::Leadership;
 
 impl Partition {
-    /// Writes the marker that ends a producer's transaction. Returns the state that the partition must reach before the marker is safe.
+    /// Writes the marker that ends a producer's transaction. Returns the state that the partition must reach before the
+    /// marker is safe.
     ///
     /// # Errors
     /// This node doesn't lead the partition, or the log refused the marker.
@@ -38,10 +39,13 @@ impl Partition {
         Ok(self.ack_point_in(tenure))
     }
 
-    /// Begins the verification of a producer whose next batch may be the first one of a transaction (KIP-890). Returns `None` if the producer may write already. `first_sequence` is the largest sequence number with which the transaction may begin.
+    /// Begins the verification of a producer whose next batch may be the first one of a transaction (KIP-890). Returns
+    /// `None` if the producer may write already. `first_sequence` is the largest sequence number with which the
+    /// transaction may begin.
     ///
     /// # Errors
-    /// The producer has a newer epoch. Without a log there is no guard either: the append fails with an error of its own.
+    /// The producer has a newer epoch. Without a log there is no guard either: the append fails with an error of its
+    /// own.
     pub fn begin_verification(
         &self,
         producer: ProducerId,
@@ -52,7 +56,8 @@ impl Partition {
         self.log.with(|log| log.begin_verification(producer, epoch, first_sequence, now)).unwrap_or(Ok(None))
     }
 
-    /// Lets a producer begin a transaction, because its coordinator knows that this partition belongs to the transaction.
+    /// Lets a producer begin a transaction, because its coordinator knows that this partition belongs to the
+    /// transaction.
     pub fn complete_verification(&self, producer: ProducerId, guard: VerificationGuard) {
         // Without a log there is nothing to write to.
         let _ = self.log.with(|log| log.confirm_verification(producer, guard));
@@ -67,7 +72,8 @@ impl Partition {
         self.log.with(|log| log.check_verified(producer, epoch)).unwrap_or(Ok(()))
     }
 
-    /// Returns the last stable offset: all transactions with records below it have ended, as far as replicas in sync know.
+    /// Returns the last stable offset: all transactions with records below it have ended, as far as replicas in sync
+    /// know.
     pub fn last_stable(&self) -> LogPosition {
         self.reader.last_stable(self.high_watermark())
     }

@@ -1,8 +1,8 @@
 //! Lets requests wait until an end of a partition's log rises: the high watermark, or the durable end.
 //!
-//! A request first registers a waiter, then reads the end again. An append first publishes the new end, then looks for waiters.
-//! Each side stores before it loads, with a full fence between, so at least one of them sees the other and no wake-up is lost.
-//! An append that wakes nobody reads `wake_at` and skips the lock.
+//! A request first registers a waiter, then reads the end again. An append first publishes the new end, then looks for
+//! waiters. Each side stores before it loads, with a full fence between, so at least one of them sees the other and no
+//! wake-up is lost. An append that wakes nobody reads `wake_at` and skips the lock.
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicI64, Ordering, fence};
@@ -63,14 +63,16 @@ impl Default for LowestWakeOffset {
 }
 
 impl Waiters {
-    /// Registers a request that `wake` wakes once, when the end of the log that these waiters watch, its high watermark or its
-    /// durable end, passes `beyond`. The caller must read that end again after this, because it may have risen before.
+    /// Registers a request that `wake` wakes once, when the end of the log that these waiters watch, its high watermark
+    /// or its durable end, passes `beyond`. The caller must read that end again after this, because it may have risen
+    /// before.
     pub fn register(&self, beyond: Offset, wake: Wake) -> WaiterId {
         self.add(beyond, WakeTarget::Request(wake))
     }
 
-    /// Registers a fetch session: the partition's `number` is added to `changes` once, when the end of the log that these waiters
-    /// watch passes `beyond`. The caller must read that end again after this, because it may have risen before.
+    /// Registers a fetch session: the partition's `number` is added to `changes` once, when the end of the log that
+    /// these waiters watch passes `beyond`. The caller must read that end again after this, because it may have risen
+    /// before.
     pub fn register_session(&self, beyond: Offset, changes: &Arc<FetchSessionChanges>, number: u32) -> WaiterId {
         self.add(beyond, WakeTarget::Session(Arc::clone(changes), number))
     }
@@ -87,13 +89,15 @@ impl Waiters {
         id
     }
 
-    /// Removes a waiter, so that its request or fetch session is not woken any more. Does nothing if it was woken already.
+    /// Removes a waiter, so that its request or fetch session is not woken any more. Does nothing if it was woken
+    /// already.
     pub fn withdraw(&self, id: WaiterId) {
         // `wake_at` may stay lower than necessary. The next append then takes the lock in vain, and corrects it.
         self.lock().waiters.remove(&id);
     }
 
-    /// Wakes the waiters whose offset lies below `end`, the new end of the log. The caller must have published `end` before.
+    /// Wakes the waiters whose offset lies below `end`, the new end of the log. The caller must have published `end`
+    /// before.
     pub fn notify(&self, end: Offset) {
         // Keeps the load of `wake_at` behind the caller's store of the new end; see `add`.
         fence(Ordering::SeqCst);
@@ -105,7 +109,8 @@ impl Waiters {
         self.update_wake_at(&registered);
     }
 
-    /// Wakes all requests and fetch sessions that wait, because something else than the end has changed, such as the leader or the log start offset.
+    /// Wakes all requests and fetch sessions that wait, because something else than the end has changed, such as the
+    /// leader or the log start offset.
     pub fn notify_all(&self) {
         let mut registered = self.lock();
         registered.waiters.drain().for_each(|(_, waiter)| waiter.target.wake());

@@ -42,7 +42,8 @@ impl FollowerAppender {
         &self.metrics.followers
     }
 
-    /// Applies `response`, the leader's response to a fetch from `fetched`. After a panic only this partition is out of service.
+    /// Applies `response`, the leader's response to a fetch from `fetched`. After a panic only this partition is out of
+    /// service.
     pub fn apply(
         &self,
         followed: &FollowedPartition,

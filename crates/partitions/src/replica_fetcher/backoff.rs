@@ -1,7 +1,7 @@
 //! Decides how long a follower waits after a failure, and when operators hear of it.
 //!
-//! Directly after a change of leaders, each broker may know it some milliseconds earlier or later than the others. Such errors are
-//! normal, and operators hear of them only if they last.
+//! Directly after a change of leaders, each broker may know it some milliseconds earlier or later than the others. Such
+//! errors are normal, and operators hear of them only if they last.
 
 use std::time::Duration;
 
@@ -75,8 +75,8 @@ impl Backoff {
 mod tests {
     use super::*;
 
-    /// Returns the pauses in milliseconds after failures at these times in seconds, with an exclamation mark for those that are
-    /// reported.
+    /// Returns the pauses in milliseconds after failures at these times in seconds, with an exclamation mark for those
+    /// that are reported.
     fn decisions(cause: FailureSource, backoff_ms: u64, seconds: &[u64]) -> Vec<String> {
         let mut backoff = Backoff::new(Duration::from_secs(seconds[0]));
         let mut note = |at: &u64| {

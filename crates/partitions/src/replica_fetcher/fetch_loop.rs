@@ -1,4 +1,5 @@
-//! One stream of fetches from a leader: a connection, and the partitions that are copied over it. One fetch is under way at a time.
+//! One stream of fetches from a leader: a connection, and the partitions that are copied over it. One fetch is under
+//! way at a time.
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
@@ -49,7 +50,8 @@ impl FetchFailure {
     }
 }
 
-/// The longest time for which all partitions wait until the records of some are on disk. Those with a slower disk are left behind.
+/// The longest time for which all partitions wait until the records of some are on disk. Those with a slower disk are
+/// left behind.
 const SYNC_PATIENCE: Duration = Duration::from_millis(100);
 /// The first version of Fetch that names topics by id.
 const TOPIC_IDS_FROM: i16 = 13;
@@ -60,8 +62,8 @@ impl FetchLoop {
         FetchLoop { leader, link, states, backoff: None }
     }
 
-    /// Sends `fetch` to the leader, applies the response to the logs, and waits until the next fetch may leave. After a failure it
-    /// pauses.
+    /// Sends `fetch` to the leader, applies the response to the logs, and waits until the next fetch may leave. After a
+    /// failure it pauses.
     ///
     /// A caller that stops waiting loses no partition: the next fetch continues where the logs end.
     pub async fn fetch(&mut self, fetch: NextFetch, appender: &FollowerAppender, target: FetchTarget) {
@@ -139,7 +141,8 @@ impl FetchLoop {
         Ok(offsets_in(&response.read::<ListOffsetsResponse<'_>>()?, of))
     }
 
-    /// Waits until the leader may learn of all new records, because they are on disk where an acknowledgement guarantees that.
+    /// Waits until the leader may learn of all new records, because they are on disk where an acknowledgement
+    /// guarantees that.
     async fn wait_for_disk(&self) {
         let partitions = self.states.unsafe_partitions();
         let all_safe = async {
@@ -168,8 +171,8 @@ impl FetchLoop {
     }
 }
 
-/// Applies the leader's response to the logs of this node. Returns the partitions whose offset the leader has refused as out of range. The
-/// next fetch needs the first and the last offset of the leader's log for them.
+/// Applies the leader's response to the logs of this node. Returns the partitions whose offset the leader has refused
+/// as out of range. The next fetch needs the first and the last offset of the leader's log for them.
 pub fn apply(
     states: &mut FetchStates,
     response: &FetchResponse<'_>,

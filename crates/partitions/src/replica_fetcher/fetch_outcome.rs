@@ -53,8 +53,8 @@ impl<'a> LeaderResponse<'a> {
 }
 
 impl FetchOutcome {
-    /// Returns the outcome after the leader has refused a fetch with `code`. Directly after an election that is normal, because the
-    /// leader and this node don't read the newest metadata at the same time.
+    /// Returns the outcome after the leader has refused a fetch with `code`. Directly after an election that is normal,
+    /// because the leader and this node don't read the newest metadata at the same time.
     pub fn refused(code: ErrorCode) -> FetchOutcome {
         FetchOutcome::Failed(FailureSource::Leader, format!("the leader responds {code}"))
     }

@@ -8,8 +8,8 @@
 //!       pause over
 //! ```
 //!
-//! The leader keeps the known partitions in a fetch session (KIP-227). So the work for a fetch grows with the partitions that have
-//! changed, not with all of them.
+//! The leader keeps the known partitions in a fetch session (KIP-227). So the work for a fetch grows with the
+//! partitions that have changed, not with all of them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -56,7 +56,8 @@ struct PartitionFetchState {
 pub struct NextFetch {
     /// The fetch session, with the number of this fetch in it.
     pub session: FollowerSession,
-    /// The partitions that are new for the leader or have another position, with the high watermarks that this node knows.
+    /// The partitions that are new for the leader or have another position, with the high watermarks that this node
+    /// knows.
     pub named: Vec<(PartitionKey, NextMetadataFetch, Offset)>,
     /// The partitions that the leader removes from the session.
     pub forgotten: Vec<PartitionKey>,
@@ -86,7 +87,8 @@ enum FetchReadiness {
 
 /// The time until a partition is looked at again whose records are not on disk yet.
 const SYNC_PAUSE: Duration = Duration::from_millis(20);
-/// The time until a partition is looked at again whose log directory has failed. It works again after a restart at the earliest.
+/// The time until a partition is looked at again whose log directory has failed. It works again after a restart at the
+/// earliest.
 const FAILED_DIR_PAUSE: Duration = Duration::from_secs(60);
 
 impl FetchStates {
@@ -103,7 +105,8 @@ impl FetchStates {
         }
     }
 
-    /// Adds partitions to copy. Each replaces the one with the same key, which belongs to an earlier leader epoch or log directory.
+    /// Adds partitions to copy. Each replaces the one with the same key, which belongs to an earlier leader epoch or
+    /// log directory.
     pub fn add(&mut self, partitions: impl IntoIterator<Item = FollowedPartition>) {
         for followed in partitions {
             let key = followed.key;
@@ -114,8 +117,8 @@ impl FetchStates {
         }
     }
 
-    /// Notes the epoch of this broker's registration. A new one begins a new session: the leader takes only brokers into the in-sync
-    /// set whose fetches have the registered epoch, also where there is nothing to copy.
+    /// Notes the epoch of this broker's registration. A new one begins a new session: the leader takes only brokers
+    /// into the in-sync set whose fetches have the registered epoch, also where there is nothing to copy.
     pub fn registered(&mut self, broker_epoch: i64) {
         if std::mem::replace(&mut self.broker_epoch, broker_epoch) != broker_epoch {
             self.session = self.session.after_failure();
@@ -144,7 +147,8 @@ impl FetchStates {
         changed.filter(|partition| !partition.has_safe_copies()).collect()
     }
 
-    /// Returns the next step at `now`. A fetch counts as sent: call [`FetchStates::responded`] or [`FetchStates::failed`] after it.
+    /// Returns the next step at `now`. A fetch counts as sent: call [`FetchStates::responded`] or
+    /// [`FetchStates::failed`] after it.
     pub fn next(&mut self, appender: &FollowerAppender, now: Duration) -> NextFetcherStep {
         while let Some(&(_, key)) = self.resting.first().filter(|(until, _)| *until <= now) {
             self.wake(&key);
@@ -221,7 +225,8 @@ impl FetchStates {
         if partition.dir().failed() {
             return FetchReadiness::Rests(now + FAILED_DIR_PAUSE);
         }
-        // A fetch acknowledges all records before its offset, so it waits until they are on disk where that is promised.
+        // A fetch acknowledges all records before its offset, so it waits until they are on disk where that is
+        // promised.
         if !partition.flush_copies() {
             return FetchReadiness::Rests(now + SYNC_PAUSE);
         }
@@ -230,8 +235,8 @@ impl FetchStates {
         if let Some(pause) = appender.throttles.follower.pause(now).filter(|_| may_be_throttled) {
             return FetchReadiness::Rests(now + pause);
         }
-        // The leader responds at once if it has a higher high watermark. Without a session it would do so again and again, because a
-        // follower that lacks records can't take over the leader's.
+        // The leader responds at once if it has a higher high watermark. Without a session it would do so again and
+        // again, because a follower that lacks records can't take over the leader's.
         let is_in_session = self.session != FollowerSession::NONE;
         FetchReadiness::Ready(from, if is_in_session { partition.high_watermark().offset } else { Offset(i64::MAX) })
     }

@@ -1,8 +1,9 @@
 //! The task that copies all partitions which one broker leads.
 //!
-//! A fetch waits at the leader for up to `replica.fetch.wait.max.ms`, and a broker responds to one request of a connection at a
-//! time. A partition that comes in the meantime would wait as well, and with it the producers after an election or the creation of a
-//! topic. So a second connection fetches the added partitions until the first one is free.
+//! A fetch waits at the leader for up to `replica.fetch.wait.max.ms`, and a broker responds to one request of a
+//! connection at a time. A partition that comes in the meantime would wait as well, and with it the producers after an
+//! election or the creation of a topic. So a second connection fetches the added partitions until the first one is
+//! free.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -45,7 +46,8 @@ pub struct FetcherTask {
     added: FetchLoop,
 }
 
-/// The time that added partitions wait for the first connection before the second one fetches them. Under load it is free that soon.
+/// The time that added partitions wait for the first connection before the second one fetches them. Under load it is
+/// free that soon.
 const ADDED_PATIENCE: Duration = Duration::from_millis(5);
 /// The longest time that a fetch of added partitions waits at the leader. Others may come meanwhile.
 const ADDED_WAIT: Duration = Duration::from_millis(20);
@@ -82,7 +84,8 @@ impl FetcherTask {
                         () = self.main.fetch(fetch, appender, context.target(leader)) => {}
                         never = added => match never {}
                     }
-                    // The second fetch may have been dropped half-way. Nothing is lost: the next one continues where the logs end.
+                    // The second fetch may have been dropped half-way. Nothing is lost: the next one continues where
+                    // the logs end.
                     self.main.states.add(self.added.states.take());
                 }
                 NextFetcherStep::Wait(until) => wait(&inbox, until, appender).await,

@@ -20,7 +20,8 @@ pub struct FollowedPartition {
     pub leader: BrokerId,
     /// The leader epoch in which `leader` leads the partition.
     pub epoch: LeaderEpoch,
-    /// The reference is weak, so that the files of a deleted log can go although nobody has told the task that copied it.
+    /// The reference is weak, so that the files of a deleted log can go although nobody has told the task that copied
+    /// it.
     partition: Weak<Partition>,
 }
 

@@ -7,7 +7,8 @@ use tokio::sync::Notify;
 
 use super::followed_partition::{FollowedPartition, PartitionKey};
 
-/// The new partitions for the task that copies from one leader. Each partition is in it at most once, which bounds its size.
+/// The new partitions for the task that copies from one leader. Each partition is in it at most once, which bounds its
+/// size.
 #[derive(Default)]
 pub struct PartitionInbox {
     state: Mutex<InboxState>,

@@ -27,8 +27,8 @@ pub struct FetchSizeLimits {
     pub partition_max: u32,
 }
 
-/// Returns the request for `fetch`. `follower` is the id of this node, with the epoch of its registration: the leader takes a replica
-/// into the in-sync set only in the epoch that it fetched in (KIP-903).
+/// Returns the request for `fetch`. `follower` is the id of this node, with the epoch of its registration: the leader
+/// takes a replica into the in-sync set only in the epoch that it fetched in (KIP-903).
 pub fn fetch_request(fetch: &NextFetch, follower: (BrokerId, i64), sizes: FetchSizeLimits) -> FetchRequest<'static> {
     let mut topics: BTreeMap<_, Vec<FetchPartition>> = BTreeMap::new();
     for ((topic, index), from, high_watermark) in &fetch.named {
@@ -65,7 +65,8 @@ pub fn fetch_request(fetch: &NextFetch, follower: (BrokerId, i64), sizes: FetchS
     }
 }
 
-/// Returns the request for one offset in the leader's log of each partition in `of`. `timestamp` is [`LOG_START`] or [`LOG_END`].
+/// Returns the request for one offset in the leader's log of each partition in `of`. `timestamp` is [`LOG_START`] or
+/// [`LOG_END`].
 pub fn offsets_request(of: &[FollowedPartition], follower: BrokerId, timestamp: i64) -> ListOffsetsRequest<'_> {
     let mut topics: BTreeMap<&str, Vec<ListOffsetsPartition>> = BTreeMap::new();
     for followed in of {

@@ -1,5 +1,5 @@
-//! The follower's side of a fetch session (KIP-227): the leader remembers the partitions, so that each fetch names only what has
-//! changed.
+//! The follower's side of a fetch session (KIP-227): the leader remembers the partitions, so that each fetch names only
+//! what has changed.
 
 use wire::ErrorCode;
 
@@ -38,7 +38,8 @@ impl FollowerSession {
         }
     }
 
-    /// Returns the session after a fetch without a readable response. The next fetch closes the session and opens another one.
+    /// Returns the session after a fetch without a readable response. The next fetch closes the session and opens
+    /// another one.
     pub fn after_failure(self) -> FollowerSession {
         if self.epoch == FINAL_EPOCH {
             FollowerSession::NONE

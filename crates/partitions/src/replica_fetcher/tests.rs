@@ -41,8 +41,8 @@ fn followed(replica: &TestReplica) -> FollowedPartition {
     FollowedPartition::new(&"t".into(), replica, BrokerId(OTHER), replica.leader_epoch())
 }
 
-/// Returns the next fetch, in short: the session, the numbers of the named and of the forgotten partitions, and the wait in
-/// milliseconds.
+/// Returns the next fetch, in short: the session, the numbers of the named and of the forgotten partitions, and the
+/// wait in milliseconds.
 fn next(
     states: &mut FetchStates,
     appender: &FollowerAppender,

@@ -1,8 +1,9 @@
 //! Keeps a member out of elections for a while when another node has committed entries that it lacks.
 //!
-//! Raft elects no such member, unless a voter has lost entries: one that was restored from a backup would vote for another one that
-//! was down, and both would replace committed metadata. The node that has the entries gets the time to win instead. The wait ends,
-//! because that node may never be able to win: it is a learner, or its entries were replaced while it was away.
+//! Raft elects no such member, unless a voter has lost entries: one that was restored from a backup would vote for
+//! another one that was down, and both would replace committed metadata. The node that has the entries gets the time to
+//! win instead. The wait ends, because that node may never be able to win: it is a learner, or its entries were
+//! replaced while it was away.
 
 /// The number of ticks for which a member waits, ten seconds.
 const WAIT_TICKS: u32 = 100;

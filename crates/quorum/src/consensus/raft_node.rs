@@ -38,8 +38,8 @@ pub struct Quorum {
     pub(crate) compact_after_bytes: u64,
     /// The place in the Raft log of the batch that was proposed last.
     pub(crate) in_flight: Option<RaftLogPosition>,
-    /// The senders of the messages since the last turn, by their numbers in the engine. A new member responds to the leader
-    /// before it has learned the members from the log.
+    /// The senders of the messages since the last turn, by their numbers in the engine. A new member responds to the
+    /// leader before it has learned the members from the log.
     pub(crate) senders: BTreeMap<u64, Arc<Voter>>,
     /// The size of the entries in the messages since the last turn, in bytes.
     pub(crate) received_bytes: u64,
@@ -60,8 +60,8 @@ pub struct Quorum {
     pub(crate) is_settled: bool,
 }
 
-/// The largest number of bytes that one call of `Quorum::ready` appends to the journal besides the proposed batch: terms, votes,
-/// commit indexes and frame headers.
+/// The largest number of bytes that one call of `Quorum::ready` appends to the journal besides the proposed batch:
+/// terms, votes, commit indexes and frame headers.
 const TURN_BYTES_MAX: u64 = 4096;
 
 /// The largest number of bytes that an entry of the Raft log takes in the journal besides its data.
@@ -70,11 +70,11 @@ const ENTRY_BYTES_MAX: u64 = 64;
 /// A batch of records that a majority of the voters has stored.
 #[derive(Debug, Clone, PartialEq)]
 pub struct CommittedBatch {
-    /// The end of the metadata log after the batch, if the batch counts. [`Quorum::propose`] returned an equal value for it; with
-    /// another epoch, the batch of another leader took the place of the proposal, which is lost.
+    /// The end of the metadata log after the batch, if the batch counts. [`Quorum::propose`] returned an equal value
+    /// for it; with another epoch, the batch of another leader took the place of the proposal, which is lost.
     pub end: LogEnd,
-    /// `true` if the batch changed the cluster metadata; `false` if it does not count, because the metadata had changed since the
-    /// batch was decided.
+    /// `true` if the batch changed the cluster metadata; `false` if it does not count, because the metadata had changed
+    /// since the batch was decided.
     pub applied: bool,
     /// The changes of the cluster metadata that the batch contains.
     pub records: Vec<Record>,
@@ -144,26 +144,26 @@ impl Quorum {
         Arc::clone(&self.applied().image)
     }
 
-    /// Returns the bytes of all batches that this member has applied, from the one whose base offset is `offset`. All members
-    /// return equal bytes, each a finished Kafka record batch.
+    /// Returns the bytes of all batches that this member has applied, from the one whose base offset is `offset`. All
+    /// members return equal bytes, each a finished Kafka record batch.
     ///
-    /// Returns no batches if the one at `offset` is not applied yet. After a restart a member may apply batches again that the
-    /// caller has stored before, because the member learns from the leader how many are committed.
+    /// Returns no batches if the one at `offset` is not applied yet. After a restart a member may apply batches again
+    /// that the caller has stored before, because the member learns from the leader how many are committed.
     ///
-    /// Returns `None` if the journal has no such batch any more, after [`Quorum::compact`] or a snapshot from the leader. The
-    /// caller's log then continues after a checkpoint of [`Quorum::image`].
+    /// Returns `None` if the journal has no such batch any more, after [`Quorum::compact`] or a snapshot from the
+    /// leader. The caller's log then continues after a checkpoint of [`Quorum::image`].
     pub fn committed_from(&self, offset: Offset) -> Option<Vec<Vec<u8>>> {
         Some(self.engine.store().batches_from(offset)?.map(<[u8]>::to_vec).collect())
     }
 
-    /// Returns the ids of the last 65,536 deleted topics, the oldest first. A topic that is neither among them nor in the cluster
-    /// metadata never belonged to this cluster, or was deleted long ago.
+    /// Returns the ids of the last 65,536 deleted topics, the oldest first. A topic that is neither among them nor in
+    /// the cluster metadata never belonged to this cluster, or was deleted long ago.
     pub fn removed_topics(&self) -> impl Iterator<Item = Uuid> {
         self.applied().removed.ids()
     }
 
-    /// Returns whether this member may make decisions for the cluster: it is the leader, and has applied all batches of earlier
-    /// leaders to its cluster metadata.
+    /// Returns whether this member may make decisions for the cluster: it is the leader, and has applied all batches of
+    /// earlier leaders to its cluster metadata.
     pub fn is_leader(&self) -> bool {
         // A new leader knows what is committed only after an entry of its own term is (Raft, section 5.4.2).
         !self.failed && self.engine.raft.state == StateRole::Leader && self.engine.raft.apply_to_current_term()
@@ -174,8 +174,8 @@ impl Quorum {
         self.applied().members.get(self.engine.raft.leader_id).map(|leader| leader.node)
     }
 
-    /// Returns the node id of the leader that this member follows, and the number of ticks since it heard from it. Returns `None` while
-    /// this member leads, or looks for a leader.
+    /// Returns the node id of the leader that this member follows, and the number of ticks since it heard from it.
+    /// Returns `None` while this member leads, or looks for a leader.
     pub fn followed_leader(&self) -> Option<(BrokerId, usize)> {
         let leader = self.leader().filter(|_| self.engine.raft.state == StateRole::Follower)?;
         Some((leader, self.engine.raft.election_elapsed))
@@ -186,8 +186,8 @@ impl Quorum {
         epoch(self.engine.raft.term)
     }
 
-    /// Returns this member, with the endpoints that it was opened with. Other members know it by older endpoints until a
-    /// [`MembershipChange::Update`] is committed.
+    /// Returns this member, with the endpoints that it was opened with. Other members know it by older endpoints until
+    /// a [`MembershipChange::Update`] is committed.
     pub fn member(&self) -> Voter {
         Voter::clone(&self.member)
     }
@@ -202,11 +202,11 @@ impl Quorum {
         self.applied().voters().find(|voter| voter.node == node).map_or(&[], |voter| &voter.endpoints)
     }
 
-    /// Proposes a batch of records that the caller has decided from the latest cluster metadata, [`Quorum::image`]. The batch gets
-    /// the timestamp `now_ms`, in milliseconds since the Unix epoch.
+    /// Proposes a batch of records that the caller has decided from the latest cluster metadata, [`Quorum::image`]. The
+    /// batch gets the timestamp `now_ms`, in milliseconds since the Unix epoch.
     ///
-    /// Returns the end of the metadata log after the batch, if the batch counts. [`Quorum::ready`] must follow; one of its next
-    /// results tells whether the batch was committed and applied.
+    /// Returns the end of the metadata log after the batch, if the batch counts. [`Quorum::ready`] must follow; one of
+    /// its next results tells whether the batch was committed and applied.
     ///
     /// # Panics
     /// Panics if `records` is empty.
@@ -216,7 +216,8 @@ impl Quorum {
             return Err(ProposeError::NotLeader);
         }
         let term = self.engine.raft.term;
-        // Each batch is decided from the result of the one before. A proposal of an earlier term is applied or lost by now.
+        // Each batch is decided from the result of the one before. A proposal of an earlier term is applied or lost by
+        // now.
         if self.in_flight.is_some_and(|last| last.term == term && last.index > self.applied().position.index) {
             return Err(ProposeError::InFlight);
         }
@@ -270,8 +271,8 @@ impl Quorum {
         self.engine.propose_conf_change(Vec::new(), change).map_err(ChangeError::Engine)
     }
 
-    /// Transfers the leadership from this member to the voter with the node id `to`. The transfer fails if the voter does not
-    /// catch up within an election timeout.
+    /// Transfers the leadership from this member to the voter with the node id `to`. The transfer fails if the voter
+    /// does not catch up within an election timeout.
     pub fn transfer_leader(&mut self, to: BrokerId) {
         let voter = self.applied().voters().find(|voter| voter.node == to).map(|voter| MemberId::from(&**voter));
         if let Some(voter) = voter {
@@ -279,7 +280,8 @@ impl Quorum {
         }
     }
 
-    /// Sends a heartbeat to all other members if this member leads them. A member that has just started learns its leader by that.
+    /// Sends a heartbeat to all other members if this member leads them. A member that has just started learns its
+    /// leader by that.
     pub fn send_heartbeats(&mut self) {
         self.engine.ping();
     }
@@ -289,21 +291,22 @@ impl Quorum {
         Ok(self.engine.campaign()?)
     }
 
-    /// Advances the clock of the Raft engine by one tick. The caller does this every 100 ms; the election timeout is 10 to 20
-    /// ticks.
+    /// Advances the clock of the Raft engine by one tick. The caller does this every 100 ms; the election timeout is 10
+    /// to 20 ticks.
     pub fn tick(&mut self) {
         self.contacts.tick();
         self.awaited.tick();
         self.engine.tick();
     }
 
-    /// Sets the election timeout until the engine draws the next one at random. For simulations, whose seed decides everything.
+    /// Sets the election timeout until the engine draws the next one at random. For simulations, whose seed decides
+    /// everything.
     pub fn set_election_timeout(&mut self, ticks: usize) {
         self.engine.raft.set_randomized_election_timeout(ticks);
     }
 
-    /// Passes a message from another member to the Raft engine. Rejects messages to other members, and those that the engine cannot
-    /// handle. [`Quorum::ready`] returns the responses.
+    /// Passes a message from another member to the Raft engine. Rejects messages to other members, and those that the
+    /// engine cannot handle. [`Quorum::ready`] returns the responses.
     pub fn step(&mut self, message: RaftMessage) -> Result<(), RaftMessageError> {
         // The number includes the directory id, so a node with a new disk never answers for its former self (KIP-853).
         if message.inner.to != self.engine.raft.id {
@@ -339,7 +342,8 @@ impl Quorum {
         Ok(())
     }
 
-    /// Ensures that the disk has space for what the message brings. A full disk thus delays this member instead of stopping it.
+    /// Ensures that the disk has space for what the message brings. A full disk thus delays this member instead of
+    /// stopping it.
     fn make_room_for(&mut self, message: &eraftpb::Message) -> Result<(), RaftMessageError> {
         let storage_full = |error: io::Error| {
             if is_full(&error) { RaftMessageError::StorageFull } else { RaftMessageError::Io(error) }
@@ -360,21 +364,21 @@ impl Quorum {
         Ok(())
     }
 
-    /// Reports whether a message with a [snapshot](RaftMessage::is_snapshot) arrived at the member `to`. Before the report, the leader
-    /// sends the receiver nothing else.
+    /// Reports whether a message with a [snapshot](RaftMessage::is_snapshot) arrived at the member `to`. Before the
+    /// report, the leader sends the receiver nothing else.
     pub fn report_snapshot(&mut self, to: MemberId, arrived: bool) {
         let status = if arrived { SnapshotStatus::Finish } else { SnapshotStatus::Failure };
         self.engine.report_snapshot(to.number(), status);
     }
 
-    /// Reports that a message to the member `to` could not be delivered. The leader then sends the member fewer messages until it
-    /// responds.
+    /// Reports that a message to the member `to` could not be delivered. The leader then sends the member fewer
+    /// messages until it responds.
     pub fn report_unreachable(&mut self, to: MemberId) {
         self.engine.report_unreachable(to.number());
     }
 
-    /// Completes one turn: makes changes durable, applies committed batches, and returns these batches and the messages to send.
-    /// After an error the member has stopped, and every further call fails.
+    /// Completes one turn: makes changes durable, applies committed batches, and returns these batches and the messages
+    /// to send. After an error the member has stopped, and every further call fails.
     pub fn ready(&mut self) -> Result<ReadyOutput, QuorumError> {
         if self.failed {
             return Err(QuorumError::Stopped);
@@ -416,9 +420,9 @@ impl Quorum {
         Ok(())
     }
 
-    /// Writes and syncs the votes, log entries or snapshot that the Raft engine has handed out. Returns `true` if a snapshot has
-    /// replaced the state of this member. A new commit index is written only with the next entries, because the member learns
-    /// it again after a restart.
+    /// Writes and syncs the votes, log entries or snapshot that the Raft engine has handed out. Returns `true` if a
+    /// snapshot has replaced the state of this member. A new commit index is written only with the next entries,
+    /// because the member learns it again after a restart.
     fn persist(&mut self, ready: &Ready) -> Result<bool, QuorumError> {
         let hard_state = ready.hs().cloned();
         if !ready.snapshot().is_empty() {
@@ -439,8 +443,9 @@ impl Quorum {
         Ok(false)
     }
 
-    /// Replaces the state of this member by a snapshot from the leader: writes the state file, then a new journal. If the node
-    /// stops between the two writes, the old journal contains only entries that the state includes; opening drops them.
+    /// Replaces the state of this member by a snapshot from the leader: writes the state file, then a new journal. If
+    /// the node stops between the two writes, the old journal contains only entries that the state includes; opening
+    /// drops them.
     fn install(
         &mut self,
         snapshot: &eraftpb::Snapshot,
@@ -459,20 +464,20 @@ impl Quorum {
         self.restart_journal()
     }
 
-    /// Returns whether the caller should call [`Quorum::compact`] soon: the journal is longer than its limit, and the disk has
-    /// space for a second journal and a second state file. Without space the journal may grow above its limit, which does no
-    /// harm.
+    /// Returns whether the caller should call [`Quorum::compact`] soon: the journal is longer than its limit, and the
+    /// disk has space for a second journal and a second state file. Without space the journal may grow above its limit,
+    /// which does no harm.
     pub fn is_compaction_due(&self) -> bool {
         let len = self.journal.len();
         len > self.compact_after_bytes
             && self.disk.available_bytes(&self.state_path).is_ok_and(|available| available > 2 * len)
     }
 
-    /// Writes the cluster metadata to the state file, and removes the batches that it includes from the journal. Changes nothing
-    /// if the disk is full.
+    /// Writes the cluster metadata to the state file, and removes the batches that it includes from the journal.
+    /// Changes nothing if the disk is full.
     ///
-    /// Afterwards [`Quorum::committed_from`] no longer returns these batches. A caller that keeps them in a log of its own must
-    /// make that log durable first.
+    /// Afterwards [`Quorum::committed_from`] no longer returns these batches. A caller that keeps them in a log of its
+    /// own must make that log durable first.
     pub fn compact(&mut self) -> Result<(), QuorumError> {
         if self.failed {
             return Err(QuorumError::Stopped);
@@ -532,8 +537,8 @@ impl Quorum {
 
     fn apply_change(&mut self, entry: &Entry) -> Result<(), QuorumError> {
         let change = change::CommittedChange::decode(entry)?;
-        // The commit index must survive a restart of all members. They would otherwise vote as the old members, which may be gone.
-        // A start applies old changes again, and must not take the durable index back.
+        // The commit index must survive a restart of all members. They would otherwise vote as the old members, which
+        // may be gone. A start applies old changes again, and must not take the durable index back.
         if self.journal.commit() < entry.index {
             let hard_state = HardState { commit: entry.index, ..self.engine.store().hard_state.clone() };
             self.journal.append(&JournalUpdate { hard_state: Some(hard_state), entries: Vec::new() })?;

@@ -36,8 +36,8 @@ impl MembershipChange {
         }
     }
 
-    /// Returns the change in the type of the Raft engine. `votes` states whether the member votes already, because the engine
-    /// takes an update as an addition in the present role, which changes nothing in its own view.
+    /// Returns the change in the type of the Raft engine. `votes` states whether the member votes already, because the
+    /// engine takes an update as an addition in the present role, which changes nothing in its own view.
     pub(crate) fn to_engine(&self, votes: bool) -> ConfChangeV2 {
         let (change_type, member) = match self {
             MembershipChange::Update(member) if votes => (ConfChangeType::AddNode, Some(member)),
@@ -77,8 +77,8 @@ fn engine_change(changes: Vec<ConfChangeSingle>, member: Option<&Voter>) -> Conf
     ConfChangeV2 { changes: changes.into(), context: w.into_bytes().into(), ..ConfChangeV2::default() }
 }
 
-/// A committed change of the quorum's members. The Raft engine itself encodes such log entries, with protobuf; all other entries
-/// are Kafka record batches.
+/// A committed change of the quorum's members. The Raft engine itself encodes such log entries, with protobuf; all
+/// other entries are Kafka record batches.
 pub(crate) struct CommittedChange {
     pub(crate) engine: ConfChangeV2,
     /// The member that is new or has new endpoints; `None` if the change removes a member or exchanges voters.

@@ -10,11 +10,11 @@ use metadata::records::{KRaftVersionRange, VoterEndpoint};
 use raft::eraftpb::ConfState;
 use record::{BrokerId, Uuid};
 
-/// The identity of a member of the quorum: the id of the node, and that of the directory in which the node stores the cluster
-/// metadata.
+/// The identity of a member of the quorum: the id of the node, and that of the directory in which the node stores the
+/// cluster metadata.
 ///
-/// A node that lost its directory has forgotten its votes and acknowledgements. It gets a new directory id and is thus another
-/// member, although it keeps its node id (KIP-853).
+/// A node that lost its directory has forgotten its votes and acknowledgements. It gets a new directory id and is thus
+/// another member, although it keeps its node id (KIP-853).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct MemberId {
     /// The `node.id` of the member.
@@ -24,8 +24,8 @@ pub struct MemberId {
 }
 
 impl MemberId {
-    /// Returns the number of the member in the Raft engine, which is never 0. It depends on both ids, and the directory id is
-    /// random, so two members never get the same number in practice.
+    /// Returns the number of the member in the Raft engine, which is never 0. It depends on both ids, and the directory
+    /// id is random, so two members never get the same number in practice.
     pub(crate) fn number(self) -> u64 {
         let bytes = self.node.0.to_be_bytes().into_iter().chain(self.directory.0);
         let mixed = bytes.fold(0, |sum, byte| mix(sum ^ u64::from(byte)));

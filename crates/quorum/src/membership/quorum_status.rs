@@ -48,7 +48,7 @@ pub struct MemberSyncState {
 pub struct QuorumReplica {
     /// The member that stores the copy, with its endpoints.
     pub member: Voter,
-    /// The end offset of the committed batches in the copy. `None` if unknown: only the leader knows the progress of the others,
-    /// and only of those that are not far behind.
+    /// The end offset of the committed batches in the copy. `None` if unknown: only the leader knows the progress of
+    /// the others, and only of those that are not far behind.
     pub log_end: Option<Offset>,
 }

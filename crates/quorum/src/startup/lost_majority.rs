@@ -35,11 +35,11 @@ pub struct QuorumRecoveryResult {
     pub unconfirmed: usize,
 }
 
-/// Makes the member whose cluster metadata is in `dir` the only voter of its quorum, with every batch in its log. For the case that
-/// the majority of the voters is lost for good; batches that only lost members had are lost, too.
+/// Makes the member whose cluster metadata is in `dir` the only voter of its quorum, with every batch in its log. For
+/// the case that the majority of the voters is lost for good; batches that only lost members had are lost, too.
 ///
-/// The member gets the new directory id `directory`, so that it ignores messages of the old quorum if a part of that returns. The
-/// node must be stopped. One write replaces the state, so a crash leaves the old or the new quorum.
+/// The member gets the new directory id `directory`, so that it ignores messages of the old quorum if a part of that
+/// returns. The node must be stopped. One write replaces the state, so a crash leaves the old or the new quorum.
 pub fn recover(disk: &Disk, dir: &Path, directory: Uuid) -> Result<QuorumRecoveryResult, RecoverError> {
     let files = QuorumFiles::new(disk, dir);
     let PersistedState { identity, mut applied, hard_state, entries } = files.read()?;
@@ -80,9 +80,9 @@ fn corrected(image: &Image, epoch: LeaderEpoch) -> Result<Image, QuorumError> {
     Ok(image.after(&batch)?.expect("the batch begins at the end of the image"))
 }
 
-/// Lets the stopped node with the cluster metadata in `dir` return to its cluster as a new member with the directory id `directory`, after
-/// [`recover`] on another node: the quorum no longer knows the old member. The leader then sends all metadata. The files of the old
-/// member stay beside the new ones, with names that end with `-old`.
+/// Lets the stopped node with the cluster metadata in `dir` return to its cluster as a new member with the directory id
+/// `directory`, after [`recover`] on another node: the quorum no longer knows the old member. The leader then sends all
+/// metadata. The files of the old member stay beside the new ones, with names that end with `-old`.
 ///
 /// The journal is replaced first. A crash in between leaves the old member, without the end of its log.
 pub fn begin_anew(disk: &Disk, dir: &Path, node: BrokerId, directory: Uuid) -> Result<(), OpenError> {

@@ -26,12 +26,12 @@ use crate::storage::state_file::{AppliedState, RaftLogPosition, epoch};
 const JOURNAL: &str = "journal";
 const STATE: &str = "state";
 
-/// The position in the Raft log of the state with which a cluster's first node starts. Because the log begins after it, a member
-/// that joins with an empty log gets a snapshot, which contains the cluster id.
+/// The position in the Raft log of the state with which a cluster's first node starts. Because the log begins after it,
+/// a member that joins with an empty log gets a snapshot, which contains the cluster id.
 const FIRST: RaftLogPosition = RaftLogPosition { index: 1, term: 1 };
 
-/// The levels of Kafka's feature `kraft.version` that this software supports. Level 1 means that members can be added and removed
-/// (KIP-853).
+/// The levels of Kafka's feature `kraft.version` that this software supports. Level 1 means that members can be added
+/// and removed (KIP-853).
 const KRAFT_VERSIONS: KRaftVersionRange = KRaftVersionRange { min_supported_version: 0, max_supported_version: 1 };
 
 /// The largest number of voters that a cluster gets because the settings name them.
@@ -53,7 +53,8 @@ pub struct Options {
 }
 
 impl Options {
-    /// Returns the options of a node that creates a cluster if its directory is empty, and compacts its journal above 8 MiB.
+    /// Returns the options of a node that creates a cluster if its directory is empty, and compacts its journal above 8
+    /// MiB.
     pub fn new(node: BrokerId, endpoints: Vec<VoterEndpoint>) -> Options {
         Options { node, endpoints, start: StartMode::Bootstrap, compact_after_bytes: 8 << 20, named_voters: Vec::new() }
     }
@@ -69,11 +70,11 @@ pub enum StartMode {
 }
 
 impl Quorum {
-    /// Opens the cluster metadata in `dir`, or creates the directory. `new_id` returns random ids for a new cluster and a new
-    /// directory. Converts the files of older versions, which then refuse to open the directory.
+    /// Opens the cluster metadata in `dir`, or creates the directory. `new_id` returns random ids for a new cluster and
+    /// a new directory. Converts the files of older versions, which then refuse to open the directory.
     ///
-    /// A sole voter is the leader when this method returns, and has applied every committed batch. The caller must ensure that no
-    /// other process opens the directory.
+    /// A sole voter is the leader when this method returns, and has applied every committed batch. The caller must
+    /// ensure that no other process opens the directory.
     pub fn open(disk: &Disk, dir: &Path, options: &Options, new_id: impl FnMut() -> Uuid) -> Result<Quorum, OpenError> {
         let files = QuorumFiles::new(disk, dir);
         let (guard, has_state) = (format1::guard(disk, dir)?, files.exists(&files.state)?);
@@ -102,9 +103,10 @@ impl Quorum {
 }
 
 impl Quorum {
-    /// Creates the cluster metadata in `dir`, which must not exist, for a quorum whose only voter is this node. The quorum continues a
-    /// metadata log that other controllers have written: `image` contains all of that log, and `epoch` is the newest epoch in which they
-    /// have voted. `directory` is the directory id of the member. [`Quorum::open`] must follow.
+    /// Creates the cluster metadata in `dir`, which must not exist, for a quorum whose only voter is this node. The
+    /// quorum continues a metadata log that other controllers have written: `image` contains all of that log, and
+    /// `epoch` is the newest epoch in which they have voted. `directory` is the directory id of the member.
+    /// [`Quorum::open`] must follow.
     ///
     /// A crash leaves no `dir`, or a complete one.
     pub fn continue_log(
@@ -133,8 +135,8 @@ impl Quorum {
     }
 }
 
-/// Returns whether the directory of cluster metadata `dir` has a member, in this format or an earlier one. A first start that was
-/// interrupted leaves other files without one.
+/// Returns whether the directory of cluster metadata `dir` has a member, in this format or an earlier one. A first
+/// start that was interrupted leaves other files without one.
 pub fn has_member(disk: &Disk, dir: &Path) -> std::io::Result<bool> {
     Ok(disk.exists(&dir.join(STATE))? || disk.exists(&dir.join(format1::SNAPSHOT))?)
 }
@@ -189,8 +191,8 @@ impl QuorumFiles<'_> {
         Ok(self.write(&member, HardState::default(), &applied)?)
     }
 
-    /// Writes the cluster metadata of an older version in the present format. The content of the old files stays as it is. On a full
-    /// disk the new files take the space that the old log had reserved.
+    /// Writes the cluster metadata of an older version in the present format. The content of the old files stays as it
+    /// is. On a full disk the new files take the space that the old log had reserved.
     fn convert(&self, old: format1::Format1State, options: &Options) -> Result<(), OpenError> {
         if old.node != options.node {
             let path = self.dir.to_owned();
@@ -242,7 +244,8 @@ impl QuorumFiles<'_> {
             return Err(OpenError::WrongNode { path, given: options.node, found: identity.node });
         }
         let first = JournalUpdate { hard_state: Some(hard_state.clone()), entries: entries.clone() };
-        // Before the engine starts: what was read may lie only in the page cache, and must be durable before it is acknowledged.
+        // Before the engine starts: what was read may lie only in the page cache, and must be durable before it is
+        // acknowledged.
         let journal = Journal::reopen(self.disk, &self.journal, &first)?;
         let config = engine_config(identity, applied.position);
         let store = RaftLogStore::new(applied, hard_state, entries);
@@ -286,8 +289,8 @@ impl QuorumFiles<'_> {
     }
 }
 
-/// Returns whether a member has taken part in the quorum since the file `path`, a journal, was created. The file is empty if it only
-/// stands beside the guard.
+/// Returns whether a member has taken part in the quorum since the file `path`, a journal, was created. The file is
+/// empty if it only stands beside the guard.
 fn has_history(disk: &Disk, path: &Path) -> Result<bool, OpenError> {
     if disk.metadata_len(path).map_err(|source| io_error(path, source))? == 0 {
         return Ok(false);
@@ -322,8 +325,8 @@ pub(crate) fn sole_voter(
     AppliedState { position, conf_state, members, voters_since: position.index, image: Arc::new(image), removed }
 }
 
-/// Raises the term and the commit index in `hard_state` to those of the state file, which may have become durable before the hard
-/// state that came with it.
+/// Raises the term and the commit index in `hard_state` to those of the state file, which may have become durable
+/// before the hard state that came with it.
 fn raised(mut hard_state: HardState, state: RaftLogPosition) -> HardState {
     if hard_state.term < state.term {
         hard_state.term = state.term;

@@ -1,7 +1,7 @@
 //! The ids of the topics that were deleted last.
 //!
-//! A log directory may contain files of a topic that is missing from the cluster metadata. If the topic is in this list, it was
-//! deleted. Otherwise it is unknown, and its files are kept.
+//! A log directory may contain files of a topic that is missing from the cluster metadata. If the topic is in this
+//! list, it was deleted. Otherwise it is unknown, and its files are kept.
 
 use std::collections::VecDeque;
 
@@ -14,8 +14,8 @@ use record::Uuid;
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct DeletedTopicIds(VecDeque<Uuid>);
 
-/// The maximum number of deleted topics whose ids are kept. It suffices for all topics that are deleted while a log directory is
-/// away for repair; the ids take 1 MiB in a snapshot.
+/// The maximum number of deleted topics whose ids are kept. It suffices for all topics that are deleted while a log
+/// directory is away for repair; the ids take 1 MiB in a snapshot.
 pub(crate) const REMOVED_MAX: usize = 1 << 16;
 
 impl DeletedTopicIds {
@@ -40,8 +40,8 @@ impl DeletedTopicIds {
         self.0.iter().copied()
     }
 
-    /// Encodes the ids of deleted topics for a snapshot. Writes nothing if there are none, so that older versions of Ottla, which
-    /// don't know this list, can read the snapshot.
+    /// Encodes the ids of deleted topics for a snapshot. Writes nothing if there are none, so that older versions of
+    /// Ottla, which don't know this list, can read the snapshot.
     pub(crate) fn encode(&self, w: &mut Writer) {
         if self.0.is_empty() {
             return;
@@ -50,8 +50,8 @@ impl DeletedTopicIds {
         self.0.iter().for_each(|id| w.uuid(*id));
     }
 
-    /// Decodes the ids of deleted topics at the end of a snapshot. Returns an empty list if the snapshot ends before them, as
-    /// those of older versions of Ottla do.
+    /// Decodes the ids of deleted topics at the end of a snapshot. Returns an empty list if the snapshot ends before
+    /// them, as those of older versions of Ottla do.
     pub(crate) fn decode(r: &mut Reader<'_>) -> Result<DeletedTopicIds, DecodeError> {
         if r.rest().is_empty() {
             return Ok(DeletedTopicIds::default());

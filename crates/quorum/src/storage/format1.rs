@@ -6,9 +6,10 @@
 //! log      = the frames of a journal, whose entries are batches of records in format 1
 //! ```
 //!
-//! In the present format a small file named `snapshot`, the *guard*, takes the place of the old one. Its only record has a kind that
-//! no old version knows, so old versions refuse to open the directory and name the file. The record contains a sentence for people
-//! who then look into the file. The file `log` remains, because old versions take a directory without it for a damaged one.
+//! In the present format a small file named `snapshot`, the *guard*, takes the place of the old one. Its only record
+//! has a kind that no old version knows, so old versions refuse to open the directory and name the file. The record
+//! contains a sentence for people who then look into the file. The file `log` remains, because old versions take a
+//! directory without it for a damaged one.
 
 use std::path::Path;
 
@@ -110,7 +111,8 @@ impl Format1Snapshot<'_> {
         Ok(Format1Snapshot { node, directory, position, state })
     }
 
-    /// Returns the metadata after all entries of the journal `log`. The node was the only voter, so they are all committed.
+    /// Returns the metadata after all entries of the journal `log`. The node was the only voter, so they are all
+    /// committed.
     fn with(self, log: JournalUpdate) -> Result<Format1State, SnapshotError> {
         let mut r = Reader::new(self.state);
         r.list(|r| Ok((r.u64()?, r.uuid()?)))?; // The node and its directory.

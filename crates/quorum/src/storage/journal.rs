@@ -1,5 +1,5 @@
-//! The journal: the file that makes the state of the Raft engine durable. Each call of `Quorum::ready` with new votes or entries
-//! appends one frame, and syncs it before any message leaves the node.
+//! The journal: the file that makes the state of the Raft engine durable. Each call of `Quorum::ready` with new votes
+//! or entries appends one frame, and syncs it before any message leaves the node.
 //!
 //! ```text
 //! frame     = magic "OTQ1" | CRC-32C u32 | payload length u32 | sequence u64 | payload          (big endian)
@@ -7,16 +7,16 @@
 //! CRC-32C   covers what follows it; the sequence counts the frames of the file from 0
 //! ```
 //!
-//! An entry replaces the entries at its index and after it in earlier frames. A frame is written only when the previous one is
-//! durable. An incomplete frame at the end is therefore an interrupted write that was never acknowledged, and is dropped. An
-//! invalid frame before a valid one was durable once, so the file is damaged and cannot be opened.
+//! An entry replaces the entries at its index and after it in earlier frames. A frame is written only when the previous
+//! one is durable. An incomplete frame at the end is therefore an interrupted write that was never acknowledged, and is
+//! dropped. An invalid frame before a valid one was durable once, so the file is damaged and cannot be opened.
 //!
-//! Disk space for the next frames is reserved before a batch is proposed, with some extra. A full disk thus refuses a proposal
-//! instead of stopping the node, and topics can still be deleted.
+//! Disk space for the next frames is reserved before a batch is proposed, with some extra. A full disk thus refuses a
+//! proposal instead of stopping the node, and topics can still be deleted.
 //!
-//! Opening writes the file anew under a temporary name. This writes again what a failed sync may have left only in the page
-//! cache. If the disk has no space for a second file, the same bytes are written in place, and the journal continues in the
-//! reserved space. So a node can start with a full disk.
+//! Opening writes the file anew under a temporary name. This writes again what a failed sync may have left only in the
+//! page cache. If the disk has no space for a second file, the same bytes are written in place, and the journal
+//! continues in the reserved space. So a node can start with a full disk.
 
 mod frame;
 
@@ -43,7 +43,8 @@ pub(crate) struct Journal {
     commit: u64,
 }
 
-/// The disk space in bytes that is reserved after the end of the journal, so that topics can be deleted when the disk is full.
+/// The disk space in bytes that is reserved after the end of the journal, so that topics can be deleted when the disk
+/// is full.
 const ROOM_AHEAD_BYTES: u64 = 1 << 20;
 
 impl Journal {
@@ -60,8 +61,8 @@ impl Journal {
         Ok(journal)
     }
 
-    /// Opens the journal after a start of the node, and writes it anew with the update `first`. Keeps the existing file if the
-    /// disk has no space for another one.
+    /// Opens the journal after a start of the node, and writes it anew with the update `first`. Keeps the existing file
+    /// if the disk has no space for another one.
     pub(crate) fn reopen(disk: &Disk, path: &Path, first: &JournalUpdate) -> Result<Journal, QuorumError> {
         match Journal::rewrite(disk, path, first) {
             Err(error) if error.is_storage_full() => {
@@ -73,8 +74,9 @@ impl Journal {
         }
     }
 
-    /// Writes the existing frames of the journal again at the same positions, because a failed sync may have lost them. An
-    /// interrupted write stays at the end: truncating the file would free the reserved space. The next frame overwrites it.
+    /// Writes the existing frames of the journal again at the same positions, because a failed sync may have lost them.
+    /// An interrupted write stays at the end: truncating the file would free the reserved space. The next frame
+    /// overwrites it.
     fn write_in_place(disk: &Disk, path: &Path, commit: u64) -> io::Result<Journal> {
         let bytes = disk.read(path)?;
         // Only whole frames are written again. They keep their bytes, so a crash in between damages nothing.
@@ -175,8 +177,8 @@ impl JournalUpdate {
         Ok(JournalUpdate { hard_state, entries })
     }
 
-    /// Adds a later update to this one. Its hard state and entries replace earlier ones. Returns `false` if entries are missing
-    /// in between.
+    /// Adds a later update to this one. Its hard state and entries replace earlier ones. Returns `false` if entries are
+    /// missing in between.
     fn merge(&mut self, later: JournalUpdate) -> bool {
         if later.hard_state.is_some() {
             self.hard_state = later.hard_state;
@@ -202,8 +204,8 @@ impl JournalUpdate {
     }
 }
 
-/// Replaces the journal file durably by one that contains only the update `first`, and returns its length in bytes. Reserves no disk
-/// space.
+/// Replaces the journal file durably by one that contains only the update `first`, and returns its length in bytes.
+/// Reserves no disk space.
 pub(crate) fn write(disk: &Disk, path: &Path, first: &JournalUpdate) -> Result<u64, QuorumError> {
     let bytes = frame::encode(0, &first.encode());
     disk.write_atomic(path, &bytes).map_err(|source| QuorumError::Io { path: path.to_owned(), source })?;

@@ -6,7 +6,8 @@ use record::Offset;
 
 use super::state_file::{AppliedState, RaftLogPosition};
 
-/// The node's durable entries and votes, kept in memory for the Raft engine. Changes must be durable before they are made here.
+/// The node's durable entries and votes, kept in memory for the Raft engine. Changes must be durable before they are
+/// made here.
 pub(crate) struct RaftLogStore {
     /// The log position of the entry before the first stored one.
     start: RaftLogPosition,
@@ -42,13 +43,14 @@ impl RaftLogStore {
         self.entries.extend_from_slice(entries);
     }
 
-    /// Notes that the entry at `index` contains the batch of the metadata log at `base_offset`, and that the batch is applied.
+    /// Notes that the entry at `index` contains the batch of the metadata log at `base_offset`, and that the batch is
+    /// applied.
     pub(crate) fn note_batch(&mut self, base_offset: Offset, index: u64) {
         self.batches.push(BatchPosition { base_offset, index });
     }
 
-    /// Returns the bytes of the applied batches from the one at `offset` on; none if the batch at `offset` is not applied yet. Returns
-    /// `None` if that batch is applied and no longer stored.
+    /// Returns the bytes of the applied batches from the one at `offset` on; none if the batch at `offset` is not
+    /// applied yet. Returns `None` if that batch is applied and no longer stored.
     pub(crate) fn batches_from(&self, offset: Offset) -> Option<impl Iterator<Item = &[u8]>> {
         let first = match self.batches.binary_search_by_key(&offset, |batch| batch.base_offset) {
             Ok(first) => first,
@@ -58,7 +60,8 @@ impl RaftLogStore {
         Some(self.batches[first..].iter().map(|batch| &*self.entries[self.place(batch.index)].data))
     }
 
-    /// Returns the end offset of the applied batches up to the entry at `index`; `None` if that entry is no longer stored.
+    /// Returns the end offset of the applied batches up to the entry at `index`; `None` if that entry is no longer
+    /// stored.
     pub(crate) fn end_offset_at(&self, index: u64) -> Option<Offset> {
         let later = self.batches.partition_point(|batch| batch.index <= index);
         let end = self.batches.get(later).map_or(self.applied.image.end().offset, |batch| batch.base_offset);
@@ -137,8 +140,8 @@ impl Storage for RaftLogStore {
         Ok(self.end())
     }
 
-    /// Returns a snapshot of the cluster metadata with the current voters, to send to another node. An earlier snapshot might
-    /// lack that node, which would then ignore it forever.
+    /// Returns a snapshot of the cluster metadata with the current voters, to send to another node. An earlier snapshot
+    /// might lack that node, which would then ignore it forever.
     fn snapshot(&self, request_index: u64, _to: u64) -> raft::Result<Snapshot> {
         let AppliedState { position, conf_state, .. } = &self.applied;
         if position.index < request_index {

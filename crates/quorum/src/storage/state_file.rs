@@ -5,8 +5,8 @@
 //! shared  = members with their endpoints | cluster id | end of the metadata log | checkpoint | ids of the topics removed last
 //! ```
 //!
-//! The checkpoint is the cluster metadata in Kafka's format. The file is always replaced as a whole. It contains the identity of
-//! the member, so that no node ever uses the votes of another.
+//! The checkpoint is the cluster metadata in Kafka's format. The file is always replaced as a whole. It contains the
+//! identity of the member, so that no node ever uses the votes of another.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -89,8 +89,8 @@ impl AppliedState {
         self.members.retain(&self.conf_state);
     }
 
-    /// Encodes the part of the state that all members share, without the log position and the voters' numbers. The engine's
-    /// snapshots have these in their own fields.
+    /// Encodes the part of the state that all members share, without the log position and the voters' numbers. The
+    /// engine's snapshots have these in their own fields.
     pub(crate) fn encode_shared(&self) -> Vec<u8> {
         let end = self.image.end();
         let voters: Vec<Voter> = self.voters().map(|voter| Voter::clone(voter)).collect();

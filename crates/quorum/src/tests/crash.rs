@@ -1,8 +1,10 @@
-//! No acknowledged record is lost if the node crashes at any disk operation, with every relevant subset of the unsynced writes.
+//! No acknowledged record is lost if the node crashes at any disk operation, with every relevant subset of the unsynced
+//! writes.
 
 use super::*;
 
-/// An acknowledged record, given by the feature level that it sets, and the number of disk operations until its acknowledgement.
+/// An acknowledged record, given by the feature level that it sets, and the number of disk operations until its
+/// acknowledgement.
 struct AcknowledgedWrites {
     level: i16,
     ops: usize,
@@ -33,8 +35,8 @@ fn what_was_acknowledged_survives_every_crash() {
     }
 }
 
-/// Opens the quorum after a crash, commits a record and opens the quorum again. Returns the feature level that the first opening
-/// found, which shows the last surviving record.
+/// Opens the quorum after a crash, commits a record and opens the quorum again. Returns the feature level that the
+/// first opening found, which shows the last surviving record.
 fn recover(disk: &SimDisk, options: &Options) -> i16 {
     let mut quorum = open_with(disk, options, 100).unwrap();
     let level = level_of(&quorum);

@@ -1,8 +1,8 @@
-//! The cluster metadata of older versions is converted completely, whatever interrupts the conversion, and those versions refuse the
-//! directory afterwards.
+//! The cluster metadata of older versions is converted completely, whatever interrupts the conversion, and those
+//! versions refuse the directory afterwards.
 //!
-//! The directories in `golden/format1` were written by the code of the last release with data format 1: one has all entries in its
-//! log, the other had been compacted before.
+//! The directories in `golden/format1` were written by the code of the last release with data format 1: one has all
+//! entries in its log, the other had been compacted before.
 
 use host::OpenMode;
 use host::sim::{Fault, InjectedFailure, OpKind};
@@ -167,8 +167,8 @@ fn an_older_version_refuses_a_directory_of_this_one() {
     }
 }
 
-/// Returns whether an older version refuses to open a directory with this file `snapshot`. Follows the steps of the released code
-/// (`quorum/src/snapshot.rs`).
+/// Returns whether an older version refuses to open a directory with this file `snapshot`. Follows the steps of the
+/// released code (`quorum/src/snapshot.rs`).
 fn refuses(snapshot: &[u8]) -> bool {
     assert_eq!(snapshot[..4], *b"OTS1");
     assert_eq!(snapshot[4..8], record::crc32c(&snapshot[8..]).to_be_bytes());

@@ -53,8 +53,8 @@ fn the_last_member_continues_with_everything_in_its_log() {
     assert_eq!(level_of(&quorum), 3);
 }
 
-/// Node 3 has followed all decisions. The recovered quorum doesn't know it, so it returns as a new member, also after a power failure in
-/// the middle of that.
+/// Node 3 has followed all decisions. The recovered quorum doesn't know it, so it returns as a new member, also after a
+/// power failure in the middle of that.
 #[test]
 fn a_node_that_the_recovered_quorum_forgot_begins_anew() {
     let mut network = SimulatedNetwork::of_three();

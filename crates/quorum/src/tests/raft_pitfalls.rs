@@ -116,8 +116,8 @@ fn trap_3_a_leader_that_must_commit_its_own_removal_steps_down() {
 
 #[test]
 fn trap_4_nothing_is_promised_before_it_is_durable() {
-    // Whenever a node sends messages, the test network simulates a power failure on a copy of its disk and checks that everything
-    // acknowledged survives.
+    // Whenever a node sends messages, the test network simulates a power failure on a copy of its disk and checks that
+    // everything acknowledged survives.
     let mut network = SimulatedNetwork::of_three();
     network.commit(1);
     network.silent.insert(1);
@@ -128,8 +128,8 @@ fn trap_4_nothing_is_promised_before_it_is_durable() {
     assert_eq!(level_of(&network.nodes[&1]), 2);
 }
 
-/// Lets node `candidate` request a vote from `other`. Neither has heard from a leader for 12 ticks, so `other` does not ignore
-/// the request.
+/// Lets node `candidate` request a vote from `other`. Neither has heard from a leader for 12 ticks, so `other` does not
+/// ignore the request.
 fn elect(network: &mut SimulatedNetwork, candidate: i32, other: i32) {
     for node in [candidate, other] {
         network.node(node).set_election_timeout(19);

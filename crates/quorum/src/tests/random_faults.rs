@@ -1,5 +1,5 @@
-//! Three nodes with crashes, lost messages, lost directories and changes of the members neither lose nor double a committed batch,
-//! and all of them write the same bytes into their copies of the metadata log.
+//! Three nodes with crashes, lost messages, lost directories and changes of the members neither lose nor double a
+//! committed batch, and all of them write the same bytes into their copies of the metadata log.
 
 use std::collections::BTreeMap;
 

@@ -41,8 +41,8 @@ impl BatchBuilder {
         }
     }
 
-    /// Sets the id and epoch of the idempotent producer that sends the batch, and `base_sequence`, the sequence number of the
-    /// first record (KIP-98).
+    /// Sets the id and epoch of the idempotent producer that sends the batch, and `base_sequence`, the sequence number
+    /// of the first record (KIP-98).
     pub fn producer(&mut self, id: ProducerId, epoch: ProducerEpoch, base_sequence: i32) -> &mut Self {
         self.producer_id = id;
         self.producer_epoch = epoch;
@@ -56,7 +56,8 @@ impl BatchBuilder {
         self
     }
 
-    /// Sets whether this is a control batch, which holds a record such as a transaction marker. Only brokers append those.
+    /// Sets whether this is a control batch, which holds a record such as a transaction marker. Only brokers append
+    /// those.
     pub fn control(&mut self, control: bool) -> &mut Self {
         self.control = control;
         self
@@ -99,7 +100,8 @@ impl BatchBuilder {
         self
     }
 
-    /// Returns the size of the batch so far in bytes, including the header. Compression usually makes the batch smaller.
+    /// Returns the size of the batch so far in bytes, including the header. Compression usually makes the batch
+    /// smaller.
     #[expect(clippy::len_without_is_empty, reason = "a batch is never without bytes")]
     pub fn len(&self) -> usize {
         self.bytes.len()

@@ -17,8 +17,8 @@
 use crate::codec::Compression;
 use crate::ids::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
 
-/// The size in bytes of the first two fields of a batch, base offset and batch length. The value of the batch length doesn't
-/// include them.
+/// The size in bytes of the first two fields of a batch, base offset and batch length. The value of the batch length
+/// doesn't include them.
 pub const LOG_OVERHEAD: usize = 12;
 /// The size of a batch header, in bytes.
 pub const HEADER_LEN: usize = 61;
@@ -30,7 +30,8 @@ pub const MAGIC: i8 = 2;
 /// The position in a batch of the first byte that the checksum covers.
 pub(crate) const CRC_COVERS_FROM: usize = 21;
 
-/// The smallest valid value of a header's batch length, in any message format. It is that of an empty message in format v0.
+/// The smallest valid value of a header's batch length, in any message format. It is that of an empty message in format
+/// v0.
 pub(crate) const MIN_BATCH_LENGTH: i32 = 14;
 
 const CODEC_MASK: i16 = 0x07;
@@ -123,14 +124,14 @@ impl BatchHeader {
         Offset(self.last_offset().0.saturating_add(1))
     }
 
-    /// Returns the time from which on compaction may remove the tombstones or the transaction marker of the batch (KIP-534); `None` if
-    /// no compaction has set it yet.
+    /// Returns the time from which on compaction may remove the tombstones or the transaction marker of the batch
+    /// (KIP-534); `None` if no compaction has set it yet.
     pub fn delete_horizon(&self) -> Option<Timestamp> {
         self.attributes.has_delete_horizon().then_some(self.base_timestamp)
     }
 
-    /// Returns the sequence number of the batch's last record. The number after `i32::MAX` is 0. Returns -1 without an idempotent
-    /// producer.
+    /// Returns the sequence number of the batch's last record. The number after `i32::MAX` is 0. Returns -1 without an
+    /// idempotent producer.
     pub fn last_sequence(&self) -> i32 {
         match self.base_sequence {
             ..0 => -1,
@@ -139,10 +140,11 @@ impl BatchHeader {
     }
 }
 
-/// Returns the 16 bytes that replace the start of a batch when it is appended: base offset, batch length, partition leader epoch.
+/// Returns the 16 bytes that replace the start of a batch when it is appended: base offset, batch length, partition
+/// leader epoch.
 ///
-/// The checksum does not cover them. So a batch is written as `[stamp, bytes[16..]]` with one vectored write, and the received
-/// buffer is never modified.
+/// The checksum does not cover them. So a batch is written as `[stamp, bytes[16..]]` with one vectored write, and the
+/// received buffer is never modified.
 pub fn stamp(header: &BatchHeader, base_offset: Offset, epoch: LeaderEpoch) -> [u8; STAMP_LEN] {
     let mut bytes = [0; STAMP_LEN];
     bytes[..8].copy_from_slice(&base_offset.0.to_be_bytes());
@@ -162,7 +164,8 @@ impl Attributes {
         Compression::from_id(id).ok_or(id)
     }
 
-    /// Returns whether all records of the batch have the time of the append as timestamp, which is `max_timestamp` (bit 3).
+    /// Returns whether all records of the batch have the time of the append as timestamp, which is `max_timestamp` (bit
+    /// 3).
     pub fn is_log_append_time(self) -> bool {
         self.0 & LOG_APPEND_TIME != 0
     }
@@ -172,7 +175,8 @@ impl Attributes {
         self.0 & TRANSACTIONAL != 0
     }
 
-    /// Returns whether the batch has a control record, such as a transaction marker, and no data of applications (bit 5, KIP-98).
+    /// Returns whether the batch has a control record, such as a transaction marker, and no data of applications (bit
+    /// 5, KIP-98).
     pub fn is_control(self) -> bool {
         self.0 & CONTROL != 0
     }

@@ -199,8 +199,8 @@ impl<'a> RecordFields<'a> {
     }
 }
 
-/// Checks that `bytes` consists of `count` headers. Each has two lengths, so the number of bytes limits `count` before any is
-/// read.
+/// Checks that `bytes` consists of `count` headers. Each has two lengths, so the number of bytes limits `count` before
+/// any is read.
 #[inline(never)]
 fn check_headers(count: u32, bytes: &[u8]) -> Result<(), MalformedRecord> {
     if count as usize > bytes.len() / 2 {

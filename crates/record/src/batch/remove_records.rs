@@ -1,8 +1,8 @@
 //! Removes records from a stored batch, as log compaction does.
 //!
-//! The offsets of the batch stay, and so do its codec and its producer's sequence numbers. The records that remain are copied byte
-//! for byte. Only if the batch gets a delete horizon (KIP-534), the timestamps in them are encoded anew: the horizon takes the place
-//! of the base timestamp, to which they are relative.
+//! The offsets of the batch stay, and so do its codec and its producer's sequence numbers. The records that remain are
+//! copied byte for byte. Only if the batch gets a delete horizon (KIP-534), the timestamps in them are encoded anew:
+//! the horizon takes the place of the base timestamp, to which they are relative.
 
 use super::Batch;
 use super::header::{BatchHeader, CRC_COVERS_FROM, HEADER_LEN, LOG_OVERHEAD};
@@ -21,8 +21,8 @@ pub struct StoredRecords<'a> {
 }
 
 impl<'a> StoredRecords<'a> {
-    /// Decompresses the records of `batch` into `scratch`, whose old contents are lost. Records that are not compressed are borrowed
-    /// from the batch. Check [`Batch::crc_ok`] first.
+    /// Decompresses the records of `batch` into `scratch`, whose old contents are lost. Records that are not compressed
+    /// are borrowed from the batch. Check [`Batch::crc_ok`] first.
     ///
     /// # Errors
     /// The codec is unknown, or the records can't be decompressed within `limits`.
@@ -50,8 +50,8 @@ impl<'a> StoredRecords<'a> {
         Records::over(&self.header, self.body)
     }
 
-    /// Returns the batch with only those records whose element in `keeps` is `true`. With `delete_horizon`, that time becomes the
-    /// batch's delete horizon. Otherwise a batch that has one keeps it.
+    /// Returns the batch with only those records whose element in `keeps` is `true`. With `delete_horizon`, that time
+    /// becomes the batch's delete horizon. Otherwise a batch that has one keeps it.
     ///
     /// # Errors
     /// A record is malformed. [`StoredRecords::iter`] finds that before.
@@ -86,8 +86,8 @@ impl<'a> StoredRecords<'a> {
     }
 }
 
-/// Returns the batch with this header without its records. It keeps the offsets and the state of its producer, as Kafka's
-/// `DefaultRecordBatch.writeEmptyHeader` does.
+/// Returns the batch with this header without its records. It keeps the offsets and the state of its producer, as
+/// Kafka's `DefaultRecordBatch.writeEmptyHeader` does.
 pub fn emptied(header: &BatchHeader) -> Vec<u8> {
     let attributes = header.attributes.with_compression(Compression::None).without_delete_horizon();
     let emptied = BatchHeader { attributes, base_timestamp: Timestamp::NONE, record_count: 0, ..*header };

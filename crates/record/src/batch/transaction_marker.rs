@@ -1,6 +1,7 @@
 //! Transaction markers: the control batches that end the transaction of a producer in a partition (KIP-98).
 //!
-//! A marker is one record. Its key has a version and the type, its value a version and the epoch of the coordinator that wrote it.
+//! A marker is one record. Its key has a version and the type, its value a version and the epoch of the coordinator
+//! that wrote it.
 
 use super::Batch;
 use super::builder::BatchBuilder;
@@ -21,8 +22,8 @@ pub enum TransactionResult {
 pub struct TransactionMarker {
     /// The way in which the transaction has ended.
     pub result: TransactionResult,
-    /// The leader epoch of the partition of `__transaction_state` whose leader decided the end. Partitions refuse markers with an
-    /// older one.
+    /// The leader epoch of the partition of `__transaction_state` whose leader decided the end. Partitions refuse
+    /// markers with an older one.
     pub coordinator_epoch: i32,
 }
 
@@ -49,8 +50,8 @@ impl TransactionMarker {
         builder.build()
     }
 
-    /// Returns the marker in `batch`. Returns `None` if the batch has data, another control record, or lost its record to
-    /// compaction.
+    /// Returns the marker in `batch`. Returns `None` if the batch has data, another control record, or lost its record
+    /// to compaction.
     pub fn read(batch: &Batch<'_>) -> Option<TransactionMarker> {
         if !batch.header().attributes.is_control() {
             return None;

@@ -67,7 +67,8 @@ impl<'a> ByteCursor<'a> {
         }
     }
 
-    /// Reads the rest of a varint, whose first byte is `first`. Returns an error if the value has more bits than the integer.
+    /// Reads the rest of a varint, whose first byte is `first`. Returns an error if the value has more bits than the
+    /// integer.
     ///
     /// Always inlined: a call would need the cursor in memory, which costs a sixth more instructions for each record.
     #[inline(always)]

@@ -1,5 +1,5 @@
-//! LZ4's frame format. The frames are read and written here, around the block codec of the library, because the library's own
-//! frame streams allocate and zero their buffers for each batch.
+//! LZ4's frame format. The frames are read and written here, around the block codec of the library, because the
+//! library's own frame streams allocate and zero their buffers for each batch.
 //!
 //! ```text
 //! magic | FLG | BD | [content size u64] | [dictionary id u32] | header checksum u8
@@ -20,8 +20,8 @@ use super::error::CodecError;
 use super::output_buffer::OutputBuffer;
 
 const MAGIC: [u8; 4] = 0x184D_2204u32.to_le_bytes();
-/// The flags in the header of the LZ4 frames that are written: version 1 and independent blocks. There are no checksums, because
-/// the batch has one.
+/// The flags in the header of the LZ4 frames that are written: version 1 and independent blocks. There are no
+/// checksums, because the batch has one.
 const WRITTEN_FLG: u8 = 0b0110_0000;
 /// The block size in the header of the LZ4 frames that are written: at most 64 KiB.
 const WRITTEN_BD: u8 = 0b0100_0000;
@@ -53,8 +53,8 @@ pub(super) fn compress(input: &[u8], out: &mut Vec<u8>) {
     out.extend_from_slice(&[0; 4]);
 }
 
-/// Compresses `block` with LZ4 and appends it to `out`. The block is stored uncompressed if compression would not make it
-/// smaller.
+/// Compresses `block` with LZ4 and appends it to `out`. The block is stored uncompressed if compression would not make
+/// it smaller.
 fn compress_block(block: &[u8], table: &mut CompressTable, out: &mut Vec<u8>) {
     let size_at = out.len();
     let start = size_at + 4;
@@ -84,8 +84,8 @@ impl<'a> Lz4Decoder<'a> {
         Lz4Decoder { input: CompressedInput(input), frame: None, is_over: false }
     }
 
-    /// Appends the next decompressed block to `output`, or reads the end of a frame. Returns `false` after the last frame. The
-    /// output must still contain the last [`WINDOW_LEN`] bytes.
+    /// Appends the next decompressed block to `output`, or reads the end of a frame. Returns `false` after the last
+    /// frame. The output must still contain the last [`WINDOW_LEN`] bytes.
     pub(super) fn more(&mut self, output: &mut OutputBuffer<'_>) -> Result<bool, CodecError> {
         if self.is_over {
             return Ok(false);
@@ -144,7 +144,8 @@ impl Lz4Frame {
         })
     }
 
-    /// Appends the next block of the LZ4 frame, decompressed, to `output`. Returns `false` if the frame has no more blocks.
+    /// Appends the next block of the LZ4 frame, decompressed, to `output`. Returns `false` if the frame has no more
+    /// blocks.
     fn decompress_block(
         &mut self,
         input: &mut CompressedInput<'_>,
@@ -218,8 +219,8 @@ fn copy(block: &[u8], max_block_len: usize, output: &mut OutputBuffer<'_>) -> Re
     Ok(())
 }
 
-/// Decompresses the LZ4 block `block` to at most `max_block_len` bytes, and appends these to `output`. The block may refer to the
-/// last `window` bytes that `output` had before.
+/// Decompresses the LZ4 block `block` to at most `max_block_len` bytes, and appends these to `output`. The block may
+/// refer to the last `window` bytes that `output` had before.
 fn decompress_block(
     block: &[u8],
     max_block_len: usize,
@@ -249,7 +250,8 @@ fn too_large(output: &OutputBuffer<'_>) -> CodecError {
     CodecError::TooLarge { codec: Compression::Lz4, allowed: output.allowed }
 }
 
-/// Returns the largest size of the blocks in an LZ4 frame, in bytes. `id` is the code for this size in the frame's header.
+/// Returns the largest size of the blocks in an LZ4 frame, in bytes. `id` is the code for this size in the frame's
+/// header.
 fn max_block_len(id: u8) -> Result<usize, CodecError> {
     match id {
         4 => Ok(64 << 10),

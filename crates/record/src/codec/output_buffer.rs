@@ -3,8 +3,8 @@
 /// The number of bytes that gzip and zstd decompress at a time. Snappy and LZ4 decompress whole blocks.
 pub(super) const PIECE_LEN: usize = 64 << 10;
 
-/// The buffer that a codec decompresses into. `bytes` may be longer than `len`, so that its memory is zeroed once and not for
-/// each block.
+/// The buffer that a codec decompresses into. `bytes` may be longer than `len`, so that its memory is zeroed once and
+/// not for each block.
 pub(super) struct OutputBuffer<'a> {
     pub(super) bytes: &'a mut Vec<u8>,
     /// The number of decompressed bytes in `bytes`.

@@ -1,5 +1,5 @@
-//! Compression and decompression with Snappy, as a raw block or in the stream format of xerial's Java library, which Kafka's own
-//! clients read and write.
+//! Compression and decompression with Snappy, as a raw block or in the stream format of xerial's Java library, which
+//! Kafka's own clients read and write.
 //!
 //! ```text
 //! 0x82 "SNAPPY" 0x00 | version i32 | compatible version i32 | { length i32, raw snappy } ...
@@ -60,15 +60,15 @@ impl<'a> SnappyDecoder<'a> {
     }
 }
 
-/// Returns the first block of `bytes`, without the length in front of it, and the bytes after the block. Returns `None` if
-/// `bytes` end within the block.
+/// Returns the first block of `bytes`, without the length in front of it, and the bytes after the block. Returns `None`
+/// if `bytes` end within the block.
 fn split_block(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
     let (len, rest) = bytes.split_first_chunk::<4>()?;
     rest.split_at_checked(usize::try_from(i32::from_be_bytes(*len)).ok()?)
 }
 
-/// Decompresses the Snappy block `block` and appends the result to `output`. Memory for the length that the block claims is
-/// reserved only if the block can hold so much.
+/// Decompresses the Snappy block `block` and appends the result to `output`. Memory for the length that the block
+/// claims is reserved only if the block can hold so much.
 fn decompress_block(block: &[u8], output: &mut OutputBuffer<'_>) -> Result<(), CodecError> {
     let claimed = decompress_len(block).map_err(corrupt)?;
     if claimed > block.len().saturating_mul(MAX_RATIO) {

@@ -55,7 +55,8 @@ impl<'a> Decompressor<'a> {
         debug_assert!(self.at <= self.end);
     }
 
-    /// Returns the number of bytes that may still be decompressed before the limit that [`Decompressor::new`] got is reached.
+    /// Returns the number of bytes that may still be decompressed before the limit that [`Decompressor::new`] got is
+    /// reached.
     pub(crate) fn left(&self) -> usize {
         self.left
     }
@@ -84,8 +85,8 @@ impl<'a> Decompressor<'a> {
         Ok(self.end > before)
     }
 
-    /// Removes the decompressed bytes that the caller has read. For LZ4, keeps the last 64 KiB, to which the next blocks may
-    /// refer, and waits until three times as much can be removed.
+    /// Removes the decompressed bytes that the caller has read. For LZ4, keeps the last 64 KiB, to which the next
+    /// blocks may refer, and waits until three times as much can be removed.
     fn make_room(&mut self) {
         let window = match self.source {
             CodecDecoder::Lz4(_) => lz4::WINDOW_LEN,
@@ -100,7 +101,8 @@ impl<'a> Decompressor<'a> {
 }
 
 impl CodecDecoder<'_> {
-    /// Appends another piece of decompressed data, which may be empty, to `output`. Returns `false` at the end of the input.
+    /// Appends another piece of decompressed data, which may be empty, to `output`. Returns `false` at the end of the
+    /// input.
     fn more(&mut self, output: &mut OutputBuffer<'_>) -> Result<bool, CodecError> {
         match self {
             CodecDecoder::Plain(input) => {

@@ -21,8 +21,8 @@ fn decompressed(codec: Compression, input: &[u8], limits: &DecompressionLimits) 
     whole
 }
 
-/// Returns the decompressed `input`. Decompresses it in pieces and reads these in steps of different lengths, so that the stream
-/// must keep earlier bytes to which later ones refer.
+/// Returns the decompressed `input`. Decompresses it in pieces and reads these in steps of different lengths, so that
+/// the stream must keep earlier bytes to which later ones refer.
 fn in_pieces(codec: Compression, input: &[u8], allowed: usize) -> Result<Vec<u8>, CodecError> {
     let mut stream = Decompressor::new(codec, input, allowed)?;
     let mut out = Vec::new();
@@ -126,7 +126,8 @@ fn default_limits_stop_a_thousandfold() {
     assert_eq!(decompressed(Compression::Zstd, &bytes, &DecompressionLimits::default()), expected);
 }
 
-/// An input that claims a huge decompressed size gets no memory for it. The reserved memory depends on the size of the input.
+/// An input that claims a huge decompressed size gets no memory for it. The reserved memory depends on the size of the
+/// input.
 #[test]
 fn claimed_sizes_reserve_no_memory() {
     let limits = no_limits();
@@ -141,7 +142,8 @@ fn claimed_sizes_reserve_no_memory() {
     }
 }
 
-/// Frames with a window of 128 MiB are decompressed, because the highest levels of zstd write them. Larger windows are an error.
+/// Frames with a window of 128 MiB are decompressed, because the highest levels of zstd write them. Larger windows are
+/// an error.
 #[test]
 fn zstd_windows_are_read_up_to_27_bits() {
     let of_window = |log| {
@@ -179,8 +181,8 @@ fn xerial_versions_are_ignored() {
     assert_eq!(decompressed(Compression::Snappy, &bytes, &no_limits()).unwrap(), b"text");
 }
 
-/// Frames that the LZ4 library writes are decompressed: with linked and independent blocks of each size, all checksums and the
-/// content size.
+/// Frames that the LZ4 library writes are decompressed: with linked and independent blocks of each size, all checksums
+/// and the content size.
 #[test]
 fn lz4_frames_of_the_library_are_read() {
     let input = text(700_000);

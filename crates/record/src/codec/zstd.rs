@@ -1,5 +1,5 @@
-//! Compression and decompression with Zstandard (KIP-110), with one or several frames. Each thread keeps its contexts, because
-//! creating one costs more than a small batch.
+//! Compression and decompression with Zstandard (KIP-110), with one or several frames. Each thread keeps its contexts,
+//! because creating one costs more than a small batch.
 
 use std::cell::{Cell, RefCell};
 use std::io;
@@ -12,15 +12,16 @@ use super::compression::Compression;
 use super::error::CodecError;
 use super::output_buffer::{OutputBuffer, PIECE_LEN};
 
-/// The largest accepted window of a frame, as a power of two: 128 MiB. The highest levels of zstd write such frames, and Apache
-/// Kafka reads them. Memory grows with the decompressed data, not with the window that a frame claims.
+/// The largest accepted window of a frame, as a power of two: 128 MiB. The highest levels of zstd write such frames,
+/// and Apache Kafka reads them. Memory grows with the decompressed data, not with the window that a frame claims.
 const ZSTD_WINDOW_LOG_MAX: u32 = 27;
 /// The default compression level of zstd and of Kafka.
 const LEVEL: i32 = 3;
-/// The smallest initial size of the output buffer, in bytes. The initial size is four times that of the input if this is larger.
+/// The smallest initial size of the output buffer, in bytes. The initial size is four times that of the input if this
+/// is larger.
 const MIN_ROOM: usize = 4 << 10;
-/// The number of bytes up to which a zstd decoder is kept for the next batch of its thread. One that has decompressed more may
-/// hold that much memory, and is freed.
+/// The number of bytes up to which a zstd decoder is kept for the next batch of its thread. One that has decompressed
+/// more may hold that much memory, and is freed.
 const KEPT_WINDOW_LEN: usize = 8 << 20;
 
 thread_local! {
@@ -52,8 +53,8 @@ impl BorrowedDecoder {
         Ok(BorrowedDecoder { decoder: Some(decoder), len: 0 })
     }
 
-    /// Decompresses a part of `source` to `target`. Returns 0 at the end of a frame, otherwise an estimate of the number of
-    /// missing bytes.
+    /// Decompresses a part of `source` to `target`. Returns 0 at the end of a frame, otherwise an estimate of the
+    /// number of missing bytes.
     fn run<C: WriteBuf + ?Sized>(
         &mut self,
         source: &mut InBuffer<'_>,
@@ -68,8 +69,8 @@ impl BorrowedDecoder {
 }
 
 impl Drop for BorrowedDecoder {
-    /// Stores the decoder for the next batch of this thread. A decoder that has decompressed more than 8 MiB is freed instead,
-    /// because it may hold much memory.
+    /// Stores the decoder for the next batch of this thread. A decoder that has decompressed more than 8 MiB is freed
+    /// instead, because it may hold much memory.
     fn drop(&mut self) {
         if self.len <= KEPT_WINDOW_LEN {
             DECODER.set(self.decoder.take());
@@ -77,8 +78,8 @@ impl Drop for BorrowedDecoder {
     }
 }
 
-/// Appends the decompressed data of all frames in `input` to `out`, which grows each time the decoder has filled it. Returns an
-/// error if `out` gets longer than `allowed` bytes.
+/// Appends the decompressed data of all frames in `input` to `out`, which grows each time the decoder has filled it.
+/// Returns an error if `out` gets longer than `allowed` bytes.
 fn decompress_frames(
     decoder: &mut BorrowedDecoder,
     input: &[u8],

@@ -1,5 +1,5 @@
-//! Tests that batches with the gaps of compaction are accepted as they are, and that nothing wrong gets into a follower's log,
-//! whatever happens to the bytes on their way.
+//! Tests that batches with the gaps of compaction are accepted as they are, and that nothing wrong gets into a
+//! follower's log, whatever happens to the bytes on their way.
 
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -72,7 +72,8 @@ proptest! {
         prop_assert!(cut < some.bytes().len() + next, "no whole batch is left out");
     }
 
-    /// No checksum covers the first 16 bytes of a batch. All other changes are noticed, and none brings the batches out of order.
+    /// No checksum covers the first 16 bytes of a batch. All other changes are noticed, and none brings the batches out
+    /// of order.
     #[test(long)]
     fn a_change_on_the_way_is_noticed_or_leaves_batches_in_order(
         sent in vec(any_sent(), 1..5),
@@ -106,7 +107,8 @@ proptest! {
     }
 }
 
-/// Returns the error for a batch at offset 10 in leader epoch 3, followed by another one whose header `change` has modified.
+/// Returns the error for a batch at offset 10 in leader epoch 3, followed by another one whose header `change` has
+/// modified.
 fn second(change: impl FnOnce(&mut BatchHeader)) -> ReplicatedBatchError {
     let first = with_header(&three_records(Compression::None), |header| {
         (header.base_offset, header.partition_leader_epoch) = (Offset(10), LeaderEpoch(3));

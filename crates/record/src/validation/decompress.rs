@@ -9,11 +9,12 @@ use crate::batch::header::BatchHeader;
 use crate::codec::Compression;
 
 impl ProduceRules {
-    /// Returns whether [`decompress_and_check`] must read the records of a batch that [`validate`](crate::validate()) has accepted.
+    /// Returns whether [`decompress_and_check`] must read the records of a batch that [`validate`](crate::validate())
+    /// has accepted.
     ///
-    /// [`validate`](crate::validate()) has already read uncompressed records. Compressed records must be read if the topic has
-    /// another codec, if each record needs a key, or if `max_timestamp` may be wrong or does not suffice to check the topic's
-    /// bounds.
+    /// [`validate`](crate::validate()) has already read uncompressed records. Compressed records must be read if the
+    /// topic has another codec, if each record needs a key, or if `max_timestamp` may be wrong or does not suffice to
+    /// check the topic's bounds.
     pub fn must_decompress(&self, header: &BatchHeader) -> bool {
         match header.attributes.compression() {
             Ok(compression) if self.recompresses(compression) => true,
@@ -22,8 +23,8 @@ impl ProduceRules {
         }
     }
 
-    /// Returns whether `max_timestamp` in the header can be stored without reading the compressed records. That is wrong for a
-    /// largest timestamp that is unset or below the first one.
+    /// Returns whether `max_timestamp` in the header can be stored without reading the compressed records. That is
+    /// wrong for a largest timestamp that is unset or below the first one.
     fn has_sufficient_times(&self, header: &BatchHeader) -> bool {
         let BatchHeader { base_timestamp, max_timestamp, .. } = *header;
         let looks_right = max_timestamp.0 > 0 && max_timestamp >= base_timestamp;
@@ -32,12 +33,13 @@ impl ProduceRules {
     }
 }
 
-/// Reads the records of `batch`, and changes the batch to what `rules` require in the log: the largest timestamp in the header,
-/// and the codec of the topic. The size of the uncompressed records is subtracted from `left`, even if the batch is rejected. A
-/// rejected batch is unchanged.
+/// Reads the records of `batch`, and changes the batch to what `rules` require in the log: the largest timestamp in the
+/// header, and the codec of the topic. The size of the uncompressed records is subtracted from `left`, even if the
+/// batch is rejected. A rejected batch is unchanged.
 ///
 /// # Errors
-/// Returns [`CodecError::TooLarge`](crate::CodecError::TooLarge) if the uncompressed records have more than `left` bytes.
+/// Returns [`CodecError::TooLarge`](crate::CodecError::TooLarge) if the uncompressed records have more than `left`
+/// bytes.
 pub fn decompress_and_check(
     batch: &mut ProducedBatch<'_>,
     rules: &ProduceRules,

@@ -1,12 +1,12 @@
 //! A fast check for the common records of an uncompressed batch.
 //!
-//! A produce request needs no other work for each record but the checksum, so this check decides what small records cost. A
-//! record is common if its varints have at most two bytes: its length is below 8 KiB, its timestamp within 8 seconds of the base
-//! timestamp, and its index in the batch below 8,192.
+//! A produce request needs no other work for each record but the checksum, so this check decides what small records
+//! cost. A record is common if its varints have at most two bytes: its length is below 8 KiB, its timestamp within 8
+//! seconds of the base timestamp, and its index in the batch below 8,192.
 //!
 //! There are two ways to check a common record. [`RecordLayout::read`] decodes it, which takes about 100 instructions.
-//! [`SameSizePattern::check`] takes about 25 for a record that has the size of the one before: most of its first bytes are known
-//! beforehand. An invalid record is left to the caller, who finds the error.
+//! [`SameSizePattern::check`] takes about 25 for a record that has the size of the one before: most of its first bytes
+//! are known beforehand. An invalid record is left to the caller, who finds the error.
 
 use super::record_checks::RecordChecks;
 use crate::batch::records::Headers;
@@ -20,8 +20,8 @@ pub(crate) struct UncheckedRecords<'a> {
     pub(crate) bytes: &'a [u8],
 }
 
-/// Checks records up to the end of the batch, which has `count` records, or up to the first one that is invalid or has a varint
-/// of more than two bytes. Returns the records that are not checked yet.
+/// Checks records up to the end of the batch, which has `count` records, or up to the first one that is invalid or has
+/// a varint of more than two bytes. Returns the records that are not checked yet.
 pub(crate) fn check_fast<'a>(
     checks: &mut RecordChecks,
     mut rest: UncheckedRecords<'a>,
@@ -37,8 +37,8 @@ pub(crate) fn check_fast<'a>(
     }
 }
 
-/// Checks common records, which have only short varints, until two in a row seem to have the same size. Returns the records that
-/// are not checked yet.
+/// Checks common records, which have only short varints, until two in a row seem to have the same size. Returns the
+/// records that are not checked yet.
 ///
 /// Not inlined, nor is [`check_same_size`]: each of the two loops needs all registers.
 #[inline(never)]
@@ -62,8 +62,8 @@ fn check_common<'a>(checks: &mut RecordChecks, rest: UncheckedRecords<'a>, count
     UncheckedRecords { index, bytes }
 }
 
-/// Checks the next record, if its varints have at most two bytes, and those after it that have the same size. Returns the records
-/// that are not checked yet.
+/// Checks the next record, if its varints have at most two bytes, and those after it that have the same size. Returns
+/// the records that are not checked yet.
 #[inline(never)]
 fn check_same_size<'a>(checks: &mut RecordChecks, rest: UncheckedRecords<'a>, count: i32) -> UncheckedRecords<'a> {
     let UncheckedRecords { index, bytes } = rest;
@@ -96,8 +96,8 @@ struct RecordLayout {
 }
 
 impl RecordLayout {
-    /// Decodes the record at the start of `bytes`. Returns `None` if it is malformed, if one of its varints has more than two
-    /// bytes, or if its offset delta is not `index`.
+    /// Decodes the record at the start of `bytes`. Returns `None` if it is malformed, if one of its varints has more
+    /// than two bytes, or if its offset delta is not `index`.
     #[inline(always)]
     fn read(bytes: &[u8], index: i32) -> Option<RecordLayout> {
         let start = bytes.first_chunk::<16>()?;
@@ -140,7 +140,8 @@ impl RecordLayout {
     }
 }
 
-/// The expected first bytes of the next records, provided that their parts have the same lengths as those of the last record.
+/// The expected first bytes of the next records, provided that their parts have the same lengths as those of the last
+/// record.
 struct SameSizePattern {
     /// The bytes in front of the last record's key, at most 8, as a little-endian number.
     head: u64,
@@ -150,11 +151,11 @@ struct SameSizePattern {
     timestamp_shift: usize,
     /// The number to add to `head` for the offset delta of the next record.
     step: u64,
-    /// The continuation bit of a two-byte offset delta. An addition that carries into the second byte clears it, so it is set
-    /// again each time.
+    /// The continuation bit of a two-byte offset delta. An addition that carries into the second byte clears it, so it
+    /// is set again each time.
     continuation: u64,
-    /// The index in the batch of the first record whose offset delta needs another byte. The pattern holds only for records
-    /// before it.
+    /// The index in the batch of the first record whose offset delta needs another byte. The pattern holds only for
+    /// records before it.
     end: i32,
     value_len_at: usize,
     value_len: u16,
@@ -164,8 +165,9 @@ struct SameSizePattern {
 }
 
 impl SameSizePattern {
-    /// Returns the first bytes that the records from `index` on should have if their parts are as long as those of `record`, the
-    /// one before. Returns `None` if the key starts after 8 bytes, or if the offset delta gets longer at `index`.
+    /// Returns the first bytes that the records from `index` on should have if their parts are as long as those of
+    /// `record`, the one before. Returns `None` if the key starts after 8 bytes, or if the offset delta gets longer at
+    /// `index`.
     #[inline(always)]
     fn of(layout: &RecordLayout, record: &[u8], index: i32) -> Option<SameSizePattern> {
         let &RecordLayout { timestamp_at, offset_at, key_at, value_len_at, value_at, headers_at, len, .. } = layout;
@@ -192,9 +194,9 @@ impl SameSizePattern {
         })
     }
 
-    /// Checks the next records of a batch and returns those that are not checked yet. Stops at the first record that is invalid,
-    /// or whose parts, such as key and value, have other lengths than in the record from which the pattern was made. The
-    /// timestamps may differ.
+    /// Checks the next records of a batch and returns those that are not checked yet. Stops at the first record that is
+    /// invalid, or whose parts, such as key and value, have other lengths than in the record from which the pattern was
+    /// made. The timestamps may differ.
     #[inline(always)]
     fn check<'a>(
         mut self,
@@ -238,7 +240,8 @@ impl SameSizePattern {
     }
 }
 
-/// Returns whether `bytes`, the last part of a record, are a valid number of headers, followed by exactly as many headers.
+/// Returns whether `bytes`, the last part of a record, are a valid number of headers, followed by exactly as many
+/// headers.
 #[inline(always)]
 fn are_headers(bytes: &[u8]) -> bool {
     bytes == [0] || are_some_headers(bytes)
@@ -252,9 +255,9 @@ fn are_some_headers(bytes: &[u8]) -> bool {
     }
 }
 
-/// Returns whether `bytes` are a number of headers, followed by exactly as many headers. Returns `None` if [`are_some_headers`]
-/// must decide that more slowly: because the number or a length has more than one byte, because a value is null, or because
-/// `bytes` end too early.
+/// Returns whether `bytes` are a number of headers, followed by exactly as many headers. Returns `None` if
+/// [`are_some_headers`] must decide that more slowly: because the number or a length has more than one byte, because a
+/// value is null, or because `bytes` end too early.
 #[inline(always)]
 fn are_short_headers(bytes: &[u8]) -> Option<bool> {
     let (&count, mut rest) = bytes.split_first()?;
@@ -272,7 +275,8 @@ fn are_short_headers(bytes: &[u8]) -> Option<bool> {
     Some(rest.is_empty())
 }
 
-/// Returns the varint at `at`, still in zigzag encoding, and the position after it; `None` if it has more than two bytes.
+/// Returns the varint at `at`, still in zigzag encoding, and the position after it; `None` if it has more than two
+/// bytes.
 #[inline(always)]
 fn short_varint<const N: usize>(bytes: &[u8; N], at: usize) -> Option<(usize, usize)> {
     let first = bytes[at];

@@ -11,8 +11,8 @@ pub enum InvalidBatch {
     /// The Produce request contains no complete batch for the partition.
     #[error("a produce request must have one whole record batch per partition")]
     NoBatch,
-    /// The batch is rejected because its records have the message format v0 or v1. Produce requests from version 3 on may contain
-    /// only v2.
+    /// The batch is rejected because its records have the message format v0 or v1. Produce requests from version 3 on
+    /// may contain only v2.
     #[error("record batches must have magic version 2, not {magic}")]
     OldMagic {
         /// The message format of the records, 0 or 1.
@@ -101,11 +101,12 @@ pub enum InvalidBatch {
         /// The first sequence number in the batch header. The batch is refused because this number is negative.
         base_sequence: i32,
     },
-    /// The batch has a delete horizon, the time after which compaction may remove tombstones. Only compaction may set it.
+    /// The batch has a delete horizon, the time after which compaction may remove tombstones. Only compaction may set
+    /// it.
     #[error("clients are not allowed to set a delete horizon")]
     DeleteHorizon,
-    /// The batch claims that its timestamps are those of the append. A producer must not claim this if the topic uses the time of
-    /// the append, or if the batch has no `max_timestamp`.
+    /// The batch claims that its timestamps are those of the append. A producer must not claim this if the topic uses
+    /// the time of the append, or if the batch has no `max_timestamp`.
     #[error("a producer must not set the timestamp type to LogAppendTime")]
     LogAppendTime,
     /// The timestamp of a record is too old or too far in the future for the topic.
@@ -162,8 +163,8 @@ pub enum InvalidBatchKind {
     CorruptMessage,
     /// `INVALID_RECORD`: the batch violates a rule. The producer must not send it again.
     InvalidRecord,
-    /// `INVALID_TIMESTAMP`: a timestamp is outside the topic's bounds, or the batch wrongly claims that its timestamps are the
-    /// times of the append.
+    /// `INVALID_TIMESTAMP`: a timestamp is outside the topic's bounds, or the batch wrongly claims that its timestamps
+    /// are the times of the append.
     InvalidTimestamp,
     /// `MESSAGE_TOO_LARGE`: the producer may split the batch.
     MessageTooLarge,

@@ -18,17 +18,18 @@ pub struct ProduceRules {
     pub now: Timestamp,
     /// The largest age of a record's timestamp, in milliseconds (`message.timestamp.before.max.ms`, KIP-937).
     pub timestamp_before_max_ms: i64,
-    /// The largest distance of a record's timestamp into the future, in milliseconds (`message.timestamp.after.max.ms`, KIP-937).
+    /// The largest distance of a record's timestamp into the future, in milliseconds (`message.timestamp.after.max.ms`,
+    /// KIP-937).
     pub timestamp_after_max_ms: i64,
     /// The clock that sets the topic's timestamps (`message.timestamp.type`).
     pub timestamp_type: TimestampType,
-    /// The codec and level with which the topic's batches are stored (`compression.type`); `None` keeps the codec of the
-    /// producer.
+    /// The codec and level with which the topic's batches are stored (`compression.type`); `None` keeps the codec of
+    /// the producer.
     pub encoding: Option<CompressionSetting>,
     /// Set if the topic is compacted. A record without a key is then rejected.
     pub keys_required: bool,
-    /// Set if the producer is known to write correct headers. The largest timestamp of compressed records is then taken from
-    /// `max_timestamp`, without decompressing them.
+    /// Set if the producer is known to write correct headers. The largest timestamp of compressed records is then taken
+    /// from `max_timestamp`, without decompressing them.
     pub headers_are_right: bool,
 }
 
@@ -38,8 +39,8 @@ pub enum TimestampType {
     /// The clock of the producer: each record keeps the timestamp that it was sent with.
     #[default]
     CreateTime,
-    /// The clock of the broker: each record gets the time of the append. The timestamps of the producer may then have any value,
-    /// because nobody reads them.
+    /// The clock of the broker: each record gets the time of the append. The timestamps of the producer may then have
+    /// any value, because nobody reads them.
     LogAppendTime,
 }
 
@@ -76,9 +77,9 @@ impl ProduceRules {
         now.saturating_sub(self.timestamp_before_max_ms)..=now.saturating_add(self.timestamp_after_max_ms)
     }
 
-    /// Returns the attributes and the `max_timestamp` that a batch gets in the log. That is the time of the append if the topic
-    /// uses it, otherwise `largest`, the largest timestamp of the records. The attributes state which of the two it is, whatever
-    /// the producer sent.
+    /// Returns the attributes and the `max_timestamp` that a batch gets in the log. That is the time of the append if
+    /// the topic uses it, otherwise `largest`, the largest timestamp of the records. The attributes state which of the
+    /// two it is, whatever the producer sent.
     pub(crate) fn stored_fields(&self, attributes: Attributes, largest: Timestamp) -> (Attributes, Timestamp) {
         match self.timestamp_type {
             TimestampType::CreateTime => (attributes.without_log_append_time(), largest),

@@ -1,13 +1,14 @@
 //! The checks of a produced batch that need no decompression.
 //!
-//! [`validate`] always checks the checksum, the header and the counts. It also reads uncompressed records and checks their
-//! structure, offset deltas, timestamps and, if the topic requires them, keys. [`decompress_and_check`](crate::decompress_and_check()) reads compressed records;
-//! [`ProduceRules::must_decompress`] decides for which batches this is necessary. If a batch has several errors, the one that Apache Kafka
-//! would report is returned.
+//! [`validate`] always checks the checksum, the header and the counts. It also reads uncompressed records and checks
+//! their structure, offset deltas, timestamps and, if the topic requires them, keys.
+//! [`decompress_and_check`](crate::decompress_and_check()) reads compressed records; [`ProduceRules::must_decompress`]
+//! decides for which batches this is necessary. If a batch has several errors, the one that Apache Kafka would report
+//! is returned.
 //!
-//! The header is replaced if its `max_timestamp` is not that of the records, as Apache Kafka does: some clients leave the field
-//! unset, and retention and lookups by time rely on it. If the topic uses the time of the append, every batch gets it. If not, a
-//! batch that claims to use it loses the claim.
+//! The header is replaced if its `max_timestamp` is not that of the records, as Apache Kafka does: some clients leave
+//! the field unset, and retention and lookups by time rely on it. If the topic uses the time of the append, every batch
+//! gets it. If not, a batch that claims to use it loses the claim.
 
 use std::borrow::Cow;
 
@@ -22,7 +23,8 @@ use crate::codec::Compression;
 use crate::crc::crc32c_of_parts;
 use crate::ids::{Offset, ProducerId, Timestamp};
 
-/// A produced batch that passed the checks of [`validate`]. Only [`decompress_and_check`](crate::decompress_and_check()) may change it.
+/// A produced batch that passed the checks of [`validate`]. Only
+/// [`decompress_and_check`](crate::decompress_and_check()) may change it.
 #[derive(Clone, Debug)]
 pub struct ProducedBatch<'a> {
     header: BatchHeader,
@@ -60,8 +62,8 @@ impl<'a> ProducedBatch<'a> {
         }
     }
 
-    /// Returns the bytes of the batch to write after the [stamp](crate::stamp): those of the producer, except that the header may
-    /// be new.
+    /// Returns the bytes of the batch to write after the [stamp](crate::stamp): those of the producer, except that the
+    /// header may be new.
     pub fn after_stamp(&self) -> [&[u8]; 2] {
         match &self.new_header {
             Some(header) => [&header[STAMP_LEN..], &self.bytes[HEADER_LEN..]],
@@ -87,7 +89,8 @@ impl<'a> ProducedBatch<'a> {
         self.new_header = Some(header.encode());
     }
 
-    /// Returns a batch that the broker has built itself. It may be what no producer may send, such as a transaction marker.
+    /// Returns a batch that the broker has built itself. It may be what no producer may send, such as a transaction
+    /// marker.
     pub fn of_broker(batch: &Batch<'a>) -> ProducedBatch<'a> {
         ProducedBatch::unchanged(batch)
     }
@@ -96,8 +99,8 @@ impl<'a> ProducedBatch<'a> {
         ProducedBatch { header: *batch.header(), bytes: Cow::Borrowed(batch.bytes()), new_header: None }
     }
 
-    /// Returns a batch of the records in `bytes`, which begins with [`HEADER_LEN`] unused bytes. The length and the checksum in
-    /// `header` are computed here.
+    /// Returns a batch of the records in `bytes`, which begins with [`HEADER_LEN`] unused bytes. The length and the
+    /// checksum in `header` are computed here.
     pub(crate) fn rebuilt(mut header: BatchHeader, mut bytes: Vec<u8>) -> ProducedBatch<'static> {
         header.batch_length = i32::try_from(bytes.len() - LOG_OVERHEAD).expect("held against max.message.bytes");
         header.crc = crc32c_of_parts([&header.encode()[CRC_COVERS_FROM..], &bytes[HEADER_LEN..]]);
@@ -150,7 +153,8 @@ fn only_batch(records: &[u8]) -> Result<Batch<'_>, InvalidBatch> {
     Batch::parse(first).map_err(|_| InvalidBatch::NoHeader { batch_length: (len - LOG_OVERHEAD) as i32 })
 }
 
-/// Returns the magic byte and the total length of the first batch in `bytes`; `None` if there are too few bytes for both fields.
+/// Returns the magic byte and the total length of the first batch in `bytes`; `None` if there are too few bytes for
+/// both fields.
 fn frame(bytes: &[u8]) -> Result<Option<(i8, usize)>, InvalidBatch> {
     let Some(start) = bytes.first_chunk::<UP_TO_MAGIC>() else {
         return Ok(None);

@@ -1,7 +1,7 @@
 //! The change of a produced batch to the codec of its topic, if `compression.type` is not `producer`.
 //!
-//! The records stay the same, byte for byte. In the header only the codec, the length, the checksum and the largest timestamp
-//! change: a retried batch is recognised by its producer id, epoch and sequence numbers.
+//! The records stay the same, byte for byte. In the header only the codec, the length, the checksum and the largest
+//! timestamp change: a retried batch is recognised by its producer id, epoch and sequence numbers.
 
 use super::invalid_batch::InvalidBatch;
 use super::produce_rules::ProduceRules;
@@ -10,13 +10,13 @@ use super::record_scan::walk;
 use crate::batch::header::{BatchHeader, HEADER_LEN};
 use crate::codec::{CodecError, Compression, DecompressionLimits, decompress};
 
-/// Returns `batch` in the codec that `rules` require. [`validate`](crate::validate()) has accepted the batch under the same
-/// rules; compressed records are checked only here. The size of the uncompressed records is subtracted from `left`, even if the
-/// batch is rejected.
+/// Returns `batch` in the codec that `rules` require. [`validate`](crate::validate()) has accepted the batch under the
+/// same rules; compressed records are checked only here. The size of the uncompressed records is subtracted from
+/// `left`, even if the batch is rejected.
 ///
 /// # Errors
-/// Returns [`CodecError::TooLarge`](crate::CodecError::TooLarge) if the uncompressed records have more than `left` bytes; no more
-/// memory is used for them. The new batch must meet the same size limits as the old one.
+/// Returns [`CodecError::TooLarge`](crate::CodecError::TooLarge) if the uncompressed records have more than `left`
+/// bytes; no more memory is used for them. The new batch must meet the same size limits as the old one.
 pub(crate) fn recompress(
     batch: &ProducedBatch<'_>,
     rules: &ProduceRules,
@@ -55,8 +55,8 @@ pub(crate) fn recompress(
     Ok(ProducedBatch::rebuilt(header, bytes))
 }
 
-/// Returns the limits for decompressing one batch: at most `most` bytes of decompressed records. Any compression ratio is
-/// allowed, because `most` already bounds the memory.
+/// Returns the limits for decompressing one batch: at most `most` bytes of decompressed records. Any compression ratio
+/// is allowed, because `most` already bounds the memory.
 fn limits(most: usize) -> DecompressionLimits {
     DecompressionLimits { max_decompressed_bytes: most, max_ratio: usize::MAX, ratio_free_bytes: most }
 }

@@ -62,8 +62,8 @@ impl RecordChecks {
         Ok(())
     }
 
-    /// Checks a record whose offset delta is known to be right. Returns `false` and changes nothing if the record may be invalid;
-    /// [`RecordChecks::add`] then finds the error.
+    /// Checks a record whose offset delta is known to be right. Returns `false` and changes nothing if the record may
+    /// be invalid; [`RecordChecks::add`] then finds the error.
     #[inline(always)]
     pub(crate) fn try_add(&mut self, timestamp_delta: i64, has_key: bool) -> bool {
         let timestamp = self.timestamp(timestamp_delta);
@@ -74,8 +74,8 @@ impl RecordChecks {
         is_valid
     }
 
-    /// Returns the largest timestamp of the batch. A missing key is only reported here, because Apache Kafka first reports a
-    /// timestamp outside the bounds, even that of a later record.
+    /// Returns the largest timestamp of the batch. A missing key is only reported here, because Apache Kafka first
+    /// reports a timestamp outside the bounds, even that of a later record.
     pub(crate) fn finish(self) -> Result<Timestamp, InvalidBatch> {
         match self.keyless {
             Some(index) => Err(InvalidBatch::NoKey { index }),
@@ -83,8 +83,8 @@ impl RecordChecks {
         }
     }
 
-    /// Returns the timestamp of the record with the timestamp delta `delta`. The sum wraps around, because producers subtract
-    /// with wrap-around.
+    /// Returns the timestamp of the record with the timestamp delta `delta`. The sum wraps around, because producers
+    /// subtract with wrap-around.
     #[inline(always)]
     fn timestamp(&self, delta: i64) -> i64 {
         self.base_timestamp.wrapping_add(delta)

@@ -15,14 +15,14 @@ pub struct InvalidRecordReport {
     pub message: String,
 }
 
-/// The largest number of invalid records that one response lists. Otherwise a request with many tiny records would cause a far
-/// larger response.
+/// The largest number of invalid records that one response lists. Otherwise a request with many tiny records would
+/// cause a far larger response.
 pub const MAX_FAULTS: usize = 1_000;
 /// The largest number of bytes that are decompressed to find the invalid records of one request.
 const MAX_DECOMPRESSED_BYTES: usize = 1 << 20;
 
-/// The remaining budget for finding invalid records, shared by all batches of a request. Once it is used up, rejected batches get
-/// no `record_errors`.
+/// The remaining budget for finding invalid records, shared by all batches of a request. Once it is used up, rejected
+/// batches get no `record_errors`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RecordErrorBudget {
     faults: usize,
@@ -37,8 +37,8 @@ impl Default for RecordErrorBudget {
 }
 
 /// Returns all invalid records of a rejected batch, as far as `budget` lasts. `invalid` is the error from
-/// [`validate`](crate::validate()) or [`decompress_and_check`](crate::decompress_and_check()), which stop at the first invalid record. `partition` is the name of
-/// the partition, `<topic>-<index>`.
+/// [`validate`](crate::validate()) or [`decompress_and_check`](crate::decompress_and_check()), which stop at the first
+/// invalid record. `partition` is the name of the partition, `<topic>-<index>`.
 ///
 /// The result is empty if the batch as a whole is invalid. Apache Kafka treats unreadable records as such a case.
 pub fn record_faults(
@@ -65,8 +65,8 @@ pub fn record_faults(
     faults
 }
 
-/// Returns the faults of a batch: the records for which `fault`, called with the index and the record, returns a message. Stops
-/// when `budget` is used up.
+/// Returns the faults of a batch: the records for which `fault`, called with the index and the record, returns a
+/// message. Stops when `budget` is used up.
 fn find_faults(
     records: &[u8],
     budget: &mut RecordErrorBudget,

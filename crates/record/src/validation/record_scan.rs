@@ -26,8 +26,8 @@ pub(crate) fn walk(header: &BatchHeader, body: &[u8], rules: &ProduceRules) -> R
     if rest.bytes.is_empty() { checks.finish() } else { Err(trailing_bytes(header)) }
 }
 
-/// Checks the next record of a batch and returns the ones after it. Unlike [`check_fast`], it takes records of any size, and
-/// returns the error of an invalid one.
+/// Checks the next record of a batch and returns the ones after it. Unlike [`check_fast`], it takes records of any
+/// size, and returns the error of an invalid one.
 fn check_next<'a>(checks: &mut RecordChecks, rest: UncheckedRecords<'a>) -> Result<UncheckedRecords<'a>, InvalidBatch> {
     let UncheckedRecords { index, bytes } = rest;
     let mut cursor = ByteCursor::new(bytes);
@@ -36,9 +36,9 @@ fn check_next<'a>(checks: &mut RecordChecks, rest: UncheckedRecords<'a>) -> Resu
     Ok(UncheckedRecords { index: index + 1, bytes: cursor.remaining() })
 }
 
-/// Checks every record of a batch whose records `codec` has compressed to `body`, and returns the largest timestamp. The records
-/// are decompressed in pieces and not kept. The number of decompressed bytes is subtracted from `left`, even if the batch is
-/// rejected; more than `left` bytes are the error [`CodecError::TooLarge`].
+/// Checks every record of a batch whose records `codec` has compressed to `body`, and returns the largest timestamp.
+/// The records are decompressed in pieces and not kept. The number of decompressed bytes is subtracted from `left`,
+/// even if the batch is rejected; more than `left` bytes are the error [`CodecError::TooLarge`].
 pub(crate) fn walk_compressed(
     header: &BatchHeader,
     codec: Compression,
@@ -119,8 +119,8 @@ fn read_next(stream: &mut Decompressor<'_>) -> Result<CheckedFields, RecordStrea
     rest.read_fields()
 }
 
-/// The unread part of a record that spans several decompressed pieces. Keys, values and headers are skipped, so none of them has
-/// to fit into memory.
+/// The unread part of a record that spans several decompressed pieces. Keys, values and headers are skipped, so none of
+/// them has to fit into memory.
 struct UnreadRecord<'s, 'a> {
     stream: &'s mut Decompressor<'a>,
     /// The number of bytes of the record that are not read yet.
@@ -172,7 +172,8 @@ impl UnreadRecord<'_, '_> {
         }
     }
 
-    /// Skips a length and as many bytes, such as a key or a value. Returns `false` if the length is -1, which stands for null.
+    /// Skips a length and as many bytes, such as a key or a value. Returns `false` if the length is -1, which stands
+    /// for null.
     fn pass_nullable(&mut self) -> Result<bool, RecordStreamError> {
         let len = self.read(|rest| rest.varint())?;
         if len == -1 {

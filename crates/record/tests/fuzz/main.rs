@@ -1,5 +1,5 @@
-//! Reads mutated record batches of every codec. Nothing may panic or exceed its memory limit, and every accepted batch must be
-//! readable.
+//! Reads mutated record batches of every codec. Nothing may panic or exceed its memory limit, and every accepted batch
+//! must be readable.
 
 extern crate ottla_record as record;
 #[macro_use]
@@ -63,7 +63,8 @@ fn mutated_batches_are_accepted_or_rejected() {
     );
 }
 
-/// Reads the batches in `bytes` without checking them first, as a log or a consumer does. Must not panic or use too much memory.
+/// Reads the batches in `bytes` without checking them first, as a log or a consumer does. Must not panic or use too
+/// much memory.
 fn read(bytes: &[u8]) {
     let limits = DecompressionLimits { max_decompressed_bytes: GRANTED_BYTES, ..DecompressionLimits::default() };
     for batch in record::batches(bytes).map_while(Result::ok) {
@@ -105,8 +106,8 @@ fn rules(random: &mut Random) -> ProduceRules {
     }
 }
 
-/// Returns a random batch with damage in one of its layers: header, compressed records or uncompressed ones. The layers around
-/// the damage are made consistent again.
+/// Returns a random batch with damage in one of its layers: header, compressed records or uncompressed ones. The layers
+/// around the damage are made consistent again.
 fn damaged(random: &mut Random) -> Vec<u8> {
     let whole = whole(random);
     let body = mutate(random, &whole[HEADER_LEN..]);
@@ -131,8 +132,8 @@ fn below_its_codec(random: &mut Random, whole: &[u8]) -> Vec<u8> {
     sealed(whole[..HEADER_LEN].to_vec(), &body)
 }
 
-/// Returns the header of the batch `whole` with damage, but mostly not in the first 17 bytes, because a reader that rejects those
-/// reads nothing else.
+/// Returns the header of the batch `whole` with damage, but mostly not in the first 17 bytes, because a reader that
+/// rejects those reads nothing else.
 fn header(random: &mut Random, whole: &[u8]) -> Vec<u8> {
     let mut header = mutate(random, &whole[..HEADER_LEN]);
     header.resize(HEADER_LEN, 0);

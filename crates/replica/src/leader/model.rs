@@ -1,5 +1,5 @@
-//! A random model of one partition: replicas with abstract logs, a controller, elections, lost and late messages, and crashes that
-//! take the records which were not synced.
+//! A random model of one partition: replicas with abstract logs, a controller, elections, lost and late messages, and
+//! crashes that take the records which were not synced.
 //!
 //! Fewer than `min.insync.replicas` replicas may have lost records at any time. After each step, KIP-966 demands:
 //!
@@ -8,8 +8,8 @@
 //! * The high watermark of a leader never goes back.
 //! * Each replica in sync has all committed records, and its broker is not fenced.
 //!
-//! Once the faults end, all replicas must become in sync, with equal logs. A second test breaks each rule in turn and fails if no
-//! seed notices.
+//! Once the faults end, all replicas must become in sync, with equal logs. A second test breaks each rule in turn and
+//! fails if no seed notices.
 
 mod controller;
 mod replica;

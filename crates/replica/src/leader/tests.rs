@@ -32,7 +32,8 @@ fn leader(isr: &[i32]) -> Leader {
     Leader::new(BrokerId(1), term(7, isr), position(EPOCH_START), position(4), at(0))
 }
 
-/// Returns the fetch of a follower whose log ends at `end`, while the leader's ends at `leader_end`. Broker `n` has the epoch `100 + n`.
+/// Returns the fetch of a follower whose log ends at `end`, while the leader's ends at `leader_end`. Broker `n` has the
+/// epoch `100 + n`.
 fn fetch(follower: i32, end: i64, leader_end: i64) -> FollowerFetch {
     FollowerFetch {
         follower: BrokerId(follower),
@@ -169,7 +170,8 @@ fn a_fenced_follower_holds_nothing_back_and_joins_later_without_another_fetch() 
 
 #[test]
 fn a_follower_leaves_if_it_has_not_caught_up_for_too_long() {
-    // Fetches as (second, end of the follower, end of the leader), then the time and the end of the leader: whether it leaves.
+    // Fetches as (second, end of the follower, end of the leader), then the time and the end of the leader: whether it
+    // leaves.
     type Fetches<'a> = &'a [(u64, i64, i64)];
     let cases: [(&str, Fetches<'_>, u64, i64, bool); 8] = [
         ("never fetched, elected a short time ago", &[], 30, 40, false),
@@ -358,8 +360,8 @@ fn a_follower_that_the_controller_refuses_keeps_no_other_out() {
     assert_eq!(wishes, [2, 3, 2, 3]);
 }
 
-/// A broker of Apache Kafka doesn't know its epoch yet when it begins to fetch. Its fetches may arrive after later ones, and after its
-/// next process has registered.
+/// A broker of Apache Kafka doesn't know its epoch yet when it begins to fetch. Its fetches may arrive after later
+/// ones, and after its next process has registered.
 #[test]
 fn a_fetch_without_a_broker_epoch_does_not_count() {
     let without_epoch = |end| FollowerFetch { broker_epoch: -1, ..fetch(2, end, 40) };

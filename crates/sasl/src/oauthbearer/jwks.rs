@@ -12,7 +12,8 @@ use serde_json::Value;
 /// The largest number of keys in a set, so that a token without a key id doesn't cost much time.
 const KEYS_MAX: usize = 64;
 
-/// A set of public keys with which an identity provider signs tokens. The set is empty if the provider has withdrawn all of them.
+/// A set of public keys with which an identity provider signs tokens. The set is empty if the provider has withdrawn
+/// all of them.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Jwks(Vec<Jwk>);
 
@@ -67,7 +68,8 @@ impl Jwks {
         self.0.iter().any(|key| key.may_be(id))
     }
 
-    /// Returns whether one of the keys has signed `message` with this algorithm. With a key id, only the key with this name counts.
+    /// Returns whether one of the keys has signed `message` with this algorithm. With a key id, only the key with this
+    /// name counts.
     pub(super) fn verify(&self, id: Option<&str>, algorithm: &str, message: &[u8], signature: &[u8]) -> bool {
         let is_meant = |key: &&Jwk| {
             id.is_none_or(|id| key.may_be(id)) && key.algorithm.as_deref().is_none_or(|only| only == algorithm)
@@ -137,7 +139,8 @@ impl PublicKey {
     }
 }
 
-/// Returns a point on a curve in its uncompressed form. Its coordinates have `len` bytes each; shorter ones lack leading zeros.
+/// Returns a point on a curve in its uncompressed form. Its coordinates have `len` bytes each; shorter ones lack
+/// leading zeros.
 fn point(x: &[u8], y: &[u8], len: usize) -> Option<Vec<u8>> {
     let mut point = vec![4];
     for coordinate in [x, y] {

@@ -47,8 +47,8 @@ impl JwtValidator {
         self.check_claims(&object(claims)?, now_ms)
     }
 
-    /// Returns whether `token` names a key that isn't among `keys`, and would be accepted otherwise. Then the issuer may have replaced its
-    /// keys. While no keys are known, every key is missing.
+    /// Returns whether `token` names a key that isn't among `keys`, and would be accepted otherwise. Then the issuer
+    /// may have replaced its keys. While no keys are known, every key is missing.
     pub fn lacks_key(&self, keys: Option<&Jwks>, token: &str, now_ms: i64) -> bool {
         let mut parts = token.split('.').map(object);
         let (Some(Ok(header)), Some(Ok(claims))) = (parts.next(), parts.next()) else { return false };

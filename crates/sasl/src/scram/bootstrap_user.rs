@@ -1,4 +1,5 @@
-//! [`ScramBootstrapUser`]: a user for the first start of a cluster, in the format of `kafka-storage.sh format --add-scram`.
+//! [`ScramBootstrapUser`]: a user for the first start of a cluster, in the format of
+//! `kafka-storage.sh format --add-scram`.
 
 use std::str::FromStr;
 
@@ -102,8 +103,8 @@ impl FromStr for ScramBootstrapUser {
 }
 
 impl ScramBootstrapUser {
-    /// Returns the credential of the user. `password` is the text that [`ScramBootstrapUser::source`] names, and `random` has random bytes for
-    /// a salt.
+    /// Returns the credential of the user. `password` is the text that [`ScramBootstrapUser::source`] names, and
+    /// `random` has random bytes for a salt.
     pub fn credential(
         &self,
         password: &Password,

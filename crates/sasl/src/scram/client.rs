@@ -11,14 +11,14 @@ use crate::client_error::ClientError;
 use crate::mechanism::ScramHash;
 use crate::password::Password;
 
-/// The numbers of iterations that a client accepts. With fewer, somebody who listens could guess the password; with more, a server
-/// could keep the client busy.
+/// The numbers of iterations that a client accepts. With fewer, somebody who listens could guess the password; with
+/// more, a server could keep the client busy.
 const ITERATIONS: std::ops::RangeInclusive<u32> = 4096..=200_000;
 /// The beginning of the client's first message: no channel binding, and no other user to act as.
 const GS2_HEADER: &str = "n,,";
 
-/// Returns the client's first message without its header. `nonce` is a random text. With `is_delegated`, the name is the id of a
-/// delegation token (KIP-48).
+/// Returns the client's first message without its header. `nonce` is a random text. With `is_delegated`, the name is
+/// the id of a delegation token (KIP-48).
 pub fn first_bare(name: &str, nonce: &str, is_delegated: bool) -> String {
     let extension = if is_delegated { ",tokenauth=true" } else { "" };
     format!("n={},r={nonce}{extension}", escape(name))

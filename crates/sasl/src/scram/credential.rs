@@ -74,8 +74,8 @@ pub struct ScramPublicParameters {
 }
 
 impl ScramPublicParameters {
-    /// Returns a number that chooses the real credential which a user who doesn't exist resembles. It is always the same for the same
-    /// `name`, and nobody can guess it without `secret`.
+    /// Returns a number that chooses the real credential which a user who doesn't exist resembles. It is always the
+    /// same for the same `name`, and nobody can guess it without `secret`.
     pub fn choice(name: &str, secret: &[u8]) -> u64 {
         let bytes = made_up(secret, &format!("choice\0{name}"), size_of::<u64>());
         u64::from_be_bytes(*bytes.first_chunk().expect("the bytes have this length"))
@@ -124,9 +124,9 @@ impl ScramAccount {
         ScramAccount { second: credential.keys.clone(), credential }
     }
 
-    /// Returns the account of a user who doesn't exist, so that nobody finds out names without a login. The same name always gets the
-    /// same salt, and no password fits. `look` is that of a real credential, which [`ScramPublicParameters::choice`] chooses; `None` if there is
-    /// none. `secret` must be known to the servers only.
+    /// Returns the account of a user who doesn't exist, so that nobody finds out names without a login. The same name
+    /// always gets the same salt, and no password fits. `look` is that of a real credential, which
+    /// [`ScramPublicParameters::choice`] chooses; `None` if there is none. `secret` must be known to the servers only.
     pub fn of_nobody(hash: ScramHash, name: &str, look: Option<ScramPublicParameters>, secret: &[u8]) -> ScramAccount {
         let ScramPublicParameters { iterations, salt_len } =
             look.unwrap_or(ScramPublicParameters { iterations: ITERATIONS_DEFAULT, salt_len: None });

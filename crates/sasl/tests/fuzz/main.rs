@@ -1,5 +1,5 @@
-//! Reads damaged messages of logins, tokens, keys of identity providers, and login configurations. Each is used or refused; nothing may
-//! panic, and nobody gets in without the right credentials.
+//! Reads damaged messages of logins, tokens, keys of identity providers, and login configurations. Each is used or
+//! refused; nothing may panic, and nobody gets in without the right credentials.
 
 extern crate ottla_sasl as sasl;
 
@@ -232,7 +232,8 @@ fn damaged_keys_accept_no_token_of_a_stranger() {
     assert!(run.cases() < 1_000 || (run.cases() / 10..run.cases()).contains(&used), "{used} sets of keys were used");
 }
 
-/// The server must prove that it knows the password, so a client ends the login with no other message than the right one.
+/// The server must prove that it knows the password, so a client ends the login with no other message than the right
+/// one.
 #[test]
 fn clients_trust_no_damaged_server() {
     let run = Run::new("messages of servers", 1_000 / SHORTER);

@@ -1,4 +1,5 @@
-//! [`ClientLineLimits`]: limits the part of the audit log that one client fills, so that no client pushes the lines of others out of it.
+//! [`ClientLineLimits`]: limits the part of the audit log that one client fills, so that no client pushes the lines of
+//! others out of it.
 
 use std::hash::{BuildHasher, Hash, RandomState};
 use std::sync::atomic::AtomicU64;
@@ -28,8 +29,8 @@ impl ClientLineLimits {
         ClientLineLimits { log_bytes: log_bytes.max(1), hasher: RandomState::new(), used_until_ms }
     }
 
-    /// Uses `bytes` bytes of the share of `client` at the time `now` on the monotonic clock. Returns `false`, and uses nothing, if the client has
-    /// filled its share.
+    /// Uses `bytes` bytes of the share of `client` at the time `now` on the monotonic clock. Returns `false`, and uses
+    /// nothing, if the client has filled its share.
     pub fn take(&self, client: impl Hash, bytes: usize, now: Duration) -> bool {
         let share = usize::try_from(self.hasher.hash_one(client) % SHARES).expect("there are few shares");
         let now_ms = u64::try_from(now.as_millis()).unwrap_or(u64::MAX);

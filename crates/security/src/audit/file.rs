@@ -40,8 +40,8 @@ impl AuditFileQueue {
 }
 
 impl AuditFileThread {
-    /// Opens `file`, which continues if it exists, and starts the thread. Before the file has more than half of `max_bytes`, it replaces
-    /// `FILE.1`, and a new one begins.
+    /// Opens `file`, which continues if it exists, and starts the thread. Before the file has more than half of
+    /// `max_bytes`, it replaces `FILE.1`, and a new one begins.
     ///
     /// `lost` counts the lines that are missing, because the disk failed.
     pub fn start(disk: Disk, file: &Path, max_bytes: u64, lost: Arc<AtomicU64>) -> io::Result<AuditFileThread> {

@@ -7,7 +7,8 @@ use super::*;
 const ALICE: AuditedClient<'_> =
     AuditedClient { principal: "User:alice", address: IpAddr::V4(std::net::Ipv4Addr::LOCALHOST) };
 
-/// Returns an audit log of which `max_bytes` bytes are kept, with the queue of its lines and the number of missing ones.
+/// Returns an audit log of which `max_bytes` bytes are kept, with the queue of its lines and the number of missing
+/// ones.
 fn open(max_bytes: u64) -> (AuditLog, mpsc::Receiver<String>, Arc<AtomicU64>) {
     let (topic, lines) = mpsc::channel(1000);
     let (targets, lost) = (AuditDestinations { file: None, topic: Some(topic) }, Arc::default());

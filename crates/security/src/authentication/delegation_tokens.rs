@@ -14,8 +14,8 @@ const SECRET: &str = "delegation.token.secret.key";
 
 /// The delegation tokens of a cluster, on a node whose settings have their secret.
 ///
-/// The secret of a token follows from its id. Each view of the cluster has the secrets of its tokens, so that no request computes
-/// them all.
+/// The secret of a token follows from its id. Each view of the cluster has the secrets of its tokens, so that no
+/// request computes them all.
 #[derive(Debug, Clone)]
 pub struct TokenSecrets {
     secret: DelegationTokenSecret,
@@ -32,7 +32,8 @@ struct TokenKeys {
 }
 
 impl TokenSecrets {
-    /// Reads the secret from the settings, for a cluster without tokens; `None` if there is none, so that the node serves no tokens.
+    /// Reads the secret from the settings, for a cluster without tokens; `None` if there is none, so that the node
+    /// serves no tokens.
     pub fn of(config: &Config) -> Option<TokenSecrets> {
         let secret = config.originals.get(SECRET).filter(|secret| !secret.is_empty())?;
         Some(TokenSecrets { secret: DelegationTokenSecret::new(secret), keys: HashMap::new(), ids: HashMap::new() })
@@ -69,10 +70,12 @@ impl TokenSecrets {
         self.ids.get(&DelegationTokenDigest::of(hmac))
     }
 
-    /// Returns the account with which a client logs in that has the token with this id. Without a valid token, no password fits.
+    /// Returns the account with which a client logs in that has the token with this id. Without a valid token, no
+    /// password fits.
     pub fn account(&self, image: &Image, hash: ScramHash, id: &str, now_ms: i64) -> ScramAccount {
         let keys = valid(image, id, now_ms).and_then(|_| self.keys.get(id));
-        // A first login with a token takes longer than one with a wrong id. That reveals nothing, because nobody can guess the random ids.
+        // A first login with a token takes longer than one with a wrong id. That reveals nothing, because nobody can
+        // guess the random ids.
         let account = keys.map(|keys| {
             let account = &keys.accounts[usize::from(hash == ScramHash::Sha512)];
             account.get_or_init(|| self.secret.account(hash, id)).clone()
@@ -93,8 +96,8 @@ fn valid<'i>(image: &'i Image, id: &str, now_ms: i64) -> Option<&'i Arc<Delegati
     image.tokens().get(id).filter(|token| token.expiration_timestamp >= now_ms)
 }
 
-/// Returns the name of the user for whom the token with this id stands, and the time at which the token ends, in milliseconds since 1970.
-/// `None` without a valid token.
+/// Returns the name of the user for whom the token with this id stands, and the time at which the token ends, in
+/// milliseconds since 1970. `None` without a valid token.
 pub fn owner(image: &Image, id: &str, now_ms: i64) -> Option<(String, i64)> {
     let token = valid(image, id, now_ms)?;
     Some((token.owner.split_once(':')?.1.to_owned(), token.expiration_timestamp))

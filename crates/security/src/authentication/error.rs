@@ -2,7 +2,8 @@
 
 use sasl::jaas::JaasError;
 
-/// The reason why a listener can't let clients log in, or why this node can't log in at others. The text says what to do.
+/// The reason why a listener can't let clients log in, or why this node can't log in at others. The text says what to
+/// do.
 #[derive(Debug, thiserror::Error)]
 pub enum AuthenticationError {
     /// The listener has only Kafka's mechanism by default.

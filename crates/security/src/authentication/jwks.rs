@@ -24,8 +24,8 @@ use super::settings;
 const FILE_INTERVAL: Duration = Duration::from_secs(1);
 /// The time between two requests for keys, unless the operator chooses another one.
 const REFRESH: Duration = Duration::from_secs(3600);
-/// The least time between two requests for keys that tokens cause, so that unauthenticated clients can't flood the provider. Also the longest pause after a
-/// failed request.
+/// The least time between two requests for keys that tokens cause, so that unauthenticated clients can't flood the
+/// provider. Also the longest pause after a failed request.
 const PAUSE: Duration = Duration::from_secs(10);
 /// The longest time for one request.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -37,7 +37,8 @@ const LOGIN_PATIENCE: Duration = Duration::from_secs(5);
 pub struct JwksCache {
     url: String,
     source: JwksSource,
-    /// The newest keys; `None` while there are none. Its receivers learn of each attempt to read the keys, also of a failed one.
+    /// The newest keys; `None` while there are none. Its receivers learn of each attempt to read the keys, also of a
+    /// failed one.
     newest: watch::Sender<Option<Arc<Jwks>>>,
     /// The longest time between two attempts to read the keys.
     refresh: Duration,
@@ -112,7 +113,8 @@ impl JwksCache {
         self.wanted.send_replace(());
     }
 
-    /// Has the thread read the keys soon, unless it has done so since `newest` was last read. The future ends after that, or after 5 seconds.
+    /// Has the thread read the keys soon, unless it has done so since `newest` was last read. The future ends after
+    /// that, or after 5 seconds.
     pub fn renewed(&self, mut newest: watch::Receiver<Option<Arc<Jwks>>>) -> impl Future<Output = ()> + use<> {
         let present = newest.borrow();
         // The borrow locks the channel, so no attempt can end between this check and the request.
@@ -188,7 +190,8 @@ impl JwksCache {
 }
 
 impl JwksSource {
-    /// Checks the URL of the keys, and the settings for encrypted connections to it. Reads the keys if they are in a file.
+    /// Checks the URL of the keys, and the settings for encrypted connections to it. Reads the keys if they are in a
+    /// file.
     fn open(
         disk: &Disk,
         url: &str,
@@ -227,8 +230,9 @@ fn read_file(disk: &Disk, path: &Path) -> Result<Jwks, JwksSourceError> {
     Ok(Jwks::parse(&disk.read(path)?)?)
 }
 
-/// Reads the settings for encrypted connections to an identity provider. As in Kafka, they are options of the login configuration, such as
-/// `ssl.truststore.location`. Without a truststore, the authorities count that the system trusts.
+/// Reads the settings for encrypted connections to an identity provider. As in Kafka, they are options of the login
+/// configuration, such as `ssl.truststore.location`. Without a truststore, the authorities count that the system
+/// trusts.
 fn encryption(module: Option<&LoginModule>) -> Result<Tls, TlsError> {
     // As in Kafka, nothing switches off the check of the provider's host name.
     let is_obeyed = |key: &str| key != "ssl.endpoint.identification.algorithm";

@@ -6,9 +6,9 @@ use tokio::time::Instant;
 
 /// The longest time for which old keys stay in use, from the first failed attempt to read newer ones.
 ///
-/// Apache Kafka uses them until it reads newer ones, however long that takes. Then a stolen key, which the provider has withdrawn, stays valid
-/// as long as somebody keeps the broker from learning it. Most outages of providers end after hours, and a day gives operators time to repair
-/// one that concerns only the broker, such as an expired certificate.
+/// Apache Kafka uses them until it reads newer ones, however long that takes. Then a stolen key, which the provider has
+/// withdrawn, stays valid as long as somebody keeps the broker from learning it. Most outages of providers end after
+/// hours, and a day gives operators time to repair one that concerns only the broker, such as an expired certificate.
 const OLD_KEYS_MAX: Duration = Duration::from_secs(24 * HOUR_S);
 const HOUR_S: u64 = 60 * 60;
 
@@ -22,13 +22,15 @@ pub struct JwksOutage {
 }
 
 impl JwksOutage {
-    /// Returns the number of hours in which the old keys run out, after a failed attempt at `now`. They have run out if it is zero.
+    /// Returns the number of hours in which the old keys run out, after a failed attempt at `now`. They have run out if
+    /// it is zero.
     pub fn hours_left(&mut self, now: Instant) -> u64 {
         let end = *self.began.get_or_insert(now) + OLD_KEYS_MAX;
         end.saturating_duration_since(now).as_secs().div_ceil(HOUR_S)
     }
 
-    /// Returns whether the log lacks a line with this reason and these hours. So it gets one each hour until the keys run out.
+    /// Returns whether the log lacks a line with this reason and these hours. So it gets one each hour until the keys
+    /// run out.
     pub fn is_news(&mut self, reason: &str, hours_left: u64) -> bool {
         let is_known = self.logged.as_ref().is_some_and(|(known, hours)| known == reason && *hours == hours_left);
         if !is_known {

@@ -173,8 +173,8 @@ impl SaslListener {
         self.mechanisms.iter().map(|mechanism| mechanism.name()).collect()
     }
 
-    /// Begins a login by the mechanism with this name. The caller has checked that the client may log in now. Returns `false` if the listener lacks
-    /// the mechanism.
+    /// Begins a login by the mechanism with this name. The caller has checked that the client may log in now. Returns
+    /// `false` if the listener lacks the mechanism.
     pub fn begin(&self, state: &mut LoginState, name: &str, is_raw: bool) -> bool {
         let Some(mechanism) = self.mechanisms.iter().copied().find(|mechanism| mechanism.name() == name) else {
             return false;
@@ -191,8 +191,8 @@ impl SaslListener {
         true
     }
 
-    /// Returns a wait for newer keys if the client's `message` has a token that is signed with an unknown one, because the identity provider may
-    /// have replaced its keys. Each login waits at most once, and only for some seconds.
+    /// Returns a wait for newer keys if the client's `message` has a token that is signed with an unknown one, because
+    /// the identity provider may have replaced its keys. Each login waits at most once, and only for some seconds.
     pub fn until_keys(
         &self,
         state: &mut LoginState,

@@ -77,7 +77,8 @@ pub struct SaslAnswer {
     pub is_delegated: bool,
     /// The time after which the client must log in again; zero for never.
     pub lifetime: Duration,
-    /// The reason for the log why the login is refused; `None` for others. The client has to acknowledge the message before the connection ends.
+    /// The reason for the log why the login is refused; `None` for others. The client has to acknowledge the message
+    /// before the connection ends.
     pub refused: Option<String>,
 }
 

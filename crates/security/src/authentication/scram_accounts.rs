@@ -13,8 +13,8 @@ use super::settings::NodeLogin;
 
 /// The users of SCRAM at one listener: those in the cluster metadata, and the one with which nodes log in.
 ///
-/// Nodes must be able to log in before they have any metadata. So the password in the settings of this node is always valid for its user,
-/// beside the stored one. So nobody can lock the nodes out either.
+/// Nodes must be able to log in before they have any metadata. So the password in the settings of this node is always
+/// valid for its user, beside the stored one. So nobody can lock the nodes out either.
 #[derive(Debug)]
 pub struct ScramAccounts {
     node: Option<NodeLogin>,
@@ -50,8 +50,8 @@ impl ScramAccounts {
         self.node.as_ref().is_some_and(|node| node.user == user)
     }
 
-    /// Returns the account of a user, and one that looks like it for a user who doesn't exist. Both cost the same work, so that the time
-    /// doesn't tell whether a user exists, or who the user of nodes is.
+    /// Returns the account of a user, and one that looks like it for a user who doesn't exist. Both cost the same work,
+    /// so that the time doesn't tell whether a user exists, or who the user of nodes is.
     pub fn of(&self, image: &Image, hash: ScramHash, user: &str) -> ScramAccount {
         let account = self.stored(image, hash, user);
         let Some(node) = &self.node else { return account };
@@ -68,8 +68,9 @@ impl ScramAccounts {
         stored.map_or(nobody, ScramAccount::new)
     }
 
-    /// Returns the secret for the salts of users who don't exist. It consists of ids that no client gets before it has logged in: that of the
-    /// cluster, which may be in the logs of clients, and that of a log directory. So all nodes answer alike, also after a restart.
+    /// Returns the secret for the salts of users who don't exist. It consists of ids that no client gets before it has
+    /// logged in: that of the cluster, which may be in the logs of clients, and that of a log directory. So all nodes
+    /// answer alike, also after a restart.
     fn secret(&self, image: &Image) -> Vec<u8> {
         if image.cluster_id() == Uuid::ZERO {
             return self.early_secret.to_vec();

@@ -15,8 +15,8 @@ const MECHANISMS: [Mechanism; 2] = [Mechanism::Scram(ScramHash::Sha256), Mechani
 const FOR_NODES: [Mechanism; 3] =
     [Mechanism::Scram(ScramHash::Sha512), Mechanism::Scram(ScramHash::Sha256), Mechanism::Plain];
 
-/// The name and the password with which a node logs in at other nodes (`--as`, `--password-file`). The same user can log in at this
-/// node.
+/// The name and the password with which a node logs in at other nodes (`--as`, `--password-file`). The same user can
+/// log in at this node.
 #[derive(Debug, Clone)]
 pub struct NodeLogin {
     /// The name of the user.
@@ -53,8 +53,8 @@ impl MechanismLogin {
     }
 }
 
-/// Returns the protection of connections to the listener `name` of other nodes, which has SASL if `has_sasl` says so. `given` is the login
-/// from the command line.
+/// Returns the protection of connections to the listener `name` of other nodes, which has SASL if `has_sasl` says so.
+/// `given` is the login from the command line.
 ///
 /// # Errors
 /// The listener has SASL, and this node has no login for it.
@@ -125,8 +125,8 @@ fn login_in(module: &LoginModule) -> Option<NodeLogin> {
     Some(NodeLogin { user: user.to_owned(), password: Password::new(password.to_owned()) })
 }
 
-/// Returns the login of this node at the listener `name` of others; `None` if it has none. The settings choose the mechanism, or else the
-/// first one that the listener has, and for which there is a name and a password.
+/// Returns the login of this node at the listener `name` of others; `None` if it has none. The settings choose the
+/// mechanism, or else the first one that the listener has, and for which there is a name and a password.
 pub fn node_login(
     config: &Config,
     name: &str,

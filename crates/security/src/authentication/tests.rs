@@ -1,5 +1,5 @@
-//! Tests that clients log in at a listener only with the right credentials, that they stay the same users, and that settings with which
-//! logins could not work are refused.
+//! Tests that clients log in at a listener only with the right credentials, that they stay the same users, and that
+//! settings with which logins could not work are refused.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -84,8 +84,8 @@ impl<'l> Visitor<'l> {
         answer
     }
 
-    /// Logs in. `tamper` changes the messages of the client, which are counted from 0. Returns the name of the user, or the text for the
-    /// client, with the number of messages that the client has sent.
+    /// Logs in. `tamper` changes the messages of the client, which are counted from 0. Returns the name of the user, or
+    /// the text for the client, with the number of messages that the client has sent.
     fn log_in(
         &mut self,
         (mechanism, user, password): (Mechanism, &str, &str),

@@ -16,8 +16,8 @@ use super::private_authority::DIR;
 use super::signing_requests::{CertificateSigner, connect_options};
 use crate::authentication::login_to;
 
-/// The encrypted listeners of this node, with the sources from which their certificates change while the node runs: files, and
-/// configs that clients set for this broker.
+/// The encrypted listeners of this node, with the sources from which their certificates change while the node runs:
+/// files, and configs that clients set for this broker.
 pub struct Certificates {
     /// The encrypted listeners of this node, without the unencrypted ones.
     pub listeners: Vec<Arc<EncryptedListener>>,
@@ -75,12 +75,12 @@ impl Certificates {
         self.stored().changed_by(changes, replaces_all).next().is_some()
     }
 
-    /// Checks that the listeners could use the certificates that `changes` of this broker's configs name or contain. Reads the
-    /// files, and changes nothing.
+    /// Checks that the listeners could use the certificates that `changes` of this broker's configs name or contain.
+    /// Reads the files, and changes nothing.
     ///
     /// # Errors
-    /// A keystore or truststore cannot be read, or Kafka's rules do not allow it in the place of the present one. The text names
-    /// the listener, and no password.
+    /// A keystore or truststore cannot be read, or Kafka's rules do not allow it in the place of the present one. The
+    /// text names the listener, and no password.
     pub fn check(&self, changes: &[ConfigChange], replaces_all: bool) -> Result<(), Refusal> {
         let stored = self.stored();
         let next = stored.after(changes, replaces_all);
@@ -107,8 +107,8 @@ impl Certificates {
         Err(Refusal::InvalidRequest(format!("{name}: {reason}")))
     }
 
-    /// Uses the newest certificates for new connections: those in changed files, and those that clients have set. Logs and counts
-    /// certificates that cannot be used; the old ones then stay.
+    /// Uses the newest certificates for new connections: those in changed files, and those that clients have set. Logs
+    /// and counts certificates that cannot be used; the old ones then stay.
     pub fn update(&self) {
         self.listeners.iter().for_each(|listener| listener.update(&self.disk, &|| self.stored(), self.clock.now_ms()));
     }

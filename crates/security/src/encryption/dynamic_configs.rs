@@ -8,7 +8,8 @@ use metadata::decide::{ConfigChange, ConfigOperation};
 use record::BrokerId;
 use tls::Settings;
 
-/// Returns whether the config `name` applies to a single listener and is about its certificate, not about the number of connections.
+/// Returns whether the config `name` applies to a single listener and is about its certificate, not about the number of
+/// connections.
 pub fn is_of_listener(name: &str) -> bool {
     name.starts_with("listener.name.") && !config::limits_listener(name)
 }
@@ -26,7 +27,8 @@ impl ListenerConfigs {
         ListenerConfigs(of_listeners.map(|(name, value)| (name.to_string(), value.to_string())).collect())
     }
 
-    /// Returns the configs as they would be after `changes`. With `replaces_all`, a config without a change would be removed.
+    /// Returns the configs as they would be after `changes`. With `replaces_all`, a config without a change would be
+    /// removed.
     ///
     /// Changes that the controller refuses anyway, such as an addition to a value that is no list, are left out.
     pub fn after(&self, changes: &[ConfigChange], replaces_all: bool) -> ListenerConfigs {

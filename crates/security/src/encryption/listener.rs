@@ -22,11 +22,11 @@ use crate::authentication::NodeLogin;
 pub struct Encryption {
     /// The encryption of each listener, in the order of the config `listeners`; `None` for an unencrypted one.
     pub listeners: Vec<Option<Arc<EncryptedListener>>>,
-    /// The private certificate authority of `--tls`, which signs the certificate of the listeners; `None` if no listener needs
-    /// it.
+    /// The private certificate authority of `--tls`, which signs the certificate of the listeners; `None` if no
+    /// listener needs it.
     pub authority: Option<PrivateAuthority>,
-    /// The stores with which this node connects to controllers, if it has no listener for them itself. They are replaced
-    /// like those of a listener. `None` unless the settings name both a keystore and a truststore.
+    /// The stores with which this node connects to controllers, if it has no listener for them itself. They are
+    /// replaced like those of a listener. `None` unless the settings name both a keystore and a truststore.
     pub to_controllers: Option<Arc<EncryptedListener>>,
 }
 
@@ -136,8 +136,8 @@ impl Encryption {
         })
     }
 
-    /// Returns the source of the certificate for the listener `name`. Opens the private certificate authority if the listener
-    /// needs it.
+    /// Returns the source of the certificate for the listener `name`. Opens the private certificate authority if the
+    /// listener needs it.
     fn source(
         &mut self,
         of: &EncryptionSources<'_>,
@@ -159,7 +159,8 @@ impl Encryption {
         };
         let is_set = of.config.listener_value(name, "ssl.client.auth").is_some();
         let has_sasl = of.config.listeners.iter().any(|listener| listener.name == name && listener.has_sasl);
-        // A listener that other machines reach without a login would serve everybody, so it demands certificates by default.
+        // A listener that other machines reach without a login would serve everybody, so it demands certificates by
+        // default.
         let needs_clients = !is_set && !anyone && !has_sasl && !address.ip().is_loopback();
         let authority = match self.authority.take() {
             Some(authority) => authority,
@@ -183,8 +184,8 @@ impl Encryption {
 
 /// Opens the TLS configuration of the listener `name`, and returns it with warnings to log.
 ///
-/// As in Kafka, the truststore of the listener between brokers must trust each new certificate. At the start a certificate that is
-/// not trusted only gives a warning, because a single node works with it.
+/// As in Kafka, the truststore of the listener between brokers must trust each new certificate. At the start a
+/// certificate that is not trusted only gives a warning, because a single node works with it.
 fn open_tls(
     of: &EncryptionSources<'_>,
     name: &str,
@@ -204,7 +205,8 @@ fn open_tls(
 }
 
 impl EncryptedListener {
-    /// Returns whether clients can set the certificate of the listener at run time. They cannot if it comes from the command line.
+    /// Returns whether clients can set the certificate of the listener at run time. They cannot if it comes from the
+    /// command line.
     pub fn takes_configs(&self) -> bool {
         self.source.takes_configs()
     }
@@ -217,8 +219,9 @@ impl EncryptedListener {
         }
     }
 
-    /// Uses the newest certificates for new connections: those in changed files, and those that clients have set, which `stored`
-    /// returns. Logs and counts certificates that cannot be used, once for each change; the old ones then stay.
+    /// Uses the newest certificates for new connections: those in changed files, and those that clients have set, which
+    /// `stored` returns. Logs and counts certificates that cannot be used, once for each change; the old ones then
+    /// stay.
     pub fn update(&self, disk: &Disk, stored: &dyn Fn() -> ListenerConfigs, now_ms: i64) {
         let mut latest = self.latest.lock().unwrap_or_else(PoisonError::into_inner);
         // Under the lock, so that a thread with older configs does not undo the work of another one.

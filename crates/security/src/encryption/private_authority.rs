@@ -1,4 +1,5 @@
-//! Keeps the certificate that the private authority of `--tls` has signed for this node. Its files lie in the first data directory.
+//! Keeps the certificate that the private authority of `--tls` has signed for this node. Its files lie in the first
+//! data directory.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -36,8 +37,8 @@ enum KeyLocation {
 }
 
 impl PrivateAuthority {
-    /// Opens the private certificate authority, or makes it at the first start. Renews the certificate of the listeners if that
-    /// is due and this node has the key.
+    /// Opens the private certificate authority, or makes it at the first start. Renews the certificate of the listeners
+    /// if that is due and this node has the key.
     pub fn open(
         disk: &Disk,
         config: &Config,
@@ -57,8 +58,8 @@ impl PrivateAuthority {
         Ok(PrivateAuthority { key, dir, names })
     }
 
-    /// Renews the certificate of the listeners if it ends soon, or if the names of the listeners have changed. If another node has the
-    /// key of the authority, asks the brokers in `image`, and waits for them.
+    /// Renews the certificate of the listeners if it ends soon, or if the names of the listeners have changed. If
+    /// another node has the key of the authority, asks the brokers in `image`, and waits for them.
     pub fn renew(&self, signing: &CertificateSigner, image: &Image, now_ms: i64) -> Result<(), SigningError> {
         match &self.key {
             KeyLocation::Here(authority) => authority.renew_server(&self.names, now_ms)?,
@@ -75,8 +76,8 @@ impl PrivateAuthority {
         Ok(())
     }
 
-    /// Adds the certificate that the private certificate authority has signed to the settings of a listener. `needs_clients` says
-    /// that clients need a certificate, too.
+    /// Adds the certificate that the private certificate authority has signed to the settings of a listener.
+    /// `needs_clients` says that clients need a certificate, too.
     pub fn complete(&self, settings: Settings, needs_clients: bool) -> Settings {
         let own = match &self.key {
             KeyLocation::Here(authority) => authority.server_settings(),

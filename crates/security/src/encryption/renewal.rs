@@ -12,13 +12,13 @@ use super::private_authority::PrivateAuthority;
 
 /// The time between two checks whether the files of certificates and keys have changed, by their fingerprints.
 const INTERVAL: Duration = Duration::from_millis(250);
-/// The longest time after which the files of certificates and keys are read again, even with the same fingerprints: a file that
-/// changes twice within a tick of the filesystem's clock may keep its fingerprint.
+/// The longest time after which the files of certificates and keys are read again, even with the same fingerprints: a
+/// file that changes twice within a tick of the filesystem's clock may keep its fingerprint.
 const READ_INTERVAL: Duration = Duration::from_secs(10);
 /// The time between two checks whether the certificate that the private authority has signed must be renewed.
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(24 * 60 * 60);
-/// The time until that check is repeated after a failure, and from the start of the node until the first check. Then the node knows
-/// the others, one of which may have the key.
+/// The time until that check is repeated after a failure, and from the start of the node until the first check. Then
+/// the node knows the others, one of which may have the key.
 const RENEWAL_PAUSE: Duration = Duration::from_secs(10);
 
 /// The running thread that replaces the certificates of encrypted listeners.
@@ -32,8 +32,8 @@ pub struct RenewalThread {
 struct CertificateRenewal {
     certificates: Arc<Certificates>,
     authority: Option<PrivateAuthority>,
-    /// The time on the monotonic clock at which the thread next checks the end of the certificate that the private authority has
-    /// signed.
+    /// The time on the monotonic clock at which the thread next checks the end of the certificate that the private
+    /// authority has signed.
     next_renewal: Duration,
     /// The reason why the latest renewal failed; empty if it didn't.
     failure: String,
@@ -48,7 +48,8 @@ struct CertificateRenewal {
 }
 
 impl RenewalThread {
-    /// Starts the thread that replaces the certificates of encrypted listeners. Returns `None` if no listener is encrypted.
+    /// Starts the thread that replaces the certificates of encrypted listeners. Returns `None` if no listener is
+    /// encrypted.
     ///
     /// # Errors
     /// The operating system refuses another thread.
@@ -117,8 +118,8 @@ impl CertificateRenewal {
         self.failure = failure;
     }
 
-    /// Returns whether the certificate and key files must be read again. A changed file may still be incomplete, so it is read
-    /// only when the next call finds no further change.
+    /// Returns whether the certificate and key files must be read again. A changed file may still be incomplete, so it
+    /// is read only when the next call finds no further change.
     fn has_new_files(&mut self, now: Duration) -> bool {
         let files = self.certificates.listeners.iter().flat_map(|listener| listener.watched());
         let seen: Vec<_> = files.map(|file| self.certificates.disk.fingerprint(&file).ok()).collect();

@@ -14,8 +14,8 @@ use super::error::EncryptionError;
 pub enum ServeCertificateOptions {
     /// A private certificate authority, which the broker keeps in the first data directory (`--tls`).
     Private {
-        /// `true` to accept clients without a certificate on every address (`--tls-anyone`). Otherwise they need a certificate on
-        /// every address that other machines can reach.
+        /// `true` to accept clients without a certificate on every address (`--tls-anyone`). Otherwise they need a
+        /// certificate on every address that other machines can reach.
         anyone: bool,
     },
     /// The operator's own certificate and private key, in two PEM files (`--tls-cert`, `--tls-key`).
@@ -27,7 +27,8 @@ pub enum ServeCertificateOptions {
     },
 }
 
-/// The settings of an encrypted listener whose certificate and private key are two PEM files (`--tls-cert`, `--tls-key`).
+/// The settings of an encrypted listener whose certificate and private key are two PEM files (`--tls-cert`,
+/// `--tls-key`).
 #[derive(Debug)]
 pub struct CertificateFiles {
     /// The `ssl.*` settings of the listener, still without certificate and private key.
@@ -61,7 +62,8 @@ impl CertificateFiles {
 /// The source of the certificate that a listener presents to its clients.
 #[derive(Debug)]
 pub enum CertificateSource {
-    /// The `ssl.*` settings at startup. Configs that clients set at run time replace the keystore and the truststore in them.
+    /// The `ssl.*` settings at startup. Configs that clients set at run time replace the keystore and the truststore in
+    /// them.
     Settings(Settings),
     /// The operator's own certificate and private key (`--tls-cert`, `--tls-key`).
     Files(CertificateFiles),
@@ -93,7 +95,8 @@ pub fn configured(config: &Config, name: &str) -> Result<Settings, EncryptionErr
     settings.map_err(|error| EncryptionError::Settings { listener: name.to_owned(), error: error.into() })
 }
 
-/// Returns whether the settings of a listener contain a private key with its certificate, or the path of a keystore that does.
+/// Returns whether the settings of a listener contain a private key with its certificate, or the path of a keystore
+/// that does.
 pub fn has_keystore(settings: &Settings) -> bool {
     settings.keystore_location.is_some() || settings.keystore_key.is_some()
 }

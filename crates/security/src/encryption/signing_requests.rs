@@ -1,5 +1,5 @@
-//! [`CertificateSigner`]: has the private authority of the cluster sign the certificates of nodes. One node has its key, or
-//! several do.
+//! [`CertificateSigner`]: has the private authority of the cluster sign the certificates of nodes. One node has its
+//! key, or several do.
 
 use std::path::PathBuf;
 use std::time::Duration;

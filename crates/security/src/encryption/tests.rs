@@ -14,8 +14,8 @@ use super::*;
 const NOW_MS: i64 = 1_800_000_000_000;
 const DAY_MS: i64 = 24 * 60 * 60 * 1000;
 
-/// Opens the encrypted listeners for `file`, the text of a configuration file, and for the certificate options `serve`. The
-/// listeners have these `addresses`, and the data directory is `/data`.
+/// Opens the encrypted listeners for `file`, the text of a configuration file, and for the certificate options `serve`.
+/// The listeners have these `addresses`, and the data directory is `/data`.
 fn open(
     disk: &Disk,
     file: &str,
@@ -25,8 +25,8 @@ fn open(
     open_with(disk, file, serve, addresses, &ListenerConfigs::default()).map(|(encryption, _)| encryption)
 }
 
-/// Opens the encrypted listeners as [`open`] does, with configs that clients have `stored` before. Also returns the certificates
-/// of the listeners, of a node that has not read the cluster metadata yet.
+/// Opens the encrypted listeners as [`open`] does, with configs that clients have `stored` before. Also returns the
+/// certificates of the listeners, of a node that has not read the cluster metadata yet.
 fn open_with(
     disk: &Disk,
     file: &str,
@@ -46,7 +46,8 @@ fn open_with(
     Ok((encryption, certificates))
 }
 
-/// Returns the changes that set the keys `listener.name.KEY` of `pairs` to their values; without a value they are removed.
+/// Returns the changes that set the keys `listener.name.KEY` of `pairs` to their values; without a value they are
+/// removed.
 fn changes(pairs: &[(&str, Option<&str>)]) -> Vec<ConfigChange> {
     let change = |(key, value): &(&str, Option<&str>)| ConfigChange {
         key: format!("listener.name.{key}"),
@@ -135,7 +136,8 @@ fn changed_files_are_used_and_broken_ones_are_counted_once() {
 /// The settings of a listener `SSL` whose keystore is `/one.pem`.
 const SSL: &str = "listeners=SSL://:9093\nssl.keystore.location=/one.pem\n";
 
-/// Returns a disk with the keystores `/one.pem` and `/two.pem`. The second one has the name of the first one, and another.
+/// Returns a disk with the keystores `/one.pem` and `/two.pem`. The second one has the name of the first one, and
+/// another.
 fn disk_with_keystores() -> Disk {
     let disk = disk();
     let authority = Authority::open(&disk, Path::new("/ca"), NOW_MS).unwrap();
@@ -169,7 +171,8 @@ fn configs_that_clients_set_replace_the_keystore_and_survive_a_restart() {
     assert!(error.contains("/two.pem") && error.contains("kafka-configs.sh"), "{error}");
 }
 
-/// Certificates that clients have set without a check, directly on the controller, are used as soon as their file exists.
+/// Certificates that clients have set without a check, directly on the controller, are used as soon as their file
+/// exists.
 #[test]
 fn a_keystore_that_comes_late_is_used() {
     let disk = disk_with_keystores();

@@ -1,5 +1,6 @@
-//! Finds what an operator may have left unprotected: listeners at which others on the network can connect or read along, and users whose
-//! permissions nothing limits. `ottla serve` warns of them in its log, and `ottla doctor` in its findings.
+//! Finds what an operator may have left unprotected: listeners at which others on the network can connect or read
+//! along, and users whose permissions nothing limits. `ottla serve` warns of them in its log, and `ottla doctor` in its
+//! findings.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -29,7 +30,8 @@ pub struct SecurityWarning {
 }
 
 impl ListenerProtection {
-    /// Returns the protection of each listener of a node, which is bound to `addresses`. `encrypted` has the encryption of each one.
+    /// Returns the protection of each listener of a node, which is bound to `addresses`. `encrypted` has the encryption
+    /// of each one.
     pub fn all(
         config: &Config,
         addresses: &[SocketAddr],
@@ -48,7 +50,8 @@ impl ListenerProtection {
         listeners.map(protection).collect()
     }
 
-    /// Returns the danger for a listener that others on the network can use against its clients; `None` if there is none.
+    /// Returns the danger for a listener that others on the network can use against its clients; `None` if there is
+    /// none.
     pub fn warning(self) -> Option<SecurityWarning> {
         let (danger, advice) = match (self.is_encrypted, self.knows_users) {
             _ if !self.is_on_network => return None,
@@ -74,8 +77,8 @@ pub fn is_on_network(address: SocketAddr) -> bool {
     !address.ip().to_canonical().is_loopback()
 }
 
-/// Returns the danger for a node whose listeners know their users, while no ACLs hold for them; `None` if there is none, or if the
-/// operator wants that.
+/// Returns the danger for a node whose listeners know their users, while no ACLs hold for them; `None` if there is
+/// none, or if the operator wants that.
 pub fn unlimited_users(protections: &[ListenerProtection], authorization: &Authorization) -> Option<SecurityWarning> {
     let is_open =
         matches!(authorization, Authorization::Unset) && protections.iter().any(|protection| protection.knows_users);

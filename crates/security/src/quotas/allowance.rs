@@ -7,8 +7,8 @@ use std::time::Duration;
 /// The time after which an allowance that nobody uses is forgotten, although its clients have used more than fits yet.
 const KEPT_MAX: Duration = Duration::from_secs(600);
 
-/// An amount per second that one or more clients may use, such as bytes. After a pause, they may use what they have left in the time
-/// `burst`.
+/// An amount per second that one or more clients may use, such as bytes. After a pause, they may use what they have
+/// left in the time `burst`.
 #[derive(Debug)]
 pub struct QuotaAllowance {
     /// The bits of the amount per second, an `f64`.
@@ -52,18 +52,20 @@ impl QuotaAllowance {
         self.used_at.store(now, Relaxed);
     }
 
-    /// Returns the time from `now` for which clients must pause, until what they have used fits; zero if they need not. With a limit of 0,
-    /// clients always pause for the time of a burst.
+    /// Returns the time from `now` for which clients must pause, until what they have used fits; zero if they need not.
+    /// With a limit of 0, clients always pause for the time of a burst.
     pub fn pause(&self, now: Duration) -> Duration {
         if self.limit() == 0.0 { self.burst } else { self.excess(now) }
     }
 
-    /// Returns [`QuotaAllowance::pause`], but at most the time of a burst. What clients have used too much counts until it fits.
+    /// Returns [`QuotaAllowance::pause`], but at most the time of a burst. What clients have used too much counts until
+    /// it fits.
     pub fn short_pause(&self, now: Duration) -> Duration {
         self.pause(now).min(self.burst)
     }
 
-    /// Returns whether the allowance must be kept while no client uses it: a new one would let clients use more than the limit.
+    /// Returns whether the allowance must be kept while no client uses it: a new one would let clients use more than
+    /// the limit.
     pub fn is_needed(&self, now: Duration) -> bool {
         let unused = now.saturating_sub(Duration::from_nanos(self.used_at.load(Relaxed)));
         !self.excess(now).is_zero() && unused < KEPT_MAX

@@ -37,8 +37,8 @@ impl ClientLimits {
         self.spend(&self.produced, bytes as f64);
     }
 
-    /// Counts the bytes of the response to a request of `api`, and returns the time for which the client must pause after it; zero if it
-    /// need not.
+    /// Counts the bytes of the response to a request of `api`, and returns the time for which the client must pause
+    /// after it; zero if it need not.
     pub fn answered(&self, api: ApiKey, bytes: u64) -> Duration {
         let of_api = match api {
             ApiKey::PRODUCE => &self.produced,
@@ -59,8 +59,8 @@ impl ClientLimits {
         self.fetched.as_ref().is_some_and(|allowance| !allowance.pause(self.clock.monotonic()).is_zero())
     }
 
-    /// Counts the time for which an event loop has handled requests of the client since `began`, a time on the monotonic clock. Returns
-    /// the time for which the client must pause; zero if it need not.
+    /// Counts the time for which an event loop has handled requests of the client since `began`, a time on the
+    /// monotonic clock. Returns the time for which the client must pause; zero if it need not.
     pub fn was_busy(&self, began: Duration) -> Duration {
         let Some(allowance) = &self.busy else { return Duration::ZERO };
         let now = self.clock.monotonic();
@@ -87,8 +87,8 @@ pub fn has_mutations(api: ApiKey) -> bool {
     matches!(api, ApiKey::CREATE_TOPICS | ApiKey::DELETE_TOPICS | ApiKey::CREATE_PARTITIONS)
 }
 
-/// The limits of the client that sent the latest request on a connection. They are looked up again when the client or the quotas of the
-/// cluster change.
+/// The limits of the client that sent the latest request on a connection. They are looked up again when the client or
+/// the quotas of the cluster change.
 #[derive(Debug, Default)]
 pub struct CachedLimits {
     quotas: Option<Arc<ClientQuotas>>,

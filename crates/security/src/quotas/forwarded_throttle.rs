@@ -1,6 +1,7 @@
 //! Finds the pause that the active controller demands from a client, in the response to a forwarded request.
 //!
-//! Only the controller counts changes of the metadata. But the client is connected to another node, which must let it pause.
+//! Only the controller counts changes of the metadata. But the client is connected to another node, which must let it
+//! pause.
 
 use std::time::Duration;
 
@@ -8,8 +9,8 @@ use wire::ApiKey;
 
 use super::client_limits::has_mutations;
 
-/// Returns the time for which a client must pause by an encoded `response`, without its size field, and the index of the field
-/// `throttle_time_ms`. `None` for an API whose requests create and delete no partitions.
+/// Returns the time for which a client must pause by an encoded `response`, without its size field, and the index of
+/// the field `throttle_time_ms`. `None` for an API whose requests create and delete no partitions.
 pub fn throttle_time(api: ApiKey, version: i16, response: &[u8]) -> Option<(Duration, usize)> {
     if !has_mutations(api) {
         return None;

@@ -1,4 +1,5 @@
-//! [`MutationQuota`]: the partitions that one request creates or deletes, counted for the quota `controller_mutation_rate` (KIP-599).
+//! [`MutationQuota`]: the partitions that one request creates or deletes, counted for the quota
+//! `controller_mutation_rate` (KIP-599).
 
 use std::sync::Arc;
 

@@ -1,4 +1,5 @@
-//! Determines which part of a log is to be compacted, and how dirty the log is. The rules are those of Kafka's `LogCleanerManager`.
+//! Determines which part of a log is to be compacted, and how dirty the log is. The rules are those of Kafka's
+//! `LogCleanerManager`.
 
 use record::{Offset, Timestamp};
 
@@ -14,12 +15,13 @@ pub struct CompactionSettings {
     pub min_lag_ms: i64,
     /// `max.compaction.lag.ms`: the time in milliseconds after which a log is compacted, however little there is to do.
     pub max_lag_ms: i64,
-    /// `delete.retention.ms`: the time in milliseconds for which tombstones stay, after a compaction has removed all earlier records of
-    /// their keys.
+    /// `delete.retention.ms`: the time in milliseconds for which tombstones stay, after a compaction has removed all
+    /// earlier records of their keys.
     pub delete_retention_ms: i64,
 }
 
-/// The part of a log that a compaction would read for its keys, and the sizes that decide whether that is worth the work.
+/// The part of a log that a compaction would read for its keys, and the sizes that decide whether that is worth the
+/// work.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DirtyPart {
     /// The first offset that no compaction has read for its key yet.
@@ -30,7 +32,8 @@ pub struct DirtyPart {
     pub clean_bytes: u64,
     /// The number of bytes in the segments from `start` to `end`.
     pub dirty_bytes: u64,
-    /// The number of milliseconds since the log should have been compacted by `max.compaction.lag.ms`; 0 if it need not be yet.
+    /// The number of milliseconds since the log should have been compacted by `max.compaction.lag.ms`; 0 if it need not
+    /// be yet.
     pub overdue_ms: i64,
 }
 
@@ -47,9 +50,10 @@ impl DirtyPart {
 impl LogReader {
     /// Returns the part of the log that may be compacted at the time `now`.
     ///
-    /// `compacted_to` is the offset up to which earlier compactions have read the log ([`crate::LogDir::compacted_to`]). Records from
-    /// `stable` on stay untouched: they are not committed yet, or belong to an open transaction. So do the active segment, records that
-    /// are not on disk, and everything from the first segment on that has a record younger than `min.compaction.lag.ms`.
+    /// `compacted_to` is the offset up to which earlier compactions have read the log
+    /// ([`crate::LogDir::compacted_to`]). Records from `stable` on stay untouched: they are not committed yet, or
+    /// belong to an open transaction. So do the active segment, records that are not on disk, and everything from the
+    /// first segment on that has a record younger than `min.compaction.lag.ms`.
     pub fn dirty_part(
         &self,
         compacted_to: Option<Offset>,
@@ -94,7 +98,8 @@ fn is_young(segment: &Segment, rules: &CompactionSettings, now: Timestamp) -> Re
     Ok(youngest.is_some_and(|youngest| youngest > cutoff))
 }
 
-/// Returns the number of milliseconds by which the first batch of the segment is older than `max.compaction.lag.ms`, or 0.
+/// Returns the number of milliseconds by which the first batch of the segment is older than `max.compaction.lag.ms`,
+/// or 0.
 fn overdue_ms(segment: &Segment, rules: &CompactionSettings, now: Timestamp) -> i64 {
     let cutoff = now.0.saturating_sub(rules.max_lag_ms.max(0));
     // Without a limit, no batch is read.

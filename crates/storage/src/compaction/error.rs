@@ -7,12 +7,12 @@ use record::{Offset, RecordError};
 use crate::files::io_errors::{is_out_of_descriptors, is_storage_full};
 use crate::read_error::ReadError;
 
-/// The reason why a compaction ended before its time. The log has all records that it needs, and some segments may be compacted
-/// already.
+/// The reason why a compaction ended before its time. The log has all records that it needs, and some segments may be
+/// compacted already.
 #[derive(Debug, thiserror::Error)]
 pub enum CompactionError {
-    /// The caller has stopped the compaction, or the log was truncated, moved, closed or deleted meanwhile, or the process has no
-    /// descriptor left. Nothing is wrong with the log.
+    /// The caller has stopped the compaction, or the log was truncated, moved, closed or deleted meanwhile, or the
+    /// process has no descriptor left. Nothing is wrong with the log.
     #[error("the compaction was given up")]
     GivenUp,
     /// The disk has no room for a copy of the segments. The compaction succeeds once there is room.
@@ -34,8 +34,8 @@ pub enum CompactionError {
         /// The reason why the records can't be read.
         error: RecordError,
     },
-    /// The index of aborted transactions lacks one, so its records would count as the last ones of their keys. A search through all batches
-    /// did not find the transaction either.
+    /// The index of aborted transactions lacks one, so its records would count as the last ones of their keys. A search
+    /// through all batches did not find the transaction either.
     #[error("the transaction that ends at offset {marker} was aborted, but the file `.txnindex` doesn't have it")]
     UnlistedAbort {
         /// The offset of the marker that ended the transaction.

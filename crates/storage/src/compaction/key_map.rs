@@ -1,7 +1,8 @@
 //! The last offset of each key in the part of a log that is not compacted yet, in a bounded amount of memory.
 //!
-//! Not the keys are stored but 128 bits of SipHash-2-4 with a random key of its own for each compaction. So nobody can choose two
-//! keys of records that count as the same one. By chance that happens once in 10^25 compactions of a billion keys.
+//! Not the keys are stored but 128 bits of SipHash-2-4 with a random key of its own for each compaction. So nobody can
+//! choose two keys of records that count as the same one. By chance that happens once in 10^25 compactions of a billion
+//! keys.
 
 use std::hint::black_box;
 
@@ -20,8 +21,8 @@ pub(crate) struct KeyMapLimits {
 /// The last offset of each key. It takes a limited number of keys.
 #[derive(Debug)]
 pub(crate) struct KeyMap {
-    /// The hash of each key, and its last offset plus 1. A slot of zeros is free. These are plain numbers, so that the memory of an
-    /// empty map costs nothing until it is used.
+    /// The hash of each key, and its last offset plus 1. A slot of zeros is free. These are plain numbers, so that the
+    /// memory of an empty map costs nothing until it is used.
     slots: Vec<[u64; 3]>,
     keys: usize,
     keys_max: usize,
@@ -32,8 +33,8 @@ pub(crate) struct KeyMap {
 const SLOT_BYTES: usize = size_of::<[u64; 3]>();
 
 impl KeyMap {
-    /// Returns an empty map for at most `records` records, or for as many keys as `limits` allow, but at least one. `secret` must be
-    /// random.
+    /// Returns an empty map for at most `records` records, or for as many keys as `limits` allow, but at least one.
+    /// `secret` must be random.
     pub(crate) fn new(limits: KeyMapLimits, records: u64, secret: &[u8; 16]) -> KeyMap {
         let load_factor = limits.load_factor.clamp(0.01, 0.99);
         let wanted = (records as f64 / load_factor).ceil() as usize;
@@ -48,14 +49,14 @@ impl KeyMap {
         self.hasher.hash(key)
     }
 
-    /// Brings the slots of several keys into the caches of the CPU. It waits for many of them at once, the calls of [`KeyMap::put`] and
-    /// [`KeyMap::get`] only for one after the other.
+    /// Brings the slots of several keys into the caches of the CPU. It waits for many of them at once, the calls of
+    /// [`KeyMap::put`] and [`KeyMap::get`] only for one after the other.
     pub(crate) fn touch(&self, hashes: impl Iterator<Item = Hash128>) {
         black_box(hashes.fold(0, |all, hash| all ^ self.slots[self.first_slot_of(hash)][2]));
     }
 
-    /// Sets the last offset of a key, which must not be negative. Returns `false`, and changes nothing, if the key is new and the map is
-    /// full.
+    /// Sets the last offset of a key, which must not be negative. Returns `false`, and changes nothing, if the key is
+    /// new and the map is full.
     pub(crate) fn put(&mut self, hash: Hash128, offset: Offset) -> bool {
         let at = self.slot_of(hash);
         if self.slots[at][2] == 0 {

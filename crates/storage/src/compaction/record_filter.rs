@@ -9,8 +9,8 @@ use super::segment_reader::RECORD_LIMITS;
 use super::transactions::TransactionTracker;
 use crate::producers::LastProducerBatches;
 
-/// The last offset of each key in a part of a log. Records of that part and below it are kept only if they are the last ones of
-/// their keys.
+/// The last offset of each key in a part of a log. Records of that part and below it are kept only if they are the last
+/// ones of their keys.
 #[derive(Debug)]
 pub(crate) struct MappedKeys {
     pub(crate) keys: KeyMap,
@@ -40,11 +40,13 @@ struct RecordSummary {
 pub(crate) struct RecordFilter<'a> {
     pub(crate) mapped: &'a MappedKeys,
     pub(crate) now: Timestamp,
-    /// `delete.retention.ms`: the time in milliseconds for which tombstones and markers stay after the first compaction.
+    /// `delete.retention.ms`: the time in milliseconds for which tombstones and markers stay after the first
+    /// compaction.
     pub(crate) delete_retention_ms: i64,
     /// `true` if tombstones and markers stay even after their delete horizons.
     pub(crate) keeps_deletions: bool,
-    /// The last batch of each producer, which stays without its records so that the log still tells the producer's state.
+    /// The last batch of each producer, which stays without its records so that the log still tells the producer's
+    /// state.
     pub(crate) last_batches: &'a LastProducerBatches,
     /// The end of the part of the log that may be compacted. The batch before it stays, so that consumers get there.
     pub(crate) end: Offset,
@@ -67,8 +69,9 @@ impl RecordFilter<'_> {
         judged.map_err(|error| CompactionError::Records { base_offset, error })
     }
 
-    /// Decides on the marker of a transaction. Its key is no key of an application and is never compared with one (KAFKA-8522). The
-    /// marker gets a delete horizon once all batches of the transaction are gone, and goes at that time.
+    /// Decides on the marker of a transaction. Its key is no key of an application and is never compared with one
+    /// (KAFKA-8522). The marker gets a delete horizon once all batches of the transaction are gone, and goes at that
+    /// time.
     fn judge_control(&mut self, batch: &Batch<'_>, scratch: &mut Vec<u8>) -> Result<BatchDecision, RecordError> {
         let header = batch.header();
         let is_needed = !self.transactions.see_control(batch)?;
@@ -78,7 +81,8 @@ impl RecordFilter<'_> {
             _ if is_needed => Ok(BatchDecision::Keep),
             Some(horizon) if self.has_passed(horizon) => Ok(self.without_records(header)),
             Some(_) => Ok(BatchDecision::Keep),
-            // The first compaction only sets the horizon, so that consumers have `delete.retention.ms` to read the marker.
+            // The first compaction only sets the horizon, so that consumers have `delete.retention.ms` to read the
+            // marker.
             None => {
                 let records = StoredRecords::decompress(batch, &RECORD_LIMITS, scratch)?;
                 let all = vec![true; header.record_count as usize];
@@ -116,14 +120,15 @@ impl RecordFilter<'_> {
         }
     }
 
-    /// Returns whether no later record has the same key, as far as that is known. A record without a key is the last one of none.
+    /// Returns whether no later record has the same key, as far as that is known. A record without a key is the last
+    /// one of none.
     fn is_last_of_key(&self, record: &RecordSummary) -> bool {
         let is_last = |key| self.mapped.keys.get(key).is_none_or(|last| record.offset >= last);
         record.offset >= self.mapped.end || record.key.is_some_and(is_last)
     }
 
-    /// Decides on a batch that has no records any more. It stays, empty, if the state of its producer or the end of the compacted part
-    /// depends on it.
+    /// Decides on a batch that has no records any more. It stays, empty, if the state of its producer or the end of the
+    /// compacted part depends on it.
     fn without_records(&self, header: &BatchHeader) -> BatchDecision {
         let stays = self.last_batches.has(header) || header.next_offset() == self.end;
         match stays {

@@ -1,5 +1,5 @@
-//! Groups the segments that a compaction merges, so that a log doesn't end up with many small ones. The rules are those of Kafka's
-//! `Cleaner.groupSegmentsBySize`.
+//! Groups the segments that a compaction merges, so that a log doesn't end up with many small ones. The rules are those
+//! of Kafka's `Cleaner.groupSegmentsBySize`.
 
 use record::Offset;
 
@@ -17,8 +17,9 @@ pub(crate) struct SegmentSizes {
     pub(crate) index_bytes: [u32; 2],
 }
 
-/// Returns the number of segments in each group. A group has neighbours that fit into one segment together, by their size, their
-/// indexes and the range of their offsets. An offset must not be 2^31 or more above the base offset of its segment (KAFKA-6264).
+/// Returns the number of segments in each group. A group has neighbours that fit into one segment together, by their
+/// size, their indexes and the range of their offsets. An offset must not be 2^31 or more above the base offset of its
+/// segment (KAFKA-6264).
 pub(crate) fn sizes(segments: &[SegmentSizes], config: &LogConfig) -> Vec<usize> {
     let mut sizes: Vec<usize> = Vec::new();
     let mut group: Option<SegmentSizes> = None;

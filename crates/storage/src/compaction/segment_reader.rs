@@ -1,4 +1,5 @@
-//! Reads the batches of a segment from its start to its end, with large reads that don't evict the page cache of clients.
+//! Reads the batches of a segment from its start to its end, with large reads that don't evict the page cache of
+//! clients.
 
 use std::io;
 use std::ops::Range;
@@ -15,8 +16,8 @@ use crate::segment::header_scan::is_plausible;
 pub(crate) const RECORD_LIMITS: DecompressionLimits =
     DecompressionLimits { max_decompressed_bytes: 1 << 30, max_ratio: usize::MAX, ratio_free_bytes: usize::MAX };
 
-/// A function that is told the number of bytes before they are read or written. It waits until the budget for I/O allows them. Its
-/// error `Interrupted` ends the compaction.
+/// A function that is told the number of bytes before they are read or written. It waits until the budget for I/O
+/// allows them. Its error `Interrupted` ends the compaction.
 pub type IoThrottle<'a> = &'a dyn Fn(u64) -> io::Result<()>;
 
 /// The batches of a sealed segment, one after the other. Their checksums are verified.
@@ -117,7 +118,8 @@ struct PageCacheEvictor {
 const PIECE_BYTES: u32 = 1 << 20;
 
 impl PageCacheEvictor {
-    /// Notes which pieces of the file are in the page cache at `positions`. If the system doesn't report that, all pieces stay there.
+    /// Notes which pieces of the file are in the page cache at `positions`. If the system doesn't report that, all
+    /// pieces stay there.
     fn new(segment: &Segment, file: &Arc<File>, positions: Range<u32>) -> io::Result<PageCacheEvictor> {
         let reports = !positions.is_empty() && segment.files().open_files().reports_cached(file, 0)?;
         let pieces = if reports { positions.len().div_ceil(PIECE_BYTES as usize) } else { 0 };

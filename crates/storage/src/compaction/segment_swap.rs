@@ -6,8 +6,8 @@
 //! 00.log.swap     -->  00.log          replaces the old file
 //! ```
 //!
-//! The files of the old segments stay open until their last reader is done. So a reader gets all of its bytes from the old segments, or
-//! all from the new one.
+//! The files of the old segments stay open until their last reader is done. So a reader gets all of its bytes from the
+//! old segments, or all from the new one.
 
 use std::io;
 use std::path::Path;
@@ -22,12 +22,13 @@ use crate::log_dir::LogDir;
 use crate::segment::{ClosedSegment, Segment};
 use crate::shared_log::SharedLog;
 
-/// Replaces the segments `replaced`, neighbours in the log, by the one that `compacted` describes. Its files have `.cleaned` appended to
-/// their names, and their contents are durable. `set_aside` is called when the next start would complete the
-/// rest, and may give the old file of batches of the first segment another name.
+/// Replaces the segments `replaced`, neighbours in the log, by the one that `compacted` describes. Its files have
+/// `.cleaned` appended to their names, and their contents are durable. `set_aside` is called when the next start would
+/// complete the rest, and may give the old file of batches of the first segment another name.
 ///
 /// # Errors
-/// [`CompactionError::GivenUp`] if one of the segments has left the log, or if the log was truncated since `truncations` was read.
+/// [`CompactionError::GivenUp`] if one of the segments has left the log, or if the log was truncated since
+/// `truncations` was read.
 pub(crate) fn replace(
     dir: &LogDir,
     shared: &SharedLog,
@@ -96,6 +97,7 @@ fn remove(dir: &LogDir, log: &Path, merged: &[Arc<Segment>]) -> io::Result<()> {
             }
         }
     }
-    // Durable before the `.swap` file loses its suffix. Otherwise a crash could leave two segments with the same offsets.
+    // Durable before the `.swap` file loses its suffix. Otherwise a crash could leave two segments with the same
+    // offsets.
     dir.disk().sync_dir(log)
 }

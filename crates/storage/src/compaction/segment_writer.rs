@@ -20,7 +20,8 @@ use crate::transactions::{AbortedTransaction, TxnIndexChecksum, encode_aborted};
 /// The suffix in the names of files that a compaction has not finished.
 pub(crate) const CLEANED: &str = ".cleaned";
 
-/// The compacted segment that a compaction is writing. Its files are created when it first differs from the segment that it replaces.
+/// The compacted segment that a compaction is writing. Its files are created when it first differs from the segment
+/// that it replaces.
 pub(crate) struct CleanedSegmentWriter<'a> {
     dir: &'a LogDir,
     shared: &'a SharedLog,
@@ -89,8 +90,8 @@ impl<'a> CleanedSegmentWriter<'a> {
         self.push(bytes)
     }
 
-    /// Notes that the segment differs from the first one that it replaces: a batch is missing, or one of another segment follows.
-    /// Creates the file of batches, with those so far.
+    /// Notes that the segment differs from the first one that it replaces: a batch is missing, or one of another
+    /// segment follows. Creates the file of batches, with those so far.
     pub(crate) fn differ(&mut self) -> Result<(), CompactionError> {
         if self.file.is_some() {
             return Ok(());
@@ -147,8 +148,9 @@ impl<'a> CleanedSegmentWriter<'a> {
         Ok(())
     }
 
-    /// Makes the files of the segment durable, and returns its description. `aborted` are the transactions with markers in the segment that
-    /// readers must skip; `None` leaves the index of the first segment as it is. Returns `None` if the segment has all batches of the first one and no others, so that nothing is to be replaced.
+    /// Makes the files of the segment durable, and returns its description. `aborted` are the transactions with markers
+    /// in the segment that readers must skip; `None` leaves the index of the first segment as it is. Returns `None` if
+    /// the segment has all batches of the first one and no others, so that nothing is to be replaced.
     pub(crate) fn finish(
         mut self,
         aborted: Option<&[AbortedTransaction]>,
@@ -214,6 +216,7 @@ fn remove_unfinished(dir: &LogDir, log: &Path, base_offset: Offset) -> io::Resul
     Ok(())
 }
 
-/// The extensions of a segment's files that a compaction replaces. The file of batches comes last: the others can be rebuilt.
+/// The extensions of a segment's files that a compaction replaces. The file of batches comes last: the others can be
+/// rebuilt.
 pub(crate) const EXTENSIONS: [&str; 5] =
     [files::OFFSET_INDEX, files::TIME_INDEX, files::TXN_NOTE, files::TXN_INDEX, files::LOG];

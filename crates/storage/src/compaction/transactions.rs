@@ -1,5 +1,5 @@
-//! Follows transactions through the batches that a compaction reads, to drop the records of aborted ones, and the markers that no
-//! records need any more. The rules are those of Kafka's `CleanedTransactionMetadata`.
+//! Follows transactions through the batches that a compaction reads, to drop the records of aborted ones, and the
+//! markers that no records need any more. The rules are those of Kafka's `CleanedTransactionMetadata`.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -56,8 +56,8 @@ impl TransactionTracker {
         self.aborting.contains_key(&header.producer_id)
     }
 
-    /// Takes note of the next batch, which is a control batch. Returns whether it is the marker of a transaction without batches, so
-    /// that nobody needs it.
+    /// Takes note of the next batch, which is a control batch. Returns whether it is the marker of a transaction
+    /// without batches, so that nobody needs it.
     pub(crate) fn see_control(&mut self, batch: &Batch<'_>) -> Result<bool, RecordError> {
         let header = batch.header();
         self.advance_to(header);
@@ -84,20 +84,21 @@ impl TransactionTracker {
         self.unlisted_abort.map_or(Ok(()), |marker| Err(CompactionError::UnlistedAbort { marker }))
     }
 
-    /// Returns the producers whose present transaction counts as committed, because no index lists it as aborted. The markers that end
-    /// these transactions lie further on in the log.
+    /// Returns the producers whose present transaction counts as committed, because no index lists it as aborted. The
+    /// markers that end these transactions lie further on in the log.
     pub(crate) fn committing(&self) -> &BTreeSet<ProducerId> {
         &self.committing
     }
 
-    /// Removes and returns the aborted transactions that still had batches, up to the markers read so far. Readers of the new segment
-    /// need them.
+    /// Removes and returns the aborted transactions that still had batches, up to the markers read so far. Readers of
+    /// the new segment need them.
     pub(crate) fn take_with_batches(&mut self) -> Vec<AbortedTransaction> {
         std::mem::take(&mut self.with_batches)
     }
 
-    /// Begins the aborted transactions that have begun at the batch with this header, and not ended before it. The compaction doesn't read
-    /// the marker of one that has ended, if the marker's segment has left the log since the transaction was listed.
+    /// Begins the aborted transactions that have begun at the batch with this header, and not ended before it. The
+    /// compaction doesn't read the marker of one that has ended, if the marker's segment has left the log since the
+    /// transaction was listed.
     fn advance_to(&mut self, header: &BatchHeader) {
         while let Some(transaction) = self.upcoming.pop_front_if(|next| next.first_offset <= header.last_offset()) {
             if transaction.last_offset >= header.base_offset {

@@ -1,4 +1,5 @@
-//! Remembers the segment that kept a log from being compacted. As long as it is there, another attempt would fail in the same way.
+//! Remembers the segment that kept a log from being compacted. As long as it is there, another attempt would fail in
+//! the same way.
 
 use std::sync::{Arc, Weak};
 
@@ -22,7 +23,8 @@ impl UncleanableSegment {
         Some(UncleanableSegment(Arc::downgrade(&log.segment_list().from(offset)[0])))
     }
 
-    /// Returns whether the log still has the segment as it was. The segment may have left the log, or have been cut or replaced.
+    /// Returns whether the log still has the segment as it was. The segment may have left the log, or have been cut or
+    /// replaced.
     pub fn is_in(&self, log: &LogReader) -> bool {
         self.0.upgrade().is_some_and(|segment| Arc::ptr_eq(&log.segment_list().from(segment.base_offset)[0], &segment))
     }

@@ -7,9 +7,9 @@
 //! 9 1500
 //! ```
 //!
-//! A checkpoint is replaced as a whole: a temporary file, fsync, rename, fsync of the directory. So a crash leaves the old or the
-//! new one. A damaged checkpoint counts as a missing one, because the logs themselves have everything that is in it. The
-//! exception are log start offsets, which therefore have a copy.
+//! A checkpoint is replaced as a whole: a temporary file, fsync, rename, fsync of the directory. So a crash leaves the
+//! old or the new one. A damaged checkpoint counts as a missing one, because the logs themselves have everything that
+//! is in it. The exception are log start offsets, which therefore have a copy.
 
 use std::fmt::{Display, Write as _};
 use std::str::FromStr;
@@ -25,8 +25,8 @@ pub(crate) fn encode<T: Display>(lines: impl ExactSizeIterator<Item = T>) -> Vec
     text.into_bytes()
 }
 
-/// Returns the items in a checkpoint file, each made from its line by `parse`. Returns `None` if the file or one of the lines is
-/// malformed.
+/// Returns the items in a checkpoint file, each made from its line by `parse`. Returns `None` if the file or one of the
+/// lines is malformed.
 pub(crate) fn decode<T>(bytes: &[u8], parse: impl Fn(&str) -> Option<T>) -> Option<Vec<T>> {
     let mut lines = std::str::from_utf8(bytes).ok()?.lines();
     let (version, count): (i32, usize) = (number(lines.next()?)?, number(lines.next()?)?);
@@ -39,15 +39,16 @@ pub(crate) fn number<T: FromStr>(text: &str) -> Option<T> {
     text.parse().ok()
 }
 
-/// Returns `text` with a first line added, its CRC-32C. Copies of Kafka's files have one, because a digit that changed on the
-/// disk would otherwise go unnoticed.
+/// Returns `text` with a first line added, its CRC-32C. Copies of Kafka's files have one, because a digit that changed
+/// on the disk would otherwise go unnoticed.
 pub(crate) fn with_checksum(text: &[u8]) -> Vec<u8> {
     let mut bytes = format!("{:08x}\n", crc32c(text)).into_bytes();
     bytes.extend_from_slice(text);
     bytes
 }
 
-/// Removes the first line, which [`with_checksum`] has added, and returns the rest. Returns `None` if the checksum doesn't match.
+/// Removes the first line, which [`with_checksum`] has added, and returns the rest. Returns `None` if the checksum
+/// doesn't match.
 pub(crate) fn without_checksum(bytes: &[u8]) -> Option<&[u8]> {
     let (checksum, text) = bytes.split_at_checked(9)?;
     (checksum == format!("{:08x}\n", crc32c(text)).as_bytes()).then_some(text)

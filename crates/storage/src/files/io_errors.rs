@@ -1,10 +1,10 @@
-//! Tells apart the causes of I/O errors: those that say nothing bad about the disk, so that the log directory stays in use, and bytes
-//! that can't be read.
+//! Tells apart the causes of I/O errors: those that say nothing bad about the disk, so that the log directory stays in
+//! use, and bytes that can't be read.
 
 use std::io;
 
-/// Returns whether `error` means that the disk or a quota is full. Where a sync reports this, it has lost data, and the log
-/// directory fails all the same.
+/// Returns whether `error` means that the disk or a quota is full. Where a sync reports this, it has lost data, and the
+/// log directory fails all the same.
 pub(crate) fn is_storage_full(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
 }

@@ -1,8 +1,9 @@
 //! The file `offset-gaps` in the directory of a log: it says that the offsets of the log may have gaps.
 //!
-//! Without the file, a gap is a write that a power failure took. A log gets gaps in three ways: it copies those of its leader (see
-//! `log/append_as_follower.rs`), its records are compacted, or another program, such as Apache Kafka, wrote it. For a compaction the file also has an offset. Below it, even segments may
-//! end before the next one begins, and all records were on disk when the offset was written.
+//! Without the file, a gap is a write that a power failure took. A log gets gaps in three ways: it copies those of its
+//! leader (see `log/append_as_follower.rs`), its records are compacted, or another program, such as Apache Kafka, wrote
+//! it. For a compaction the file also has an offset. Below it, even segments may end before the next one begins, and
+//! all records were on disk when the offset was written.
 //!
 //! ```text
 //! 1f0c33a9     CRC-32C of everything below, in hex; the file is empty if the log was never compacted
@@ -34,18 +35,20 @@ pub(crate) fn compacted_below(disk: &Disk, dir: &Path) -> io::Result<Offset> {
     Ok(Offset(offsets.and_then(|offsets| offsets.first().copied()).unwrap_or_default()))
 }
 
-/// Notes durably that the log in `dir` may be compacted below `end`, unless a higher offset is noted. All records below must be on disk.
+/// Notes durably that the log in `dir` may be compacted below `end`, unless a higher offset is noted. All records below
+/// must be on disk.
 pub(crate) fn allow_below(disk: &Disk, dir: &Path, end: Offset) -> io::Result<()> {
     if compacted_below(disk, dir)? >= end { Ok(()) } else { store(disk, dir, end) }
 }
 
-/// Lowers the noted offset to `end`, durably, because the log is truncated there: later records with these offsets may not be on disk.
+/// Lowers the noted offset to `end`, durably, because the log is truncated there: later records with these offsets may
+/// not be on disk.
 pub(crate) fn truncate(disk: &Disk, dir: &Path, end: Offset) -> io::Result<()> {
     if compacted_below(disk, dir)? <= end { Ok(()) } else { store(disk, dir, end) }
 }
 
-/// Notes that the log in `dir` may have gaps anywhere, because another program wrote it. That program has closed the log, so everything
-/// below `end` is on disk. The note needs no sync: a power failure takes nothing from such a log.
+/// Notes that the log in `dir` may have gaps anywhere, because another program wrote it. That program has closed the
+/// log, so everything below `end` is on disk. The note needs no sync: a power failure takes nothing from such a log.
 pub(crate) fn expect_foreign(disk: &Disk, dir: &Path, end: Offset) -> io::Result<()> {
     files::replace(disk, &dir.join(files::OFFSET_GAPS), &text(end), Durable::No)
 }

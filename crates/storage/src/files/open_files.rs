@@ -5,19 +5,20 @@
 //!                                  \--> LogFiles: the log's directory      one OpenFiles per log directory
 //! ```
 //!
-//! Using an open file takes no lock: it costs one load of a pointer and one of a flag. Only opening a file takes the lock of
-//! [`OpenFiles`]. If the limit is reached then, the files in a queue are closed by the clock algorithm: a file that was used
-//! since the last pass gets a second chance, and the first one that wasn't is closed. Indexes have a queue of their own. It comes
-//! first while it is long, because an append needs the file of batches each time but the indexes only once per
-//! `index.interval.bytes`. If nearly all open files are files of batches, the unused ones of those are closed first.
+//! Using an open file takes no lock: it costs one load of a pointer and one of a flag. Only opening a file takes the
+//! lock of [`OpenFiles`]. If the limit is reached then, the files in a queue are closed by the clock algorithm: a file
+//! that was used since the last pass gets a second chance, and the first one that wasn't is closed. Indexes have a
+//! queue of their own. It comes first while it is long, because an append needs the file of batches each time but the
+//! indexes only once per `index.interval.bytes`. If nearly all open files are files of batches, the unused ones of
+//! those are closed first.
 //!
 //! Closing a file loses nothing:
 //!
 //! - Nothing is buffered in the process.
 //! - Whoever holds an `Arc<File>`, such as a [`host::FileSlice`], can go on using it.
-//! - An fsync covers writes through earlier, closed descriptors, because they belong to the same file. If the kernel failed to
-//!   write pages back in between and reported it to nobody, Linux reports it to the first descriptor that is opened afterwards
-//!   (`errseq_t`). So a flush sees the error even if the descriptor of the write is closed.
+//! - An fsync covers writes through earlier, closed descriptors, because they belong to the same file. If the kernel
+//!   failed to write pages back in between and reported it to nobody, Linux reports it to the first descriptor that is
+//!   opened afterwards (`errseq_t`). So a flush sees the error even if the descriptor of the write is closed.
 
 use std::collections::VecDeque;
 use std::ffi::OsStr;
@@ -34,21 +35,23 @@ use super::SegmentFileKind;
 use super::io_errors::is_out_of_descriptors;
 use crate::files;
 
-/// The open segment files of all partitions in one log directory, which is an entry of `log.dirs`. When `max` files are open,
-/// opening another one closes a file that was not used lately.
+/// The open segment files of all partitions in one log directory, which is an entry of `log.dirs`. When `max` files are
+/// open, opening another one closes a file that was not used lately.
 #[derive(Debug)]
 pub(crate) struct OpenFiles {
     disk: Disk,
     max: usize,
-    /// The number of segment files that the log directory keeps open. A file that it has released doesn't count, even while a
-    /// reader still uses it.
+    /// The number of segment files that the log directory keeps open. A file that it has released doesn't count, even
+    /// while a reader still uses it.
     open: AtomicUsize,
-    /// `true` if the system reports which bytes of the segment files are in the page cache. Unset until that was tested.
+    /// `true` if the system reports which bytes of the segment files are in the page cache. Unset until that was
+    /// tested.
     reports_cached: OnceLock<bool>,
     queues: Mutex<EvictionQueues>,
 }
 
-/// All open files of a log directory, and some that were closed since, in the order in which they are considered for closing.
+/// All open files of a log directory, and some that were closed since, in the order in which they are considered for
+/// closing.
 #[derive(Debug, Default)]
 struct EvictionQueues {
     indexes: EvictionQueue,
@@ -65,12 +68,13 @@ pub(crate) const OPEN_FILES_MAX: usize = 4096;
 pub(crate) struct LogFiles {
     open_files: Arc<OpenFiles>,
     dir: Box<Path>,
-    /// `true` once the log is deleted. No file may be opened in `dir` then, because the next log of that name may be there.
+    /// `true` once the log is deleted. No file may be opened in `dir` then, because the next log of that name may be
+    /// there.
     is_deleted: AtomicBool,
     /// The new directory of a deleted log, from which its files are opened.
     moved: OnceLock<PathBuf>,
-    /// `true` once files of segments have left the log since it was opened. The next start must then look for them in the log's
-    /// directory.
+    /// `true` once files of segments have left the log since it was opened. The next start must then look for them in
+    /// the log's directory.
     has_retired: AtomicBool,
     misses: CacheMisses,
 }
@@ -80,8 +84,8 @@ pub(crate) struct LogFiles {
 pub enum ReadMode {
     /// The read may block on the disk.
     MayBlock,
-    /// The read fails with `WouldBlock` if a file has to be opened or a part of the bytes is not in the page cache. It blocks
-    /// only where the system cannot report that.
+    /// The read fails with `WouldBlock` if a file has to be opened or a part of the bytes is not in the page cache. It
+    /// blocks only where the system cannot report that.
     CachedOnly,
 }
 
@@ -95,14 +99,14 @@ struct FileSlot {
     base_offset: Offset,
     kind: SegmentFileKind,
     file: ArcSwapOption<File>,
-    /// `true` if the file was used since the last search for files to close came across it. The next search then leaves the file
-    /// open.
+    /// `true` if the file was used since the last search for files to close came across it. The next search then leaves
+    /// the file open.
     is_used: AtomicBool,
     /// `true` if the file is in a queue of files that may be closed. Changed only under the lock of the queues.
     is_queued: AtomicBool,
     is_retired: AtomicBool,
-    /// `true` if the file stays open as long as its segment is used, because another file has its name now. Changed only under the lock
-    /// of the queues.
+    /// `true` if the file stays open as long as its segment is used, because another file has its name now. Changed
+    /// only under the lock of the queues.
     is_pinned: AtomicBool,
     /// `true` once an error about this missing file was logged, so that it is logged only once.
     is_reported_missing: AtomicBool,
@@ -120,8 +124,8 @@ impl OpenFiles {
         }
     }
 
-    /// Returns whether the system reports which bytes of these files are in the page cache. The first call tests it: it reads the
-    /// byte of `file` at `position`, which must then count as cached.
+    /// Returns whether the system reports which bytes of these files are in the page cache. The first call tests it: it
+    /// reads the byte of `file` at `position`, which must then count as cached.
     pub(crate) fn reports_cached(&self, file: &File, position: u64) -> io::Result<bool> {
         if let Some(tells) = self.reports_cached.get() {
             return Ok(*tells);
@@ -134,7 +138,8 @@ impl OpenFiles {
         self.open.load(Ordering::Relaxed)
     }
 
-    /// Opens the file `path`. If the process has no descriptor left, closes some files of this log directory and tries once more.
+    /// Opens the file `path`. If the process has no descriptor left, closes some files of this log directory and tries
+    /// once more.
     fn open(&self, path: &Path, how: OpenMode) -> io::Result<File> {
         match self.disk.open(path, how) {
             Err(error) if is_out_of_descriptors(&error) => {
@@ -147,7 +152,8 @@ impl OpenFiles {
         }
     }
 
-    /// Stores a newly opened file in `slot`, unless another thread has stored one in the meantime. Returns the file in the slot.
+    /// Stores a newly opened file in `slot`, unless another thread has stored one in the meantime. Returns the file in
+    /// the slot.
     fn install(&self, slot: &Arc<FileSlot>, opened: File) -> Arc<File> {
         let opened = Arc::new(opened);
         let closed;
@@ -170,8 +176,8 @@ impl OpenFiles {
         opened
     }
 
-    /// Closes files of the log directory until `count` are open. Returns them, so that the caller closes the last handles after
-    /// it has released the lock.
+    /// Closes files of the log directory until `count` are open. Returns them, so that the caller closes the last
+    /// handles after it has released the lock.
     fn close_down_to(&self, queues: &mut EvictionQueues, count: usize) -> Vec<Arc<File>> {
         let mut closed = Vec::new();
         let has_many_indexes = queues.indexes.len() * INDEX_SHARE > self.max;
@@ -217,8 +223,8 @@ impl OpenFiles {
 }
 
 const QUEUE_SLACK: usize = 64;
-/// The divisor that gives the share of index files in the limit of open files. If more index files are open, they are closed
-/// before files of batches.
+/// The divisor that gives the share of index files in the limit of open files. If more index files are open, they are
+/// closed before files of batches.
 const INDEX_SHARE: usize = 8;
 
 impl EvictionQueues {
@@ -252,8 +258,8 @@ impl LogFiles {
         &self.dir
     }
 
-    /// Returns the name of the log, `<topic>-<partition>`, even if it was deleted. The name is not stored separately, because
-    /// there may be many logs.
+    /// Returns the name of the log, `<topic>-<partition>`, even if it was deleted. The name is not stored separately,
+    /// because there may be many logs.
     pub(crate) fn name(&self) -> &str {
         self.dir.file_name().and_then(OsStr::to_str).expect("the last part of the path is the name, which is UTF-8")
     }
@@ -267,14 +273,14 @@ impl LogFiles {
         self.has_retired.store(true, Ordering::SeqCst);
     }
 
-    /// Returns whether the next start must look at the files in the log's directory, because some may be damaged or no longer belong to the
-    /// log.
+    /// Returns whether the next start must look at the files in the log's directory, because some may be damaged or no
+    /// longer belong to the log.
     pub(crate) fn has_retired(&self) -> bool {
         self.has_retired.load(Ordering::SeqCst)
     }
 
-    /// Notes that the log is deleted. Must be called before its directory is renamed: from then on no file is opened under the
-    /// old path.
+    /// Notes that the log is deleted. Must be called before its directory is renamed: from then on no file is opened
+    /// under the old path.
     pub(crate) fn mark_deleted(&self) {
         self.is_deleted.store(true, Ordering::SeqCst);
     }
@@ -337,8 +343,8 @@ impl LazyFile {
         if is_read { Ok(()) } else { Err(io::ErrorKind::WouldBlock.into()) }
     }
 
-    /// Returns the file for a caller that looks at many files and reads none. A closed file is opened for this caller alone: it
-    /// enters no queue, no other file is closed for it, and it doesn't count as used.
+    /// Returns the file for a caller that looks at many files and reads none. A closed file is opened for this caller
+    /// alone: it enters no queue, no other file is closed for it, and it doesn't count as used.
     ///
     /// # Errors
     /// Those of [`LazyFile::file`], also when the process has no descriptor left.
@@ -366,8 +372,8 @@ impl LazyFile {
         Ok(file)
     }
 
-    /// Opens this file and keeps it open until its segment is no longer used. A missing index is created. From then on another file may
-    /// get the name: whoever uses the segment goes on with this one.
+    /// Opens this file and keeps it open until its segment is no longer used. A missing index is created. From then on
+    /// another file may get the name: whoever uses the segment goes on with this one.
     pub(crate) fn pin(&self) -> io::Result<()> {
         loop {
             let _file = if self.0.kind == SegmentFileKind::Log { self.file()? } else { self.create()? };
@@ -412,11 +418,12 @@ impl LazyFile {
 }
 
 impl FileSlot {
-    /// Calls `open` with the present path of the file. Repeats that if the file was renamed in between, because another file may
-    /// have got the name.
+    /// Calls `open` with the present path of the file. Repeats that if the file was renamed in between, because another
+    /// file may have got the name.
     fn open(&self, open: impl Fn(&Path) -> io::Result<File>) -> io::Result<File> {
         loop {
-            // The flags are set before a rename and read again after the open, all with `SeqCst`. If they are unchanged, the name still belonged to this file.
+            // The flags are set before a rename and read again after the open, all with `SeqCst`. If they are
+            // unchanged, the name still belonged to this file.
             let (dir, is_retired) = (self.log.present_dir(), self.is_retired.load(Ordering::SeqCst));
             let mut path = files::path(dir.ok_or(io::ErrorKind::NotFound)?, self.base_offset, self.kind.extension());
             if is_retired {
@@ -429,8 +436,8 @@ impl FileSlot {
         }
     }
 
-    /// Reports an error, once, if somebody removed this file of batches. Missing indexes are not reported, because they are
-    /// rebuilt.
+    /// Reports an error, once, if somebody removed this file of batches. Missing indexes are not reported, because they
+    /// are rebuilt.
     fn note_missing(&self, path: &Path, error: &io::Error) {
         let is_missing = error.kind() == io::ErrorKind::NotFound
             && self.kind == SegmentFileKind::Log

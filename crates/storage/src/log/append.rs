@@ -1,5 +1,5 @@
-//! Appends batches to a log: checks sequence numbers, assigns offsets, writes the batches, and begins a new segment if one is
-//! full.
+//! Appends batches to a log: checks sequence numbers, assigns offsets, writes the batches, and begins a new segment if
+//! one is full.
 
 use std::io;
 use std::sync::Arc;
@@ -30,15 +30,16 @@ pub enum AppendOutcome {
     Duplicate {
         /// The offset that the batch's first record got the first time.
         base_offset: Offset,
-        /// The batch's largest timestamp. With `message.timestamp.type=LogAppendTime` that is the time of the first append.
+        /// The batch's largest timestamp. With `message.timestamp.type=LogAppendTime` that is the time of the first
+        /// append.
         timestamp: Timestamp,
     },
     /// The batch doesn't follow the last one of its producer, and was not appended.
     Rejected(SequenceError),
 }
 
-/// The results of one append, one for each batch and in their order. Up to four need no allocation; most appends have no more
-/// batches.
+/// The results of one append, one for each batch and in their order. Up to four need no allocation; most appends have
+/// no more batches.
 pub type AppendOutcomes = SmallVec<[AppendOutcome; 4]>;
 
 /// The error of an operation that changes a log. Records that were acknowledged before are not affected.
@@ -65,12 +66,12 @@ impl From<CloseError> for AppendError {
 }
 
 impl Log {
-    /// Appends `batches` in order, with one write per segment, and pushes an outcome for each batch. When this returns, the bytes
-    /// are in the page cache and readers see them. Nothing is synced: see [`Log::flush_due`] and
+    /// Appends `batches` in order, with one write per segment, and pushes an outcome for each batch. When this returns,
+    /// the bytes are in the page cache and readers see them. Nothing is synced: see [`Log::flush_due`] and
     /// [`crate::LogConfig::durable_before_ack`].
     ///
-    /// After an error no outcome was pushed, and none of the batches may be acknowledged. After a crash some of them may be in
-    /// the log all the same.
+    /// After an error no outcome was pushed, and none of the batches may be acknowledged. After a crash some of them
+    /// may be in the log all the same.
     pub fn append(
         &mut self,
         batches: &[ProducedBatch<'_>],
@@ -106,8 +107,8 @@ impl Log {
         }
     }
 
-    /// Reserves disk space in the log for batches of `needed` bytes. The first of them has the header `first` and gets the offset
-    /// `base_offset`. A full disk is noticed here, before anything has changed.
+    /// Reserves disk space in the log for batches of `needed` bytes. The first of them has the header `first` and gets
+    /// the offset `base_offset`. A full disk is noticed here, before anything has changed.
     pub(super) fn reserve(
         &mut self,
         needed: u64,
@@ -125,8 +126,8 @@ impl Log {
         self.active.reserve(needed, self.config.segment_bytes, |bytes| dir.take_room(bytes))
     }
 
-    /// Converts the error of an operation that a full disk may refuse. The log directory stays in use after such a refusal, and
-    /// fails after any other error except a lack of file descriptors.
+    /// Converts the error of an operation that a full disk may refuse. The log directory stays in use after such a
+    /// refusal, and fails after any other error except a lack of file descriptors.
     pub(super) fn refusable<T>(&self, result: io::Result<T>) -> Result<T, AppendError> {
         match result {
             Err(error) if is_storage_full(&error) && !self.dir.failed() => {
@@ -161,8 +162,8 @@ impl Log {
         self.write(&mut group, now)
     }
 
-    /// Assigns the next offset to `batch` and adds it to `group`, the batches to write next. Begins a new segment first if the
-    /// batch doesn't fit into the present one.
+    /// Assigns the next offset to `batch` and adds it to `group`, the batches to write next. Begins a new segment first
+    /// if the batch doesn't fit into the present one.
     fn place<'b>(
         &mut self,
         batch: &'b ProducedBatch<'b>,
@@ -192,8 +193,8 @@ impl Log {
         Ok(())
     }
 
-    /// Writes the leader epoch of the batch at `base_offset` to the checkpoint of epochs if the epoch is new. Must be called
-    /// before the batch is written to the log.
+    /// Writes the leader epoch of the batch at `base_offset` to the checkpoint of epochs if the epoch is new. Must be
+    /// called before the batch is written to the log.
     pub(super) fn assign_epoch(&mut self, epoch: LeaderEpoch, base_offset: Offset) -> io::Result<()> {
         if epoch <= self.epochs.latest() {
             return Ok(());
@@ -209,11 +210,11 @@ impl Log {
 
     /// Seals the log's active segment and begins a new one.
     ///
-    /// The directory is synced first if the name of the active segment is not durable yet: a power failure must not take a
-    /// segment out of the middle of the log. The new name becomes durable with the next flush.
+    /// The directory is synced first if the name of the active segment is not durable yet: a power failure must not
+    /// take a segment out of the middle of the log. The new name becomes durable with the next flush.
     ///
-    /// With `flush.messages` = 1 the sealed segment is synced, too. Otherwise a power failure may take its end; the next start
-    /// then ends the log there and removes the segments behind it.
+    /// With `flush.messages` = 1 the sealed segment is synced, too. Otherwise a power failure may take its end; the
+    /// next start then ends the log there and removes the segments behind it.
     ///
     /// After an error no file of the new segment is left, or the next start finds an empty segment.
     pub(super) fn roll(&mut self, now: Timestamp, durable: Durable) -> io::Result<()> {
@@ -251,8 +252,8 @@ impl Log {
         Ok(())
     }
 
-    /// Takes a snapshot of the producers' state if one is due. If that fails, the next attempt follows after another 64 MiB of
-    /// appended batches.
+    /// Takes a snapshot of the producers' state if one is due. If that fails, the next attempt follows after another 64
+    /// MiB of appended batches.
     fn snapshot_if_due(&mut self) {
         if !self.last_snapshot.is_due(self.active.end(self.next_offset).position) {
             return;

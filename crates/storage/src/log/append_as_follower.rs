@@ -1,14 +1,14 @@
 //! Appends the batches of a leader to the log of a follower: byte for byte, at their own offsets and leader epochs.
 //!
-//! The log of a leader may have gaps, because compaction removes records. A follower copies them. Recovery must not take such a gap
-//! for a write that a power failure took, so a copied log follows three rules:
+//! The log of a leader may have gaps, because compaction removes records. A follower copies them. Recovery must not
+//! take such a gap for a write that a power failure took, so a copied log follows three rules:
 //!
-//! - A new segment begins at the end of the one before, even if its first batch begins later. So a sealed segment that ends before
-//!   the next one begins has lost a write.
-//! - The file `offset-gaps` exists, durably, before the first batch behind a gap is written. Without it recovery doubts the base
-//!   offset of a last batch that doesn't follow the one before, because no checksum covers that field.
-//! - A segment spans fewer than 2^31 offsets. If a gap is larger, the next segment begins behind it, and the recovery point is
-//!   there, durably, before the segment has batches. No power failure explains a gap below the recovery point.
+//! - A new segment begins at the end of the one before, even if its first batch begins later. So a sealed segment that
+//!   ends before the next one begins has lost a write.
+//! - The file `offset-gaps` exists, durably, before the first batch behind a gap is written. Without it recovery doubts
+//!   the base offset of a last batch that doesn't follow the one before, because no checksum covers that field.
+//! - A segment spans fewer than 2^31 offsets. If a gap is larger, the next segment begins behind it, and the recovery
+//!   point is there, durably, before the segment has batches. No power failure explains a gap below the recovery point.
 
 use std::io::{self, IoSlice};
 
@@ -47,12 +47,12 @@ pub enum AppendAsFollowerError {
 }
 
 impl Log {
-    /// Appends the batches of a leader as they are, with one write per segment. When this returns, the bytes are in the page cache
-    /// and readers see them. Nothing is synced.
+    /// Appends the batches of a leader as they are, with one write per segment. When this returns, the bytes are in the
+    /// page cache and readers see them. Nothing is synced.
     ///
-    /// The first batch must not begin below the end of the log. It may begin above, and the offsets in between then have no
-    /// records. There is one exception: the first batch of an empty log may hold the log start offset, because records can be
-    /// deleted up to the middle of a batch.
+    /// The first batch must not begin below the end of the log. It may begin above, and the offsets in between then
+    /// have no records. There is one exception: the first batch of an empty log may hold the log start offset, because
+    /// records can be deleted up to the middle of a batch.
     ///
     /// The producers get the state that follows from the batches, whose sequence numbers the leader has checked.
     ///
@@ -172,8 +172,8 @@ impl Log {
         Ok(())
     }
 
-    /// Begins a new segment at `offset`, so far above the end of the log that no segment could hold both. Everything before it is
-    /// durable then, and so is the recovery point at `offset`. An error leaves the log as it was.
+    /// Begins a new segment at `offset`, so far above the end of the log that no segment could hold both. Everything
+    /// before it is durable then, and so is the recovery point at `offset`. An error leaves the log as it was.
     fn skip_to(&mut self, offset: Offset, now: Timestamp) -> Result<(), AppendError> {
         // The recovery point is about to pass the gap, so everything before the gap must be on disk.
         self.flush()?;
@@ -203,8 +203,8 @@ impl Log {
 /// The largest difference between the base offset of a segment and an offset in it.
 const SPAN_MAX: i64 = i32::MAX as i64;
 
-/// Returns the size of the first batches in `batches` that follow the offset `end` so closely that a segment could begin at the end
-/// of the previous batch and hold the next one.
+/// Returns the size of the first batches in `batches` that follow the offset `end` so closely that a segment could
+/// begin at the end of the previous batch and hold the next one.
 fn near_len(batches: &[u8], mut end: Offset) -> usize {
     let is_near = |header: &BatchHeader| {
         let is_near = header.last_offset() - end <= SPAN_MAX;

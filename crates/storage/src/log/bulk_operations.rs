@@ -1,6 +1,7 @@
 //! Opens, creates, closes and deletes many logs on several threads and with few syncs.
 //!
-//! Syncing the filesystem costs about as much as syncing a few files, and covers all logs. No log is handed out before that.
+//! Syncing the filesystem costs about as much as syncing a few files, and covers all logs. No log is handed out before
+//! that.
 
 use std::io;
 use std::path::PathBuf;
@@ -36,21 +37,21 @@ pub struct OpenProgress {
     pub logs: usize,
 }
 
-/// The largest number of logs that are synced file by file; for more, the whole filesystem is synced. That could take longer for
-/// a few, because other programs may have written much to it.
+/// The largest number of logs that are synced file by file; for more, the whole filesystem is synced. That could take
+/// longer for a few, because other programs may have written much to it.
 const FEW: usize = 4;
 
 type OpenResult = Result<RecoveredLog, OpenError>;
 
 impl LogDir {
-    /// Opens the logs with the names and settings in `wanted` as [`Log::open`] does, on `threads` threads. Returns the results in
-    /// the order of `wanted`, and calls `progress` after each log from any of the threads.
+    /// Opens the logs with the names and settings in `wanted` as [`Log::open`] does, on `threads` threads. Returns the
+    /// results in the order of `wanted`, and calls `progress` after each log from any of the threads.
     ///
-    /// Everything that recovery accepted is durable when this returns. The exception are logs without `flush.messages` and
-    /// `flush.ms` if only the process died: [`LogDir::sync_all`] makes those durable later.
+    /// Everything that recovery accepted is durable when this returns. The exception are logs without `flush.messages`
+    /// and `flush.ms` if only the process died: [`LogDir::sync_all`] makes those durable later.
     ///
-    /// A log that can't be opened doesn't affect the others, but a failed sync fails the log directory. If all logs of the
-    /// directory are open, recovery is complete ([`LogDir::recovery_is_complete`]).
+    /// A log that can't be opened doesn't affect the others, but a failed sync fails the log directory. If all logs of
+    /// the directory are open, recovery is complete ([`LogDir::recovery_is_complete`]).
     pub fn open_logs(
         self: &Arc<Self>,
         wanted: &[(String, Arc<LogConfig>)],
@@ -80,7 +81,8 @@ impl LogDir {
         logs
     }
 
-    /// Calls [`LogDir::settled_topic_id`] for many logs, on `threads` threads. Returns the results in the order of `names`.
+    /// Calls [`LogDir::settled_topic_id`] for many logs, on `threads` threads. Returns the results in the order of
+    /// `names`.
     pub fn settled_topic_ids(
         &self,
         names: &[String],
@@ -108,8 +110,8 @@ impl LogDir {
         logs <= FEW || !self.disk().sync_filesystem_reports_errors()
     }
 
-    /// Makes the logs in `opened` durable, with one sync of the filesystem if a log needs it, and stores up to which offset each
-    /// is durable. Returns the logs in the same order, which is that of their names in `wanted`.
+    /// Makes the logs in `opened` durable, with one sync of the filesystem if a log needs it, and stores up to which
+    /// offset each is durable. Returns the logs in the same order, which is that of their names in `wanted`.
     fn finish<'w>(
         self: &Arc<Self>,
         opened: Vec<OpenResult>,
@@ -140,11 +142,11 @@ impl LogDir {
         Ok(self.logs()?.iter().all(|log| names.binary_search(&log.as_str()).is_ok()))
     }
 
-    /// Creates logs as [`Log::create`] does, on `threads` threads and with few syncs. Returns the results in the order of
-    /// `wanted`.
+    /// Creates logs as [`Log::create`] does, on `threads` threads and with few syncs. Returns the results in the order
+    /// of `wanted`.
     ///
-    /// If a crash interrupts this, [`Log::create`] completes the logs. A log that can't be created doesn't affect the others, but
-    /// a failed sync fails the log directory.
+    /// If a crash interrupts this, [`Log::create`] completes the logs. A log that can't be created doesn't affect the
+    /// others, but a failed sync fails the log directory.
     pub fn create_logs(self: &Arc<Self>, wanted: Vec<NewLog>, threads: usize) -> Vec<Result<Log, OpenError>> {
         if self.syncs_each(wanted.len()) {
             return wanted.into_iter().map(|new| Log::create(self, &new.name, new.topic_id, new.config)).collect();
@@ -157,7 +159,8 @@ impl LogDir {
         self.finish(created, wanted.iter().map(|new| (new.name.as_str(), &new.config)))
     }
 
-    /// Closes logs as [`Log::close`] does, on `threads` threads and with few syncs. Returns the results in the order of `logs`.
+    /// Closes logs as [`Log::close`] does, on `threads` threads and with few syncs. Returns the results in the order of
+    /// `logs`.
     pub fn close_logs(&self, logs: Vec<Log>, threads: usize) -> Vec<Result<(), CloseError>> {
         if self.syncs_each(logs.len()) {
             return logs.into_iter().map(Log::close).collect();
@@ -220,8 +223,8 @@ impl LogDir {
         for (file, text) in partition_metadata::encode(new.topic_id) {
             let path = path.join(file);
             let written = match is_new {
-                // New files are created, not truncated: the kernel writes a truncated file back when it is closed, which takes
-                // longer than all the rest.
+                // New files are created, not truncated: the kernel writes a truncated file back when it is closed,
+                // which takes longer than all the rest.
                 true => self.disk().open(&path, OpenMode::CreateNew).and_then(|file| file.write_all_at(&text, 0)),
                 false => self.disk().open(&path, OpenMode::Create).and_then(|file| {
                     file.set_len(0)?;
@@ -242,7 +245,8 @@ fn same(error: &io::Error) -> io::Error {
     io::Error::new(error.kind(), error.to_string())
 }
 
-/// Calls `work` for each item on `threads` threads, the calling one included. Returns the results in the order of `items`.
+/// Calls `work` for each item on `threads` threads, the calling one included. Returns the results in the order of
+/// `items`.
 fn side_by_side<T: Send, R: Send>(items: Vec<T>, threads: usize, work: impl Fn(T) -> R + Sync) -> Vec<R> {
     let helpers = threads.min(items.len()).saturating_sub(1);
     let left = Mutex::new(items.into_iter().enumerate());

@@ -14,8 +14,8 @@ use crate::recovery;
 use crate::segment::ClosedSegment;
 
 impl Log {
-    /// Closes the log: makes everything durable, with a snapshot of the producers, so that the next start needs no recovery.
-    /// [`crate::LogDir::close_logs`] closes many logs with few syncs.
+    /// Closes the log: makes everything durable, with a snapshot of the producers, so that the next start needs no
+    /// recovery. [`crate::LogDir::close_logs`] closes many logs with few syncs.
     pub fn close(mut self) -> Result<(), CloseError> {
         self.settle()?;
         // After the syncs, because a recovery point promises that everything below it is on disk.
@@ -29,7 +29,8 @@ impl Log {
         let finished = self.finish();
         self.dir.watch(finished)?;
         self.flush()?;
-        // An unchanged log has nothing to sync. And a log of Apache Kafka lacks the file with the last batches of each producer.
+        // An unchanged log has nothing to sync. And a log of Apache Kafka lacks the file with the last batches of each
+        // producer.
         if !self.is_as_it_was_closed() {
             self.dir.watch_sync(self.sync_closing_state())?;
         }
@@ -58,8 +59,8 @@ impl Log {
         }
     }
 
-    /// Returns whether the log is unchanged since the last process closed it, so that no file must be written. That is true for
-    /// most of many thousands of logs.
+    /// Returns whether the log is unchanged since the last process closed it, so that no file must be written. That is
+    /// true for most of many thousands of logs.
     fn is_as_it_was_closed(&self) -> bool {
         self.next_offset == self.closed_at && self.unflushed.truncations == 0 && !self.unflushed.names
     }
@@ -83,22 +84,22 @@ impl Log {
         disk.sync_dir(&path)
     }
 
-    /// Notes that all of the closed log is durable: stores the log end offset as the log's recovery point, at which recovery
-    /// begins. The caller stores the high watermark, which other replicas may hold back.
+    /// Notes that all of the closed log is durable: stores the log end offset as the log's recovery point, at which
+    /// recovery begins. The caller stores the high watermark, which other replicas may hold back.
     pub(crate) fn note_closed(&self) -> io::Result<()> {
         self.dir.note_recovery_point(self.name(), self.next_offset)
     }
 
-    /// Renames the log's directory to that of a deleted log, durably, and returns the new path. Readers can go on reading. The
-    /// caller removes the directory with [`host::Disk::remove_dir_all`]. [`crate::LogDir::delete_logs`] deletes many logs with
-    /// few syncs.
+    /// Renames the log's directory to that of a deleted log, durably, and returns the new path. Readers can go on
+    /// reading. The caller removes the directory with [`host::Disk::remove_dir_all`]. [`crate::LogDir::delete_logs`]
+    /// deletes many logs with few syncs.
     pub fn mark_deleted(self) -> io::Result<PathBuf> {
         let mut deleted = Arc::clone(&self.dir).delete_logs(vec![self]);
         deleted.remove(0)
     }
 
-    /// Returns the description of a closed log with which the next start needs no file of it. Returns `None` if the next start
-    /// must look at the files: if some are damaged, or files that left the log may still be there.
+    /// Returns the description of a closed log with which the next start needs no file of it. Returns `None` if the
+    /// next start must look at the files: if some are damaged, or files that left the log may still be there.
     pub(crate) fn closed(&self) -> io::Result<Option<ClosedLog>> {
         let list = self.shared.segments.load();
         let end = self.active.end(self.next_offset);

@@ -54,8 +54,8 @@ impl Flush {
 }
 
 impl Log {
-    /// Returns whether a flush of the log must begin: if at least `flush.messages` messages are in the page cache only, or one of
-    /// them is there for `flush.ms`.
+    /// Returns whether a flush of the log must begin: if at least `flush.messages` messages are in the page cache only,
+    /// or one of them is there for `flush.ms`.
     pub fn flush_due(&self, now: Timestamp) -> bool {
         let (durable, end) = (self.shared.durable_end.load(), self.active.end(self.next_offset));
         let is_late = self.unflushed.since.is_some_and(|since| {
@@ -72,14 +72,15 @@ impl Log {
         self.unflushed.names || self.shared.durable_end.load().offset < self.next_offset
     }
 
-    /// Returns whether a sealed segment of the log is not durable. Such segments need a flush now and then, or the start after a
-    /// power failure reads the whole log. By the time of the next checkpoint the kernel has written most of them back anyway.
+    /// Returns whether a sealed segment of the log is not durable. Such segments need a flush now and then, or the
+    /// start after a power failure reads the whole log. By the time of the next checkpoint the kernel has written most
+    /// of them back anyway.
     pub fn has_unflushed_roll(&self) -> bool {
         self.unflushed.names || self.shared.durable_end.load().offset < self.active.segment().base_offset
     }
 
-    /// Begins a flush and returns the files to sync, so that everything appended so far becomes durable. The caller runs the
-    /// flush without the lock on the log, then calls [`Log::end_flush`].
+    /// Begins a flush and returns the files to sync, so that everything appended so far becomes durable. The caller
+    /// runs the flush without the lock on the log, then calls [`Log::end_flush`].
     pub fn begin_flush(&self) -> io::Result<Flush> {
         let (durable, end) = (self.shared.durable_end.load(), self.active.end(self.next_offset));
         let list = self.shared.segments.load();
@@ -92,8 +93,8 @@ impl Log {
         Ok(Flush { files, names: self.unflushed.names.then(|| Arc::clone(self.files())), ..self.begin_common_flush() })
     }
 
-    /// Begins a flush that has no files to sync, because the caller syncs the whole filesystem with [`LogDir::sync_all`]. The
-    /// caller then calls [`Log::end_flush`].
+    /// Begins a flush that has no files to sync, because the caller syncs the whole filesystem with
+    /// [`LogDir::sync_all`]. The caller then calls [`Log::end_flush`].
     pub fn begin_common_flush(&self) -> Flush {
         Flush {
             dir: Arc::clone(&self.dir),
@@ -105,11 +106,11 @@ impl Log {
         }
     }
 
-    /// Notes that a successful flush has made records durable: raises the durable end, which readers see, and the recovery point,
-    /// from which on a start after a crash verifies the log.
+    /// Notes that a successful flush has made records durable: raises the durable end, which readers see, and the
+    /// recovery point, from which on a start after a crash verifies the log.
     ///
-    /// Ignores a flush that began before a truncation. Ignores all flushes after the log directory has failed: the kernel reports
-    /// an error only once, perhaps to another thread.
+    /// Ignores a flush that began before a truncation. Ignores all flushes after the log directory has failed: the
+    /// kernel reports an error only once, perhaps to another thread.
     pub fn end_flush(&mut self, flush: Flush) {
         // The kernel reports a failed write-back once, perhaps to another thread. So this flush proves nothing.
         if self.dir.failed() {
@@ -139,7 +140,8 @@ impl Log {
         let _ = self.dir.note_recovery_point(self.name(), end.offset);
     }
 
-    /// Makes all records of the log durable, and raises its recovery point, from which on a start after a crash verifies the log.
+    /// Makes all records of the log durable, and raises its recovery point, from which on a start after a crash
+    /// verifies the log.
     pub fn flush(&mut self) -> Result<(), CloseError> {
         self.dir.check()?;
         let flush = self.dir.watch(self.begin_flush())?;

@@ -30,8 +30,8 @@ impl Log {
         Log::open(dir, name, config, LastShutdown::Unknown)
     }
 
-    /// Opens the log `name`. `stop` is the way in which the last process stopped, which decides how much of the log is verified:
-    /// almost nothing after [`LastShutdown::Clean`].
+    /// Opens the log `name`. `stop` is the way in which the last process stopped, which decides how much of the log is
+    /// verified: almost nothing after [`LastShutdown::Clean`].
     pub fn open(
         dir: &Arc<LogDir>,
         name: &str,

@@ -1,5 +1,5 @@
-//! Raises the log start offset. Expired or deleted records are no longer served, and segments without other records leave the
-//! log.
+//! Raises the log start offset. Expired or deleted records are no longer served, and segments without other records
+//! leave the log.
 
 use std::io;
 use std::path::PathBuf;
@@ -19,11 +19,11 @@ use crate::segment::retirement::{RetiredSegmentRange, retire, retired_before};
 use crate::shared_log::SegmentList;
 
 impl Log {
-    /// Stores that all records of the log were written by `now`. Returns the offset below which all records are known to have
-    /// been written more than `retention.ms` ago, for [`crate::LogReader::retained_from`].
+    /// Stores that all records of the log were written by `now`. Returns the offset below which all records are known
+    /// to have been written more than `retention.ms` ago, for [`crate::LogReader::retained_from`].
     ///
-    /// `set_ahead_ms` is the time by which the clock was set ahead since the last call. The clock was slow until then, so earlier
-    /// notes count as that much later. Writes nothing if the log has not grown.
+    /// `set_ahead_ms` is the time by which the clock was set ahead since the last call. The clock was slow until then,
+    /// so earlier notes count as that much later. Writes nothing if the log has not grown.
     ///
     /// # Errors
     /// A full disk is no error: the next call repeats the note.
@@ -42,9 +42,10 @@ impl Log {
         Ok(written.before(cutoff))
     }
 
-    /// Raises the log start offset to `to`, durably, as DeleteRecords promises. Never lowers it, and never raises it beyond the
-    /// log end offset. Returns the files of segments that leave the log. They are renamed with `.deleted` appended, and the
-    /// caller removes them after `file.delete.delay.ms`. If all records go, a new active segment begins.
+    /// Raises the log start offset to `to`, durably, as DeleteRecords promises. Never lowers it, and never raises it
+    /// beyond the log end offset. Returns the files of segments that leave the log. They are renamed with `.deleted`
+    /// appended, and the caller removes them after `file.delete.delay.ms`. If all records go, a new active segment
+    /// begins.
     ///
     /// # Errors
     /// `StorageFull` if there is no room for the checkpoint. The log start offset is then unchanged.
@@ -67,15 +68,16 @@ impl Log {
         self.expire_to(to, now)
     }
 
-    /// Raises the log start offset to `to` like [`Log::advance_start`], but not durably. The new offset becomes durable with the
-    /// next [`crate::LogDir::write_checkpoints`]. It already is if [`crate::LogDir::raise_log_start_offset`] noted it before the
-    /// last such call.
+    /// Raises the log start offset to `to` like [`Log::advance_start`], but not durably. The new offset becomes durable
+    /// with the next [`crate::LogDir::write_checkpoints`]. It already is if [`crate::LogDir::raise_log_start_offset`]
+    /// noted it before the last such call.
     pub fn expire_to(&mut self, to: Offset, now: Timestamp) -> Result<Vec<PathBuf>, AppendError> {
         self.expire_some(to, now, usize::MAX)
     }
 
-    /// Raises the log start offset like [`Log::expire_to`], but at most `segments_max` segments leave the log. If files are
-    /// returned, more segments may be waiting. Renaming takes time, and appends wait for the lock on the log meanwhile.
+    /// Raises the log start offset like [`Log::expire_to`], but at most `segments_max` segments leave the log. If files
+    /// are returned, more segments may be waiting. Renaming takes time, and appends wait for the lock on the log
+    /// meanwhile.
     pub fn expire_some(
         &mut self,
         to: Offset,
@@ -133,9 +135,9 @@ impl Log {
         Ok(retired)
     }
 
-    /// Makes the state of the log at `first` durable before the segments below go, which would otherwise be the only proof of it:
-    /// the end of the log (by the name of the first remaining segment), the producers (by its snapshot) and the leader epochs (by
-    /// their checkpoint).
+    /// Makes the state of the log at `first` durable before the segments below go, which would otherwise be the only
+    /// proof of it: the end of the log (by the name of the first remaining segment), the producers (by its snapshot)
+    /// and the leader epochs (by their checkpoint).
     fn keep_state_at(&mut self, first: Offset) -> io::Result<()> {
         if self.unflushed.epochs {
             self.dir.watch_sync(LeaderEpochs::sync(self.dir.disk(), &self.path()))?;

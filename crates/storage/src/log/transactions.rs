@@ -30,8 +30,8 @@ pub enum EndTransactionError {
 }
 
 impl Log {
-    /// Writes the marker that ends a producer's transaction, and returns its offset. Writes one also if no transaction is open: the
-    /// coordinator may have sent the end twice.
+    /// Writes the marker that ends a producer's transaction, and returns its offset. Writes one also if no transaction
+    /// is open: the coordinator may have sent the end twice.
     pub fn end_transaction(
         &mut self,
         end: &TransactionEnd,
@@ -54,8 +54,9 @@ impl Log {
         }
     }
 
-    /// Begins the verification of a producer that wants to write the first batch of a transaction, which has the sequence number
-    /// `first_sequence`. The caller asks the coordinator, then calls [`Log::confirm_verification`]. Returns `None` if the producer may write already.
+    /// Begins the verification of a producer that wants to write the first batch of a transaction, which has the
+    /// sequence number `first_sequence`. The caller asks the coordinator, then calls [`Log::confirm_verification`].
+    /// Returns `None` if the producer may write already.
     ///
     /// # Errors
     /// The producer has a newer epoch.
@@ -73,8 +74,8 @@ impl Log {
         }
     }
 
-    /// Lets a producer begin a transaction, because its coordinator knows that this log belongs to the transaction. Does nothing if
-    /// the log got a marker of the producer since the verification began.
+    /// Lets a producer begin a transaction, because its coordinator knows that this log belongs to the transaction.
+    /// Does nothing if the log got a marker of the producer since the verification began.
     pub fn confirm_verification(&mut self, producer_id: ProducerId, guard: VerificationGuard) {
         self.verifications.confirm(producer_id, guard);
     }
@@ -103,8 +104,8 @@ impl Log {
         if self.producers.has_open_transaction(producer_id, producer_epoch) {
             return checked;
         }
-        // The log knows the next sequence number of the producers that it has batches of. Their verifications may have begun with a late copy
-        // of such a batch.
+        // The log knows the next sequence number of the producers that it has batches of. Their verifications may have
+        // begun with a late copy of such a batch.
         let is_new = self.producers.epoch(producer_id).is_none();
         match self.verifications.first_sequence(header) {
             None => SequenceCheck::Rejected(SequenceError::NotVerified { producer_id }),
@@ -115,8 +116,8 @@ impl Log {
         }
     }
 
-    /// Notes what a batch changes that will be written at the position `at`: the state of its producer, and the transactions. Must be
-    /// called before the batch is written.
+    /// Notes what a batch changes that will be written at the position `at`: the state of its producer, and the
+    /// transactions. Must be called before the batch is written.
     pub(super) fn track(
         &mut self,
         header: &BatchHeader,
@@ -153,7 +154,8 @@ impl Log {
         Ok(())
     }
 
-    /// Adds an aborted transaction to the index of the active segment. If the index has lost entries, rebuilds it first.
+    /// Adds an aborted transaction to the index of the active segment. If the index has lost entries, rebuilds it
+    /// first.
     fn index_aborted(&self, transaction: AbortedTransaction) -> io::Result<()> {
         let index = &self.active.segment().transactions;
         match index.append(transaction) {
@@ -170,8 +172,8 @@ impl Log {
         self.active.segment().transactions.replace(&aborted_transactions::in_last(list.all(), end.position)?)
     }
 
-    /// Writes a note about the index of the active segment's aborted transactions, by which a start sees whether entries are lost. If
-    /// that has happened already, rebuilds the index.
+    /// Writes a note about the index of the active segment's aborted transactions, by which a start sees whether
+    /// entries are lost. If that has happened already, rebuilds the index.
     pub(super) fn note_aborted(&self) -> io::Result<()> {
         let index = &self.active.segment().transactions;
         if index.has_lost() {
@@ -180,7 +182,8 @@ impl Log {
         index.write_note_if_changed()
     }
 
-    /// Replaces the transactions that hold back the last stable offset by those that are open according to the producers.
+    /// Replaces the transactions that hold back the last stable offset by those that are open according to the
+    /// producers.
     pub(super) fn restore_transactions(&self) {
         let reader = self.reader();
         let position = |start: Offset| {
@@ -194,8 +197,8 @@ impl Log {
 }
 
 impl LogReader {
-    /// Returns the last stable offset, up to which consumers of committed records read: the high watermark, or the start of the
-    /// first transaction before it that is open.
+    /// Returns the last stable offset, up to which consumers of committed records read: the high watermark, or the
+    /// start of the first transaction before it that is open.
     pub fn last_stable(&self, high_watermark: LogPosition) -> LogPosition {
         let first = self.shared().unstable.first(high_watermark.offset);
         let Some(first) = first.filter(|first| first.offset < high_watermark.offset) else { return high_watermark };
@@ -213,8 +216,8 @@ impl LogReader {
         self.shared().unstable.first(high_watermark);
     }
 
-    /// Returns the same bytes as [`LogReader::read`], and the aborted transactions with records among them or close behind.
-    /// `options.upper` must not be above the last stable offset.
+    /// Returns the same bytes as [`LogReader::read`], and the aborted transactions with records among them or close
+    /// behind. `options.upper` must not be above the last stable offset.
     ///
     /// # Errors
     /// `NotCached` if the read would block on the disk and [`ReadOptions::mode`] forbids that.

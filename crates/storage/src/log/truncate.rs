@@ -1,5 +1,5 @@
-//! Truncates the end of a log. A follower does that if its batches differ from those of its leader, and an append that found no
-//! room is undone that way.
+//! Truncates the end of a log. A follower does that if its batches differ from those of its leader, and an append that
+//! found no room is undone that way.
 
 use std::io;
 use std::path::PathBuf;
@@ -29,8 +29,8 @@ use crate::segment::{Damage, Segment};
 use crate::shared_log::SegmentList;
 use crate::transactions::is_loss;
 
-/// The place at which a log is truncated. `index` is the number of the segment that is cut, from 0 for the oldest one. `end` is
-/// the new end of the log: its offset, and its position in bytes in that segment.
+/// The place at which a log is truncated. `index` is the number of the segment that is cut, from 0 for the oldest one.
+/// `end` is the new end of the log: its offset, and its position in bytes in that segment.
 struct CutPoint {
     index: usize,
     end: LogPosition,
@@ -40,13 +40,14 @@ impl Log {
     /// Removes all records at and above `offset` from the log, durably. Returns the renamed files of whole segments, as
     /// [`Log::advance_start`] does. Does nothing if the log ends at or below `offset`.
     ///
-    /// A batch that holds `offset` goes as a whole. The log then ends where its last remaining batch does, which is below `offset`
-    /// if there were no records in between. An `offset` below the log start offset leaves nothing: see [`Log::truncate_fully_and_start_at`]. The state of the producers is then that at the new
-    /// end, and includes all of their batches that are still in the log.
+    /// A batch that holds `offset` goes as a whole. The log then ends where its last remaining batch does, which is
+    /// below `offset` if there were no records in between. An `offset` below the log start offset leaves nothing: see
+    /// [`Log::truncate_fully_and_start_at`]. The state of the producers is then that at the new end, and includes all
+    /// of their batches that are still in the log.
     ///
     /// # Errors
-    /// `StorageFull` if there was no room to lower the recovery point; nothing was removed then. Any later error fails the log
-    /// directory.
+    /// `StorageFull` if there was no room to lower the recovery point; nothing was removed then. Any later error fails
+    /// the log directory.
     pub fn truncate_to(&mut self, offset: Offset) -> Result<Vec<PathBuf>, AppendError> {
         self.truncate_keeping(offset, None)
     }
@@ -74,8 +75,8 @@ impl Log {
         self.truncate_at(cut, keep)
     }
 
-    /// Removes everything from the first damaged bytes on, durably, so that a follower can copy the lost records again. Returns the renamed
-    /// files of whole segments. Does nothing if recovery has found no damage.
+    /// Removes everything from the first damaged bytes on, durably, so that a follower can copy the lost records again.
+    /// Returns the renamed files of whole segments. Does nothing if recovery has found no damage.
     ///
     /// The leader may lack intact records behind the damage, so they stay in the directory `previous` until
     /// [`Log::settle_previous`] finds them in the log again.
@@ -135,8 +136,8 @@ impl Log {
         }
     }
 
-    /// Removes all records of the log and restarts it at `offset`, durably. `offset` may be below the log start offset or above
-    /// the log end offset. Producers and leader epochs are forgotten. An error fails the log directory.
+    /// Removes all records of the log and restarts it at `offset`, durably. `offset` may be below the log start offset
+    /// or above the log end offset. Producers and leader epochs are forgotten. An error fails the log directory.
     pub fn truncate_fully_and_start_at(&mut self, offset: Offset) -> Result<Vec<PathBuf>, AppendError> {
         self.restart_keeping(offset, None)
     }
@@ -160,8 +161,8 @@ impl Log {
         }
     }
 
-    /// Undoes an append that failed with `error`, and returns `error`. If the cause was a lack of room or descriptors, the log is
-    /// as before and accepts appends again later. Any other error fails the log directory.
+    /// Undoes an append that failed with `error`, and returns `error`. If the cause was a lack of room or descriptors,
+    /// the log is as before and accepts appends again later. Any other error fails the log directory.
     pub(super) fn undo_to(&mut self, end: Offset, error: io::Error) -> io::Result<()> {
         if !(is_storage_full(&error) || is_out_of_descriptors(&error)) || self.dir.failed() {
             return self.dir.watch_sync(Err(error));
@@ -184,8 +185,8 @@ impl Log {
         Err(error)
     }
 
-    /// Lowers the log's recovery point, below which all records are durable, to `end` before a truncation removes records. The
-    /// ones that are appended in their place are not durable. Neither are they compacted.
+    /// Lowers the log's recovery point, below which all records are durable, to `end` before a truncation removes
+    /// records. The ones that are appended in their place are not durable. Neither are they compacted.
     fn lower_recovery_point(&mut self, end: LogPosition) -> Result<(), AppendError> {
         // After a restart the durable end may lie below the noted recovery point.
         let noted = self.refusable(self.dir.recovery_point(self.name()))?.unwrap_or_default();
@@ -197,7 +198,8 @@ impl Log {
         self.refusable(noted)
     }
 
-    /// Returns the position at which the log must be cut to remove the record at `offset`: the start of the batch that holds it.
+    /// Returns the position at which the log must be cut to remove the record at `offset`: the start of the batch that
+    /// holds it.
     fn locate(&self, offset: Offset) -> io::Result<CutPoint> {
         let list = self.shared.segments.load();
         let index = list.all().partition_point(|segment| segment.base_offset <= offset).saturating_sub(1);
@@ -221,8 +223,8 @@ impl Log {
         Ok(CutPoint { end: LogPosition { offset: end.min(cut.end.offset), ..cut.end }, ..cut })
     }
 
-    /// Truncates the log at `cut`. Readers first see the lower end, then the shorter list of segments; only then do the files
-    /// change.
+    /// Truncates the log at `cut`. Readers first see the lower end, then the shorter list of segments; only then do the
+    /// files change.
     fn cut(&mut self, cut: CutPoint, keep: Option<&RemovedBatchesDir>) -> io::Result<Vec<PathBuf>> {
         let CutPoint { index, end } = cut;
         let (dir, path, shared) = (Arc::clone(&self.dir), self.path(), Arc::clone(&self.shared));
@@ -286,7 +288,8 @@ impl Log {
         Ok(())
     }
 
-    /// Returns the state of the producers at the end of the log, from the newest snapshot and the batch headers after it.
+    /// Returns the state of the producers at the end of the log, from the newest snapshot and the batch headers after
+    /// it.
     fn producers_at_end(&self) -> io::Result<ProducerStates> {
         let (disk, path) = (self.dir.disk(), self.path());
         let list = self.shared.segments.load();
@@ -322,8 +325,9 @@ impl Log {
 
     /// Removes all segments of the log and begins a new one at `offset`.
     ///
-    /// The old segments are gone, durably, before the checkpoint has the new log start offset. The checkpoint is written before
-    /// the new segment exists: if there is no segment, the next start creates one at the offset in the checkpoint.
+    /// The old segments are gone, durably, before the checkpoint has the new log start offset. The checkpoint is
+    /// written before the new segment exists: if there is no segment, the next start creates one at the offset in the
+    /// checkpoint.
     fn restart_at(&mut self, offset: Offset, keep: Option<&RemovedBatchesDir>) -> io::Result<Vec<PathBuf>> {
         let (disk, path, shared) = (self.dir.disk(), self.path(), Arc::clone(&self.shared));
         let end = LogPosition { offset, segment: offset, position: 0 };
@@ -374,7 +378,8 @@ fn end_of_batches(start: Offset, mut scan: HeaderScan<'_>) -> io::Result<Offset>
     }
 }
 
-/// Removes the index entries of `segment` for batches from `end` on. `segments` are all segments of the log up to this one.
+/// Removes the index entries of `segment` for batches from `end` on. `segments` are all segments of the log up to this
+/// one.
 fn shorten_indexes(segments: &[Arc<Segment>], segment: &Segment, end: LogPosition) -> io::Result<()> {
     let is_below = |relative_offset: u32| segment.base_offset + i64::from(relative_offset) < end.offset;
     segment.offset_index.truncate(|entry| is_below(entry.relative_offset) && entry.position < end.position)?;
@@ -387,8 +392,8 @@ fn shorten_indexes(segments: &[Arc<Segment>], segment: &Segment, end: LogPositio
     }
 }
 
-/// Returns the indexer that chooses the next index entries of `segment`. The batches of the segment end at the position `end`.
-/// Rebuilds the indexes if they don't agree with the batches.
+/// Returns the indexer that chooses the next index entries of `segment`. The batches of the segment end at the position
+/// `end`. Rebuilds the indexes if they don't agree with the batches.
 fn resume(segment: &Segment, end: u32, interval_bytes: u32) -> io::Result<Indexer> {
     let indexer = Indexer::new(segment.base_offset, interval_bytes);
     let last = segment.offset_index.last()?;

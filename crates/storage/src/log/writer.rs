@@ -22,8 +22,8 @@ use crate::segment::active::ActiveSegment;
 use crate::shared_log::{SegmentList, SharedLog};
 use crate::transactions::TransactionVerifications;
 
-/// The writer of one partition's log, which also truncates and flushes it. There is only one per log, and callers keep it behind
-/// a mutex.
+/// The writer of one partition's log, which also truncates and flushes it. There is only one per log, and callers keep
+/// it behind a mutex.
 #[derive(Debug)]
 pub struct Log {
     pub(super) dir: Arc<LogDir>,
@@ -38,13 +38,13 @@ pub struct Log {
     pub(super) epochs: LeaderEpochs,
     pub(super) unflushed: UnflushedState,
     pub(super) last_snapshot: LastSnapshot,
-    /// `true` while files of segments that left the log may still have their old names, because an error has interrupted their
-    /// renaming.
+    /// `true` while files of segments that left the log may still have their old names, because an error has
+    /// interrupted their renaming.
     pub(super) is_retiring: bool,
     /// The lowest log start offset that the log can have after a crash.
     pub(super) durable_start: Offset,
-    /// The end offset at which the last process closed the log, or -1 if it did not close the log. If the log still ends there,
-    /// closing it again writes nothing.
+    /// The end offset at which the last process closed the log, or -1 if it did not close the log. If the log still
+    /// ends there, closing it again writes nothing.
     pub(super) closed_at: Offset,
     /// `true` if the file `offset-gaps` is known to exist. It allows the log to have gaps between its batches.
     pub(super) may_have_gaps: bool,
@@ -97,7 +97,8 @@ impl Log {
         LogReader::new(Arc::clone(&self.shared))
     }
 
-    /// Returns the damage that recovery or the scrubber found in the log. The damaged bytes stay in the log, and reading them is an error.
+    /// Returns the damage that recovery or the scrubber found in the log. The damaged bytes stay in the log, and
+    /// reading them is an error.
     pub fn damage(&self) -> Vec<Damage> {
         let list = self.shared.segments.load();
         list.all().iter().flat_map(|segment| segment.damage()).copied().collect()
@@ -120,9 +121,9 @@ impl Log {
         self.config = config.into();
     }
 
-    /// Returns the epoch with which a follower in `epoch` should compare its log, and the end offset of that epoch (KIP-101,
-    /// KIP-279). That is the largest epoch up to `epoch`. It ends where the next epoch begins, or at the log end offset if it is
-    /// the latest. Returns `None` if `epoch` is above all epochs of the log.
+    /// Returns the epoch with which a follower in `epoch` should compare its log, and the end offset of that epoch
+    /// (KIP-101, KIP-279). That is the largest epoch up to `epoch`. It ends where the next epoch begins, or at the log
+    /// end offset if it is the latest. Returns `None` if `epoch` is above all epochs of the log.
     pub fn end_of_epoch(&self, epoch: LeaderEpoch) -> Option<(LeaderEpoch, Offset)> {
         self.epochs.end_of(epoch, self.next_offset)
     }

@@ -1,5 +1,5 @@
-//! The descriptions of closed logs. A clean stop writes them, so that the next start reads no file of a log before the log is
-//! used.
+//! The descriptions of closed logs. A clean stop writes them, so that the next start reads no file of a log before the
+//! log is used.
 //!
 //! ```text
 //! .ottla-closed-logs   CRC-32C in hex and a line break, then for each log its name and the fields of ClosedLog
@@ -7,9 +7,9 @@
 //! text, list           the number of bytes or items, then those
 //! ```
 //!
-//! The file is written before the mark of a clean stop, and the next start removes it before it changes anything else. Each
-//! description is used once. It counts only if the names in the log's directory and the files of batches are unchanged. If there
-//! is any doubt, the log is opened as if the file didn't exist.
+//! The file is written before the mark of a clean stop, and the next start removes it before it changes anything else.
+//! Each description is used once. It counts only if the names in the log's directory and the files of batches are
+//! unchanged. If there is any doubt, the log is opened as if the file didn't exist.
 
 use std::collections::HashMap;
 use std::io;
@@ -27,26 +27,27 @@ use crate::segment::index::TimeEntry;
 /// The name of the file in a log directory that describes all logs which a clean stop has closed.
 pub(crate) const CLOSED_LOGS: &str = ".ottla-closed-logs";
 
-/// The description of a closed log: everything that the next start needs to use the log, except for its settings and its log
-/// start offset.
+/// The description of a closed log: everything that the next start needs to use the log, except for its settings and
+/// its log start offset.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct ClosedLog {
     /// The id of the log's topic, from `partition.metadata`.
     pub(crate) topic_id: Option<Uuid>,
-    /// A number that changes with the log's directory and its files of batches. If the next start computes another number, it
-    /// ignores the description. See [`fingerprint`].
+    /// A number that changes with the log's directory and its files of batches. If the next start computes another
+    /// number, it ignores the description. See [`fingerprint`].
     pub(crate) fingerprint: u64,
     /// The segments of the log in ascending order; at least one.
     pub(crate) segments: Vec<ClosedSegment>,
     pub(crate) next_offset: Offset,
-    /// The number of bytes in the last segment since its last index entry. The next entry is due after `index.interval.bytes`.
+    /// The number of bytes in the last segment since its last index entry. The next entry is due after
+    /// `index.interval.bytes`.
     pub(crate) unindexed_bytes: u32,
     /// The largest timestamp in the last segment, as an entry of its time index.
     pub(crate) largest: TimeEntry,
     /// The largest timestamp of the last segment's first batch. `segment.ms` counts from there.
     pub(crate) first_timestamp: Option<Timestamp>,
-    /// The number of bytes of the last segment that the newest snapshot of the producers covers. When 64 MiB more are written,
-    /// the log takes another one.
+    /// The number of bytes of the last segment that the newest snapshot of the producers covers. When 64 MiB more are
+    /// written, the log takes another one.
     pub(crate) snapshot_position: u32,
     pub(crate) epochs: Vec<EpochStart>,
     /// The contents of the two files of the log's producer snapshot, empty if there are no producers.
@@ -65,7 +66,8 @@ struct ClosedEntry {
 }
 
 impl ClosedLogs {
-    /// Reads and removes the file in `dir` that describes the closed logs. The removal is durable after a sync of `dir`.
+    /// Reads and removes the file in `dir` that describes the closed logs. The removal is durable after a sync of
+    /// `dir`.
     pub(crate) fn read_and_remove(&self, disk: &Disk, dir: &Path) -> io::Result<()> {
         let path = dir.join(CLOSED_LOGS);
         let Some(bytes) = files::read_if_there(disk, &path)? else { return Ok(()) };
@@ -75,8 +77,8 @@ impl ClosedLogs {
         Ok(())
     }
 
-    /// Returns the topic id of the log `name` in `dir` from the description that the last process stored. Returns `None` if there
-    /// is none or the log's files have changed since.
+    /// Returns the topic id of the log `name` in `dir` from the description that the last process stored. Returns
+    /// `None` if there is none or the log's files have changed since.
     pub(crate) fn topic_id(&self, disk: &Disk, dir: &Path, name: &str) -> Option<Uuid> {
         let log = self.take(disk, dir, name)?;
         let id = log.topic_id;
@@ -84,8 +86,8 @@ impl ClosedLogs {
         id
     }
 
-    /// Removes the description of the log `name`, and returns it if the log's files are unchanged. It can't be used again,
-    /// because the caller opens the log and changes it.
+    /// Removes the description of the log `name`, and returns it if the log's files are unchanged. It can't be used
+    /// again, because the caller opens the log and changes it.
     pub(crate) fn take(&self, disk: &Disk, dir: &Path, name: &str) -> Option<ClosedLog> {
         let ClosedEntry { log, is_checked } = self.lock().remove(name)?;
         let bases = log.segments.iter().map(|segment| segment.base_offset);
@@ -102,9 +104,9 @@ impl ClosedLogs {
     }
 }
 
-/// Returns a number for the files of a closed log. It changes with any name in the log's directory, and with the length,
-/// modification time or identity of any file of batches. Index files are not included: they count only where they agree with the
-/// batches.
+/// Returns a number for the files of a closed log. It changes with any name in the log's directory, and with the
+/// length, modification time or identity of any file of batches. Index files are not included: they count only where
+/// they agree with the batches.
 pub(crate) fn fingerprint(disk: &Disk, log: &Path, bases: impl Iterator<Item = Offset>) -> io::Result<u64> {
     bases.map(|base| files::path(log, base, files::LOG)).try_fold(disk.fingerprint(log)?, |sum, path| {
         // Rotates instead of just adding, so that the order of the files counts.
@@ -112,8 +114,8 @@ pub(crate) fn fingerprint(disk: &Disk, log: &Path, bases: impl Iterator<Item = O
     })
 }
 
-/// Returns the content of `.ottla-closed-logs`: a checksum, and the name and state of each closed log. A clean stop writes this
-/// file, so that the next start reads no file of a log before the log is used.
+/// Returns the content of `.ottla-closed-logs`: a checksum, and the name and state of each closed log. A clean stop
+/// writes this file, so that the next start reads no file of a log before the log is used.
 pub(crate) fn encode<'a>(logs: impl Iterator<Item = (&'a str, &'a ClosedLog)>) -> Vec<u8> {
     let mut out = Vec::new();
     for (name, log) in logs {

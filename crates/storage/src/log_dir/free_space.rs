@@ -1,8 +1,9 @@
 //! A full disk is a state of a log directory, not a failure.
 //!
-//! Appends keep some bytes of the filesystem free, the reserve: an append that would touch them is refused before anything has
-//! changed. So no write is torn for want of room, and the small files that deleting records needs still fit. Fetches, retention,
-//! DeleteRecords and the deletion of topics go on, and appends are accepted again as soon as there is room.
+//! Appends keep some bytes of the filesystem free, the reserve: an append that would touch them is refused before
+//! anything has changed. So no write is torn for want of room, and the small files that deleting records needs still
+//! fit. Fetches, retention, DeleteRecords and the deletion of topics go on, and appends are accepted again as soon as
+//! there is room.
 
 use std::io;
 use std::path::Path;
@@ -33,7 +34,8 @@ impl FreeSpaceReserve {
         FreeSpaceReserve { reserve_bytes, is_full: AtomicBool::new(false) }
     }
 
-    /// Returns whether the disk counts as full: an append was refused for want of room, and there has been no room since.
+    /// Returns whether the disk counts as full: an append was refused for want of room, and there has been no room
+    /// since.
     pub(crate) fn is_full(&self) -> bool {
         self.is_full.load(Ordering::Relaxed)
     }
@@ -59,8 +61,8 @@ impl FreeSpaceReserve {
         }
     }
 
-    /// Notes that the filesystem has `available` free bytes. If these are at least the reserve and 16 MiB more, the disk no
-    /// longer counts as full, and appends are accepted.
+    /// Notes that the filesystem has `available` free bytes. If these are at least the reserve and 16 MiB more, the
+    /// disk no longer counts as full, and appends are accepted.
     pub(crate) fn note_available(&self, dir: &Path, available: u64) {
         // Without the margin the state would change with each segment that is written or removed.
         let is_enough = available >= self.reserve_bytes.saturating_add(HYSTERESIS_BYTES);

@@ -12,11 +12,11 @@
 //! | `foreign` | An Ottla process has begun to open logs that another program closed |
 //! | `stopped 7` | An Ottla process has closed all logs, as the broker with epoch 7 |
 //!
-//! Apache Kafka knows only the mark: it removes the mark when it starts, and writes another epoch when it stops. So a session file
-//! that says `stopped` without the mark of that epoch shows that Kafka has used the directory since.
+//! Apache Kafka knows only the mark: it removes the mark when it starts, and writes another epoch when it stops. So a
+//! session file that says `stopped` without the mark of that epoch shows that Kafka has used the directory since.
 //!
-//! The session file is removed when the directory fails: what a failed sync covered is in the page cache only, and nobody knows
-//! for how long.
+//! The session file is removed when the directory fails: what a failed sync covered is in the page cache only, and
+//! nobody knows for how long.
 
 use std::io;
 use std::path::Path;
@@ -35,7 +35,8 @@ const FOREIGN: &str = "foreign";
 /// The text in the session file after a clean stop. The epoch of the broker follows.
 const STOPPED: &str = "stopped ";
 
-/// The way in which the last process that used a log directory stopped. It decides how much of the files recovery trusts.
+/// The way in which the last process that used a log directory stopped. It decides how much of the files recovery
+/// trusts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LastShutdown {
     /// The last process stopped cleanly: it closed every log.
@@ -55,8 +56,8 @@ pub struct LastDirUse {
     pub stop: LastShutdown,
     /// The epoch of the broker that stopped cleanly; -1 if it didn't, or had none.
     pub broker_epoch: i64,
-    /// `true` if the last user was another program than Ottla, such as Apache Kafka. Its logs may have gaps between their offsets
-    /// anywhere.
+    /// `true` if the last user was another program than Ottla, such as Apache Kafka. Its logs may have gaps between
+    /// their offsets anywhere.
     pub is_foreign: bool,
 }
 
@@ -114,8 +115,9 @@ pub fn last_use(disk: &Disk, dir: &Path) -> io::Result<LastDirUse> {
     Ok(LastDirUse { stop, broker_epoch, is_foreign })
 }
 
-/// Begins to use the log directory `dir`, whose last use was `last`: renews the session file, and then removes the mark of a clean stop,
-/// durably. Returns whether the next start can rely on the page cache should this process die, and so has little to verify.
+/// Begins to use the log directory `dir`, whose last use was `last`: renews the session file, and then removes the mark
+/// of a clean stop, durably. Returns whether the next start can rely on the page cache should this process die, and so
+/// has little to verify.
 pub(super) fn begin(disk: &Disk, dir: &Path, last: LastDirUse) -> io::Result<bool> {
     let is_trusted = match last.stop {
         // Another program has closed the logs, and this process hasn't seen them.
@@ -132,7 +134,8 @@ pub(super) fn begin(disk: &Disk, dir: &Path, last: LastDirUse) -> io::Result<boo
     if last.stop == LastShutdown::Clean {
         disk.remove_file(&dir.join(CLEAN_SHUTDOWN))?;
     }
-    // Before any log changes. Otherwise a power failure could bring the mark back, and the next start would verify nothing.
+    // Before any log changes. Otherwise a power failure could bring the mark back, and the next start would verify
+    // nothing.
     disk.sync_dir(dir)?;
     Ok(is_trusted)
 }
@@ -141,15 +144,15 @@ fn note(disk: &Disk, dir: &Path, line: &str) -> io::Result<()> {
     disk.write_atomic(&dir.join(SESSION), format!("0\n{line}\n").as_bytes())
 }
 
-/// Writes the session file, so that the next start can rely on the page cache if this process dies. The file promises that
-/// everything in the page cache was written or verified by an Ottla process.
+/// Writes the session file, so that the next start can rely on the page cache if this process dies. The file promises
+/// that everything in the page cache was written or verified by an Ottla process.
 pub(super) fn trust(disk: &Disk, dir: &Path) -> io::Result<()> {
     let cache = disk.cache_identity(dir).ok().flatten();
     note(disk, dir, cache.as_deref().unwrap_or(NO_CACHE))
 }
 
-/// Removes the session file, because another program wrote here or writes were lost. If the removal isn't durable, a start after
-/// a power failure takes this for an ordinary power failure.
+/// Removes the session file, because another program wrote here or writes were lost. If the removal isn't durable, a
+/// start after a power failure takes this for an ordinary power failure.
 pub(super) fn forget(disk: &Disk, dir: &Path) -> io::Result<()> {
     match disk.remove_file(&dir.join(SESSION)) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
@@ -157,7 +160,8 @@ pub(super) fn forget(disk: &Disk, dir: &Path) -> io::Result<()> {
     }
 }
 
-/// Writes the mark that every log was closed, by a broker with this epoch. Then tells the next start that an Ottla process did so.
+/// Writes the mark that every log was closed, by a broker with this epoch. Then tells the next start that an Ottla
+/// process did so.
 pub(super) fn mark_clean(disk: &Disk, dir: &Path, broker_epoch: i64) -> io::Result<()> {
     let text = format!(r#"{{"version":0,"brokerEpoch":{broker_epoch}}}"#);
     // The mark comes first, because `stopped` without the mark means that Kafka has run since.

@@ -26,8 +26,8 @@ pub struct LeftoverDir {
     pub name: String,
 }
 
-/// The names of the logs in a log directory, and the directories beside them that hold deleted logs, unfinished copies or strays.
-/// Each list is sorted by name.
+/// The names of the logs in a log directory, and the directories beside them that hold deleted logs, unfinished copies
+/// or strays. Each list is sorted by name.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct DirContents {
     /// The names of the logs, `<topic>-<partition>`.
@@ -37,8 +37,8 @@ pub struct DirContents {
 }
 
 impl LeftoverDir {
-    /// Returns the name of the log that this directory once was or should become, `<topic>-<partition>`. A long topic name is
-    /// cut.
+    /// Returns the name of the log that this directory once was or should become, `<topic>-<partition>`. A long topic
+    /// name is cut.
     pub fn log_name(&self) -> &str {
         self.name.rsplit_once('.').map_or(&self.name, |(log, _)| log)
     }
@@ -50,7 +50,8 @@ impl LeftoverDir {
 }
 
 impl LogDir {
-    /// Returns the names of all logs in the log directory, and the directories beside them that are no logs any more or not yet.
+    /// Returns the names of all logs in the log directory, and the directories beside them that are no logs any more or
+    /// not yet.
     pub fn contents(&self) -> io::Result<DirContents> {
         let mut contents = DirContents::default();
         for entry in self.disk.read_dir(&self.path)?.into_iter().filter(|entry| entry.is_dir) {
@@ -75,8 +76,8 @@ impl LogDir {
         Ok(!files.iter().any(|file| file.name.ends_with(".log")))
     }
 
-    /// Returns the names of all logs in the log directory, and fails the directory after an I/O error. For callers that must not
-    /// miss a log.
+    /// Returns the names of all logs in the log directory, and fails the directory after an I/O error. For callers that
+    /// must not miss a log.
     pub fn all_logs(&self) -> io::Result<Vec<String>> {
         self.watch_sync(self.logs())
     }
@@ -88,21 +89,21 @@ impl LogDir {
         Ok(deleted.map(|leftover| self.path.join(leftover.name)).collect())
     }
 
-    /// Returns the topic id of the log that the directory `leftover` once was or should become, from its `partition.metadata` or
-    /// else from its name.
+    /// Returns the topic id of the log that the directory `leftover` once was or should become, from its
+    /// `partition.metadata` or else from its name.
     pub fn leftover_topic_id(&self, leftover: &LeftoverDir) -> io::Result<Option<Uuid>> {
         Ok(self.topic_id(&leftover.name)?.or_else(|| leftover_names::id_in(&leftover.name)))
     }
 
-    /// Renames the directory of the log `name`, durably, so that it counts as a deleted log, and returns its new path. The log
-    /// must not be open.
+    /// Renames the directory of the log `name`, durably, so that it counts as a deleted log, and returns its new path.
+    /// The log must not be open.
     pub fn set_aside(&self, name: &str) -> io::Result<PathBuf> {
         let mut deleted = self.set_all_aside(&[name], LeftoverKind::Deleted)?;
         Ok(self.path.join(deleted.remove(0).name))
     }
 
-    /// Renames the directories of `logs`, durably, so that they are no longer logs but what `kind` says, such as deleted logs or
-    /// strays. The logs must not be open.
+    /// Renames the directories of `logs`, durably, so that they are no longer logs but what `kind` says, such as
+    /// deleted logs or strays. The logs must not be open.
     pub fn set_all_aside(&self, logs: &[&str], kind: LeftoverKind) -> io::Result<Vec<LeftoverDir>> {
         if logs.is_empty() {
             return Ok(Vec::new());
@@ -115,14 +116,14 @@ impl LogDir {
         Ok(renamed)
     }
 
-    /// Renames the directory of the log `log`, so that it counts as a deleted log, and returns the new path. The new name is
-    /// durable after a sync of the log directory.
+    /// Renames the directory of the log `log`, so that it counts as a deleted log, and returns the new path. The new
+    /// name is durable after a sync of the log directory.
     pub(crate) fn rename_deleted(&self, log: &str) -> io::Result<PathBuf> {
         Ok(self.path.join(self.rename_leftover(log, log, LeftoverKind::Deleted)?.name))
     }
 
-    /// Renames a directory that is no log, so that it is of another kind, such as a deleted log instead of a stray. The new name
-    /// is durable after the next sync of the log directory.
+    /// Renames a directory that is no log, so that it is of another kind, such as a deleted log instead of a stray. The
+    /// new name is durable after the next sync of the log directory.
     pub fn change_kind(&self, leftover: &LeftoverDir, kind: LeftoverKind) -> io::Result<LeftoverDir> {
         self.rename_leftover(&leftover.name, leftover.log_name(), kind)
     }
@@ -137,8 +138,9 @@ impl LogDir {
         Ok(LeftoverDir { kind, name })
     }
 
-    /// Makes a directory that is no log any more, such as a stray, the log `name` again, by renaming it durably. Removes its
-    /// topic id, so that the next start or [`LogDir::create_logs`] verifies all of the log, whatever its last process knew.
+    /// Makes a directory that is no log any more, such as a stray, the log `name` again, by renaming it durably.
+    /// Removes its topic id, so that the next start or [`LogDir::create_logs`] verifies all of the log, whatever its
+    /// last process knew.
     pub fn restore(&self, leftover: &LeftoverDir, name: &str) -> io::Result<()> {
         self.check().map_err(io::Error::other)?;
         let log = self.path.join(name);

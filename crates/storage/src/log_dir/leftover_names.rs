@@ -1,5 +1,5 @@
-//! The names of leftovers: directories beside the logs that hold deleted logs, unfinished copies of logs, or logs whose topic is
-//! missing from the cluster metadata.
+//! The names of leftovers: directories beside the logs that hold deleted logs, unfinished copies of logs, or logs whose
+//! topic is missing from the cluster metadata.
 
 use record::Uuid;
 
@@ -27,8 +27,8 @@ impl LeftoverKind {
 /// Returns a name for the directory of the log `name` once it is deleted, a stray, or an unfinished copy:
 /// `<topic>-<partition>.<32 hex digits>` with the suffix of `kind`. A topic name that is too long is cut.
 ///
-/// For the first `attempt` the digits are the topic id. Later attempts have other digits, in case an earlier log of the topic
-/// already has the name.
+/// For the first `attempt` the digits are the topic id. Later attempts have other digits, in case an earlier log of the
+/// topic already has the name.
 pub(crate) fn leftover(name: &str, id: Uuid, attempt: u64, kind: LeftoverKind) -> String {
     let digits = u128::from_be_bytes(id.0) ^ u128::from(attempt.wrapping_mul(SPREAD));
     let suffix = format!(".{digits:032x}{}", kind.suffix());
@@ -38,15 +38,15 @@ pub(crate) fn leftover(name: &str, id: Uuid, attempt: u64, kind: LeftoverKind) -
     format!("{topic}-{partition}{suffix}")
 }
 
-/// Returns the kind of leftover that a directory of this name holds: a deleted log, an unfinished copy or a stray. Returns `None`
-/// for logs and unknown directories.
+/// Returns the kind of leftover that a directory of this name holds: a deleted log, an unfinished copy or a stray.
+/// Returns `None` for logs and unknown directories.
 pub(super) fn leftover_kind(name: &str) -> Option<LeftoverKind> {
     let kinds = [LeftoverKind::Stray, LeftoverKind::Deleted, LeftoverKind::Future];
     kinds.into_iter().find(|kind| name.ends_with(kind.suffix())).filter(|_| id_in(name).is_some())
 }
 
-/// Returns the id in `name`, the name of a directory that holds a deleted log, an unfinished copy or a stray. It is the topic id,
-/// unless that name was already taken.
+/// Returns the id in `name`, the name of a directory that holds a deleted log, an unfinished copy or a stray. It is the
+/// topic id, unless that name was already taken.
 pub(super) fn id_in(name: &str) -> Option<Uuid> {
     let (digits, _) = name.rsplit_once('.')?.1.split_once('-')?;
     let is_id = digits.len() == 32 && digits.bytes().all(|byte| byte.is_ascii_hexdigit());
@@ -54,8 +54,8 @@ pub(super) fn id_in(name: &str) -> Option<Uuid> {
     Some(Uuid(id.to_be_bytes()))
 }
 
-/// Returns whether a directory of this name is that of a log, `<topic>-<partition>`. The metadata log is named like one, but belongs
-/// to the controller.
+/// Returns whether a directory of this name is that of a log, `<topic>-<partition>`. The metadata log is named like
+/// one, but belongs to the controller.
 pub(super) fn is_log(name: &str) -> bool {
     name != METADATA_LOG && name.rsplit_once('-').is_some_and(|(_, index)| index.parse::<u32>().is_ok())
 }
@@ -64,6 +64,6 @@ pub(super) fn is_log(name: &str) -> bool {
 const METADATA_LOG: &str = "__cluster_metadata-0";
 /// The longest file name in bytes that filesystems accept.
 pub(super) const NAME_BYTES_MAX: usize = 255;
-/// The factor that gives each attempt to find a free name other digits. It is odd, so that no two attempts have the same digits,
-/// and large, so that the digits look different.
+/// The factor that gives each attempt to find a free name other digits. It is odd, so that no two attempts have the
+/// same digits, and large, so that the digits look different.
 const SPREAD: u64 = 0x9E37_79B9_7F4A_7C15;

@@ -1,10 +1,11 @@
 //! The file `partition.moved`, which marks the log that counts if two log directories have one of the same name.
 //!
-//! A move writes it. So does opening a log while another log directory is missing, because that directory may have a log of the same name.
+//! A move writes it. So does opening a log while another log directory is missing, because that directory may have a
+//! log of the same name.
 //!
-//! The log in the missing directory may be the newer one, with the mark of a move that a crash interrupted. Once records are
-//! appended here, each of the two logs has records that the other lacks. Then both have the mark, and a start refuses to choose
-//! between them.
+//! The log in the missing directory may be the newer one, with the mark of a move that a crash interrupted. Once
+//! records are appended here, each of the two logs has records that the other lacks. Then both have the mark, and a
+//! start refuses to choose between them.
 
 use std::io;
 use std::path::Path;
@@ -18,32 +19,32 @@ use crate::files;
 /// The name of the file that marks a log as the one that counts if another log directory has a log of the same name.
 /// [`LogDir::was_moved_here`] looks for it.
 pub(crate) const MOVED: &str = "partition.moved";
-/// The content of the file [`MOVED`] if a move wrote it: this log then has all records of the other one with its name. An empty
-/// file has another cause: the log was opened while another log directory was missing, for example.
+/// The content of the file [`MOVED`] if a move wrote it: this log then has all records of the other one with its name.
+/// An empty file has another cause: the log was opened while another log directory was missing, for example.
 pub(crate) const COPIED: &[u8] = b"copied\n";
 
 impl LogDir {
-    /// Gives each log that is opened in this log directory from now on a durable mark: it counts even if another log directory
-    /// has a log of the same name. Made for starts while another log directory is missing. [`LogDir::was_moved_here`] reports the
-    /// mark.
+    /// Gives each log that is opened in this log directory from now on a durable mark: it counts even if another log
+    /// directory has a log of the same name. Made for starts while another log directory is missing.
+    /// [`LogDir::was_moved_here`] reports the mark.
     pub fn claim_logs(&self) {
         self.claims_logs.store(true, Ordering::Release);
     }
 
-    /// Returns whether each log that is opened in this log directory gets the mark that it counts even if another log directory
-    /// has a log of the same name. See [`LogDir::claim_logs`].
+    /// Returns whether each log that is opened in this log directory gets the mark that it counts even if another log
+    /// directory has a log of the same name. See [`LogDir::claim_logs`].
     pub fn claims_logs(&self) -> bool {
         self.claims_logs.load(Ordering::Acquire)
     }
 
-    /// Returns whether the log `name` in this log directory is marked as the one that counts, because it was moved here or opened
-    /// after [`LogDir::claim_logs`]. It then counts even if another log directory has a log of the same name.
+    /// Returns whether the log `name` in this log directory is marked as the one that counts, because it was moved here
+    /// or opened after [`LogDir::claim_logs`]. It then counts even if another log directory has a log of the same name.
     pub fn was_moved_here(&self, name: &str) -> io::Result<bool> {
         self.disk().exists(&self.path().join(name).join(MOVED))
     }
 
-    /// Removes the mark that the log `name` in this log directory is the one that counts, durably, because no other log directory
-    /// has a log of that name any more.
+    /// Removes the mark that the log `name` in this log directory is the one that counts, durably, because no other log
+    /// directory has a log of that name any more.
     pub fn forget_move(&self, name: &str) -> io::Result<()> {
         let path = self.path().join(name);
         if !self.was_moved_here(name)? {
@@ -52,15 +53,15 @@ impl LogDir {
         self.watch(remove_and_sync(self.disk(), &path))
     }
 
-    /// Returns whether a move has copied the log `name` to this log directory, so that the copy here has all records of the log
-    /// that may still exist in the old directory.
+    /// Returns whether a move has copied the log `name` to this log directory, so that the copy here has all records of
+    /// the log that may still exist in the old directory.
     pub fn was_copied_here(&self, name: &str) -> io::Result<bool> {
         let mark = files::read_if_there(self.disk(), &self.path().join(name).join(MOVED))?;
         Ok(mark.is_some_and(|mark| mark == COPIED))
     }
 
-    /// Marks the log `name` as the one that counts if another log directory has a log of the same name. Does nothing unless
-    /// [`LogDir::claim_logs`] was called, or if the log has the mark.
+    /// Marks the log `name` as the one that counts if another log directory has a log of the same name. Does nothing
+    /// unless [`LogDir::claim_logs`] was called, or if the log has the mark.
     pub(crate) fn claim_if_asked(&self, name: &str) -> io::Result<()> {
         if !self.claims_logs() || self.was_moved_here(name)? {
             return Ok(());

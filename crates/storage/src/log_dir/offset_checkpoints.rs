@@ -22,12 +22,12 @@ use crate::files::{self, checkpoint};
 #[derive(Debug)]
 pub(super) struct OffsetCheckpointFile {
     name: &'static str,
-    /// The name of a second checkpoint file with a checksum, for offsets that nothing else in the directory proves: a digit that
-    /// changed on the disk would go unnoticed. If the second file is valid, it counts.
+    /// The name of a second checkpoint file with a checksum, for offsets that nothing else in the directory proves: a
+    /// digit that changed on the disk would go unnoticed. If the second file is valid, it counts.
     copy_name: Option<&'static str>,
     offsets: Mutex<CachedOffsets>,
-    /// The lock that is held while the checkpoint file is replaced, so that an older state never replaces a newer one. Locked
-    /// before `offsets`.
+    /// The lock that is held while the checkpoint file is replaced, so that an older state never replaces a newer one.
+    /// Locked before `offsets`.
     storing: Mutex<()>,
 }
 
@@ -84,8 +84,8 @@ impl OffsetCheckpointFile {
         Ok(())
     }
 
-    /// Stores `offset` for the log `log` in memory, unless a higher offset is stored. [`OffsetCheckpointFile::store`] writes it to the
-    /// checkpoint file.
+    /// Stores `offset` for the log `log` in memory, unless a higher offset is stored. [`OffsetCheckpointFile::store`]
+    /// writes it to the checkpoint file.
     pub(super) fn raise(&self, disk: &Disk, dir: &Path, log: &str, offset: Offset) -> io::Result<()> {
         let mut state = lock(&self.offsets);
         let offsets = self.loaded(disk, dir, &mut state)?;

@@ -12,8 +12,8 @@ use crate::files;
 /// The position of the byte in a batch that holds the version of its format. Earlier formats have theirs there, too.
 const MAGIC_AT: u64 = 16;
 
-/// Returns the name of a log in the log directory `dir` whose first batch has a format of Kafka 0.10 or older; `None` if there is none.
-/// Later batches have no older format than the first.
+/// Returns the name of a log in the log directory `dir` whose first batch has a format of Kafka 0.10 or older; `None`
+/// if there is none. Later batches have no older format than the first.
 pub fn find_old_format(disk: &Disk, dir: &Path) -> io::Result<Option<String>> {
     for entry in disk.read_dir(dir)?.into_iter().filter(|entry| entry.is_dir && leftover_names::is_log(&entry.name)) {
         let log = dir.join(&entry.name);

@@ -31,7 +31,8 @@ pub struct ReplicaDurabilityNote {
     pub doubtful: BTreeSet<(TopicId, PartitionIndex)>,
 }
 
-/// The topics with `flush.messages=1`. They are stored as a default with exceptions, so that most new topics change nothing.
+/// The topics with `flush.messages=1`. They are stored as a default with exceptions, so that most new topics change
+/// nothing.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SyncedTopics {
     /// `true` if the set has all topics but `exceptions`, `false` if it has only those.

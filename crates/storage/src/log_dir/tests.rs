@@ -186,8 +186,8 @@ fn the_kind_of_the_last_stop_is_recognised() {
     );
 }
 
-/// Tests that a start with the metadata log beside the partitions completes the recovery. Otherwise each later crash of the process
-/// would count as a power failure.
+/// Tests that a start with the metadata log beside the partitions completes the recovery. Otherwise each later crash of
+/// the process would count as a power failure.
 #[test]
 fn the_metadata_log_is_no_log_that_has_to_be_opened() {
     let dir = std::sync::Arc::new(dir());
@@ -254,7 +254,8 @@ fn a_topic_id_that_changed_on_the_disk_is_restored() {
     }
 }
 
-/// Apache Kafka removes the mark of a clean stop when it starts, and writes one with another epoch when it stops. It ignores Ottla's files.
+/// Apache Kafka removes the mark of a clean stop when it starts, and writes one with another epoch when it stops. It
+/// ignores Ottla's files.
 #[test]
 fn a_directory_that_kafka_has_used_since_is_recognized() {
     let dir = dir();

@@ -3,8 +3,8 @@ use std::thread;
 
 use super::*;
 
-/// Returns a position whose offset, segment and number of bytes all follow from `n`, so that a test notices a load that has mixed
-/// two stores.
+/// Returns a position whose offset, segment and number of bytes all follow from `n`, so that a test notices a load that
+/// has mixed two stores.
 fn nth(n: i64) -> LogPosition {
     LogPosition { offset: Offset(n), segment: Offset(n * 3), position: (n * 7) as u32 }
 }

@@ -1,10 +1,11 @@
 //! Limits how many producer ids the logs of a log directory remember.
 //!
-//! A client that may write can invent producer ids, and a log remembers each for `producer.id.expiration.ms`. A log with too many
-//! forgets those that were idle the longest, as if they had expired. It keeps the others, and those with an open transaction.
+//! A client that may write can invent producer ids, and a log remembers each for `producer.id.expiration.ms`. A log
+//! with too many forgets those that were idle the longest, as if they had expired. It keeps the others, and those with
+//! an open transaction.
 //!
-//! A log may have as many ids as are free in its log directory. So one log can have many, and many logs together leave room for the
-//! next one.
+//! A log may have as many ids as are free in its log directory. So one log can have many, and many logs together leave
+//! room for the next one.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicUsize, Ordering};
@@ -63,8 +64,8 @@ impl DirProducerIdCount {
 pub(crate) struct LogProducerIdCount {
     dir: Arc<DirProducerIdCount>,
     count: usize,
-    /// The number of ids that the last removal has left, or fewer if others have expired since. The next removal follows when there
-    /// are an eighth more, so that its costs per batch stay the same.
+    /// The number of ids that the last removal has left, or fewer if others have expired since. The next removal
+    /// follows when there are an eighth more, so that its costs per batch stay the same.
     left: usize,
 }
 
@@ -76,8 +77,8 @@ impl LogProducerIdCount {
         ids
     }
 
-    /// Notes that the log has `count` ids now. If it must forget some, returns the number that it may have. The caller then calls
-    /// [`LogProducerIdCount::removed`].
+    /// Notes that the log has `count` ids now. If it must forget some, returns the number that it may have. The caller
+    /// then calls [`LogProducerIdCount::removed`].
     pub(crate) fn exceeded(&mut self, count: usize) -> Option<usize> {
         if count == self.count {
             return None;

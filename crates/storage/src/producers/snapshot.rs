@@ -8,11 +8,12 @@
 //!                last sequence i32, last offset i64, offset delta i32, timestamp i64
 //! ```
 //!
-//! The first file is Kafka's and has only the last batch of each producer. The second is an addition, so that earlier batches are
-//! recognised, too, if they are sent again after a restart. The checksum is the CRC-32C of everything after it.
+//! The first file is Kafka's and has only the last batch of each producer. The second is an addition, so that earlier
+//! batches are recognised, too, if they are sent again after a restart. The checksum is the CRC-32C of everything after
+//! it.
 //!
-//! A missing or torn file does no harm: an older snapshot and the batch headers after it give the same state. So the snapshots at
-//! the start of a segment need no sync.
+//! A missing or torn file does no harm: an older snapshot and the batch headers after it give the same state. So the
+//! snapshots at the start of a segment need no sync.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -24,8 +25,8 @@ use record::{Offset, ProducerEpoch, ProducerId, Timestamp, crc32c};
 use super::{AppendedBatch, BatchWindow, ProducerState, ProducerStates, WINDOW_BATCHES};
 use crate::files::{self, Durable};
 
-/// Returns the contents of both files of a producer snapshot, `.snapshot` and `.windows`. They are empty if there are no
-/// producers.
+/// Returns the contents of both files of a producer snapshot, `.snapshot` and `.windows`. They are empty if there are
+/// no producers.
 pub(crate) fn to_files(producers: &ProducerStates) -> [Vec<u8>; 2] {
     if producers.is_empty() {
         return [Vec::new(), Vec::new()];
@@ -33,8 +34,8 @@ pub(crate) fn to_files(producers: &ProducerStates) -> [Vec<u8>; 2] {
     [framed(producers, put_producer), framed(producers, put_window)]
 }
 
-/// Returns the producers from the contents of both files of a snapshot, `.snapshot` and `.windows`. Returns `None` if the bytes
-/// are damaged.
+/// Returns the producers from the contents of both files of a snapshot, `.snapshot` and `.windows`. Returns `None` if
+/// the bytes are damaged.
 pub(crate) fn from_files([kafkas, windows]: &[Vec<u8>; 2]) -> Option<ProducerStates> {
     if kafkas.is_empty() {
         return Some(ProducerStates::default());
@@ -59,24 +60,24 @@ pub(crate) fn store(
     Ok(())
 }
 
-/// Syncs the content of both files of the producer snapshot at `offset`, `.snapshot` and `.windows`. Their names become durable
-/// only with a sync of `dir`.
+/// Syncs the content of both files of the producer snapshot at `offset`, `.snapshot` and `.windows`. Their names become
+/// durable only with a sync of `dir`.
 pub(crate) fn sync(disk: &Disk, dir: &Path, offset: Offset) -> io::Result<()> {
     [files::SNAPSHOT, files::WINDOWS]
         .iter()
         .try_for_each(|extension| disk.open(&files::path(dir, offset, extension), OpenMode::ReadWrite)?.sync_data())
 }
 
-/// The producers' state in the newest snapshots of a log. The headers of the batches that follow the snapshots are still to be
-/// added.
+/// The producers' state in the newest snapshots of a log. The headers of the batches that follow the snapshots are
+/// still to be added.
 #[derive(Default)]
 pub(crate) struct NewestSnapshot {
     /// The producers in the newest snapshot that has the last batches of each producer.
     pub(crate) producers: ProducerStates,
     /// The offset up to which the snapshot in `producers` covers the log. The headers of later batches must be read.
     pub(crate) from: Offset,
-    /// The producers in newer snapshots that have only the last batch of each, as Apache Kafka writes them. They are needed for
-    /// producers whose batches are no longer in the log. See [`ProducerStates::adopt`].
+    /// The producers in newer snapshots that have only the last batch of each, as Apache Kafka writes them. They are
+    /// needed for producers whose batches are no longer in the log. See [`ProducerStates::adopt`].
     pub(crate) without_windows: ProducerStates,
 }
 
@@ -120,8 +121,8 @@ pub(crate) fn load(disk: &Disk, dir: &Path, offset: Offset) -> io::Result<Option
     Ok(Some(ProducerSnapshot { producers, has_windows }))
 }
 
-/// Adds the last batches of each producer from the file `.windows` to the state from `.snapshot`, if both files end with the same
-/// batch of the producer.
+/// Adds the last batches of each producer from the file `.windows` to the state from `.snapshot`, if both files end
+/// with the same batch of the producer.
 fn with_windows(
     mut producers: BTreeMap<ProducerId, ProducerState>,
     windows: BTreeMap<ProducerId, (ProducerEpoch, BatchWindow)>,

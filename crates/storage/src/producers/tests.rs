@@ -20,8 +20,8 @@ fn header(id: i64, epoch: i16, base_sequence: i32, records: i32) -> BatchHeader 
     }
 }
 
-/// Returns the state of producer 7 in epoch 3 after batches of two records: sequence numbers 0, 2, ... 12 at offsets 100, 110,
-/// ...
+/// Returns the state of producer 7 in epoch 3 after batches of two records: sequence numbers 0, 2, ... 12 at offsets
+/// 100, 110, ...
 fn seven_batches() -> ProducerStates {
     let mut producers = ProducerStates::default();
     for index in 0..7 {

@@ -1,7 +1,7 @@
 //! Finds aborted transactions in the batches of a log, for segments whose index has lost some.
 //!
-//! A start rebuilds such an index ([`crate::recovery`]). If the loss is noticed later, readers get the entries from here, and the next
-//! start rebuilds the file.
+//! A start rebuilds such an index ([`crate::recovery`]). If the loss is noticed later, readers get the entries from
+//! here, and the next start rebuilds the file.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -36,8 +36,8 @@ impl TransactionReplay {
         TransactionReplay { producers, unstable }
     }
 
-    /// Takes note of the next batch of the log, which lies in `segment`. Returns the transaction whose end the batch marks, if it was
-    /// aborted.
+    /// Takes note of the next batch of the log, which lies in `segment`. Returns the transaction whose end the batch
+    /// marks, if it was aborted.
     pub(crate) fn see(&mut self, segment: &Segment, batch: &LocatedBatch) -> io::Result<Option<AbortedTransaction>> {
         let last_offset = batch.header.base_offset;
         let first_offset = match self.producers.replay(&batch.header, last_offset) {
@@ -62,15 +62,15 @@ fn start(offset: Offset) -> LogPosition {
     LogPosition { offset, ..LogPosition::default() }
 }
 
-/// Returns the aborted transactions whose markers are in the last one of `segments`, which has `size` bytes. `segments` are the first
-/// ones of a log.
+/// Returns the aborted transactions whose markers are in the last one of `segments`, which has `size` bytes. `segments`
+/// are the first ones of a log.
 pub(crate) fn in_last(segments: &[Arc<Segment>], size: u32) -> io::Result<Vec<AbortedTransaction>> {
     let last = segments.len() - 1;
     Ok(in_batches(segments, last, size)?.remove(&segments[last].base_offset).unwrap_or_default())
 }
 
-/// Returns the aborted transactions whose markers are in `segments`, from the number `first` on, by the base offsets of their segments.
-/// The last segment has `last_size` bytes. `segments` are the first ones of a log.
+/// Returns the aborted transactions whose markers are in `segments`, from the number `first` on, by the base offsets of
+/// their segments. The last segment has `last_size` bytes. `segments` are the first ones of a log.
 pub(crate) fn in_batches(
     segments: &[Arc<Segment>],
     first: usize,
@@ -89,7 +89,8 @@ pub(crate) fn in_batches(
     Ok(found)
 }
 
-/// Returns the producers in the newest snapshot that covers no batch of `segment`, and the offset up to which it covers the log.
+/// Returns the producers in the newest snapshot that covers no batch of `segment`, and the offset up to which it covers
+/// the log.
 fn producers_before(segment: &Segment) -> io::Result<(ProducerStates, Offset)> {
     let (disk, dir) = (segment.files().disk(), segment.files().dir());
     let offsets = files::offsets(disk, dir, files::SNAPSHOT)?;
@@ -103,8 +104,8 @@ fn producers_before(segment: &Segment) -> io::Result<(ProducerStates, Offset)> {
 }
 
 impl LogReader {
-    /// Returns the aborted transactions that have records in `records`. Looks at the segments in `list` from the one at `first` on. If
-    /// an index has lost entries, they are found in the batches.
+    /// Returns the aborted transactions that have records in `records`. Looks at the segments in `list` from the one at
+    /// `first` on. If an index has lost entries, they are found in the batches.
     ///
     /// # Errors
     /// `NotCached` if the search would block on the disk and `mode` forbids that.
@@ -163,7 +164,8 @@ impl LogReader {
     }
 }
 
-/// Reports that the index of a segment's aborted transactions has lost entries, and makes the next start look at the log's files.
+/// Reports that the index of a segment's aborted transactions has lost entries, and makes the next start look at the
+/// log's files.
 pub(crate) fn report(segment: &Segment) {
     segment.files().note_leftovers();
     tracing::warn!(

@@ -1,7 +1,7 @@
 //! Reports how much of a log is in the page cache, according to the kernel.
 //!
-//! This reads nothing but a few entries of one index. Closed files are opened one at a time, beyond the limit of open files. Only
-//! files of batches count, not indexes.
+//! This reads nothing but a few entries of one index. Closed files are opened one at a time, beyond the limit of open
+//! files. Only files of batches count, not indexes.
 
 use std::io;
 
@@ -18,8 +18,8 @@ pub struct PageCacheResidency {
     pub bytes: u64,
     /// The number of bytes in the log's segments that are in the page cache.
     pub cached_bytes: u64,
-    /// The offset from which on the whole log is in the page cache, or the log end offset if the last bytes are not. It is exact
-    /// to one entry of the offset index, and too high rather than too low.
+    /// The offset from which on the whole log is in the page cache, or the log end offset if the last bytes are not. It
+    /// is exact to one entry of the offset index, and too high rather than too low.
     pub hot_from: Offset,
 }
 
@@ -30,9 +30,9 @@ impl LogReader {
         list.all().first().map_or(0, |segment| segment.files().misses().bytes())
     }
 
-    /// Returns the number of bytes in all segments of the log that are in the page cache, or `None` if the system doesn't report
-    /// that. Costs one system call per segment, three if its file is closed. The kernel's work grows with the number of cached
-    /// pages.
+    /// Returns the number of bytes in all segments of the log that are in the page cache, or `None` if the system
+    /// doesn't report that. Costs one system call per segment, three if its file is closed. The kernel's work grows
+    /// with the number of cached pages.
     ///
     /// # Errors
     /// A file can't be opened, for lack of descriptors for example.
@@ -49,8 +49,8 @@ impl LogReader {
         Ok(Some(sum))
     }
 
-    /// Returns how much of the log is in the page cache, and the offset from which on everything is. Returns `None` if the system
-    /// doesn't report that.
+    /// Returns how much of the log is in the page cache, and the offset from which on everything is. Returns `None` if
+    /// the system doesn't report that.
     ///
     /// # Errors
     /// Those of [`LogReader::cached_bytes`], and an index that can't be read.
@@ -83,8 +83,8 @@ struct CachedBytes {
 }
 
 impl CachedBytes {
-    /// Returns how many of the first `len` bytes of `segment` are in the page cache, or `None` if the system doesn't report that.
-    /// A segment that was deleted in the meantime has none.
+    /// Returns how many of the first `len` bytes of `segment` are in the page cache, or `None` if the system doesn't
+    /// report that. A segment that was deleted in the meantime has none.
     fn of(segment: &Segment, len: u32) -> io::Result<Option<CachedBytes>> {
         if len == 0 {
             return Ok(Some(CachedBytes { file: None, bytes: 0 }));
@@ -102,8 +102,8 @@ impl CachedBytes {
         Ok(bytes.map(|bytes| CachedBytes { file: Some(file), bytes }))
     }
 
-    /// Returns the offset from which on all batches of a partly cached segment are in the page cache. Considers only batches with
-    /// an index entry, and returns `None` if there is no such one.
+    /// Returns the offset from which on all batches of a partly cached segment are in the page cache. Considers only
+    /// batches with an index entry, and returns `None` if there is no such one.
     fn tail(&self, segment: &Segment, len: u32) -> io::Result<Option<Offset>> {
         let Some(file) = &self.file else { return Ok(None) };
         let from = tail_start(file, len);
@@ -118,7 +118,8 @@ impl CachedBytes {
     }
 }
 
-/// Returns the position in a partly cached file from which on all bytes up to `len` are in the page cache, exact to one page.
+/// Returns the position in a partly cached file from which on all bytes up to `len` are in the page cache, exact to one
+/// page.
 fn tail_start(file: &File, len: u32) -> u32 {
     // The kernel only counts pages in a range, so the last missing one is found by halving.
     let (mut missing, mut cached) = (0, len);

@@ -1,16 +1,17 @@
 //! Lookups by timestamp, exact to the record. They are the only reads that decode stored records.
 //!
-//! The time index tells from which batch on a larger timestamp may come, and the batch headers tell which batches to decode.
+//! The time index tells from which batch on a larger timestamp may come, and the batch headers tell which batches to
+//! decode.
 //!
-//! - If a batch can't be decoded (its checksum, its compression or a record is invalid), its header decides: it counts as one
-//!   record at its first offset with the batch's largest timestamp. The lookup doesn't fail.
+//! - If a batch can't be decoded (its checksum, its compression or a record is invalid), its header decides: it counts
+//!   as one record at its first offset with the batch's largest timestamp. The lookup doesn't fail.
 //! - Damage that recovery found is skipped.
-//! - No entry of the time index is trusted alone. An entry claims that everything before it is older. That its batch has the
-//!   timestamp proves little if many batches have it. So a search begins at the last but one entry that is early enough, and only
-//!   if the batches of both entries are there. Otherwise it begins at the start of the segment. A damaged entry then costs time
-//!   but never changes the result.
-//! - A sealed segment stores its largest timestamp after the first lookup. So a lookup reads one segment only, whatever the size
-//!   of the log. It reads a logarithmic number of index entries and the headers of about two index intervals.
+//! - No entry of the time index is trusted alone. An entry claims that everything before it is older. That its batch
+//!   has the timestamp proves little if many batches have it. So a search begins at the last but one entry that is
+//!   early enough, and only if the batches of both entries are there. Otherwise it begins at the start of the segment.
+//!   A damaged entry then costs time but never changes the result.
+//! - A sealed segment stores its largest timestamp after the first lookup. So a lookup reads one segment only, whatever
+//!   the size of the log. It reads a logarithmic number of index entries and the headers of about two index intervals.
 
 use std::io;
 use std::ops::{ControlFlow, Range};
@@ -47,7 +48,8 @@ pub(crate) fn earliest_at_or_after(
     Ok(None)
 }
 
-/// Returns the record with an offset in `range` that has the largest timestamp, the first one if there are several (KIP-734).
+/// Returns the record with an offset in `range` that has the largest timestamp, the first one if there are several
+/// (KIP-734).
 pub(crate) fn largest(
     segments: &[Arc<Segment>],
     range: &Range<Offset>,
@@ -76,11 +78,11 @@ pub(crate) fn largest(
     }
 }
 
-/// Returns the offset of the first record of `range` that has not expired by the rule for single records, or `range.end`. See
-/// [`crate::retention`] for the rule.
+/// Returns the offset of the first record of `range` that has not expired by the rule for single records, or
+/// `range.end`. See [`crate::retention`] for the rule.
 ///
-/// Reads the headers from `range.start` to the result. Decodes only the batch that holds the result, unless a header has a larger
-/// timestamp than all of its records.
+/// Reads the headers from `range.start` to the result. Decodes only the batch that holds the result, unless a header
+/// has a larger timestamp than all of its records.
 pub(crate) fn first_unexpired(
     segments: &[Arc<Segment>],
     cutoff: RetentionCutoff,
@@ -100,8 +102,9 @@ pub(crate) fn first_unexpired(
     Ok(range.end.max(range.start))
 }
 
-/// Returns the largest timestamp of the segment, or the time of the last write to its file if it has none. May return another
-/// timestamp instead if that is not older than `cutoff`. A sealed segment without records is older than any other.
+/// Returns the largest timestamp of the segment, or the time of the last write to its file if it has none. May return
+/// another timestamp instead if that is not older than `cutoff`. A sealed segment without records is older than any
+/// other.
 pub(crate) fn youngest(segment: &Segment, cutoff: Timestamp, end: u32) -> Result<Option<Timestamp>, ReadError> {
     let largest = match largest_or_young(segment, cutoff, end) {
         Ok(largest) => largest,
@@ -120,8 +123,8 @@ pub(crate) fn youngest(segment: &Segment, cutoff: Timestamp, end: u32) -> Result
     }
 }
 
-/// Returns whether `error` means that a batch header is damaged or that somebody removed the file. Retention must not stop there
-/// forever.
+/// Returns whether `error` means that a batch header is damaged or that somebody removed the file. Retention must not
+/// stop there forever.
 fn is_lost(error: &ScanError) -> bool {
     match error {
         ScanError::NoBatch { .. } => true,
@@ -133,8 +136,8 @@ fn largest_or_young(segment: &Segment, cutoff: Timestamp, end: u32) -> Result<Op
     if segment.sealed_size() == Some(end) {
         return Ok(largest_of_sealed(segment, end)?.map(|largest| largest.timestamp));
     }
-    // Finding the largest timestamp means reading all headers after the last index entry. That isn't necessary if the entry is
-    // young enough already.
+    // Finding the largest timestamp means reading all headers after the last index entry. That isn't necessary if the
+    // entry is young enough already.
     if let Some(entry) = segment.time_index.last()?
         && entry.timestamp >= cutoff
         && indexed_batch(segment, entry, end)?.is_some()
@@ -163,8 +166,8 @@ fn in_segment(segment: &Segment) -> impl Fn(ScanError) -> ReadError {
     |error| segment.scan_error(error)
 }
 
-/// Returns whether the segment may have a record whose timestamp is at least `timestamp`. Reads batches only if the largest
-/// timestamp of a sealed segment isn't known yet.
+/// Returns whether the segment may have a record whose timestamp is at least `timestamp`. Reads batches only if the
+/// largest timestamp of a sealed segment isn't known yet.
 fn may_have(segment: &Segment, timestamp: Timestamp, end: u32) -> Result<bool, ReadError> {
     if segment.sealed_size() != Some(end) {
         return Ok(true);
@@ -212,8 +215,8 @@ fn unexpired_in(
     Ok(None)
 }
 
-/// Returns the largest timestamp of the segment's records in `range`, and the batch that has it. For a whole sealed segment it is
-/// computed once.
+/// Returns the largest timestamp of the segment's records in `range`, and the batch that has it. For a whole sealed
+/// segment it is computed once.
 fn largest_in(segment: &Segment, range: &Range<Offset>, end: u32) -> Result<Option<LargestTimestamp>, ReadError> {
     if segment.sealed_size() == Some(end) && range.end.0 == i64::MAX {
         let largest = largest_of_sealed(segment, end).map_err(in_segment(segment))?;
@@ -234,8 +237,8 @@ fn largest_of_sealed(segment: &Segment, end: u32) -> Result<Option<LargestTimest
     Ok(largest)
 }
 
-/// Returns the largest timestamp of the segment's records below the offset `upper` and before the position `end`, and the batch
-/// that has it. Returns `None` if there are no such records.
+/// Returns the largest timestamp of the segment's records below the offset `upper` and before the position `end`, and
+/// the batch that has it. Returns `None` if there are no such records.
 pub(crate) fn find_largest(segment: &Segment, upper: Offset, end: u32) -> Result<Option<LargestTimestamp>, ScanError> {
     largest_between(segment, &(segment.base_offset..upper), end)
 }
@@ -282,8 +285,8 @@ fn is_whole_in(batch: &LocatedBatch, range: &Range<Offset>) -> bool {
     batch.header.base_offset >= range.start && batch.header.last_offset() < range.end
 }
 
-/// Returns the position in the segment at which a search for a timestamp may begin. No record between the offset `from` and that
-/// position can be the result, as time entries for which `is_before` is `true` show.
+/// Returns the position in the segment at which a search for a timestamp may begin. No record between the offset `from`
+/// and that position can be the result, as time entries for which `is_before` is `true` show.
 fn start_where(
     segment: &Segment,
     from: Offset,
@@ -358,14 +361,14 @@ fn largest_record(segment: &Segment, batch: &LocatedBatch, range: &Range<Offset>
     Ok(if is_readable { best } else { by_header(batch, range) })
 }
 
-/// Returns the single record that a batch counts as if it can't be decoded: its first offset in `range` with the batch's largest
-/// timestamp.
+/// Returns the single record that a batch counts as if it can't be decoded: its first offset in `range` with the
+/// batch's largest timestamp.
 fn by_header(batch: &LocatedBatch, range: &Range<Offset>) -> OffsetAndTimestamp {
     Some((batch.header.base_offset.max(range.start), batch.header.max_timestamp))
 }
 
-/// Reads a batch and calls `step` for its records until `step` breaks. Returns `false` if the batch or one of these records can't
-/// be decoded.
+/// Reads a batch and calls `step` for its records until `step` breaks. Returns `false` if the batch or one of these
+/// records can't be decoded.
 fn each_record(
     segment: &Segment,
     batch: &LocatedBatch,

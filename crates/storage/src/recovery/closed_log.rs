@@ -1,5 +1,5 @@
-//! Opens a log by the description that the last process stored when it closed it, without looking at the log's files. The exception is
-//! the last index of aborted transactions: new entries must not follow damaged ones.
+//! Opens a log by the description that the last process stored when it closed it, without looking at the log's files.
+//! The exception is the last index of aborted transactions: new entries must not follow damaged ones.
 
 use std::sync::Arc;
 
@@ -14,7 +14,8 @@ use super::context::RecoveryContext;
 use super::recovered_log::{Durability, RecoveredLog};
 use super::transaction_index;
 
-/// Returns the opened log that `closed` describes, or `None` if the description contradicts the checkpoints of the log directory.
+/// Returns the opened log that `closed` describes, or `None` if the description contradicts the checkpoints of the log
+/// directory.
 pub(super) fn resume(opening: RecoveryContext<'_>, closed: ClosedLog) -> Option<RecoveredLog> {
     let (last, sealed) = closed.segments.split_last()?;
     if closed.next_offset < opening.start {

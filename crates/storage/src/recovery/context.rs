@@ -19,7 +19,8 @@ pub(crate) enum RecoverySyncMode {
     PerFile,
     /// The caller syncs the filesystem once for many logs, before any of them is used or its recovery point is noted.
     ByCaller,
-    /// Nobody syncs yet. Only the process died, so the page cache still has everything, and the recovery point stays where it is.
+    /// Nobody syncs yet. Only the process died, so the page cache still has everything, and the recovery point stays
+    /// where it is.
     Deferred,
 }
 
@@ -34,9 +35,11 @@ pub(super) struct RecoveryContext<'a> {
     pub(super) syncs: RecoverySyncMode,
     /// The log start offset in the checkpoint of the log directory.
     pub(super) start: Offset,
-    /// `true` if the log directory has a checkpoint of recovery points. A log without a line in it was synced up to offset 0.
+    /// `true` if the log directory has a checkpoint of recovery points. A log without a line in it was synced up to
+    /// offset 0.
     pub(super) has_recovery_point: bool,
-    /// The offset below which the files beside the batches are as they were written. Only a power failure may have changed others.
+    /// The offset below which the files beside the batches are as they were written. Only a power failure may have
+    /// changed others.
     pub(super) durable_below: Offset,
 }
 

@@ -1,12 +1,13 @@
-//! Stores the damage that recovery finds in a segment: a copy of the bytes in [`quarantine`], and a file with their positions.
+//! Stores the damage that recovery finds in a segment: a copy of the bytes in [`quarantine`], and a file with their
+//! positions.
 //!
 //! ```text
 //! <log>/<base offset>.damage     a checkpoint file: position, length, CRC-32C of the bytes
 //! ```
 //!
-//! With this file a clean start knows the damage that only a recovery can find. The file counts only if it agrees with the
-//! segment: the ranges must ascend and lie within it, and the bytes must have these checksums. Otherwise the segment is verified
-//! again.
+//! With this file a clean start knows the damage that only a recovery can find. The file counts only if it agrees with
+//! the segment: the ranges must ascend and lie within it, and the bytes must have these checksums. Otherwise the
+//! segment is verified again.
 
 use std::io;
 
@@ -17,9 +18,9 @@ use crate::files::{self, checkpoint};
 use crate::segment::removed_batches::crc_of;
 use crate::segment::{Damage, Segment};
 
-/// Returns the damage that an earlier recovery found in a segment, from the segment's `.damage` file; an empty list if there is
-/// no such file. Returns `None` if the file is invalid or contradicts the segment, whose length is `len` bytes. The segment must
-/// then be verified again.
+/// Returns the damage that an earlier recovery found in a segment, from the segment's `.damage` file; an empty list if
+/// there is no such file. Returns `None` if the file is invalid or contradicts the segment, whose length is `len`
+/// bytes. The segment must then be verified again.
 pub(super) fn known(
     opening: RecoveryContext<'_>,
     listing: &LogFileListing,
@@ -43,8 +44,8 @@ pub(super) fn known(
     Ok(Some(known))
 }
 
-/// Reports the damage `found` in a segment as an error, and stores it as [`store`] does. Removes the list of earlier damage if there is
-/// none any more.
+/// Reports the damage `found` in a segment as an error, and stores it as [`store`] does. Removes the list of earlier
+/// damage if there is none any more.
 pub(super) fn remember(
     opening: RecoveryContext<'_>,
     listing: &LogFileListing,
@@ -65,8 +66,8 @@ pub(super) fn remember(
     store(opening, segment, found)
 }
 
-/// Copies the damaged bytes of a segment to the directory `quarantine` for the operator, and stores their positions durably in place
-/// of earlier ones.
+/// Copies the damaged bytes of a segment to the directory `quarantine` for the operator, and stores their positions
+/// durably in place of earlier ones.
 pub(super) fn store(opening: RecoveryContext<'_>, segment: &Segment, found: &[Damage]) -> io::Result<()> {
     let path = files::path(opening.path, segment.base_offset, files::DAMAGE);
     let log = segment.log()?;

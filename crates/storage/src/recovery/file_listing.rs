@@ -40,8 +40,8 @@ impl LogFileListing {
         Ok(listing)
     }
 
-    /// Adds a file of the log's directory to its kind. The names come sorted, and the numbers in them have leading zeros, so the
-    /// offsets ascend.
+    /// Adds a file of the log's directory to its kind. The names come sorted, and the numbers in them have leading
+    /// zeros, so the offsets ascend.
     fn add(&mut self, name: String) {
         let kinds = [
             (files::LOG, &mut self.logs),

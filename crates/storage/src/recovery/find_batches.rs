@@ -28,14 +28,14 @@ pub(crate) struct DamagedBytes {
     pub(crate) offset: Offset,
 }
 
-/// Reads a segment of `len` bytes from `position`, the start of a batch. Calls `see` with the header and position of each valid
-/// batch. Their offsets ascend and lie in `offsets`.
+/// Reads a segment of `len` bytes from `position`, the start of a batch. Calls `see` with the header and position of
+/// each valid batch. Their offsets ascend and lie in `offsets`.
 ///
-/// No checksum covers the base offset of a batch. So a batch behind a gap counts only if what follows confirms its offsets, or if
-/// `has_gaps` is set, because the log is known to have gaps.
+/// No checksum covers the base offset of a batch. So a batch behind a gap counts only if what follows confirms its
+/// offsets, or if `has_gaps` is set, because the log is known to have gaps.
 ///
-/// Bytes that look like batches but aren't make the search slow. If there are too many of them, the rest of the segment counts as
-/// damage.
+/// Bytes that look like batches but aren't make the search slow. If there are too many of them, the rest of the segment
+/// counts as damage.
 pub(crate) fn find_batches(
     file: &dyn ReadAt,
     position: u32,
@@ -70,8 +70,8 @@ pub(crate) fn find_batches(
     Ok(extent)
 }
 
-/// The limit for bytes that are read only to find a wrong checksum, as a multiple of the segment's size. Beyond it the search for
-/// batches ends.
+/// The limit for bytes that are read only to find a wrong checksum, as a multiple of the segment's size. Beyond it the
+/// search for batches ends.
 const WASTED_SEGMENTS: u64 = 4;
 
 /// A segment that is read in large pieces to find its valid batches.
@@ -83,8 +83,8 @@ struct BufferedSegment<'a> {
     buffer: Vec<u8>,
     /// The position in the segment's file at which the buffer begins.
     from: u32,
-    /// The number of bytes that were read only to find that a checksum is wrong. The search for batches ends when there are too
-    /// many.
+    /// The number of bytes that were read only to find that a checksum is wrong. The search for batches ends when there
+    /// are too many.
     wasted: u64,
     wasted_max: u64,
 }
@@ -106,14 +106,15 @@ impl BufferedSegment<'_> {
         Ok(&self.buffer[at..at + len as usize])
     }
 
-    /// Returns the header of the batch at `position` if the batch is complete and valid and its offsets lie within `offsets`,
-    /// otherwise `None`.
+    /// Returns the header of the batch at `position` if the batch is complete and valid and its offsets lie within
+    /// `offsets`, otherwise `None`.
     fn batch(&mut self, position: u32, offsets: &Range<Offset>) -> io::Result<Option<BatchHeader>> {
         let Some(header) = self.at(position, HEADER_LEN as u32)?.first_chunk().map(BatchHeader::decode) else {
             return Ok(None);
         };
         let len = header.total_len() as u64;
-        // The length is checked against the file before the batch is read, so a damaged one allocates no more than that.
+        // The length is checked against the file before the batch is read, so a damaged one allocates no more than
+        // that.
         let fits = is_plausible(&header, offsets.start)
             && header.next_offset() <= offsets.end
             && len <= u64::from(self.len - position);
@@ -126,9 +127,10 @@ impl BufferedSegment<'_> {
         Ok(valid)
     }
 
-    /// Returns whether the base offset of a valid batch can be trusted, since no checksum covers it. It must be the next offset,
-    /// or what follows must continue from it: another batch, or at the end of the segment the next segment, which begins at
-    /// `offsets.end`. If nothing follows, the offset is trusted only in a log that is known to have gaps.
+    /// Returns whether the base offset of a valid batch can be trusted, since no checksum covers it. It must be the
+    /// next offset, or what follows must continue from it: another batch, or at the end of the segment the next
+    /// segment, which begins at `offsets.end`. If nothing follows, the offset is trusted only in a log that is known to
+    /// have gaps.
     fn is_in_place(&mut self, position: u32, header: &BatchHeader, offsets: &Range<Offset>) -> io::Result<bool> {
         if header.base_offset == offsets.start {
             return Ok(true);
@@ -143,8 +145,9 @@ impl BufferedSegment<'_> {
         })
     }
 
-    /// Returns the position of the next valid batch after `position`, or `None` if none follows. If there is a plausible header
-    /// at `position`, its length is tried first, because the records of a batch may contain something that looks like a batch.
+    /// Returns the position of the next valid batch after `position`, or `None` if none follows. If there is a
+    /// plausible header at `position`, its length is tried first, because the records of a batch may contain something
+    /// that looks like a batch.
     fn next_batch(&mut self, position: u32, offsets: &Range<Offset>) -> io::Result<Option<u32>> {
         let header = self.at(position, HEADER_LEN as u32)?.first_chunk().map(BatchHeader::decode);
         let header = header.filter(|header| header.total_len() >= HEADER_LEN);
@@ -152,18 +155,19 @@ impl BufferedSegment<'_> {
         if header.is_some() && end < u64::from(self.len) && self.batch(end as u32, offsets)?.is_some() {
             return Ok(Some(end as u32));
         }
-        // The file ends within this batch, so anything in it that looks like a batch comes from its records. That isn't true if
-        // its length is what is wrong.
+        // The file ends within this batch, so anything in it that looks like a batch comes from its records. That isn't
+        // true if its length is what is wrong.
         let torn = header.filter(|header| {
             end >= u64::from(self.len) && is_plausible(header, offsets.start) && header.base_offset == offsets.start
         });
-        // So only a batch with the offset after this one counts. A batch in a record may have any offset, but hardly this one.
+        // So only a batch with the offset after this one counts. A batch in a record may have any offset, but hardly
+        // this one.
         let first = torn.map_or(offsets.start, |header| header.next_offset());
         self.search(position + 1, &(first..offsets.end), torn.is_some())
     }
 
-    /// Returns the position of the first valid batch in the segment from `position` on, or `None` if there is none. With
-    /// `exactly` its base offset must be the first of `offsets`.
+    /// Returns the position of the first valid batch in the segment from `position` on, or `None` if there is none.
+    /// With `exactly` its base offset must be the first of `offsets`.
     fn search(&mut self, mut position: u32, offsets: &Range<Offset>, exactly: bool) -> io::Result<Option<u32>> {
         while self.len - position >= HEADER_LEN as u32 {
             let bytes = self.at(position, PIECE_LEN)?;

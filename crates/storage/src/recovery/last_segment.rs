@@ -33,9 +33,9 @@ impl LastSegment {
     }
 }
 
-/// Verifies the last segment, except for the part that `trusted` exempts. Removes invalid bytes at the end of the segment and
-/// completes its indexes. If the crash took a batch and left later ones, returns the gap, at which the log must end, instead of
-/// the segment.
+/// Verifies the last segment, except for the part that `trusted` exempts. Removes invalid bytes at the end of the
+/// segment and completes its indexes. If the crash took a batch and left later ones, returns the gap, at which the log
+/// must end, instead of the segment.
 pub(super) fn verify(
     opening: RecoveryContext<'_>,
     listing: &LogFileListing,
@@ -64,11 +64,13 @@ pub(super) fn verify(
     Ok(Ok(LastSegment { segment, size, next_offset, indexer }))
 }
 
-/// Removes empty segments at the end of the log if the segment before them has lost its end, and returns the remaining ones.
+/// Removes empty segments at the end of the log if the segment before them has lost its end, and returns the remaining
+/// ones.
 ///
-/// A power failure may keep the name of a new segment and take the last batches of the one before. Those batches are then missing
-/// at the end of the log, like after any torn write. If the empty segment stayed, they would count as damage, readers could never
-/// pass it, and nothing would be saved by that. Below the recovery point nothing can be missing that way.
+/// A power failure may keep the name of a new segment and take the last batches of the one before. Those batches are
+/// then missing at the end of the log, like after any torn write. If the empty segment stayed, they would count as
+/// damage, readers could never pass it, and nothing would be saved by that. Below the recovery point nothing can be
+/// missing that way.
 pub(super) fn drop_empty<'l>(
     opening: RecoveryContext<'_>,
     listing: &'l LogFileListing,
@@ -120,8 +122,8 @@ pub(super) fn resume(
     }
 }
 
-/// Returns the offset after the segment's last batch, and the number of bytes from the batch of the last index entry on. Returns
-/// `None` if the index contradicts the segment.
+/// Returns the offset after the segment's last batch, and the number of bytes from the batch of the last index entry
+/// on. Returns `None` if the index contradicts the segment.
 pub(super) fn find_end(segment: &Segment, size: u32) -> Result<Option<(Offset, u32)>, ScanError> {
     let entry = segment.offset_index.last()?;
     if let Some(entry) = entry
@@ -138,8 +140,8 @@ pub(super) fn find_end(segment: &Segment, size: u32) -> Result<Option<(Offset, u
     Ok((next_offset <= segment.offset_limit()).then_some((next_offset, size - from)))
 }
 
-/// Returns the entry of the time index for the segment's largest timestamp, which closing a log writes. Returns `None` if the
-/// index lacks it.
+/// Returns the entry of the time index for the segment's largest timestamp, which closing a log writes. Returns `None`
+/// if the index lacks it.
 fn largest(segment: &Segment, size: u32) -> Result<Option<TimeEntry>, ScanError> {
     let indexed = segment.time_index.last()?;
     let start = TimeEntry { timestamp: record::Timestamp::NONE, relative_offset: 0 };

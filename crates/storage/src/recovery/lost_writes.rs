@@ -1,25 +1,27 @@
 //! Ends a log at a gap: a power failure took a write and left later ones.
 //!
-//! Writes that were not synced reach the disk in any order. So a power failure may leave batches, even whole segments, and take
-//! those in front of them. A log may lose its end to a power failure, but the rest must have no gap. So the log ends where the
-//! first batch is missing. If the gap were treated as damage, readers could never pass it.
+//! Writes that were not synced reach the disk in any order. So a power failure may leave batches, even whole segments,
+//! and take those in front of them. A log may lose its end to a power failure, but the rest must have no gap. So the
+//! log ends where the first batch is missing. If the gap were treated as damage, readers could never pass it.
 //!
-//! Only writes that no checkpoint reports as synced are given up. Not even their bytes are removed: they go to [`quarantine`],
-//! because a flipped bit in a batch of zeros looks the same. A hole counts as damage, not as a gap, if one of these is true:
+//! Only writes that no checkpoint reports as synced are given up. Not even their bytes are removed: they go to
+//! [`quarantine`], because a flipped bit in a batch of zeros looks the same. A hole counts as damage, not as a gap, if
+//! one of these is true:
 //!
-//! - It lies below the recovery point, or no checkpoint has a recovery point, or it lies below the log start offset, where nobody
-//!   reads.
+//! - It lies below the recovery point, or no checkpoint has a recovery point, or it lies below the log start offset,
+//!   where nobody reads.
 //! - The last writer was not an Ottla process: the log cleaner of Apache Kafka shortens segments.
 //! - The bytes are there but differ from those written.
-//! - `flush.messages` is 1, so that every segment was synced before the next one began. Only the last segment can have a gap then. No
-//!   write behind the gap was acknowledged, because a sync covers all writes before it.
+//! - `flush.messages` is 1, so that every segment was synced before the next one began. Only the last segment can have
+//!   a gap then. No write behind the gap was acknowledged, because a sync covers all writes before it.
 //!
-//! The copy of a leader's log may have legal gaps between its batches (see `log/append_as_follower.rs`). They can't be confused with lost
-//! writes: no bytes are missing between the two batches in the file, and no legal gap above the recovery point lies between two
-//! segments.
+//! The copy of a leader's log may have legal gaps between its batches (see `log/append_as_follower.rs`). They can't be
+//! confused with lost writes: no bytes are missing between the two batches in the file, and no legal gap above the
+//! recovery point lies between two segments.
 //!
-//! All this is about segments that a power failure may have changed. If any other segment ends before the next one begins,
-//! somebody removed a file or the log was compacted. Readers pass such a gap (see [`super::sealed_segments::trust`]).
+//! All this is about segments that a power failure may have changed. If any other segment ends before the next one
+//! begins, somebody removed a file or the log was compacted. Readers pass such a gap (see
+//! [`super::sealed_segments::trust`]).
 
 use std::io;
 use std::ops::{Range, RangeInclusive};
@@ -35,7 +37,8 @@ use super::segment_verification::VerifiedSegment;
 use crate::segment::Segment;
 use crate::segment::header_scan::is_plausible;
 
-/// The offset below which a log was synced before a crash, and whether the crash may have taken later writes out of its middle.
+/// The offset below which a log was synced before a crash, and whether the crash may have taken later writes out of its
+/// middle.
 pub(super) struct CrashAssumptions {
     /// The recovery point: the offset below which all records of the log were synced.
     pub(super) recovery_point: Offset,
@@ -50,8 +53,8 @@ pub(super) struct LostWriteGap {
     position: u32,
 }
 
-/// Returns the first gap of a segment: the position at which a power failure took a batch and left later ones. The segment was
-/// verified from the recovery point on. `next` is the base offset of the next segment, if there is one.
+/// Returns the first gap of a segment: the position at which a power failure took a batch and left later ones. The
+/// segment was verified from the recovery point on. `next` is the base offset of the next segment, if there is one.
 pub(super) fn find(
     opening: RecoveryContext<'_>,
     listing: &LogFileListing,
@@ -81,8 +84,8 @@ pub(super) fn find(
     Ok(is_gap.then_some(LostWriteGap { segment, position: extent.end }))
 }
 
-/// Ends the log at `gap`, where a power failure took a batch and left later ones. Moves everything behind the gap to the
-/// directory `quarantine`, the newest segment first, so that a crash on the way leaves the gap where it is.
+/// Ends the log at `gap`, where a power failure took a batch and left later ones. Moves everything behind the gap to
+/// the directory `quarantine`, the newest segment first, so that a crash on the way leaves the gap where it is.
 pub(super) fn cut(opening: RecoveryContext<'_>, gap: &LostWriteGap) -> io::Result<()> {
     opening.dir.note_cut(opening.path);
     let segment = Segment::open(opening.files, gap.segment)?;
@@ -105,7 +108,8 @@ pub(super) fn cut(opening: RecoveryContext<'_>, gap: &LostWriteGap) -> io::Resul
     Ok(())
 }
 
-/// Returns the base offset of the batch at `position`, where damaged bytes end. Returns `None` at the end of the segment.
+/// Returns the base offset of the batch at `position`, where damaged bytes end. Returns `None` at the end of the
+/// segment.
 fn goes_on_at(log: &File, position: u32, len: u32) -> io::Result<Option<Offset>> {
     if len - position < HEADER_LEN as u32 {
         return Ok(None);
@@ -115,9 +119,9 @@ fn goes_on_at(log: &File, position: u32, len: u32) -> io::Result<Option<Offset>>
     Ok(Some(BatchHeader::decode(&bytes).base_offset))
 }
 
-/// Returns whether the bytes after the last valid batch of a segment look like a write that only partly reached the disk.
-/// The batch that should begin at `position` has its base offset in `offsets`. Either nothing is there, or [`is_lost`] applies, or the file
-/// ends within a batch at a sector boundary, or the batch ends in zeros.
+/// Returns whether the bytes after the last valid batch of a segment look like a write that only partly reached the
+/// disk. The batch that should begin at `position` has its base offset in `offsets`. Either nothing is there, or
+/// [`is_lost`] applies, or the file ends within a batch at a sector boundary, or the batch ends in zeros.
 fn ends_early(log: &File, position: u32, len: u32, offsets: &RangeInclusive<Offset>) -> io::Result<bool> {
     if is_lost(log, position, len, offsets)? {
         return Ok(true);
@@ -131,8 +135,8 @@ fn ends_early(log: &File, position: u32, len: u32, offsets: &RangeInclusive<Offs
     Ok(is_torn || ends_in_zeros(log, position, len)?)
 }
 
-/// Returns whether the batch that should begin at `position`, with a base offset in `offsets`, never reached the disk completely:
-/// its first bytes or one of its sectors are zeros.
+/// Returns whether the batch that should begin at `position`, with a base offset in `offsets`, never reached the disk
+/// completely: its first bytes or one of its sectors are zeros.
 fn is_lost(log: &File, position: u32, len: u32, offsets: &RangeInclusive<Offset>) -> io::Result<bool> {
     if is_unwritten(log, position, len, *offsets.start())? {
         return Ok(true);
@@ -156,8 +160,9 @@ fn is_lost(log: &File, position: u32, len: u32, offsets: &RangeInclusive<Offset>
     has_zero_piece(log, sector, end, SECTOR_BYTES)
 }
 
-/// Returns whether nothing was written from `position` on. Then a header of zeros is there, and zeros follow it to the end of its sector or
-/// to the next batch. If something else follows in the sector, the batch was there, and damage has zeroed a part of it.
+/// Returns whether nothing was written from `position` on. Then a header of zeros is there, and zeros follow it to the
+/// end of its sector or to the next batch. If something else follows in the sector, the batch was there, and damage has
+/// zeroed a part of it.
 fn is_unwritten(log: &File, position: u32, len: u32, min_offset: Offset) -> io::Result<bool> {
     if !is_zeros(log, position, len)? {
         return Ok(false);
@@ -187,8 +192,8 @@ fn header_of(log: &File, position: u32, offsets: &RangeInclusive<Offset>) -> io:
     Ok(Some(header).filter(|header| is_plausible(header, *offsets.start()) && offsets.contains(&header.base_offset)))
 }
 
-/// Returns whether the bytes at `position` are the start of a batch with a base offset in `offsets`. Compares the 8 bytes of the
-/// offset, or only the first `len` of them.
+/// Returns whether the bytes at `position` are the start of a batch with a base offset in `offsets`. Compares the 8
+/// bytes of the offset, or only the first `len` of them.
 fn begins_in(log: &File, position: u32, len: u64, offsets: &RangeInclusive<Offset>) -> io::Result<bool> {
     let (low, high) = (offsets.start().0.to_be_bytes(), offsets.end().0.to_be_bytes());
     let mut found = [0; 8];
@@ -197,8 +202,8 @@ fn begins_in(log: &File, position: u32, len: u64, offsets: &RangeInclusive<Offse
     Ok((&low[..len]..=&high[..len]).contains(&&found[..len]))
 }
 
-/// Returns whether a piece of `piece_len` bytes between `start` and `end` is all zeros. The distance must be a multiple of
-/// `piece_len`.
+/// Returns whether a piece of `piece_len` bytes between `start` and `end` is all zeros. The distance must be a multiple
+/// of `piece_len`.
 fn has_zero_piece(log: &File, start: u64, end: u64, piece_len: u64) -> io::Result<bool> {
     let mut buffer = vec![0; READ_BYTES as usize];
     let mut at = start;
@@ -213,7 +218,8 @@ fn has_zero_piece(log: &File, start: u64, end: u64, piece_len: u64) -> io::Resul
     Ok(false)
 }
 
-/// Returns whether the bytes at `position`, as many as a header has or the file still holds, are zeros. No batch begins that way.
+/// Returns whether the bytes at `position`, as many as a header has or the file still holds, are zeros. No batch begins
+/// that way.
 fn is_zeros(log: &File, position: u32, len: u32) -> io::Result<bool> {
     let mut bytes = [0; HEADER_LEN];
     let bytes = &mut bytes[..HEADER_LEN.min((len - position) as usize)];
@@ -221,8 +227,8 @@ fn is_zeros(log: &File, position: u32, len: u32) -> io::Result<bool> {
     Ok(bytes.iter().all(|byte| *byte == 0))
 }
 
-/// Returns whether the last sector of the file, or everything after the header at `position` if that is less, is zeros. No batch
-/// ends that way.
+/// Returns whether the last sector of the file, or everything after the header at `position` if that is less, is zeros.
+/// No batch ends that way.
 fn ends_in_zeros(log: &File, position: u32, len: u32) -> io::Result<bool> {
     let mut last = [0; SECTOR_BYTES as usize];
     let last = &mut last[..u64::from(len - position - HEADER_LEN as u32).min(SECTOR_BYTES) as usize];

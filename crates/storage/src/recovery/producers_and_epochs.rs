@@ -24,13 +24,13 @@ use crate::segment::header_scan::LocatedBatch;
 pub(super) struct ProducersAndEpochs {
     pub(super) producers: ProducerStates,
     pub(super) epochs: LeaderEpochs,
-    /// The number of bytes of the last segment that a snapshot of the producers covers. The writer of the log decides by it when
-    /// to take the next one.
+    /// The number of bytes of the last segment that a snapshot of the producers covers. The writer of the log decides
+    /// by it when to take the next one.
     pub(super) snapshot_position: u32,
 }
 
-/// Loads the producers and leader epochs that closing the log wrote. Returns `None` if a part is missing or contradicts the
-/// batches. The last segment has `last_size` bytes, and `ends` has the log start offset and the log end offset.
+/// Loads the producers and leader epochs that closing the log wrote. Returns `None` if a part is missing or contradicts
+/// the batches. The last segment has `last_size` bytes, and `ends` has the log start offset and the log end offset.
 pub(super) fn closed(
     opening: RecoveryContext<'_>,
     listing: &LogFileListing,
@@ -59,8 +59,9 @@ pub(super) fn closed(
     }))
 }
 
-/// Restores the producers of a log that was closed without a snapshot at its end, from the newest snapshot and the few batch
-/// headers after it. Returns `None` if there are too many of these for a log that was closed ([`needs_none_to_close`]).
+/// Restores the producers of a log that was closed without a snapshot at its end, from the newest snapshot and the few
+/// batch headers after it. Returns `None` if there are too many of these for a log that was closed
+/// ([`needs_none_to_close`]).
 fn closed_without(
     opening: RecoveryContext<'_>,
     listing: &LogFileListing,
@@ -83,16 +84,16 @@ fn closed_without(
     Ok(Some(ProducersAndEpochs { producers, epochs, snapshot_position }))
 }
 
-/// Returns whether a log without producers can be closed without another snapshot. The newest snapshot covers `snapshot_position`
-/// of the `size` bytes in the last segment. Reading the few headers after these takes less time than writing and reading a
-/// snapshot.
+/// Returns whether a log without producers can be closed without another snapshot. The newest snapshot covers
+/// `snapshot_position` of the `size` bytes in the last segment. Reading the few headers after these takes less time
+/// than writing and reading a snapshot.
 pub(crate) fn needs_none_to_close(size: u32, snapshot_position: u32) -> bool {
     size.saturating_sub(snapshot_position) <= CLOSED_REPLAY_BYTES_MAX
 }
 
 /// Returns whether a start should write a snapshot of the producers, after it has read the headers of all batches from
-/// `snapshot_position` to `size` in the last segment, or of more segments if `snapshot_position` is `None`. Without a new
-/// snapshot, a start after another crash reads all of these headers again.
+/// `snapshot_position` to `size` in the last segment, or of more segments if `snapshot_position` is `None`. Without a
+/// new snapshot, a start after another crash reads all of these headers again.
 fn is_worth_a_snapshot(size: u32, snapshot_position: Option<u32>) -> bool {
     snapshot_position.is_none_or(|position| size - position >= REPLAY_BYTES_MAX)
 }
@@ -100,9 +101,9 @@ fn is_worth_a_snapshot(size: u32, snapshot_position: Option<u32>) -> bool {
 const CLOSED_REPLAY_BYTES_MAX: u32 = 64 << 10;
 const REPLAY_BYTES_MAX: u32 = 1 << 20;
 
-/// Restores the producers and leader epochs from the newest valid snapshot, the checkpoint of epochs, and the headers of the
-/// batches after them. Removes snapshots of batches that no longer exist, before other batches get their offsets. The last
-/// segment has `last_size` bytes, and `ends` has the log start offset and the log end offset.
+/// Restores the producers and leader epochs from the newest valid snapshot, the checkpoint of epochs, and the headers
+/// of the batches after them. Removes snapshots of batches that no longer exist, before other batches get their
+/// offsets. The last segment has `last_size` bytes, and `ends` has the log start offset and the log end offset.
 pub(super) fn rebuild(
     opening: RecoveryContext<'_>,
     listing: &LogFileListing,
@@ -137,7 +138,8 @@ pub(super) fn rebuild(
         epochs.assign(header.partition_leader_epoch, header.base_offset);
         Ok(())
     })?;
-    // If only the process died, everything that it wrote is in the page cache, except perhaps the last entry of an index.
+    // If only the process died, everything that it wrote is in the page cache, except perhaps the last entry of an
+    // index.
     if has_markers || opening.durable_below < ends.end {
         transaction_index::restore(opening, listing, segments, last_size, ends.clone(), opening.durable_below)?;
     }
@@ -157,15 +159,15 @@ pub(super) fn rebuild(
     Ok(ProducersAndEpochs { producers, epochs, snapshot_position: snapshot_position.unwrap_or_default() })
 }
 
-/// Returns the position in the last segment at which the batches from `offset` on begin. Returns `None` if they begin in an
-/// earlier segment.
+/// Returns the position in the last segment at which the batches from `offset` on begin. Returns `None` if they begin
+/// in an earlier segment.
 fn position_in_last(segments: &[Arc<Segment>], last_size: u32, offset: Offset) -> io::Result<Option<u32>> {
     let last = segments.last().expect("a log has a segment");
     if offset < last.base_offset { Ok(None) } else { start_of(last, offset, last_size).map(Some) }
 }
 
-/// Loads the checkpoint of leader epochs. Returns `None` if a start offset in it contradicts the batch there. The last segment
-/// has `last_size` bytes, and `ends` has the log start offset and the log end offset.
+/// Loads the checkpoint of leader epochs. Returns `None` if a start offset in it contradicts the batch there. The last
+/// segment has `last_size` bytes, and `ends` has the log start offset and the log end offset.
 fn load_epochs(
     opening: RecoveryContext<'_>,
     segments: &[Arc<Segment>],
@@ -202,9 +204,9 @@ fn load_epochs(
     Ok(Some(epochs))
 }
 
-/// Returns whether `epochs`, read from the checkpoint, has the leader epochs of all batches below `offset`, whose headers are not
-/// read again. After a power failure it may be older than they are. If the last of these batches is gone, the next one counts
-/// instead.
+/// Returns whether `epochs`, read from the checkpoint, has the leader epochs of all batches below `offset`, whose
+/// headers are not read again. After a power failure it may be older than they are. If the last of these batches is
+/// gone, the next one counts instead.
 fn is_as_new_as(epochs: &LeaderEpochs, segments: &[Arc<Segment>], last_size: u32, offset: Offset) -> io::Result<bool> {
     let at = segments.partition_point(|segment| segment.base_offset < offset);
     let Some(index) = at.checked_sub(1) else { return Ok(true) };
@@ -231,8 +233,8 @@ fn update(producers: &mut ProducerStates, segment: &Segment, batch: &LocatedBatc
     Ok(marker.is_some())
 }
 
-/// Returns the last batch in `segments` up to the one with the number `index`, which has `size` bytes. A compaction may have removed the
-/// last batches of each, or all of them.
+/// Returns the last batch in `segments` up to the one with the number `index`, which has `size` bytes. A compaction may
+/// have removed the last batches of each, or all of them.
 fn last_of(segments: &[Arc<Segment>], index: usize, size: u32) -> Result<Option<LocatedBatch>, ScanError> {
     let sealed = segments[..index].iter().rev().map(|segment| (segment, segment.sealed_size().unwrap_or_default()));
     for (segment, size) in std::iter::once((&segments[index], size)).chain(sealed) {
@@ -248,8 +250,8 @@ fn last_of(segments: &[Arc<Segment>], index: usize, size: u32) -> Result<Option<
     Ok(None)
 }
 
-/// Removes all producer snapshots above the end of the log, `next_offset`, and all others that are neither at the start of a
-/// segment nor the newest.
+/// Removes all producer snapshots above the end of the log, `next_offset`, and all others that are neither at the start
+/// of a segment nor the newest.
 fn remove_unused_snapshots(
     opening: RecoveryContext<'_>,
     listing: &LogFileListing,

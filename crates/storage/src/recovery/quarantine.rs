@@ -1,4 +1,5 @@
-//! Keeps bytes of segments that readers no longer get, in the directory `quarantine`. Only operators read or remove them.
+//! Keeps bytes of segments that readers no longer get, in the directory `quarantine`. Only operators read or remove
+//! them.
 //!
 //! ```text
 //! <log dir>/quarantine/<log>/<base offset>-<position>-<len>     a part of a segment
@@ -18,8 +19,8 @@ use super::context::RecoveryContext;
 use crate::files;
 use crate::segment::removed_batches::{RemovedBatchesDir, numbered};
 
-/// Copies the bytes of a segment at the positions `range` durably to the directory `quarantine`, which keeps bytes that readers
-/// no longer get. Does nothing if the same bytes were copied before.
+/// Copies the bytes of a segment at the positions `range` durably to the directory `quarantine`, which keeps bytes that
+/// readers no longer get. Does nothing if the same bytes were copied before.
 pub(super) fn copy(opening: RecoveryContext<'_>, log: &File, segment: Offset, range: Range<u32>) -> io::Result<()> {
     if range.is_empty() {
         return Ok(());
@@ -29,9 +30,9 @@ pub(super) fn copy(opening: RecoveryContext<'_>, log: &File, segment: Offset, ra
     keep.copy_as(opening.disk(), log, range, |attempt| numbered(&stem, attempt))
 }
 
-/// Moves the file of batches of a segment, durably, to the directory `quarantine`, which keeps bytes that readers no longer get.
-/// Removes the other files of the segment first, because they can be rebuilt. Returns the size of the file of batches; an empty
-/// one is removed.
+/// Moves the file of batches of a segment, durably, to the directory `quarantine`, which keeps bytes that readers no
+/// longer get. Removes the other files of the segment first, because they can be rebuilt. Returns the size of the file
+/// of batches; an empty one is removed.
 pub(super) fn take(opening: RecoveryContext<'_>, segment: Offset) -> io::Result<u64> {
     for extension in [files::OFFSET_INDEX, files::TIME_INDEX, files::TXN_NOTE, files::TXN_INDEX, files::DAMAGE] {
         match opening.disk().remove_file(&files::path(opening.path, segment, extension)) {

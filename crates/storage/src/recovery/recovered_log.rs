@@ -17,8 +17,8 @@ pub(crate) struct RecoveredLog {
     pub(crate) next_offset: Offset,
     pub(crate) producers: ProducerStates,
     pub(crate) epochs: LeaderEpochs,
-    /// The number of bytes of the active segment that a snapshot of the producers covers. The writer of the log decides by it
-    /// when to take the next one.
+    /// The number of bytes of the active segment that a snapshot of the producers covers. The writer of the log decides
+    /// by it when to take the next one.
     pub(crate) snapshot_position: u32,
     pub(crate) durability: Durability,
 }
@@ -26,14 +26,15 @@ pub(crate) struct RecoveredLog {
 /// The part of an opened log that is durable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Durability {
-    /// All of the log is durable, together with the files that closing a log writes, so that the next close has nothing to do.
+    /// All of the log is durable, together with the files that closing a log writes, so that the next close has nothing
+    /// to do.
     Closed,
     /// All of the log is durable.
     All,
     /// All of the log is durable once the caller has synced the filesystem. Nobody may use the log before.
     AfterSync,
-    /// The log was opened without syncs after a crash of the process. The records below this offset, the recovery point, were
-    /// synced before the crash. A power failure may still lose later records and the files of new segments.
+    /// The log was opened without syncs after a crash of the process. The records below this offset, the recovery
+    /// point, were synced before the crash. A power failure may still lose later records and the files of new segments.
     Below(Offset),
 }
 

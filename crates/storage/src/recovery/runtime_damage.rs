@@ -12,7 +12,8 @@ use crate::files;
 use crate::log_dir::LogDir;
 use crate::segment::{Damage, Segment};
 
-/// Copies the damaged bytes of a sealed segment to the directory `quarantine`, and stores their positions durably for the next start.
+/// Copies the damaged bytes of a sealed segment to the directory `quarantine`, and stores their positions durably for
+/// the next start.
 pub(crate) fn store_damage(dir: &LogDir, config: &LogConfig, segment: &Segment, found: &[Damage]) -> io::Result<()> {
     damage_file::store(opened(dir, config, segment), segment, found)
 }
@@ -23,8 +24,8 @@ pub(crate) fn quarantine_path(dir: &LogDir, config: &LogConfig, segment: &Segmen
     quarantine::free_name(opened, segment.base_offset)
 }
 
-/// Moves the segment's file of batches durably to `kept`, a path in the directory `quarantine`, and removes the list of its damage. The
-/// next start must find another file of batches that takes its place.
+/// Moves the segment's file of batches durably to `kept`, a path in the directory `quarantine`, and removes the list of
+/// its damage. The next start must find another file of batches that takes its place.
 pub(crate) fn set_aside(dir: &LogDir, segment: &Segment, kept: &Path) -> io::Result<()> {
     let (disk, path) = (dir.disk(), |extension| files::path(segment.files().dir(), segment.base_offset, extension));
     disk.rename(&path(files::LOG), kept)?;

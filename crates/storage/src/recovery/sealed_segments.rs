@@ -14,11 +14,11 @@ use super::{damage_file, segment_verification};
 use crate::read_error::ScanError;
 use crate::segment::{Damage, Segment};
 
-/// Opens a segment whose bytes no crash can have changed, without verifying them. Only if its last batch, its time index or its
-/// list of damage is wrong, the whole segment is verified.
+/// Opens a segment whose bytes no crash can have changed, without verifying them. Only if its last batch, its time
+/// index or its list of damage is wrong, the whole segment is verified.
 ///
-/// The segment may end before `next`, the base offset of the next segment: somebody removed the file of a segment in between, or
-/// the log was compacted. Readers pass such a gap, as in Apache Kafka.
+/// The segment may end before `next`, the base offset of the next segment: somebody removed the file of a segment in
+/// between, or the log was compacted. Readers pass such a gap, as in Apache Kafka.
 pub(super) fn trust(
     opening: RecoveryContext<'_>,
     listing: &LogFileListing,
@@ -58,8 +58,8 @@ pub(super) fn keep(opening: RecoveryContext<'_>, base_offset: Offset) -> io::Res
     Ok(segment)
 }
 
-/// Verifies a sealed segment, except for the part that `trusted` exempts. If offsets are missing between its last batch and
-/// `next`, the base offset of the next segment, that is reported, but it isn't damage.
+/// Verifies a sealed segment, except for the part that `trusted` exempts. If offsets are missing between its last batch
+/// and `next`, the base offset of the next segment, that is reported, but it isn't damage.
 fn verify(
     opening: RecoveryContext<'_>,
     listing: &LogFileListing,
@@ -78,8 +78,8 @@ fn verify(
     settle(opening, listing, verified, if is_gap { end } else { next })
 }
 
-/// Verifies a sealed segment after a crash, from the offset on below which all records were synced. If the crash took a batch and
-/// left later ones, returns the gap, at which the log must end, instead of the segment.
+/// Verifies a sealed segment after a crash, from the offset on below which all records were synced. If the crash took a
+/// batch and left later ones, returns the gap, at which the log must end, instead of the segment.
 pub(super) fn recover(
     opening: RecoveryContext<'_>,
     listing: &LogFileListing,
@@ -95,8 +95,8 @@ pub(super) fn recover(
     }
 }
 
-/// Stores the damage and the missing index entries of a segment that was verified, and seals the segment. Bytes after its last
-/// valid batch count as damage, and so do batches that are missing below the offset `next`.
+/// Stores the damage and the missing index entries of a segment that was verified, and seals the segment. Bytes after
+/// its last valid batch count as damage, and so do batches that are missing below the offset `next`.
 fn settle(
     opening: RecoveryContext<'_>,
     listing: &LogFileListing,
@@ -123,9 +123,9 @@ fn end(segment: &Segment, size: u32) -> io::Result<Option<Offset>> {
     }
 }
 
-/// Returns whether the last entry of the segment's time index fits the first `size` bytes of the segment's log file: the batch at
-/// the entry's offset exists, and its largest timestamp is that of the entry. Returns `false` for a segment without time entries,
-/// so that the segment is verified: it is small or has no timestamps.
+/// Returns whether the last entry of the segment's time index fits the first `size` bytes of the segment's log file:
+/// the batch at the entry's offset exists, and its largest timestamp is that of the entry. Returns `false` for a
+/// segment without time entries, so that the segment is verified: it is small or has no timestamps.
 fn indexes_fit(segment: &Segment, size: u32) -> io::Result<bool> {
     let Some(entry) = segment.time_index.last()? else { return Ok(false) };
     let offset = segment.base_offset + i64::from(entry.relative_offset);

@@ -26,8 +26,8 @@ pub(super) struct VerifiedSegment {
     times: Vec<TimeEntry>,
 }
 
-/// Finds the valid batches in the part of the segment that `trusted` doesn't exempt from verification. Their offsets are below
-/// `limit`, if there is one. Changes nothing.
+/// Finds the valid batches in the part of the segment that `trusted` doesn't exempt from verification. Their offsets
+/// are below `limit`, if there is one. Changes nothing.
 pub(super) fn read(
     opening: RecoveryContext<'_>,
     listing: &LogFileListing,

@@ -1,5 +1,5 @@
-//! Checks and restores the indexes of aborted transactions. Somebody may have removed or damaged them, and a crash may have taken their
-//! last entries.
+//! Checks and restores the indexes of aborted transactions. Somebody may have removed or damaged them, and a crash may
+//! have taken their last entries.
 
 use std::io;
 use std::ops::Range;
@@ -15,8 +15,8 @@ use crate::segment::Segment;
 use crate::segment::header_replay::replay;
 use crate::transactions::is_loss;
 
-/// Checks the indexes of all segments that have an index or a note about one, and rebuilds those that have lost entries. The last segment
-/// has `last_size` bytes, and `end` is the log end offset.
+/// Checks the indexes of all segments that have an index or a note about one, and rebuilds those that have lost
+/// entries. The last segment has `last_size` bytes, and `end` is the log end offset.
 ///
 /// The indexes of Apache Kafka and of earlier versions get a note, so that a later loss is noticed.
 pub(super) fn check_all(
@@ -43,8 +43,8 @@ pub(super) fn check_all(
     Ok(())
 }
 
-/// Checks the index of the last one of `segments`, which has `size` bytes and ends at the offset `end`. Rebuilds the index if it has lost
-/// entries. `segments` are the first ones of a log.
+/// Checks the index of the last one of `segments`, which has `size` bytes and ends at the offset `end`. Rebuilds the
+/// index if it has lost entries. `segments` are the first ones of a log.
 pub(super) fn check_last(segments: &[Arc<Segment>], size: u32, end: Offset) -> io::Result<()> {
     let segment = segments.last().expect("a log has a segment");
     match segment.transactions.check(end) {
@@ -64,9 +64,9 @@ pub(super) fn check_last(segments: &[Arc<Segment>], size: u32, end: Offset) -> i
     Ok(())
 }
 
-/// Writes the index entries of all transactions again that were aborted behind the newest snapshot of the producers up to
-/// `durable`. Below that offset the indexes are as they were written. The last segment has `last_size` bytes, and `ends` has the log
-/// start offset and the log end offset.
+/// Writes the index entries of all transactions again that were aborted behind the newest snapshot of the producers up
+/// to `durable`. Below that offset the indexes are as they were written. The last segment has `last_size` bytes, and
+/// `ends` has the log start offset and the log end offset.
 pub(super) fn restore(
     opening: RecoveryContext<'_>,
     listing: &LogFileListing,

@@ -1,15 +1,16 @@
-//! Cleans up after operations that a crash interrupted, Ottla's and Apache Kafka's alike, since the directory may come from
-//! Kafka.
+//! Cleans up after operations that a crash interrupted, Ottla's and Apache Kafka's alike, since the directory may come
+//! from Kafka.
 //!
 //! - `.tmp` is a file that was not renamed yet. It is removed.
 //! - `.deleted` is a file of a segment that left the log. It is removed.
-//! - `.cleaned` is a segment that a compaction had not finished. It is removed. If the segment that was being split still
-//!   exists, so are the `.swap` files at or above the lowest `.cleaned` file, because they are parts of it.
-//! - `.swap` is a finished segment that replaces those whose offsets it covers. If it consists of valid batches only, they are removed,
-//!   and it gets its final name. Otherwise it stays, and so do the `.deleted` files, which may hold the only copy.
+//! - `.cleaned` is a segment that a compaction had not finished. It is removed. If the segment that was being split
+//!   still exists, so are the `.swap` files at or above the lowest `.cleaned` file, because they are parts of it.
+//! - `.swap` is a finished segment that replaces those whose offsets it covers. If it consists of valid batches only,
+//!   they are removed, and it gets its final name. Otherwise it stays, and so do the `.deleted` files, which may hold
+//!   the only copy.
 //!
-//! A `.swap` file may end before the last segment that it replaces, if a compaction has left no record there. Such a segment stays, and
-//! the next compaction removes it: it begins where the interrupted one did.
+//! A `.swap` file may end before the last segment that it replaces, if a compaction has left no record there. Such a
+//! segment stays, and the next compaction removes it: it begins where the interrupted one did.
 
 use std::io;
 
@@ -52,8 +53,8 @@ pub(super) fn settle(opening: RecoveryContext<'_>, listing: &LogFileListing) -> 
     Ok(!listing.unfinished.is_empty())
 }
 
-/// Removes the segments whose offsets the `.swap` file `name` covers, and gives it and the index files beside it their final names.
-/// Returns `false` and changes nothing if the file doesn't consist of valid batches only.
+/// Removes the segments whose offsets the `.swap` file `name` covers, and gives it and the index files beside it their
+/// final names. Returns `false` and changes nothing if the file doesn't consist of valid batches only.
 fn complete(
     opening: RecoveryContext<'_>,
     listing: &LogFileListing,

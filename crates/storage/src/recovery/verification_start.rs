@@ -32,7 +32,8 @@ pub(super) enum TrustedPrefix {
     Nothing,
     /// All batches below this offset are known to be valid, and another batch begins at the offset.
     Below(Offset),
-    /// All batches that the offset index describes are known to be valid, because entries are written after their batches.
+    /// All batches that the offset index describes are known to be valid, because entries are written after their
+    /// batches.
     Indexed,
 }
 
@@ -52,8 +53,8 @@ impl VerificationStart {
         }
     }
 
-    /// Returns the position from which the segment must be verified, as `trusted` exempts the part before it. Returns the start
-    /// of the segment if the files contradict each other.
+    /// Returns the position from which the segment must be verified, as `trusted` exempts the part before it. Returns
+    /// the start of the segment if the files contradict each other.
     pub(super) fn find(
         opening: RecoveryContext<'_>,
         segment: &Segment,
@@ -74,8 +75,8 @@ impl VerificationStart {
         }
     }
 
-    /// Moves the position from which the segment is verified forward to the batch at `offset`. Returns `None` if no batch begins
-    /// there.
+    /// Moves the position from which the segment is verified forward to the batch at `offset`. Returns `None` if no
+    /// batch begins there.
     fn advance(mut self, segment: &Segment, len: u32, offset: Offset) -> Result<Option<VerificationStart>, ScanError> {
         let mut scan = segment.scan(self.position, len);
         while self.offset < offset {
@@ -92,8 +93,8 @@ impl VerificationStart {
     }
 }
 
-/// Returns the position from which to verify the segment: that of the last batch below `limit` with a correct entry in the offset
-/// index. Returns the start of the segment if none of the last 64 entries is correct.
+/// Returns the position from which to verify the segment: that of the last batch below `limit` with a correct entry in
+/// the offset index. Returns the start of the segment if none of the last 64 entries is correct.
 fn from_indexes(
     opening: RecoveryContext<'_>,
     segment: &Segment,
@@ -125,8 +126,8 @@ fn from_indexes(
     }))
 }
 
-/// Returns the last one of `entries` that describes an existing batch, and the number of entries up to it. `entries` are those of
-/// the segment's offset index. Returns `None` if none of the last 64 does.
+/// Returns the last one of `entries` that describes an existing batch, and the number of entries up to it. `entries`
+/// are those of the segment's offset index. Returns `None` if none of the last 64 does.
 fn last_agreeing(segment: &Segment, entries: &[OffsetEntry], len: u32) -> io::Result<Option<(usize, OffsetEntry)>> {
     for (index, entry) in entries.iter().enumerate().rev().take(ENTRIES_TRIED) {
         if segment.agrees(*entry, len)? {
@@ -136,9 +137,9 @@ fn last_agreeing(segment: &Segment, entries: &[OffsetEntry], len: u32) -> io::Re
     Ok(None)
 }
 
-/// Returns how many of `times`, the entries of the time index, to keep: those up to the last one that matches a batch. Also
-/// returns the largest timestamp before `position`. The last entry to keep has the largest timestamp up to its batch, so the
-/// search for a larger one begins at that batch.
+/// Returns how many of `times`, the entries of the time index, to keep: those up to the last one that matches a batch.
+/// Also returns the largest timestamp before `position`. The last entry to keep has the largest timestamp up to its
+/// batch, so the search for a larger one begins at that batch.
 fn largest_before(
     segment: &Segment,
     times: &[TimeEntry],
@@ -169,6 +170,6 @@ fn largest_before(
     Ok((kept, largest))
 }
 
-/// The number of index entries, from the last one backwards, that are compared with the batches of the segment to find a correct
-/// one. If all of these are wrong, no entry of the index is kept.
+/// The number of index entries, from the last one backwards, that are compared with the batches of the segment to find
+/// a correct one. If all of these are wrong, no entry of the index is kept.
 const ENTRIES_TRIED: usize = 64;

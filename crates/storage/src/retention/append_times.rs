@@ -8,13 +8,14 @@
 //! 1766160300000 92
 //! ```
 //!
-//! Each check of `retention.ms` adds a line if the log has grown. A line proves that all records below its offset were written at
-//! its time or before. So a record counts as written up to one check later than it was. If there are more than [`SAMPLES_MAX`]
-//! lines, some are removed. Records then count as written later still, by less than 1/32 of `retention.ms`.
+//! Each check of `retention.ms` adds a line if the log has grown. A line proves that all records below its offset were
+//! written at its time or before. So a record counts as written up to one check later than it was. If there are more
+//! than [`SAMPLES_MAX`] lines, some are removed. Records then count as written later still, by less than 1/32 of
+//! `retention.ms`.
 //!
-//! The file is not synced. Without it, or if it is damaged, nothing is proven, and a record stays as long as in Apache Kafka. The
-//! modification times of the segments would prove no more: if a segment was last written before `retention.ms` and still exists,
-//! one of its records had a timestamp in the future.
+//! The file is not synced. Without it, or if it is damaged, nothing is proven, and a record stays as long as in Apache
+//! Kafka. The modification times of the segments would prove no more: if a segment was last written before
+//! `retention.ms` and still exists, one of its records had a timestamp in the future.
 
 use std::io;
 use std::ops::Range;
@@ -30,8 +31,8 @@ use crate::files::{self, checkpoint};
 /// The largest number of lines in the file `append-times` of one log. It keeps the file below 4 KiB.
 const SAMPLES_MAX: usize = 128;
 
-/// The offsets at which a log ended at certain times, ascending in both time and offset. A record below such an offset was
-/// written at that time or before.
+/// The offsets at which a log ended at certain times, ascending in both time and offset. A record below such an offset
+/// was written at that time or before.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct AppendTimes(Vec<AppendTimeSample>);
 
@@ -51,8 +52,8 @@ impl AppendTimes {
         Ok(samples.map(AppendTimes).filter(AppendTimes::is_ascending).unwrap_or_default())
     }
 
-    /// Replaces the file `append-times` in `dir`, the directory of a log, by one with these samples. With `Durable::No` a power
-    /// failure may destroy the file.
+    /// Replaces the file `append-times` in `dir`, the directory of a log, by one with these samples. With `Durable::No`
+    /// a power failure may destroy the file.
     pub(crate) fn store(&self, disk: &Disk, dir: &Path, durable: Durable) -> io::Result<()> {
         let lines = self.0.iter().map(|sample| format!("{} {}", sample.at.0, sample.end.0));
         let text = checkpoint::with_checksum(&checkpoint::encode(lines));
@@ -67,8 +68,8 @@ impl AppendTimes {
         }
     }
 
-    /// Corrects the file `append-times` in `dir`, the directory of a log, when the log is truncated to `end`. New records get the
-    /// removed offsets and must not count as written earlier.
+    /// Corrects the file `append-times` in `dir`, the directory of a log, when the log is truncated to `end`. New
+    /// records get the removed offsets and must not count as written earlier.
     pub(crate) fn truncate_file(disk: &Disk, dir: &Path, end: Offset, durable: Durable) -> io::Result<()> {
         let mut written = AppendTimes::load(disk, dir)?;
         if !written.truncate_from(end) {
@@ -81,8 +82,8 @@ impl AppendTimes {
         }
     }
 
-    /// Adds the sample that all records of a log, whose offsets are `log`, were written at the time `now` or before. Returns
-    /// `false` if the log has not grown since the last sample; nothing changes then.
+    /// Adds the sample that all records of a log, whose offsets are `log`, were written at the time `now` or before.
+    /// Returns `false` if the log has not grown since the last sample; nothing changes then.
     ///
     /// Of the samples before `cutoff` only the last one is kept, because the others prove nothing more.
     pub(crate) fn note(&mut self, now: Timestamp, log: Range<Offset>, cutoff: Timestamp) -> bool {
@@ -102,8 +103,8 @@ impl AppendTimes {
         true
     }
 
-    /// Makes the times of all samples `ms` milliseconds later, but none later than `now`, because the clock was slow when they
-    /// were taken. Returns whether there are any samples.
+    /// Makes the times of all samples `ms` milliseconds later, but none later than `now`, because the clock was slow
+    /// when they were taken. Returns whether there are any samples.
     pub(crate) fn delay(&mut self, ms: i64, now: Timestamp) -> bool {
         for sample in self.0.iter_mut().filter(|sample| sample.at < now) {
             sample.at = now.min(Timestamp(sample.at.0.saturating_add(ms)));
@@ -124,8 +125,8 @@ impl AppendTimes {
         older.checked_sub(1).map_or(Offset(0), |last| self.0[last].end)
     }
 
-    /// Removes what the samples prove about offsets from `end` on, because the log was truncated there. Returns whether anything
-    /// has changed.
+    /// Removes what the samples prove about offsets from `end` on, because the log was truncated there. Returns whether
+    /// anything has changed.
     fn truncate_from(&mut self, end: Offset) -> bool {
         let below = self.0.partition_point(|sample| sample.end <= end);
         let Some(reaching) = self.0.get_mut(below) else { return false };
@@ -136,8 +137,8 @@ impl AppendTimes {
         true
     }
 
-    /// Removes samples until [`SAMPLES_MAX`] are left, those first whose neighbours are closest in time. The first and the last
-    /// one stay.
+    /// Removes samples until [`SAMPLES_MAX`] are left, those first whose neighbours are closest in time. The first and
+    /// the last one stay.
     fn thin_out(&mut self) {
         while self.0.len() > SAMPLES_MAX {
             let gap = |index: &usize| self.0[index + 1].at.0.saturating_sub(self.0[index - 1].at.0);

@@ -1,7 +1,9 @@
-//! Writes the abort markers that a repaired segment needs, and that a compaction of the other replica has removed already.
+//! Writes the abort markers that a repaired segment needs, and that a compaction of the other replica has removed
+//! already.
 //!
-//! Consumers skip the records of a producer from the first offset of its aborted transaction up to the marker. The index of this log still
-//! names the transaction. So without the marker they would skip all later records of the producer, too.
+//! Consumers skip the records of a producer from the first offset of its aborted transaction up to the marker. The
+//! index of this log still names the transaction. So without the marker they would skip all later records of the
+//! producer, too.
 
 use std::collections::VecDeque;
 
@@ -43,14 +45,15 @@ impl<'a> AbortMarkers<'a> {
         Ok(())
     }
 
-    /// Returns whether `batch` is an expected marker that a compaction of the other replica has emptied. Consumers ignore such a batch.
+    /// Returns whether `batch` is an expected marker that a compaction of the other replica has emptied. Consumers
+    /// ignore such a batch.
     pub(super) fn is_emptied(&self, batch: &Batch<'_>) -> bool {
         self.expected.front().is_some_and(|next| next.last_offset == batch.header().base_offset)
             && TransactionMarker::read(batch).is_none()
     }
 
-    /// Returns a new marker. Its epochs of the producer and of the coordinator are 0, because nobody knows them any more. They never
-    /// count, because the producer has later epochs or the same ones.
+    /// Returns a new marker. Its epochs of the producer and of the coordinator are 0, because nobody knows them any
+    /// more. They never count, because the producer has later epochs or the same ones.
     fn marker(&self, transaction: &AbortedTransaction) -> Vec<u8> {
         let marker = TransactionMarker { result: TransactionResult::Abort, coordinator_epoch: 0 };
         let mut bytes = marker.to_batch(transaction.producer_id, ProducerEpoch(0), self.now);

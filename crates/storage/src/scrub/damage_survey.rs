@@ -57,7 +57,8 @@ impl DamageSurvey {
     }
 }
 
-/// Returns the records that are lost in `part` of a segment, according to `bytes`. Before and behind the part are valid batches.
+/// Returns the records that are lost in `part` of a segment, according to `bytes`. Before and behind the part are valid
+/// batches.
 fn lost_in(
     segment: &Segment,
     part: &LostRecords,

@@ -5,8 +5,9 @@
 //! other replica                              b=2    c=1      it has removed the tombstone after delete.retention.ms
 //! ```
 //!
-//! The records of the other replica alone would give `a` its old value again. The other replica removes a value only if a later record has
-//! the same key. So a key was deleted if the other replica lacks its value, and no later record of it can be found.
+//! The records of the other replica alone would give `a` its old value again. The other replica removes a value only if
+//! a later record has the same key. So a key was deleted if the other replica lacks its value, and no later record of
+//! it can be found.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
@@ -67,8 +68,9 @@ impl LastOffsetsByKey {
         self.offsets.values().max().map(|last| *last + 1)
     }
 
-    /// Returns a batch without these values and the earlier records of their keys; `None` if it has none of them. A batch without records
-    /// stays, because the state of its producer may depend on it. The next compaction decides on that.
+    /// Returns a batch without these values and the earlier records of their keys; `None` if it has none of them. A
+    /// batch without records stays, because the state of its producer may depend on it. The next compaction decides on
+    /// that.
     pub(super) fn remove_from(&self, batch: &Batch<'_>, scratch: &mut Vec<u8>) -> Result<Option<Vec<u8>>, RecordError> {
         if self.offsets.is_empty() || batch.header().attributes.is_control() {
             return Ok(None);
@@ -118,7 +120,8 @@ impl ReplacementCounts {
 }
 
 impl DeletedKeySearch<'_> {
-    /// Returns the last values of the deleted keys. Reads the log several times if the memory doesn't hold all keys that are in doubt.
+    /// Returns the last values of the deleted keys. Reads the log several times if the memory doesn't hold all keys
+    /// that are in doubt.
     pub(super) fn run(&self) -> Result<LastOffsetsByKey, RepairError> {
         let mut deleted = LastOffsetsByKey::new(&self.run.secret);
         // A tombstone deletes only values in front of it.
@@ -136,8 +139,8 @@ impl DeletedKeySearch<'_> {
         Ok(deleted)
     }
 
-    /// Returns the values at `offsets` that are the last ones of their keys there, and that the other replica lacks. Ends when there are
-    /// `room` of them, and also returns the offset at which it has ended.
+    /// Returns the values at `offsets` that are the last ones of their keys there, and that the other replica lacks.
+    /// Ends when there are `room` of them, and also returns the offset at which it has ended.
     fn missing_values(&self, offsets: Range<Offset>, room: usize) -> Result<(LastOffsetsByKey, Offset), RepairError> {
         let source = ReplicaBatchReader::new(self.run.replica, offsets.clone());
         let mut others = ReplicaOffsets { source, read: VecDeque::new() };
@@ -152,7 +155,8 @@ impl DeletedKeySearch<'_> {
         Ok((missing, end))
     }
 
-    /// Forgets the values whose keys have a later record: among the replacements of the lost ones, or in this log from the offset `from` on.
+    /// Forgets the values whose keys have a later record: among the replacements of the lost ones, or in this log from
+    /// the offset `from` on.
     fn forget_superseded(&self, values: &mut LastOffsetsByKey, from: Offset) -> Result<(), RepairError> {
         if values.len() == 0 {
             return Ok(());

@@ -9,7 +9,8 @@ use crate::compaction::CompactionError;
 /// The reason why a segment could not be repaired. The segment is as before.
 #[derive(Debug, thiserror::Error)]
 pub enum RepairError {
-    /// The caller has stopped the repair, or the segment has changed or is not committed yet. A later attempt may succeed.
+    /// The caller has stopped the repair, or the segment has changed or is not committed yet. A later attempt may
+    /// succeed.
     #[error("the repair was given up")]
     GivenUp,
     /// The disk has no room for another copy of the segment.

@@ -19,7 +19,8 @@ use crate::segment::Segment;
 pub(super) struct IntactRecords<'a> {
     reader: &'a LogReader,
     run: &'a RepairOptions<'a>,
-    /// The offset of the marker of each aborted transaction, by its producer and its first offset. The marker itself may be lost.
+    /// The offset of the marker of each aborted transaction, by its producer and its first offset. The marker itself
+    /// may be lost.
     aborted: BTreeMap<(ProducerId, Offset), Offset>,
 }
 
@@ -36,8 +37,8 @@ impl<'a> IntactRecords<'a> {
         self.reader.log_start_offset()
     }
 
-    /// Calls `visit` with each committed record at `offsets` that has a key, until `visit` returns `false`. Returns the offset at which a
-    /// later call can continue: the one after that last record, or the end of `offsets`.
+    /// Calls `visit` with each committed record at `offsets` that has a key, until `visit` returns `false`. Returns the
+    /// offset at which a later call can continue: the one after that last record, or the end of `offsets`.
     pub(super) fn visit_keys(
         &self,
         offsets: Range<Offset>,

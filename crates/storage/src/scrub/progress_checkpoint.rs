@@ -16,14 +16,16 @@ use crate::log_dir::LogDir;
 const SCRUBBED: &str = ".ottla-scrubbed";
 
 impl LogDir {
-    /// Returns the time up to which all segments in the directory were checked that were due; `None` if the file is missing or damaged.
+    /// Returns the time up to which all segments in the directory were checked that were due; `None` if the file is
+    /// missing or damaged.
     pub fn scrubbed_until(&self) -> io::Result<Option<Timestamp>> {
         let bytes = files::read_if_there(self.disk(), &self.path().join(SCRUBBED))?;
         let times = bytes.and_then(|bytes| checkpoint::decode(&bytes, checkpoint::number));
         Ok(times.and_then(|times| times.first().copied()).map(Timestamp))
     }
 
-    /// Stores the time up to which all segments in the directory were checked that were due. A power failure may lose it.
+    /// Stores the time up to which all segments in the directory were checked that were due. A power failure may lose
+    /// it.
     pub fn note_scrubbed_until(&self, time: Timestamp) -> io::Result<()> {
         self.check().map_err(io::Error::other)?;
         let text = checkpoint::encode([time.0].iter());

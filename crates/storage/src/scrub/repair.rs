@@ -75,14 +75,16 @@ impl SegmentRepair<'_> {
         lost.filter(|offsets| self.run.is_compacted && offsets.start < offsets.end).collect()
     }
 
-    /// Returns the last values of the keys that the records at the offsets `lost` deleted, if the other replica no longer tells that.
+    /// Returns the last values of the keys that the records at the offsets `lost` deleted, if the other replica no
+    /// longer tells that.
     fn deleted_keys(&self, lost: &[Range<Offset>], found: ReplacementCounts) -> Result<LastOffsetsByKey, RepairError> {
         if found.missing == 0 {
             return Ok(LastOffsetsByKey::new(&self.run.secret));
         }
         let deleted =
             DeletedKeySearch { run: self.run, intact: IntactRecords::of(self.reader, self.run)?, lost }.run()?;
-        // Each lost record deleted one key at most. More keys may have their later records in the damage of other segments.
+        // Each lost record deleted one key at most. More keys may have their later records in the damage of other
+        // segments.
         if deleted.len() as u64 > found.missing && self.reader.damaged_segments() <= 1 {
             return Err(RepairError::Replica("it lacks older records that no compaction has removed".to_owned()));
         }
@@ -146,8 +148,8 @@ impl SegmentRepair<'_> {
         Ok(())
     }
 
-    /// Returns the aborted transactions whose markers are in the damaged segment, if the log is compacted. Without an index there are none:
-    /// the next start then builds it from the batches that are left.
+    /// Returns the aborted transactions whose markers are in the damaged segment, if the log is compacted. Without an
+    /// index there are none: the next start then builds it from the batches that are left.
     fn aborted(&self) -> Vec<AbortedTransaction> {
         if !self.run.is_compacted {
             return Vec::new();
@@ -159,7 +161,8 @@ impl SegmentRepair<'_> {
         aborted
     }
 
-    /// Replaces a segment by the batches that `write` adds, unless they are the same. Returns the path at which the old file is kept.
+    /// Replaces a segment by the batches that `write` adds, unless they are the same. Returns the path at which the old
+    /// file is kept.
     fn replace(
         &self,
         segment: &Arc<Segment>,
@@ -176,7 +179,8 @@ impl SegmentRepair<'_> {
     /// Puts the finished files in the place of a segment, whose file of batches moves to the directory `quarantine`.
     fn swap(&self, segment: &Arc<Segment>, written: &ClosedSegment) -> Result<PathBuf, RepairError> {
         let kept = recovery::quarantine_path(self.dir, self.config, segment)?;
-        // The swap moves the damaged file only when the next start would complete it, so the log always has the segment.
+        // The swap moves the damaged file only when the next start would complete it, so the log always has the
+        // segment.
         let (replaced, set_aside) = (std::slice::from_ref(segment), || recovery::set_aside(self.dir, segment, &kept));
         segment_swap::replace(self.dir, self.reader.shared(), replaced, written, self.truncations, set_aside)?;
         Ok(kept)

@@ -12,7 +12,8 @@ use crate::transactions::AbortedTransaction;
 pub struct RepairOptions<'a> {
     /// The function that reads the records of another replica.
     pub replica: ReadReplica<'a>,
-    /// The offset below which all records are committed and all transactions have ended. Nothing above it is repaired yet.
+    /// The offset below which all records are committed and all transactions have ended. Nothing above it is repaired
+    /// yet.
     pub stable: Offset,
     /// `true` if the topic is compacted, so that the other replica may lack records.
     pub is_compacted: bool,
@@ -31,8 +32,8 @@ pub struct RepairOptions<'a> {
 /// Records that another replica has sent.
 #[derive(Clone, Debug, Default)]
 pub struct ReplicaRecords {
-    /// Batches from the one with the requested offset on, or from the next one if none has it. The last one may be incomplete. Empty if the
-    /// replica has no more records.
+    /// Batches from the one with the requested offset on, or from the next one if none has it. The last one may be
+    /// incomplete. Empty if the replica has no more records.
     pub batches: Vec<u8>,
     /// The aborted transactions with records among the batches. Only their producers and first offsets count.
     pub aborted: Vec<AbortedTransaction>,
@@ -40,6 +41,6 @@ pub struct ReplicaRecords {
     pub end: Offset,
 }
 
-/// A function that reads the records of another replica from an offset on. Its error `Interrupted` ends the repair. After any other error
-/// the caller may try another replica.
+/// A function that reads the records of another replica from an offset on. Its error `Interrupted` ends the repair.
+/// After any other error the caller may try another replica.
 pub type ReadReplica<'a> = &'a dyn Fn(Offset) -> io::Result<ReplicaRecords>;

@@ -103,7 +103,8 @@ impl CheckedBatches {
     }
 }
 
-/// Calls `visit` with each record of a batch that has a key. `scratch` is a buffer that all batches use one after the other.
+/// Calls `visit` with each record of a batch that has a key. `scratch` is a buffer that all batches use one after the
+/// other.
 pub(super) fn visit_keys(
     batch: &Batch<'_>,
     scratch: &mut Vec<u8>,

@@ -1,11 +1,12 @@
 //! Brings back the lost records of a segment from another replica.
 //!
-//! Where this log was never compacted, it gets the other replica's batches byte for byte. In its compacted part, such a copy could bring
-//! back a deleted key: the other replica may still have an old value whose tombstone this log has removed already. So the batches are
-//! compacted on the way: by the keys of everything that the other replica has up to the end of this log's compacted part.
+//! Where this log was never compacted, it gets the other replica's batches byte for byte. In its compacted part, such a
+//! copy could bring back a deleted key: the other replica may still have an old value whose tombstone this log has
+//! removed already. So the batches are compacted on the way: by the keys of everything that the other replica has up to
+//! the end of this log's compacted part.
 //!
-//! The other replica may be compacted meanwhile. That does no harm, because the lost records are read again after the keys: whatever is
-//! still there then has no later record, unless its key was seen.
+//! The other replica may be compacted meanwhile. That does no harm, because the lost records are read again after the
+//! keys: whatever is still there then has no later record, unless its key was seen.
 
 use std::ops::Range;
 
@@ -81,7 +82,8 @@ impl RecordRestorer<'_> {
         self.markers.write_below(wanted.end, output)
     }
 
-    /// Returns the last offset of each key that the other replica has at the offsets `lost`, up to the end of this log's compacted part.
+    /// Returns the last offset of each key that the other replica has at the offsets `lost`, up to the end of this
+    /// log's compacted part.
     fn map_keys(&self, lost: &Range<Offset>) -> Result<MappedKeys, RepairError> {
         let (memory, end) = (self.run.memory, self.compacted_to);
         let limits = KeyMapLimits { bytes: memory.map_bytes, load_factor: memory.load_factor };

@@ -25,16 +25,17 @@ pub(crate) struct ActiveSegment {
     reserved: u32,
     indexer: Indexer,
     birth: SegmentStartTime,
-    /// The seed of the jitter that shortens `segment.ms` for this segment, derived from the log's name and the base offset.
+    /// The seed of the jitter that shortens `segment.ms` for this segment, derived from the log's name and the base
+    /// offset.
     seed: u64,
-    /// The segment's file of batches, kept open from [`ActiveSegment::reserve`] until the append has written all its batches.
-    /// Otherwise an append could run out of file descriptors halfway.
+    /// The segment's file of batches, kept open from [`ActiveSegment::reserve`] until the append has written all its
+    /// batches. Otherwise an append could run out of file descriptors halfway.
     held: Option<Arc<File>>,
 }
 
 impl ActiveSegment {
-    /// Returns `segment` as the active one, with batches up to `position`. `first_timestamp` is the largest timestamp of its
-    /// first batch, if there is one.
+    /// Returns `segment` as the active one, with batches up to `position`. `first_timestamp` is the largest timestamp
+    /// of its first batch, if there is one.
     pub(crate) fn new(
         segment: Arc<Segment>,
         position: u32,
@@ -65,8 +66,8 @@ impl ActiveSegment {
         self.birth.first_timestamp
     }
 
-    /// Returns the number of bytes since the last entry of the segment's offset index, and the segment's largest timestamp. Both
-    /// are stored when the log is closed. Returns `None` if the time index lacks that timestamp.
+    /// Returns the number of bytes since the last entry of the segment's offset index, and the segment's largest
+    /// timestamp. Both are stored when the log is closed. Returns `None` if the time index lacks that timestamp.
     pub(crate) fn state_when_indexed(&self) -> Option<(u32, TimeEntry)> {
         self.indexer.when_indexed()
     }
@@ -80,8 +81,8 @@ impl ActiveSegment {
         LogPosition { offset, segment: self.segment.base_offset, position: self.position }
     }
 
-    /// Returns whether the batch with this header must go to a new segment, because it doesn't fit into this segment or this
-    /// segment is older than `segment.ms`. `pending` bytes are assigned to this segment but not written yet.
+    /// Returns whether the batch with this header must go to a new segment, because it doesn't fit into this segment or
+    /// this segment is older than `segment.ms`. `pending` bytes are assigned to this segment but not written yet.
     pub(crate) fn is_full_for(
         &self,
         pending: u32,
@@ -96,11 +97,11 @@ impl ActiveSegment {
                 || self.birth.is_past_segment_ms(config, self.seed, header.max_timestamp, now))
     }
 
-    /// Reserves disk space in the segment's file for `needed` more bytes, and for later ones as much as the file already holds,
-    /// but at least 64 KiB and at most 16 MiB. Reserves nothing beyond `segment_bytes`.
+    /// Reserves disk space in the segment's file for `needed` more bytes, and for later ones as much as the file
+    /// already holds, but at least 64 KiB and at most 16 MiB. Reserves nothing beyond `segment_bytes`.
     ///
-    /// The length of the file doesn't change. `take_room` is called first and fails if the disk has no room for the bytes. An
-    /// error leaves everything as it was.
+    /// The length of the file doesn't change. `take_room` is called first and fails if the disk has no room for the
+    /// bytes. An error leaves everything as it was.
     pub(crate) fn reserve(
         &mut self,
         needed: u64,
@@ -138,8 +139,8 @@ impl ActiveSegment {
         }
     }
 
-    /// Writes the batches in `slices` to the segment with one system call, then their index entries. `headers` are the headers of
-    /// these batches, in order.
+    /// Writes the batches in `slices` to the segment with one system call, then their index entries. `headers` are the
+    /// headers of these batches, in order.
     pub(crate) fn write(
         &mut self,
         headers: impl Iterator<Item = BatchHeader> + Clone,
@@ -186,8 +187,8 @@ impl ActiveSegment {
         Ok(position)
     }
 
-    /// Appends `times` to the segment's time index. If that fails because the disk is full, for example, no error is returned,
-    /// and the next entry of the index replaces the missing ones.
+    /// Appends `times` to the segment's time index. If that fails because the disk is full, for example, no error is
+    /// returned, and the next entry of the index replaces the missing ones.
     fn append_times(&mut self, times: &[TimeEntry]) -> io::Result<()> {
         let written = self.segment.time_index.append(times);
         if written.is_err() {
@@ -196,8 +197,8 @@ impl ActiveSegment {
         unless_dispensable(written)
     }
 
-    /// Writes the last entry of the segment's time index, that for the largest timestamp, and releases the disk space that was
-    /// reserved for the segment and not used.
+    /// Writes the last entry of the segment's time index, that for the largest timestamp, and releases the disk space
+    /// that was reserved for the segment and not used.
     pub(crate) fn finish(&mut self) -> io::Result<()> {
         let last = self.indexer.time_entry();
         self.append_times(last.as_slice())?;
@@ -213,8 +214,8 @@ impl ActiveSegment {
     }
 }
 
-/// Ignores the error of writing an index entry if the cause is a full disk, a lack of descriptors or a missing file. Indexes are
-/// caches, so that entries may be missing.
+/// Ignores the error of writing an index entry if the cause is a full disk, a lack of descriptors or a missing file.
+/// Indexes are caches, so that entries may be missing.
 fn unless_dispensable(written: io::Result<()>) -> io::Result<()> {
     use io::ErrorKind::{NotFound, QuotaExceeded, StorageFull};
     match written {

@@ -9,8 +9,8 @@ use super::Segment;
 use super::header_scan::LocatedBatch;
 use crate::read_error::ScanError;
 
-/// Calls `see` for the headers of all batches in `segments` from the offset `from` on, in order. The last segment has `last_size`
-/// bytes. Skips the rest of a segment after an invalid header.
+/// Calls `see` for the headers of all batches in `segments` from the offset `from` on, in order. The last segment has
+/// `last_size` bytes. Skips the rest of a segment after an invalid header.
 pub(crate) fn replay(
     segments: &[Arc<Segment>],
     last_size: u32,
@@ -33,8 +33,8 @@ pub(crate) fn replay(
     Ok(())
 }
 
-/// Returns the position in the segment at which the batches from the offset `from` on begin. Uses the index if the batches agree
-/// with it.
+/// Returns the position in the segment at which the batches from the offset `from` on begin. Uses the index if the
+/// batches agree with it.
 pub(crate) fn start_of(segment: &Segment, from: Offset, size: u32) -> io::Result<u32> {
     if from <= segment.base_offset {
         return Ok(0);

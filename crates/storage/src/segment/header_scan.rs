@@ -77,16 +77,16 @@ impl<'a> HeaderScan<'a> {
         let header = self.header()?;
         let located = LocatedBatch { position: self.position, header, after_damage };
         self.position = located.end();
-        // The disk may have changed the header's last offset. So the next batch only has to begin above the base offset: one bad
-        // header must not hide all batches behind it.
+        // The disk may have changed the header's last offset. So the next batch only has to begin above the base
+        // offset: one bad header must not hide all batches behind it.
         self.min_offset = header.base_offset + 1;
         Ok(Some(located))
     }
 
     /// Returns the segment's batch that holds `offset`, or the next one if none does.
     ///
-    /// The disk may have changed the last offset in a header, so that several batches seem to hold `offset`. Then the last of
-    /// them is returned, because a wrong header must not hide the batches behind it.
+    /// The disk may have changed the last offset in a header, so that several batches seem to hold `offset`. Then the
+    /// last of them is returned, because a wrong header must not hide the batches behind it.
     pub(crate) fn find(mut self, offset: Offset) -> Result<Option<LocatedBatch>, ScanError> {
         let mut claims: Option<LocatedBatch> = None;
         loop {

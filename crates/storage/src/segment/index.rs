@@ -7,12 +7,14 @@
 //!                                                        the first batch that has it
 //! ```
 //!
-//! Entries ascend. Every `index.interval.bytes` of log each index gets an entry, written after the batches that it describes. The
-//! time index gets one only if the largest timestamp has grown, and a last one when the segment is sealed.
+//! Entries ascend. Every `index.interval.bytes` of log each index gets an entry, written after the batches that it
+//! describes. The time index gets one only if the largest timestamp has grown, and a last one when the segment is
+//! sealed.
 //!
-//! Both indexes are caches, and only a clean stop syncs them. After a crash they may lack entries or contain garbage. Recovery
-//! rebuilds the indexes of the segments that it reads. In all others an entry counts only if the batch at its position agrees
-//! with it. If no entry can be trusted, the segment is read from its start, which is slower and gives the same result.
+//! Both indexes are caches, and only a clean stop syncs them. After a crash they may lack entries or contain garbage.
+//! Recovery rebuilds the indexes of the segments that it reads. In all others an entry counts only if the batch at its
+//! position agrees with it. If no entry can be trusted, the segment is read from its start, which is slower and gives
+//! the same result.
 
 mod search;
 
@@ -35,8 +37,8 @@ pub(crate) struct OffsetEntry {
     pub(crate) position: u32,
 }
 
-/// An entry of a segment's time index: the largest timestamp up to some batch, and the last offset of the first batch that has
-/// it.
+/// An entry of a segment's time index: the largest timestamp up to some batch, and the last offset of the first batch
+/// that has it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct TimeEntry {
     pub(crate) timestamp: Timestamp,
@@ -116,8 +118,8 @@ pub(crate) struct SparseIndex<E> {
 }
 
 impl<E: IndexEntry> SparseIndex<E> {
-    /// Opens the index of a segment, and creates its file if it is missing. Ignores bytes after the last whole entry; the next
-    /// append overwrites them.
+    /// Opens the index of a segment, and creates its file if it is missing. Ignores bytes after the last whole entry;
+    /// the next append overwrites them.
     pub(crate) fn open(log: &Arc<LogFiles>, base_offset: Offset) -> io::Result<SparseIndex<E>> {
         let file = LazyFile::new(log, base_offset, E::KIND);
         let len = match file.len() {
@@ -144,8 +146,8 @@ impl<E: IndexEntry> SparseIndex<E> {
         self.count().saturating_mul(E::LEN as u32)
     }
 
-    /// Appends entries to the index. Only the owner of the log may call this. An error leaves the index as it was: searches
-    /// ignore entries that were partly written, and the next append overwrites them.
+    /// Appends entries to the index. Only the owner of the log may call this. An error leaves the index as it was:
+    /// searches ignore entries that were partly written, and the next append overwrites them.
     pub(crate) fn append(&self, entries: &[E]) -> io::Result<()> {
         if entries.is_empty() {
             return Ok(());
@@ -160,8 +162,8 @@ impl<E: IndexEntry> SparseIndex<E> {
         Ok(())
     }
 
-    /// Removes the entries that an earlier file of this name left in the index of a new segment. No search may run at the same
-    /// time.
+    /// Removes the entries that an earlier file of this name left in the index of a new segment. No search may run at
+    /// the same time.
     pub(crate) fn clear(&self) -> io::Result<()> {
         if self.has_exactly(0) { Ok(()) } else { self.replace(&[]) }
     }
@@ -174,7 +176,8 @@ impl<E: IndexEntry> SparseIndex<E> {
         self.append(entries)
     }
 
-    /// Removes the entries of the index from the first one on for which `keeps` is `false`. No search may run at the same time.
+    /// Removes the entries of the index from the first one on for which `keeps` is `false`. No search may run at the
+    /// same time.
     pub(crate) fn truncate(&self, keeps: impl Fn(&E) -> bool) -> io::Result<()> {
         let (mut low, mut high) = (0, self.count());
         while low < high {
@@ -190,8 +193,8 @@ impl<E: IndexEntry> SparseIndex<E> {
         self.file.file()?.set_len(u64::from(count) * E::LEN as u64)
     }
 
-    /// Returns whether the index file had exactly `count` entries and no partial one when it was opened, and was not changed
-    /// since.
+    /// Returns whether the index file had exactly `count` entries and no partial one when it was opened, and was not
+    /// changed since.
     pub(crate) fn has_exactly(&self, count: u32) -> bool {
         self.count() == count && !self.has_partial_entry
     }
@@ -232,8 +235,8 @@ impl<E: IndexEntry> SparseIndex<E> {
         self.file.pin()
     }
 
-    /// Notes that the index file will be renamed with `.deleted` appended, because its segment leaves the log. From now on the
-    /// file is opened under that name only.
+    /// Notes that the index file will be renamed with `.deleted` appended, because its segment leaves the log. From now
+    /// on the file is opened under that name only.
     pub(crate) fn mark_retired(&self) {
         self.file.mark_retired();
     }
@@ -245,9 +248,9 @@ impl<E: IndexEntry> SparseIndex<E> {
         }
     }
 
-    /// Returns the last entry for which `is_before` is `true` and the one before it, or `None` if there are not two. `is_before`
-    /// must be `true` for the first entries and `false` for all others. In a damaged file the result may be another entry for
-    /// which it is `true`.
+    /// Returns the last entry for which `is_before` is `true` and the one before it, or `None` if there are not two.
+    /// `is_before` must be `true` for the first entries and `false` for all others. In a damaged file the result may be
+    /// another entry for which it is `true`.
     pub(crate) fn last_two_where(&self, is_before: impl Fn(&E) -> bool) -> io::Result<Option<[E; 2]>> {
         let last_two = || match self.locate_last(is_before)? {
             Some((index, last)) if index > 0 => Ok(Some([self.entry(index - 1)?, last])),
@@ -284,8 +287,8 @@ impl<E: IndexEntry> SparseIndex<E> {
         Ok(entries.take_while(|(_, entry)| is_before(entry)).last())
     }
 
-    /// Returns the number of the last block, among the first `blocks` blocks of index entries, whose first entry satisfies
-    /// `is_before`. Returns 0 if there is none.
+    /// Returns the number of the last block, among the first `blocks` blocks of index entries, whose first entry
+    /// satisfies `is_before`. Returns 0 if there is none.
     fn search_blocks(&self, blocks: u32, is_before: impl Fn(&E) -> bool) -> io::Result<u32> {
         let (mut low, mut high) = (0, blocks);
         while high - low > 1 {
@@ -303,8 +306,8 @@ impl<E: IndexEntry> SparseIndex<E> {
     }
 }
 
-/// Converts the error of a missing or shortened index file to "no entry". Somebody may have removed or cut the file while its log
-/// was open, or its segment was retired.
+/// Converts the error of a missing or shortened index file to "no entry". Somebody may have removed or cut the file
+/// while its log was open, or its segment was retired.
 fn unless_missing<T>(found: io::Result<Option<T>>) -> io::Result<Option<T>> {
     match found {
         Err(error) if matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::UnexpectedEof) => Ok(None),

@@ -18,8 +18,8 @@ pub(crate) struct Indexer {
 }
 
 impl Indexer {
-    /// Returns the indexer for an empty segment that begins at `base_offset`. Its offset index gets an entry about every
-    /// `interval_bytes`.
+    /// Returns the indexer for an empty segment that begins at `base_offset`. Its offset index gets an entry about
+    /// every `interval_bytes`.
     pub(crate) fn new(base_offset: Offset, interval_bytes: u32) -> Indexer {
         Indexer {
             base_offset,
@@ -30,14 +30,14 @@ impl Indexer {
         }
     }
 
-    /// Returns the indexer for a segment that already has batches: `unindexed_bytes` since the last entry of the offset index,
-    /// and `indexed_timestamp` in the last entry of the time index. `largest` is the largest timestamp so far.
+    /// Returns the indexer for a segment that already has batches: `unindexed_bytes` since the last entry of the offset
+    /// index, and `indexed_timestamp` in the last entry of the time index. `largest` is the largest timestamp so far.
     pub(crate) fn resume(self, unindexed_bytes: u32, largest: TimeEntry, indexed_timestamp: Timestamp) -> Indexer {
         Indexer { unindexed_bytes, largest, indexed_timestamp, ..self }
     }
 
-    /// Takes note of the next batch, at `position` of the segment, and returns the index entries to write for it: none for most
-    /// batches, otherwise an offset entry and perhaps a time entry.
+    /// Takes note of the next batch, at `position` of the segment, and returns the index entries to write for it: none
+    /// for most batches, otherwise an offset entry and perhaps a time entry.
     pub(crate) fn pass(&mut self, header: &BatchHeader, position: u32) -> (Option<OffsetEntry>, Option<TimeEntry>) {
         let relative_offset = self.relative(header.last_offset());
         // A compaction may have left a batch without records, whose timestamp is that of none.
@@ -61,14 +61,14 @@ impl Indexer {
         is_new.then_some(self.largest)
     }
 
-    /// Returns the number of bytes since the last entry of the offset index, and the largest timestamp. Returns `None` if the
-    /// time index lacks that timestamp.
+    /// Returns the number of bytes since the last entry of the offset index, and the largest timestamp. Returns `None`
+    /// if the time index lacks that timestamp.
     pub(crate) fn when_indexed(&self) -> Option<(u32, TimeEntry)> {
         (self.indexed_timestamp == self.largest.timestamp).then_some((self.unindexed_bytes, self.largest))
     }
 
-    /// Notes that the last entry of the time index could not be written. The next entry of the offset index then brings one for
-    /// the time index, even if the largest timestamp doesn't grow.
+    /// Notes that the last entry of the time index could not be written. The next entry of the offset index then brings
+    /// one for the time index, even if the largest timestamp doesn't grow.
     pub(crate) fn time_entry_was_lost(&mut self) {
         self.indexed_timestamp = Timestamp::NONE;
     }

@@ -1,5 +1,5 @@
-//! Finds the batch that holds an offset: the segment's offset index gives a position near the batch, and the batch headers from
-//! there on lead to it.
+//! Finds the batch that holds an offset: the segment's offset index gives a position near the batch, and the batch
+//! headers from there on lead to it.
 
 use std::io;
 
@@ -12,7 +12,8 @@ use crate::files::open_files::ReadMode;
 use crate::read_error::ScanError;
 
 impl Segment {
-    /// Returns an iterator over the segment's batches from `position`, which must be the start of a batch, to the position `end`.
+    /// Returns an iterator over the segment's batches from `position`, which must be the start of a batch, to the
+    /// position `end`.
     pub(crate) fn scan(&self, position: u32, end: u32) -> HeaderScan<'_> {
         self.scan_with(position, end, ReadMode::MayBlock)
     }
@@ -23,25 +24,26 @@ impl Segment {
         HeaderScan::new(self, position, end, mode)
     }
 
-    /// Returns the segment's batch that holds `offset`, or the next one if none does. Considers only batches before the position
-    /// `end`.
+    /// Returns the segment's batch that holds `offset`, or the next one if none does. Considers only batches before the
+    /// position `end`.
     pub(crate) fn find(&self, offset: Offset, end: u32) -> Result<Option<LocatedBatch>, ScanError> {
         self.scan_for(offset, end, ReadMode::MayBlock)?.find(offset)
     }
 
-    /// Returns the position in the segment at which a search for `offset` may begin: that of an index entry if the batch there
-    /// agrees with the entry, otherwise 0.
+    /// Returns the position in the segment at which a search for `offset` may begin: that of an index entry if the
+    /// batch there agrees with the entry, otherwise 0.
     pub(crate) fn start_for(&self, offset: Offset, end: u32) -> io::Result<u32> {
         self.scan_for(offset, end, ReadMode::MayBlock).map(|scan| scan.position())
     }
 
-    /// Returns an iterator over the segment's batches that begins near the batch of `offset`, at or before it, and ends at the
-    /// position `end`. With [`ReadMode::CachedOnly`] the search fails with `WouldBlock` instead of reading the disk.
+    /// Returns an iterator over the segment's batches that begins near the batch of `offset`, at or before it, and ends
+    /// at the position `end`. With [`ReadMode::CachedOnly`] the search fails with `WouldBlock` instead of reading the
+    /// disk.
     pub(crate) fn scan_for(&self, offset: Offset, end: u32, mode: ReadMode) -> io::Result<HeaderScan<'_>> {
         let relative = offset - self.base_offset;
         let NeighbourEntries { below, above } = self.offset_index.neighbours(relative, mode)?;
-        // Each batch of at least `index.interval.bytes` has an entry. So if one entry ends right before `offset`, the next one
-        // belongs to the batch that begins at `offset`.
+        // Each batch of at least `index.interval.bytes` has an entry. So if one entry ends right before `offset`, the
+        // next one belongs to the batch that begins at `offset`.
         let above = above.filter(|_| below.is_some_and(|below| i64::from(below.relative_offset) + 1 == relative));
         for entry in [above, below].into_iter().flatten() {
             // The index is only a cache, so an entry counts only if the batch at its position agrees with it.
@@ -53,8 +55,8 @@ impl Segment {
         Ok(self.scan_with(0, end, mode))
     }
 
-    /// Returns the largest timestamp of the segment's first batch, if there is a batch before the position `end` and it has a
-    /// timestamp. `segment.ms` counts from there.
+    /// Returns the largest timestamp of the segment's first batch, if there is a batch before the position `end` and it
+    /// has a timestamp. `segment.ms` counts from there.
     pub(crate) fn first_timestamp(&self, end: u32) -> Option<Timestamp> {
         let first = self.scan(0, end).next().ok()??;
         Some(first.header.max_timestamp).filter(|timestamp| *timestamp > Timestamp::NONE)
@@ -66,8 +68,8 @@ impl Segment {
         self.batch_of(entry, &mut scan).map(|batch| batch.is_some())
     }
 
-    /// Returns the batch that `entry` of the offset index describes, if the segment has it. `scan` must begin at the entry's
-    /// position.
+    /// Returns the batch that `entry` of the offset index describes, if the segment has it. `scan` must begin at the
+    /// entry's position.
     fn batch_of(&self, entry: OffsetEntry, scan: &mut HeaderScan) -> io::Result<Option<LocatedBatch>> {
         let last_offset = self.base_offset + i64::from(entry.relative_offset);
         match scan.next() {

@@ -38,8 +38,8 @@ impl<'b> PendingBatches<'b> {
         self.placed.iter().map(|placed| placed.header)
     }
 
-    /// Returns the slices to write to the segment: for each batch the 16 bytes with its offset and leader epoch, then the rest of
-    /// the batch.
+    /// Returns the slices to write to the segment: for each batch the 16 bytes with its offset and leader epoch, then
+    /// the rest of the batch.
     pub(crate) fn slices(&self) -> SmallVec<[IoSlice<'_>; 2 * INLINE]> {
         let parts = self.placed.iter().flat_map(|placed| {
             let [header, body] = placed.batch.after_stamp();

@@ -10,8 +10,8 @@ use record::Offset;
 use super::removed_batches::RemovedBatchesDir;
 use crate::files;
 
-/// The extensions of a segment's files, in the order in which the files are renamed. The file of batches comes last: a crash in
-/// between leaves a segment that lacks only what can be rebuilt.
+/// The extensions of a segment's files, in the order in which the files are renamed. The file of batches comes last: a
+/// crash in between leaves a segment that lacks only what can be rebuilt.
 const EXTENSIONS: [&str; 8] = [
     files::OFFSET_INDEX,
     files::TIME_INDEX,
@@ -28,15 +28,15 @@ const EXTENSIONS: [&str; 8] = [
 pub(crate) enum RetiredSegmentRange {
     /// All files of a log with an offset below this one in their names. The oldest are renamed first.
     Below(Offset),
-    /// All files of segments from this offset on. The newest are renamed first. Snapshots of the producers stay, because the log
-    /// may need the one at its new end; the caller removes the others.
+    /// All files of segments from this offset on. The newest are renamed first. Snapshots of the producers stay,
+    /// because the log may need the one at its new end; the caller removes the others.
     From(Offset),
 }
 
 /// Renames the files of the segments in `range`, with `.deleted` appended, and returns their new paths.
 ///
-/// The new name of a segment is durable before the next segment is renamed, so that no crash takes a segment out of the middle of
-/// the log. The last new name is durable after a sync of `dir`.
+/// The new name of a segment is durable before the next segment is renamed, so that no crash takes a segment out of the
+/// middle of the log. The last new name is durable after a sync of `dir`.
 pub(crate) fn retire(disk: &Disk, dir: &Path, range: RetiredSegmentRange) -> io::Result<Vec<PathBuf>> {
     retire_keeping(disk, dir, range, None)
 }
@@ -71,8 +71,8 @@ pub(crate) fn retire_keeping(
     Ok(retired)
 }
 
-/// Returns the paths of files in `dir` that were renamed earlier, with `.deleted` appended, by a call of [`retire`] that failed
-/// halfway for example.
+/// Returns the paths of files in `dir` that were renamed earlier, with `.deleted` appended, by a call of [`retire`]
+/// that failed halfway for example.
 pub(crate) fn retired_before(disk: &Disk, dir: &Path) -> io::Result<Vec<PathBuf>> {
     let entries = disk.read_dir(dir)?.into_iter();
     let renamed = entries.filter(|entry| !entry.is_dir && entry.name.ends_with(files::DELETED));

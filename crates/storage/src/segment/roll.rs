@@ -1,9 +1,9 @@
 //! Decides when a segment is full: by its size, its age, its indexes, or the range of its offsets.
 //!
-//! The age is Kafka's (`LogSegment.shouldRoll`): the difference between the largest timestamp of the new batch and that of the
-//! segment's first batch. The clock counts only if the first batch has no timestamp. So old records that are copied to a new
-//! topic get segments of `segment.ms` each, and an idle log keeps its segment. Batches that one append brings to an empty segment
-//! are not compared with each other.
+//! The age is Kafka's (`LogSegment.shouldRoll`): the difference between the largest timestamp of the new batch and that
+//! of the segment's first batch. The clock counts only if the first batch has no timestamp. So old records that are
+//! copied to a new topic get segments of `segment.ms` each, and an idle log keeps its segment. Batches that one append
+//! brings to an empty segment are not compared with each other.
 
 use std::path::Path;
 
@@ -15,17 +15,17 @@ use crate::config::LogConfig;
 /// The times from which the age of a segment is measured.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct SegmentStartTime {
-    /// The largest timestamp in the segment's first batch, from which the age of the segment counts; `None` if that batch has no
-    /// timestamp or is not written yet.
+    /// The largest timestamp in the segment's first batch, from which the age of the segment counts; `None` if that
+    /// batch has no timestamp or is not written yet.
     pub(crate) first_timestamp: Option<Timestamp>,
-    /// The time of the first append to the segment since it was opened. The age of the segment counts from there if the first
-    /// batch has no timestamp.
+    /// The time of the first append to the segment since it was opened. The age of the segment counts from there if the
+    /// first batch has no timestamp.
     pub(crate) first_append: Option<Timestamp>,
 }
 
 impl SegmentStartTime {
-    /// Returns the age of the segment in milliseconds when a batch with the largest timestamp `batch` is appended at the time
-    /// `now`. The age is negative if the batch is older than the segment.
+    /// Returns the age of the segment in milliseconds when a batch with the largest timestamp `batch` is appended at
+    /// the time `now`. The age is negative if the batch is older than the segment.
     fn age_ms(self, batch: Timestamp, now: Timestamp) -> i64 {
         match self {
             SegmentStartTime { first_timestamp: Some(first), .. } => batch.0.saturating_sub(first.0),
@@ -34,15 +34,15 @@ impl SegmentStartTime {
         }
     }
 
-    /// Returns whether the segment is older than `segment.ms`, shortened by the jitter that follows from `seed`. If so, the batch
-    /// goes to a new segment.
+    /// Returns whether the segment is older than `segment.ms`, shortened by the jitter that follows from `seed`. If so,
+    /// the batch goes to a new segment.
     pub(crate) fn is_past_segment_ms(self, config: &LogConfig, seed: u64, batch: Timestamp, now: Timestamp) -> bool {
         self.age_ms(batch, now) > config.segment_ms.saturating_sub(jitter_ms(config, seed))
     }
 }
 
-/// Returns whether a batch at `base_offset` doesn't fit into `segment`, by its size, its indexes or its range of offsets. The
-/// segment is not empty, and `used` bytes of it are written or assigned.
+/// Returns whether a batch at `base_offset` doesn't fit into `segment`, by its size, its indexes or its range of
+/// offsets. The segment is not empty, and `used` bytes of it are written or assigned.
 pub(crate) fn is_full(
     segment: &Segment,
     used: u64,
@@ -63,8 +63,8 @@ pub(crate) fn is_full(
 const OFFSET_ENTRY_BYTES: u32 = 8;
 const TIME_ENTRY_BYTES: u32 = 12;
 
-/// Returns the milliseconds by which `segment.ms` is shortened: less than `segment.jitter.ms` and less than `segment.ms`,
-/// different for each segment of each log, and always the same for one segment.
+/// Returns the milliseconds by which `segment.ms` is shortened: less than `segment.jitter.ms` and less than
+/// `segment.ms`, different for each segment of each log, and always the same for one segment.
 fn jitter_ms(config: &LogConfig, seed: u64) -> i64 {
     let bound = config.segment_jitter_ms.min(config.segment_ms);
     match u64::try_from(bound) {
@@ -73,7 +73,8 @@ fn jitter_ms(config: &LogConfig, seed: u64) -> i64 {
     }
 }
 
-/// Returns a pseudo-random number that depends on the name of the log (FNV-1a) and the segment's base offset (splitmix64).
+/// Returns a pseudo-random number that depends on the name of the log (FNV-1a) and the segment's base offset
+/// (splitmix64).
 pub(crate) fn seed(log: &Path, base_offset: Offset) -> u64 {
     let name = log.file_name().unwrap_or_default().as_encoded_bytes();
     let hash = name

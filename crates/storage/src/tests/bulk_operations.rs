@@ -28,7 +28,8 @@ fn written(dir: &std::sync::Arc<LogDir>) -> Vec<Log> {
     logs
 }
 
-/// After a power failure at any moment of a clean stop, a log directory with the mark of a clean stop has all appended records.
+/// After a power failure at any moment of a clean stop, a log directory with the mark of a clean stop has all appended
+/// records.
 #[test]
 fn the_mark_of_a_clean_stop_implies_that_all_records_are_durable() {
     let sim = SimDisk::new();

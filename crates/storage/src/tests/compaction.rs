@@ -1,4 +1,5 @@
-//! Tests which records a compaction keeps, that readers and lookups find them, and mistakes that other log cleaners made.
+//! Tests which records a compaction keeps, that readers and lookups find them, and mistakes that other log cleaners
+//! made.
 
 mod crashes;
 mod transactions;
@@ -164,7 +165,8 @@ fn small_segments_are_merged() {
         }
         compact(log, NOW.0);
     };
-    // As in Kafka, the sizes before the compaction decide what is merged. So the second one merges what the first one has left.
+    // As in Kafka, the sizes before the compaction decide what is merged. So the second one merges what the first one
+    // has left.
     write(&mut log, 0..80);
     let before = log.reader().segment_count();
     write(&mut log, 80..100);
@@ -228,7 +230,8 @@ fn copy(log: &mut Log, batches: &[Vec<u8>]) {
 
 const COMMIT: u8 = 1;
 
-/// Markers were compared by key with each other and with records (KAFKA-14055, and another broker's cleaner removed all but the last).
+/// Markers were compared by key with each other and with records (KAFKA-14055, and another broker's cleaner removed all
+/// but the last).
 #[test]
 fn kafka_14055_markers_are_no_records_with_keys() {
     let sim = SimDisk::new();
@@ -242,7 +245,8 @@ fn kafka_14055_markers_are_no_records_with_keys() {
     assert_eq!(read_all(&log.reader()).unwrap(), before);
 }
 
-/// A marker went together with the last records of its transaction, although a slow consumer still needed it (KAFKA-8522, KIP-534).
+/// A marker went together with the last records of its transaction, although a slow consumer still needed it
+/// (KAFKA-8522, KIP-534).
 #[test]
 fn kafka_8522_a_marker_stays_for_delete_retention_ms_after_its_records() {
     let sim = SimDisk::new();
@@ -385,8 +389,8 @@ proptest! {
     }
 }
 
-/// Readers go on while segments are replaced under them: they see no damage, no old offset after a newer one, and never miss the last
-/// record of a key.
+/// Readers go on while segments are replaced under them: they see no damage, no old offset after a newer one, and never
+/// miss the last record of a key.
 #[test]
 fn readers_and_appends_go_on_while_the_log_is_compacted() {
     const KEYS: i64 = 7;
@@ -408,7 +412,8 @@ fn readers_and_appends_go_on_while_the_log_is_compacted() {
                 while !is_done.load(Ordering::Relaxed) {
                     let end = reader.end().offset.0;
                     let found = records(&reader);
-                    // Later records may have replaced all those below the end that the read knew. The next read has them.
+                    // Later records may have replaced all those below the end that the read knew. The next read has
+                    // them.
                     if found.last().is_none_or(|(last, ..)| *last < end - 1) {
                         assert!(reader.end().offset.0 > end, "the log ends at {end}, but a read found only {found:?}");
                         continue;
@@ -435,7 +440,8 @@ fn readers_and_appends_go_on_while_the_log_is_compacted() {
     assert!(records(&reader).len() < 100);
 }
 
-/// Apache Kafka knows keys by their MD5 hashes, so one of these two removes the other there. Marc Stevens found the pair.
+/// Apache Kafka knows keys by their MD5 hashes, so one of these two removes the other there. Marc Stevens found the
+/// pair.
 #[test]
 fn keys_with_the_same_md5_hash_are_different_keys() {
     const KEYS: [&str; 2] = [

@@ -123,8 +123,8 @@ fn the_first_append_of_an_epoch_waits_for_no_sync() {
     assert_eq!(ends_of_epochs(&open(&sim, LogConfig::default(), LastShutdown::ProcessCrash)), wanted);
 }
 
-/// The leader epochs that an old checkpoint lacks are restored from the batches. A power failure may keep such a checkpoint
-/// together with a newer snapshot, after which the headers of these batches would not be read again.
+/// The leader epochs that an old checkpoint lacks are restored from the batches. A power failure may keep such a
+/// checkpoint together with a newer snapshot, after which the headers of these batches would not be read again.
 #[test]
 fn epochs_missing_in_the_checkpoint_are_restored_from_the_batches() {
     let sim = SimDisk::new();

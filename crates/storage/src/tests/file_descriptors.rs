@@ -1,4 +1,5 @@
-//! Tests that an idle log has no open files and takes little memory, and that a log works while its files are closed or renamed.
+//! Tests that an idle log has no open files and takes little memory, and that a log works while its files are closed or
+//! renamed.
 
 use std::mem::{size_of, size_of_val};
 use std::path::{Path, PathBuf};
@@ -158,8 +159,8 @@ fn removing_the_indexes_of_an_open_log_changes_no_result() {
     log.close().unwrap();
 }
 
-/// An idle log takes less than 2 KiB of memory. Counts a log with one segment and no producers; the overhead of the allocator
-/// isn't included.
+/// An idle log takes less than 2 KiB of memory. Counts a log with one segment and no producers; the overhead of the
+/// allocator isn't included.
 #[test]
 fn an_idle_log_takes_less_than_two_kib() {
     let sim = SimDisk::new();

@@ -1,4 +1,5 @@
-//! Tests that a log keeps all records when it moves to another log directory, even if a crash or a failure interrupts the move.
+//! Tests that a log keeps all records when it moves to another log directory, even if a crash or a failure interrupts
+//! the move.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -123,8 +124,8 @@ fn a_log_can_move_back() {
     }
 }
 
-/// After a power failure at any moment of a move, one directory has the log, or both have it and the file `partition.moved` marks
-/// the one that counts. That log has everything that was durable before.
+/// After a power failure at any moment of a move, one directory has the log, or both have it and the file
+/// `partition.moved` marks the one that counts. That log has everything that was durable before.
 #[test(long)]
 fn a_power_failure_during_a_move_leaves_one_log_that_counts() {
     let sim = SimDisk::new();
@@ -168,8 +169,8 @@ fn a_power_failure_during_a_move_leaves_one_log_that_counts() {
     assert!(old > 10 && both > 0 && new > 0, "{old} {both} {new}");
 }
 
-/// If any call on the new disk fails, the log goes on where it was. If the copy already has its final name, both logs have the
-/// file `partition.moved`, so that no start takes the older one for the newer.
+/// If any call on the new disk fails, the log goes on where it was. If the copy already has its final name, both logs
+/// have the file `partition.moved`, so that no start takes the older one for the newer.
 #[test]
 fn a_failed_move_leaves_the_log_in_use_where_it_was() {
     let mut claimed = 0;
@@ -211,8 +212,8 @@ fn a_failed_move_leaves_the_log_in_use_where_it_was() {
     assert!(claimed > 0);
 }
 
-/// After a failed move, the durable end of the log covers only records that a power failure leaves, and none that are in the page
-/// cache only.
+/// After a failed move, the durable end of the log covers only records that a power failure leaves, and none that are
+/// in the page cache only.
 #[test]
 fn the_durable_end_after_a_failed_move_survives_a_power_failure() {
     let (sim, other) = (SimDisk::new(), SimDisk::new());

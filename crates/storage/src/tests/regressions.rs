@@ -68,8 +68,8 @@ fn records_behind_a_damaged_header_expire_with_their_segment() {
     assert_eq!(log.reader().retained_from(&config, NOW, end, end).unwrap(), Offset(0), "records of unknown age stay");
 }
 
-/// Records behind a removed segment expire. Retention once failed there after an administrator had removed a segment to free
-/// space.
+/// Records behind a removed segment expire. Retention once failed there after an administrator had removed a segment to
+/// free space.
 #[test]
 fn records_behind_a_removed_segment_expire_with_it() {
     let config = LogConfig { retention_ms: 10, ..small() };
@@ -88,8 +88,8 @@ fn records_behind_a_removed_segment_expire_with_it() {
     assert_eq!((reader.log_start_offset(), files(&sim, ".log").len()), (end, 1));
 }
 
-/// A log has no damage after a power failure that took the end of a segment while the next one began. Consumers that reached that
-/// end once got the error of a damaged log forever.
+/// A log has no damage after a power failure that took the end of a segment while the next one began. Consumers that
+/// reached that end once got the error of a damaged log forever.
 #[test]
 fn a_power_failure_during_a_roll_leaves_no_damage() {
     let sim = SimDisk::new();
@@ -153,8 +153,8 @@ fn without_descriptors(files_max: usize, nth: u64, times: u64) -> Option<(SimDis
     (refused && !dir.failed()).then_some((sim, log, turn))
 }
 
-/// An append that runs out of descriptors halfway is undone, and its batches can be sent again. They were once acknowledged as
-/// duplicates then, without being in the log.
+/// An append that runs out of descriptors halfway is undone, and its batches can be sent again. They were once
+/// acknowledged as duplicates then, without being in the log.
 #[test]
 fn a_turn_without_descriptors_is_undone_and_can_be_repeated() {
     let mut taken_back = 0;
@@ -183,7 +183,8 @@ fn a_turn_without_descriptors_is_undone_and_can_be_repeated() {
     assert!(taken_back > 0);
 }
 
-/// A flipped bit in the last offset of a batch hides no other batch. It once hid all batches up to the next index entry.
+/// A flipped bit in the last offset of a batch hides no other batch. It once hid all batches up to the next index
+/// entry.
 #[test]
 fn a_last_offset_that_the_disk_changed_hides_no_other_batch() {
     const LAST_OFFSET_DELTA_AT: u64 = 23;
@@ -229,7 +230,8 @@ fn a_start_reads_few_headers_to_restore_the_producers() {
     assert!(outcomes[0] == known && matches!(outcomes[1], AppendOutcome::Appended { .. }), "{outcomes:?}");
 }
 
-/// A flush succeeds although its log was deleted in the meantime. It once found no directory, and that failed the log directory.
+/// A flush succeeds although its log was deleted in the meantime. It once found no directory, and that failed the log
+/// directory.
 #[test]
 fn a_log_may_be_deleted_while_it_is_flushed() {
     let sim = SimDisk::new();
@@ -255,8 +257,9 @@ fn retention_never_lowers_a_noted_log_start_offset() {
     assert_eq!((log.reader().log_start_offset(), dir.log_start_offset(NAME).unwrap()), (Offset(10), Offset(20)));
 }
 
-/// A batch whose header the disk has zeroed is damage, because the rest of its sector shows that the batch was written. It once counted
-/// as a lost write after a power failure: the log ended there, and all later records went to `quarantine/`.
+/// A batch whose header the disk has zeroed is damage, because the rest of its sector shows that the batch was written.
+/// It once counted as a lost write after a power failure: the log ended there, and all later records went to
+/// `quarantine/`.
 #[test]
 fn zeros_inside_a_sector_end_no_log() {
     let sim = SimDisk::new();

@@ -1,4 +1,5 @@
-//! Tests that a log has its records and producers again when it is opened after a stop, and what becomes of damaged bytes.
+//! Tests that a log has its records and producers again when it is opened after a stop, and what becomes of damaged
+//! bytes.
 
 use host::{Disk, OpenMode, SimDisk};
 use record::{Compression, Offset, Uuid};
@@ -191,8 +192,8 @@ fn a_deleted_log_is_renamed_and_its_name_is_free() {
     assert!(dir.deleted_logs().unwrap().is_empty());
 }
 
-/// A log has the same end after a power failure, even if the header of a compressed batch claims as many offsets as a segment can
-/// hold. Appending doesn't decode such a batch.
+/// A log has the same end after a power failure, even if the header of a compressed batch claims as many offsets as a
+/// segment can hold. Appending doesn't decode such a batch.
 #[test]
 fn the_last_offset_that_fits_a_segment_survives_a_hard_stop() {
     let sim = SimDisk::new();

@@ -1,5 +1,5 @@
-//! Tests that DeleteRecords, `retention.ms` and `retention.bytes` raise the log start offset as far as they should, and that
-//! segments below it leave the log.
+//! Tests that DeleteRecords, `retention.ms` and `retention.bytes` raise the log start offset as far as they should, and
+//! that segments below it leave the log.
 
 mod by_time;
 
@@ -28,8 +28,8 @@ fn retained(log: &Log, config: &LogConfig, now: i64) -> Offset {
     reader.retained_from(config, Timestamp(now), end, end).unwrap()
 }
 
-/// Reads at every offset from 0 to the end. Offsets below `start` must be out of range, and the others return the batches in
-/// `wanted`.
+/// Reads at every offset from 0 to the end. Offsets below `start` must be out of range, and the others return the
+/// batches in `wanted`.
 fn serves_exactly(log: &Log, wanted: &[ExpectedBatch], start: i64) {
     let reader = log.reader();
     assert_eq!(reader.log_start_offset(), Offset(start));
@@ -217,8 +217,8 @@ fn a_log_whose_records_have_all_expired_becomes_empty_on_disk() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(60))]
 
-    /// With timestamps in any order, the log starts at the first record that has not expired, as a search through all records
-    /// finds it.
+    /// With timestamps in any order, the log starts at the first record that has not expired, as a search through all
+    /// records finds it.
     #[test]
     fn the_start_is_the_earliest_record_that_has_not_expired(
         times in vec(vec(0..60i64, 1..4), 1..20), steps in vec((0..30i64, 0..90i64), 1..6),

@@ -1,5 +1,5 @@
-//! Tests that the scrubber finds each damaged byte of an old segment, that everything else stays readable, and that a repair gives the log
-//! the records of another replica, whatever crashes on the way.
+//! Tests that the scrubber finds each damaged byte of an old segment, that everything else stays readable, and that a
+//! repair gives the log the records of another replica, whatever crashes on the way.
 
 mod compacted_logs;
 mod deleted_keys;
@@ -47,7 +47,8 @@ pub(super) fn repair_run<'a>(log: &Log, replica: ReadReplica<'a>, now: Timestamp
     }
 }
 
-/// Checks all old segments of a log. Returns the base offsets of the damaged ones, with the records that they have lost.
+/// Checks all old segments of a log. Returns the base offsets of the damaged ones, with the records that they have
+/// lost.
 pub(super) fn check_all(log: &Log) -> Vec<(Offset, Vec<LostRecords>)> {
     let scrub = log.scrub();
     let segments = log.reader().sealed_segments().into_iter().map(|segment| segment.base_offset);
@@ -186,8 +187,8 @@ fn large_damage_is_repaired_as_a_whole() {
 fn a_segment_that_only_the_disk_has_lost_is_written_anew() {
     let sim = SimDisk::new();
     let (log, batches) = filled(&sim);
-    // The first read finds out whether the file can be read past the page cache. Then the read of the whole segment fails, and that of
-    // its only page.
+    // The first read finds out whether the file can be read past the page cache. Then the read of the whole segment
+    // fails, and that of its only page.
     sim.inject(Fault::next(OpKind::Read, InjectedFailure::Io).times(3));
     assert_eq!(check_all(&log), [(Offset(0), vec![])]);
     assert_lost(&log.reader(), &batches, &(0..0));
@@ -267,8 +268,8 @@ fn has_bytes(disk: &Disk, dir: &Path, wanted: &[u8]) -> bool {
     })
 }
 
-/// Recovers the log after a crash. It has all records but the lost ones, or those as well, and a second repair completes it. The damaged
-/// bytes are somewhere, because nothing is deleted.
+/// Recovers the log after a crash. It has all records but the lost ones, or those as well, and a second repair
+/// completes it. The damaged bytes are somewhere, because nothing is deleted.
 fn check_after_crash(sim: &SimDisk, batches: &[ExpectedBatch], good: &LogReader, damaged: &[u8]) {
     let dir = log_dir(sim);
     let stop = dir.begin_session().unwrap();

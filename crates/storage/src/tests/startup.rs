@@ -1,5 +1,5 @@
-//! Tests that a log loses nothing durable when it is opened with files of interrupted operations, with start offsets or recovery
-//! points that don't fit, on a full disk, or with known damage.
+//! Tests that a log loses nothing durable when it is opened with files of interrupted operations, with start offsets or
+//! recovery points that don't fit, on a full disk, or with known damage.
 
 use std::path::{Path, PathBuf};
 
@@ -151,8 +151,8 @@ fn a_log_starts_at_the_offset_in_the_checkpoint() {
     }
 }
 
-/// A log whose start offset lies beyond its end continues at its start. Offsets below were assigned once and are not assigned
-/// again, as in Kafka's `LogLoader`.
+/// A log whose start offset lies beyond its end continues at its start. Offsets below were assigned once and are not
+/// assigned again, as in Kafka's `LogLoader`.
 #[test]
 fn a_log_whose_start_lies_beyond_its_end_continues_at_its_start() {
     for stop in STOPS {
@@ -192,8 +192,8 @@ fn files_of_interrupted_operations_are_removed_and_unknown_ones_stay() {
     }
 }
 
-/// When a log is opened, a complete `.swap` file replaces the segments that it covers. Kafka's log cleaner leaves such a file if
-/// it dies after renaming `.cleaned` to `.swap` (KAFKA-6264 is about the names).
+/// When a log is opened, a complete `.swap` file replaces the segments that it covers. Kafka's log cleaner leaves such
+/// a file if it dies after renaming `.cleaned` to `.swap` (KAFKA-6264 is about the names).
 #[test]
 fn a_complete_swap_file_replaces_the_segments_that_it_covers() {
     let wanted = expected(&batches(), 0);
@@ -321,7 +321,8 @@ fn damage_is_copied_and_remembered() {
     }
 }
 
-/// A start on a full disk succeeds or reports that the disk is full, and never leaves the mark of a clean stop (KAFKA-13773).
+/// A start on a full disk succeeds or reports that the disk is full, and never leaves the mark of a clean stop
+/// (KAFKA-13773).
 #[test]
 fn a_full_disk_at_any_write_of_a_start_is_told_and_never_becomes_a_clean_stop() {
     let source = written();
@@ -428,8 +429,8 @@ fn records_of_a_dead_process_are_served_at_once_and_durable_after_a_flush() {
     }
 }
 
-/// A start makes the name of an empty last segment durable, even if all records are. Otherwise a power failure could take the
-/// records that are flushed to this segment later.
+/// A start makes the name of an empty last segment durable, even if all records are. Otherwise a power failure could
+/// take the records that are flushed to this segment later.
 #[test]
 fn the_name_of_an_empty_segment_is_synced_even_if_all_records_are_durable() {
     for config in [small(), flushed()] {
@@ -534,8 +535,8 @@ fn a_recovery_that_is_cut_at_any_operation_is_made_again_with_the_same_answer() 
     }
 }
 
-/// Returns a copy of the disk on which the last segment lacks up to 59 bytes at its end, as if a process had died in the middle
-/// of a write. `seed` decides how many.
+/// Returns a copy of the disk on which the last segment lacks up to 59 bytes at its end, as if a process had died in
+/// the middle of a write. `seed` decides how many.
 fn torn(source: &SimDisk, seed: u64) -> SimDisk {
     let sim = source.fork_after_process_crash();
     let last = files(&sim, ".log").pop().unwrap();

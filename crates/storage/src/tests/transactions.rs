@@ -1,5 +1,5 @@
-//! Tests that consumers of committed records see exactly those of committed transactions: with any order of transactions, after a
-//! restart or a crash, and on followers.
+//! Tests that consumers of committed records see exactly those of committed transactions: with any order of
+//! transactions, after a restart or a crash, and on followers.
 
 mod aborted_indexes;
 
@@ -34,8 +34,8 @@ pub(crate) fn verify_transaction(log: &mut Log, id: i64, sequence: i32) {
     }
 }
 
-/// Returns the base offsets of the batches that a consumer of committed records gets, and the last stable offset. Reads a few batches at
-/// a time, as a consumer does.
+/// Returns the base offsets of the batches that a consumer of committed records gets, and the last stable offset. Reads
+/// a few batches at a time, as a consumer does.
 pub(crate) fn committed(reader: &LogReader) -> (Vec<i64>, i64) {
     let (mut seen, stable) = (Vec::new(), reader.last_stable(reader.end()));
     let mut from = reader.log_start_offset();
@@ -189,7 +189,8 @@ fn a_late_batch_opens_no_transaction() {
     append(&mut log, &[transactional(1, 1)]);
 }
 
-/// A new coordinator sends the markers of the last one again. Meanwhile the producer may have asked for its next transaction.
+/// A new coordinator sends the markers of the last one again. Meanwhile the producer may have asked for its next
+/// transaction.
 #[test]
 fn a_repeated_marker_does_not_stop_the_next_transaction() {
     let mut log = create(&SimDisk::new(), small());
@@ -205,8 +206,8 @@ fn a_repeated_marker_does_not_stop_the_next_transaction() {
     assert_eq!(log.begin_verification(producer_id, producer_epoch, 0, NOW).unwrap(), None);
 }
 
-/// A producer of version 1 of transactions sends a batch again over another connection, and the first copy arrives when its next
-/// transaction is about to begin.
+/// A producer of version 1 of transactions sends a batch again over another connection, and the first copy arrives when
+/// its next transaction is about to begin.
 #[test]
 fn a_late_copy_of_a_batch_does_not_stop_the_next_transaction() {
     let mut log = create(&SimDisk::new(), small());

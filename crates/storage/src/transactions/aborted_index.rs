@@ -1,15 +1,15 @@
-//! The index of a segment's aborted transactions, in Kafka's format. Consumers of committed records get its entries with the
-//! records, and skip those of the named producers.
+//! The index of a segment's aborted transactions, in Kafka's format. Consumers of committed records get its entries
+//! with the records, and skip those of the named producers.
 //!
 //! ```text
 //! .txnindex   version i16 = 0 | producer id i64 | first offset i64 | last offset i64 | last stable offset i64
 //! ```
 //!
-//! A transaction is in the index of the segment with its marker. An entry is written before the marker, so no reader sees an
-//! aborted record without its entry. The file exists only if the segment has such markers.
+//! A transaction is in the index of the segment with its marker. An entry is written before the marker, so no reader
+//! sees an aborted record without its entry. The file exists only if the segment has such markers.
 //!
-//! The index can be rebuilt from the batches ([`crate::reader::aborted_transactions`]). An [`TxnIndexChecksum`] beside the file tells whether entries are lost. The
-//! first use of the index compares the two.
+//! The index can be rebuilt from the batches ([`crate::reader::aborted_transactions`]). An [`TxnIndexChecksum`] beside
+//! the file tells whether entries are lost. The first use of the index compares the two.
 
 use std::io;
 use std::ops::Range;
@@ -33,8 +33,8 @@ pub struct AbortedTransaction {
     pub first_offset: Offset,
     /// The offset of the marker that ended the transaction.
     pub last_offset: Offset,
-    /// The last stable offset of the partition when the marker was written. No transaction that was aborted later has records
-    /// below it.
+    /// The last stable offset of the partition when the marker was written. No transaction that was aborted later has
+    /// records below it.
     pub last_stable_offset: Offset,
 }
 
@@ -69,7 +69,8 @@ impl AbortedTransaction {
         (*version == [0, 0] && entry.first_offset < entry.last_offset).then_some(entry)
     }
 
-    /// Adds the transaction to `found` if it has records below `end`. Returns whether no transaction that was aborted later has any.
+    /// Adds the transaction to `found` if it has records below `end`. Returns whether no transaction that was aborted
+    /// later has any.
     fn add_to(self, found: &mut Vec<AbortedTransaction>, end: Offset) -> bool {
         if self.first_offset < end {
             found.push(self);
@@ -83,8 +84,8 @@ pub(crate) fn encode(entries: &[AbortedTransaction]) -> Vec<u8> {
     entries.iter().flat_map(|entry| entry.encode()).collect()
 }
 
-/// Adds to `found` those of `entries`, an index in memory, that have records in `records`. Returns whether no later segment can have
-/// more of them.
+/// Adds to `found` those of `entries`, an index in memory, that have records in `records`. Returns whether no later
+/// segment can have more of them.
 pub(crate) fn pick(
     entries: &[AbortedTransaction],
     records: &Range<Offset>,
@@ -94,8 +95,8 @@ pub(crate) fn pick(
     entries[first..].iter().any(|entry| entry.add_to(found, records.end))
 }
 
-/// Returns whether `error`, from the index of aborted transactions, means that entries are lost: the file is missing, too short or
-/// damaged.
+/// Returns whether `error`, from the index of aborted transactions, means that entries are lost: the file is missing,
+/// too short or damaged.
 pub(crate) fn is_loss(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::InvalidData | io::ErrorKind::NotFound | io::ErrorKind::UnexpectedEof)
 }
@@ -106,7 +107,8 @@ fn damaged() -> io::Error {
 
 /// The index of one segment's aborted transactions, in the order of their markers.
 ///
-/// Methods that return an [`io::Result`] fail with an error for which [`is_loss`] returns `true` if the file has lost entries.
+/// Methods that return an [`io::Result`] fail with an error for which [`is_loss`] returns `true` if the file has lost
+/// entries.
 #[derive(Debug)]
 pub(crate) struct TransactionIndex {
     file: LazyFile,
@@ -193,7 +195,8 @@ impl TransactionIndex {
         Ok(())
     }
 
-    /// Checks every entry, and removes those of markers at `end` or above: a crash came before these markers were written.
+    /// Checks every entry, and removes those of markers at `end` or above: a crash came before these markers were
+    /// written.
     pub(crate) fn check(&self, end: Offset) -> io::Result<()> {
         let (count, mut next, mut last) = (self.count(ReadMode::MayBlock)?, 0, Offset(-1));
         while next < count {
@@ -210,7 +213,8 @@ impl TransactionIndex {
         self.truncate(end)
     }
 
-    /// Adds to `found` the aborted transactions that have records in `records`. Returns whether no later segment can have more of them.
+    /// Adds to `found` the aborted transactions that have records in `records`. Returns whether no later segment can
+    /// have more of them.
     pub(crate) fn collect(
         &self,
         records: &Range<Offset>,
@@ -240,8 +244,8 @@ impl TransactionIndex {
         let _ = self.found.set(entries.into());
     }
 
-    /// Makes `entries` count instead of the file, like [`TransactionIndex::remember`], and notes them beside the file, so that the next
-    /// start rebuilds it.
+    /// Makes `entries` count instead of the file, like [`TransactionIndex::remember`], and notes them beside the file,
+    /// so that the next start rebuilds it.
     pub(crate) fn remember_and_note(&self, entries: Vec<AbortedTransaction>) -> io::Result<()> {
         let note = TxnIndexChecksum::of(entries.len(), &encode(&entries));
         self.remember(entries);

@@ -1,5 +1,5 @@
-//! The note beside the index of a segment's aborted transactions. By the note a start sees whether the index is whole: a missing index
-//! looks like that of a segment without aborted transactions.
+//! The note beside the index of a segment's aborted transactions. By the note a start sees whether the index is whole:
+//! a missing index looks like that of a segment without aborted transactions.
 //!
 //! ```text
 //! <base offset>.aborted   1f0c33a9         CRC-32C of everything below, in hex
@@ -8,9 +8,9 @@
 //!                         2 2774127263     a number of entries at the start of the index, and their checksum
 //! ```
 //!
-//! A note is written when its segment is sealed, with each snapshot of the producers, and when the log is closed. It is not synced.
-//! If it contradicts the index, the batches decide, so a wrong note costs only time. Without a note the index counts as whole: Apache
-//! Kafka and earlier versions write none.
+//! A note is written when its segment is sealed, with each snapshot of the producers, and when the log is closed. It is
+//! not synced. If it contradicts the index, the batches decide, so a wrong note costs only time. Without a note the
+//! index counts as whole: Apache Kafka and earlier versions write none.
 
 use record::crc32c;
 
@@ -24,7 +24,8 @@ pub(crate) struct TxnIndexChecksum {
     pub(crate) checksum: u32,
 }
 
-/// The number of bytes of an index whose checksum is computed at a time, so that a long index is never in memory as a whole.
+/// The number of bytes of an index whose checksum is computed at a time, so that a long index is never in memory as a
+/// whole.
 pub(crate) const PIECE_BYTES: usize = 1 << 16;
 
 impl TxnIndexChecksum {

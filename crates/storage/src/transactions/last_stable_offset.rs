@@ -8,8 +8,8 @@ use record::Offset;
 
 use crate::log_position::LogPosition;
 
-/// The transactions of a log that are open, or whose end may not be committed yet. The writer of the log changes them, and any
-/// thread asks for the first one.
+/// The transactions of a log that are open, or whose end may not be committed yet. The writer of the log changes them,
+/// and any thread asks for the first one.
 #[derive(Debug, Default)]
 pub(crate) struct UnstableTransactions {
     /// `true` while there is any such transaction. Readers of other logs need no lock.
@@ -21,8 +21,8 @@ pub(crate) struct UnstableTransactions {
 struct TransactionStarts {
     /// The positions at which the open transactions begin, by offset.
     open: BTreeMap<Offset, LogPosition>,
-    /// The transactions that have a marker, by their first offset. They count until the marker is below the high watermark: another
-    /// leader may not have it.
+    /// The transactions that have a marker, by their first offset. They count until the marker is below the high
+    /// watermark: another leader may not have it.
     ended: BTreeMap<Offset, EndedTransaction>,
 }
 
@@ -42,8 +42,8 @@ impl UnstableTransactions {
         self.has_any.store(true, Ordering::Release);
     }
 
-    /// Notes that the marker at the offset `marker` ends the transaction that began at `first`. Returns the last stable offset that
-    /// follows once the marker is committed.
+    /// Notes that the marker at the offset `marker` ends the transaction that began at `first`. Returns the last stable
+    /// offset that follows once the marker is committed.
     pub(crate) fn end(&self, first: Offset, marker: Offset) -> Offset {
         let mut transactions = self.lock();
         if let Some(start) = transactions.open.remove(&first) {
@@ -60,8 +60,8 @@ impl UnstableTransactions {
         *transactions = TransactionStarts { open, ended: BTreeMap::new() };
     }
 
-    /// Returns where the first transaction begins that is open, or whose marker is not below `high_watermark`. Forgets ended ones
-    /// whose markers are.
+    /// Returns where the first transaction begins that is open, or whose marker is not below `high_watermark`. Forgets
+    /// ended ones whose markers are.
     pub(crate) fn first(&self, high_watermark: Offset) -> Option<LogPosition> {
         // Pairs with the store in `begin`, which precedes the publication of the transaction's first batch.
         if !self.has_any.load(Ordering::Acquire) {

@@ -1,9 +1,9 @@
 //! The producers that may begin a transaction in a log (KIP-890).
 //!
-//! A transactional batch may only enter a log that the coordinator knows as a part of the transaction: otherwise the log gets no
-//! marker, and the transaction holds back the last stable offset for ever. The question to the coordinator takes time, and the
-//! transaction may end meanwhile. So a verification begins before the question, a marker removes it, and the coordinator's answer
-//! counts only for the same verification.
+//! A transactional batch may only enter a log that the coordinator knows as a part of the transaction: otherwise the
+//! log gets no marker, and the transaction holds back the last stable offset for ever. The question to the coordinator
+//! takes time, and the transaction may end meanwhile. So a verification begins before the question, a marker removes
+//! it, and the coordinator's answer counts only for the same verification.
 
 use std::collections::HashMap;
 
@@ -25,19 +25,21 @@ pub(crate) struct TransactionVerifications {
 pub(crate) struct VerificationState {
     guard: VerificationGuard,
     epoch: ProducerEpoch,
-    /// The lowest sequence number among the first batches that wait for the verification. A later one must not overtake it.
+    /// The lowest sequence number among the first batches that wait for the verification. A later one must not overtake
+    /// it.
     first_sequence: i32,
     /// `true` if the coordinator knows that the transaction has records in this log.
     is_confirmed: bool,
     since: Timestamp,
 }
 
-/// The number of verifications at which the older half is removed. Most take milliseconds, but those with invented producer ids would stay
-/// for `producer.id.expiration.ms`.
+/// The number of verifications at which the older half is removed. Most take milliseconds, but those with invented
+/// producer ids would stay for `producer.id.expiration.ms`.
 const VERIFICATIONS_MAX: usize = 100_000;
 
 impl TransactionVerifications {
-    /// Begins the verification of a producer, or continues the present one. Returns `None` if it may already begin a transaction.
+    /// Begins the verification of a producer, or continues the present one. Returns `None` if it may already begin a
+    /// transaction.
     pub(crate) fn begin(
         &mut self,
         id: ProducerId,
@@ -71,8 +73,8 @@ impl TransactionVerifications {
         }
     }
 
-    /// Returns the largest sequence number with which the producer of a batch may begin a transaction now; `None` if it may not
-    /// begin one.
+    /// Returns the largest sequence number with which the producer of a batch may begin a transaction now; `None` if it
+    /// may not begin one.
     pub(crate) fn first_sequence(&self, header: &BatchHeader) -> Option<i32> {
         let known = self.producers.get(&header.producer_id)?;
         (known.is_confirmed && known.epoch == header.producer_epoch).then_some(known.first_sequence)

@@ -157,8 +157,8 @@ fn look_ups_find_the_same_without_kafkas_indexes() {
     }
 }
 
-/// The golden directories contain the cases that the other tests rely on, such as timestamps out of order, deleted records and
-/// transactions.
+/// The golden directories contain the cases that the other tests rely on, such as timestamps out of order, deleted
+/// records and transactions.
 #[test]
 fn the_golden_directories_contain_every_case() {
     let expected = ExpectedRecords::load(&golden().join("expected.json"));

@@ -56,8 +56,8 @@ fn a_repeated_batch_is_recognised_and_the_next_one_accepted() {
     }
 }
 
-/// Without snapshots, the last five batches of a producer are restored from the batch headers and are recognised when they are
-/// sent again. Kafka's snapshot has only the last one.
+/// Without snapshots, the last five batches of a producer are restored from the batch headers and are recognised when
+/// they are sent again. Kafka's snapshot has only the last one.
 #[test]
 fn the_last_five_batches_are_restored_from_the_headers() {
     let copy = Copy::of("clean");

@@ -6,7 +6,8 @@ use std::time::{Duration, SystemTime};
 
 use crate::*;
 
-/// Splits a producer snapshot into its header and a set of producers, because Kafka orders them by a hash map and Ottla by id.
+/// Splits a producer snapshot into its header and a set of producers, because Kafka orders them by a hash map and Ottla
+/// by id.
 fn entries_of_snapshot(bytes: &[u8]) -> (Vec<u8>, BTreeSet<Vec<u8>>) {
     const CRC: std::ops::Range<usize> = 2..6;
     const HEADER: usize = 10;
@@ -37,8 +38,8 @@ fn opening_and_closing_leaves_every_file_as_kafka_wrote_it() {
     }
 }
 
-/// Opening a log that Kafka closed doesn't write the indexes of its sealed segments. Rebuilding them would give the same results,
-/// but would read the whole segment.
+/// Opening a log that Kafka closed doesn't write the indexes of its sealed segments. Rebuilding them would give the
+/// same results, but would read the whole segment.
 #[test]
 fn the_indexes_of_sealed_segments_are_used_as_they_are() {
     let long_ago = SystemTime::UNIX_EPOCH + Duration::from_secs(1_000_000_000);
@@ -70,8 +71,8 @@ fn leader_epochs_made_again_from_the_batches_are_kafkas() {
     }
 }
 
-/// Returns the producers of a snapshot without the epoch of the transaction coordinator. That epoch is in the records of
-/// transaction markers, which recovery doesn't decode.
+/// Returns the producers of a snapshot without the epoch of the transaction coordinator. That epoch is in the records
+/// of transaction markers, which recovery doesn't decode.
 fn entries_but_coordinator(bytes: &[u8]) -> BTreeSet<Vec<u8>> {
     const COORDINATOR_EPOCH: std::ops::Range<usize> = 34..38;
     let without = |mut entry: Vec<u8>| {
@@ -81,8 +82,8 @@ fn entries_but_coordinator(bytes: &[u8]) -> BTreeSet<Vec<u8>> {
     entries_of_snapshot(bytes).1.into_iter().map(without).collect()
 }
 
-/// If Kafka's producer snapshots are missing, the state that is restored from the batch headers is the same, and a clean stop
-/// writes it to a snapshot.
+/// If Kafka's producer snapshots are missing, the state that is restored from the batch headers is the same, and a
+/// clean stop writes it to a snapshot.
 #[test]
 fn producers_made_again_from_the_batches_are_kafkas() {
     for topic in ExpectedRecords::load(&golden().join("expected.json")).topics {
@@ -98,8 +99,8 @@ fn producers_made_again_from_the_batches_are_kafkas() {
     }
 }
 
-/// A damaged index of aborted transactions is rebuilt from the batches as Kafka wrote it. An index that is missing counts as one without
-/// entries, because Kafka writes none then.
+/// A damaged index of aborted transactions is rebuilt from the batches as Kafka wrote it. An index that is missing
+/// counts as one without entries, because Kafka writes none then.
 #[test]
 fn an_index_of_aborted_transactions_made_again_from_the_batches_is_kafkas() {
     for stop in STOPS {

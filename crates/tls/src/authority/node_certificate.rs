@@ -1,4 +1,5 @@
-//! [`CertificateRequest`]: a node's request for its certificate, which the private authority of the cluster signs on another node.
+//! [`CertificateRequest`]: a node's request for its certificate, which the private authority of the cluster signs on
+//! another node.
 //!
 //! ```text
 //! CERTIFICATE    the certificate that the node wants, signed by its own new key: only the names and the key count
@@ -6,8 +7,8 @@
 //! SIGNATURE      made with the key of the second certificate, over the first one
 //! ```
 //!
-//! So only somebody who was invited, or who is a node already, gets the certificate of a node. No private key leaves its machine.
-//! A node that has left the cluster still has its certificate, but gets none that ends later.
+//! So only somebody who was invited, or who is a node already, gets the certificate of a node. No private key leaves
+//! its machine. A node that has left the cluster still has its certificate, but gets none that ends later.
 
 use std::path::{Path, PathBuf};
 
@@ -52,8 +53,9 @@ pub struct CertificateRequest {
 }
 
 impl CertificateRequest {
-    /// Makes a private key and a request for a certificate for `names`, which are host names and IP addresses. `identity` has the
-    /// invitation, or the certificate that the node has had so far, each with its private key in PEM.
+    /// Makes a private key and a request for a certificate for `names`, which are host names and IP addresses.
+    /// `identity` has the invitation, or the certificate that the node has had so far, each with its private key in
+    /// PEM.
     pub fn new(identity: &[u8], names: &[String]) -> Result<CertificateRequest, AuthorityError> {
         let refused = |error: rcgen::Error| AuthorityError::Request(error.to_string());
         let (proof, proof_key) = read_identity(identity)
@@ -73,8 +75,8 @@ impl CertificateRequest {
         &self.text
     }
 
-    /// Stores the signed `certificate` with its private key, and the certificate of the `authority`, in the directory `dir`. Both are
-    /// given in PEM.
+    /// Stores the signed `certificate` with its private key, and the certificate of the `authority`, in the directory
+    /// `dir`. Both are given in PEM.
     ///
     /// # Errors
     /// The certificate is for another key, or that authority hasn't signed it.
@@ -190,7 +192,8 @@ pub struct IssuedNodeCertificate {
 }
 
 impl IssuedNodeCertificate {
-    /// Returns the certificate of a node in the directory `dir`; `None` if there is none, or if the directory has an authority's key.
+    /// Returns the certificate of a node in the directory `dir`; `None` if there is none, or if the directory has an
+    /// authority's key.
     pub fn find(disk: &Disk, dir: &Path) -> Result<Option<IssuedNodeCertificate>, AuthorityError> {
         let has = |file: &str| {
             let file = dir.join(file);
@@ -200,7 +203,8 @@ impl IssuedNodeCertificate {
         Ok(is_member.then(|| IssuedNodeCertificate { disk: disk.clone(), dir: dir.to_owned() }))
     }
 
-    /// Returns the settings of a listener that presents the certificate of the node and trusts the clients of its authority.
+    /// Returns the settings of a listener that presents the certificate of the node and trusts the clients of its
+    /// authority.
     pub fn server_settings(&self) -> Settings {
         Settings { keystore_location: Some(self.dir.join(NODE)), ..Authority::server_settings_in(&self.dir) }
     }
@@ -261,7 +265,8 @@ fn first_certificate(bytes: &[u8]) -> Option<Certificate> {
     Certificate::parse(&contents.certificates.first()?.der).ok()
 }
 
-/// Returns whether `authority` has signed `certificate` for a node, and both are valid now. Certificates of clients don't count.
+/// Returns whether `authority` has signed `certificate` for a node, and both are valid now. Certificates of clients
+/// don't count.
 fn is_signed_by(certificate: &Certificate, authority: &Certificate, now_ms: i64) -> bool {
     let mut roots = RootCertStore::empty();
     let Ok(parsed) = ParsedCertificate::try_from(&certificate.der) else { return false };

@@ -1,4 +1,5 @@
-//! Tests that clients connect with certificates of a private authority, and that the server's certificate is renewed in time.
+//! Tests that clients connect with certificates of a private authority, and that the server's certificate is renewed in
+//! time.
 
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;

@@ -1,8 +1,8 @@
 //! The distinguished name of a certificate's subject or issuer, written as Java writes it.
 //!
 //! Kafka's principals are such texts, and ACLs compare them letter by letter. So [`to_java`] follows
-//! `X500Principal.getName()` of the JDK, which writes RFC 2253 with choices of its own: `emailAddress` and all other types
-//! outside of RFC 2253 appear as numbers with their value in hexadecimal digits.
+//! `X500Principal.getName()` of the JDK, which writes RFC 2253 with choices of its own: `emailAddress` and all other
+//! types outside of RFC 2253 appear as numbers with their value in hexadecimal digits.
 
 use std::fmt::Write as _;
 
@@ -63,8 +63,8 @@ fn is_string(tag: u8) -> bool {
     matches!(tag, 0x0c | 0x13 | 0x14 | 0x16 | 0x1b | 0x1c | 0x1e)
 }
 
-/// Returns the characters of a string. Java reads all kinds of strings as UTF-8, also those in two or four bytes for each
-/// character.
+/// Returns the characters of a string. Java reads all kinds of strings as UTF-8, also those in two or four bytes for
+/// each character.
 fn decode(value: Element<'_>) -> String {
     String::from_utf8_lossy(value.content).into_owned()
 }

@@ -9,8 +9,8 @@ use rustls::sign::CertifiedKey;
 
 use crate::keystore::KeyWithChain;
 
-/// The certificates of a keystore with their keys. Each peer gets the first one whose kind of key it can verify, so that a
-/// keystore may have an EC key and an RSA key for old clients.
+/// The certificates of a keystore with their keys. Each peer gets the first one whose kind of key it can verify, so
+/// that a keystore may have an EC key and an RSA key for old clients.
 #[derive(Debug)]
 pub(crate) struct CertificateResolver(Vec<(KeyWithChain, Arc<CertifiedKey>)>);
 
@@ -30,16 +30,16 @@ impl CertificateResolver {
 }
 
 impl ResolvesServerCert for CertificateResolver {
-    /// Returns the first certificate that the client can verify. If there is none, `rustls` gets the first of all, so that it finds
-    /// out what the client lacks, and sends the alert that belongs to it.
+    /// Returns the first certificate that the client can verify. If there is none, `rustls` gets the first of all, so
+    /// that it finds out what the client lacks, and sends the alert that belongs to it.
     fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
         self.find(hello.signature_schemes(), |_| true).or_else(|| self.0.first().map(|(_, key)| key.clone()))
     }
 }
 
 impl ResolvesClientCert for CertificateResolver {
-    /// Returns the first certificate that the server can verify, and prefers one that an authority trusted by the server has
-    /// signed.
+    /// Returns the first certificate that the server can verify, and prefers one that an authority trusted by the
+    /// server has signed.
     fn resolve(&self, authorities: &[&[u8]], schemes: &[SignatureScheme]) -> Option<Arc<CertifiedKey>> {
         let is_trusted = |identity: &KeyWithChain| {
             identity.chain.iter().any(|certificate| authorities.contains(&certificate.issuer_der.as_slice()))

@@ -18,7 +18,8 @@ const CHAIN: &str = "ssl.keystore.certificate.chain";
 const TRUSTSTORE: &str = "ssl.truststore.location";
 const TRUSTED: &str = "ssl.truststore.certificates";
 
-/// The size of the largest store that is read, in bytes. The list of all public authorities has a quarter of a megabyte.
+/// The size of the largest store that is read, in bytes. The list of all public authorities has a quarter of a
+/// megabyte.
 const STORE_BYTES_MAX: u64 = 16 << 20;
 
 /// The files with the public authorities on the usual Linux distributions. The first one that exists is read.

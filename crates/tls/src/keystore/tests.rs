@@ -1,4 +1,5 @@
-//! Keystores and truststores in all formats are read: small ones kept in `golden/`, and others made by the tools of this machine.
+//! Keystores and truststores in all formats are read: small ones kept in `golden/`, and others made by the tools of
+//! this machine.
 
 use super::Keystore;
 use crate::secret::Secret;
@@ -6,7 +7,8 @@ use crate::store_formats::entries::StorePasswords;
 use crate::store_formats::store_error::StoreError;
 use crate::test_keystores::{PASSWORD, TestKeystores};
 
-/// Keystores in different formats and encryptions, each with its file name and one private key, all with the same certificate.
+/// Keystores in different formats and encryptions, each with its file name and one private key, all with the same
+/// certificate.
 const GOLDEN: &[(&str, &[u8])] = &[
     ("golden.jks", include_bytes!("../../golden/golden.jks")),
     ("p12-aes.p12", include_bytes!("../../golden/p12-aes.p12")),
@@ -23,8 +25,8 @@ const GOLDEN: &[(&str, &[u8])] = &[
 /// A truststore made by keytool, with the certificate that all stores in [`GOLDEN`] have.
 const TRUSTSTORE: &[u8] = include_bytes!("../../golden/trust.p12");
 
-/// Calls `read` with `store` as the password of the golden store `name`, and with the password of its private key, which is
-/// another one only in the JKS store.
+/// Calls `read` with `store` as the password of the golden store `name`, and with the password of its private key,
+/// which is another one only in the JKS store.
 fn with_passwords<T>(name: &str, store: &str, read: impl Fn(StorePasswords<'_>) -> T) -> T {
     let key = Secret::new(if name.ends_with("jks") { "other-word" } else { store });
     let store = Secret::new(store);

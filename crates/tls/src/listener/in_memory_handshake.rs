@@ -9,8 +9,8 @@ use rustls::{ClientConfig, ClientConnection, Error, ServerConfig, ServerConnecti
 /// The number of rounds of messages after which a TLS handshake counts as endless.
 const FLIGHTS_MAX: u32 = 10;
 
-/// Makes a TLS handshake between a client and a server in memory, and returns both. `host` is the name that the client expects in
-/// the server's certificate; `None` stands for 127.0.0.1.
+/// Makes a TLS handshake between a client and a server in memory, and returns both. `host` is the name that the client
+/// expects in the server's certificate; `None` stands for 127.0.0.1.
 ///
 /// # Errors
 /// The error of the side that refuses the other one.

@@ -1,4 +1,5 @@
-//! Tests that a listener uses a new certificate from the next connection on, and keeps the old one if the new one is refused.
+//! Tests that a listener uses a new certificate from the next connection on, and keeps the old one if the new one is
+//! refused.
 
 use host::Disk;
 
@@ -9,8 +10,8 @@ use crate::settings::config_error::ConfigError;
 use crate::store_formats::store_error::StoreError;
 use crate::test_keystores::{TestKeystores, now_ms};
 
-/// A function of the shell that makes a self-signed certificate from three arguments: the name of its file, its subject, and its
-/// other names.
+/// A function of the shell that makes a self-signed certificate from three arguments: the name of its file, its
+/// subject, and its other names.
 const SIGN: &str = r#"
     sign() {
       openssl req -x509 -newkey rsa:2048 -nodes -keyout key -subj "$2" -addext subjectAltName="$3" -out "$1.crt"

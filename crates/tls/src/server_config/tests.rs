@@ -1,5 +1,5 @@
-//! Tests that listeners and clients with keystores and truststores of `openssl` and `keytool` connect, or refuse each other for
-//! the expected reason.
+//! Tests that listeners and clients with keystores and truststores of `openssl` and `keytool` connect, or refuse each
+//! other for the expected reason.
 
 use std::path::Path;
 
@@ -17,8 +17,8 @@ use crate::settings::{ClientAuth, Settings};
 use crate::test_keystores::{PASSWORD, TestKeystores, now_ms};
 use crate::trust::PeerCertificateError;
 
-/// Commands of the shell that make an authority, and a function that signs certificates with it. Its arguments are the name of
-/// the file, the subject and an extension.
+/// Commands of the shell that make an authority, and a function that signs certificates with it. Its arguments are the
+/// name of the file, the subject and an extension.
 const AUTHORITY: &str = r#"
     openssl req -x509 -newkey rsa:2048 -nodes -keyout ca.key -subj "/CN=Test CA" -days 99 -out ca.pem
     sign() {
@@ -95,8 +95,8 @@ basicConstraints = CA:FALSE
 keyUsage = digitalSignature, keyEncipherment
 ";
 
-/// Keystores and truststores that are made with the commands of Kafka's documentation ("Encryption and Authentication using SSL")
-/// work for the listener and the client. The keys are shorter, and the commands ask no questions.
+/// Keystores and truststores that are made with the commands of Kafka's documentation ("Encryption and Authentication
+/// using SSL") work for the listener and the client. The keys are shorter, and the commands ask no questions.
 #[test(needs_tools)]
 fn stores_made_by_the_recipe_of_kafka_work_on_both_sides() {
     let stores = TestKeystores::new();

@@ -21,8 +21,8 @@ pub(crate) struct VersionsAndCiphers {
 }
 
 impl VersionsAndCiphers {
-    /// Chooses the TLS versions and cipher suites that `settings` allow and that are supported. Adds a warning for each list with
-    /// unsupported entries.
+    /// Chooses the TLS versions and cipher suites that `settings` allow and that are supported. Adds a warning for each
+    /// list with unsupported entries.
     ///
     /// # Errors
     /// No allowed version or cipher suite is supported.
@@ -53,8 +53,8 @@ impl VersionsAndCiphers {
     }
 }
 
-/// Returns the supported entries among `names`, the value of the list `key`. Adds a warning for the others. Fails if none is
-/// supported.
+/// Returns the supported entries among `names`, the value of the list `key`. Adds a warning for the others. Fails if
+/// none is supported.
 fn choose<T>(
     key: &'static str,
     names: &[String],

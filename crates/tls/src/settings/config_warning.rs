@@ -18,7 +18,8 @@ pub enum Warning {
     JavaOnly(&'static str),
     /// The listener's certificate has version 1 of X.509. Java takes it; clients built on rustls or Go refuse it.
     OldVersion(Certificate),
-    /// The listener's certificate has its host only in the common name. Java takes it; clients built on rustls or Go refuse it.
+    /// The listener's certificate has its host only in the common name. Java takes it; clients built on rustls or Go
+    /// refuse it.
     NoNames(Certificate),
     /// The listener's certificate has expired, or is not valid yet. Clients refuse it.
     NotValidNow(Certificate),

@@ -1,4 +1,5 @@
-//! [`StoreEntries`]: the private keys and certificates of a keystore or truststore, before each key is paired with its certificate.
+//! [`StoreEntries`]: the private keys and certificates of a keystore or truststore, before each key is paired with its
+//! certificate.
 
 use rustls::pki_types::PrivateKeyDer;
 

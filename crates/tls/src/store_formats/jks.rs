@@ -57,7 +57,8 @@ pub(crate) fn read(bytes: &[u8], passwords: StorePasswords<'_>) -> Result<StoreE
     Ok(contents)
 }
 
-/// Decrypts a private key: salt, the key XORed with a chain of hashes that starts from password and salt, and a hash of the key.
+/// Decrypts a private key: salt, the key XORed with a chain of hashes that starts from password and salt, and a hash of
+/// the key.
 fn decrypt_key(encrypted: &[u8], passwords: StorePasswords<'_>) -> Result<Vec<u8>, StoreError> {
     let mut info = Reader::new(encrypted).sequence()?;
     let algorithm = der::dotted(info.sequence()?.oid()?);
@@ -120,7 +121,8 @@ impl<'a> JksReader<'a> {
         Ok(String::from_utf8_lossy(text).into_owned())
     }
 
-    /// Reads a certificate and returns its bytes in DER. In version 2 of the format, the name of its type stands before it.
+    /// Reads a certificate and returns its bytes in DER. In version 2 of the format, the name of its type stands before
+    /// it.
     fn certificate(&mut self, version: u32) -> Result<Vec<u8>, StoreError> {
         if version == 2 {
             self.text()?;

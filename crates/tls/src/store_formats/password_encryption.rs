@@ -15,7 +15,8 @@ use rc2::Rc2;
 
 use crate::der::{self, Element, Malformed, OCTET_STRING, Reader};
 
-/// The largest number of rounds of hashing that are done to derive one key, which is Java's limit. They take about a second.
+/// The largest number of rounds of hashing that are done to derive one key, which is Java's limit. They take about a
+/// second.
 const ITERATIONS_MAX: u32 = 5_000_000;
 
 /// The reason why data cannot be decrypted with a password.
@@ -52,8 +53,8 @@ pub(crate) fn decrypt(algorithm: Element<'_>, password: &str, data: &[u8]) -> Re
     }
 }
 
-/// Derives `len` bytes from a password by RFC 7292, appendix B.2. `purpose` is 1 for a key, 2 for an initialization vector and 3
-/// for a MAC key.
+/// Derives `len` bytes from a password by RFC 7292, appendix B.2. `purpose` is 1 for a key, 2 for an initialization
+/// vector and 3 for a MAC key.
 pub(crate) fn derive_pkcs12(
     hash: &'static digest::Algorithm,
     purpose: u8,
@@ -99,8 +100,8 @@ fn fill_blocks(bytes: &[u8], block_len: usize) -> Vec<u8> {
     bytes.iter().copied().cycle().take(bytes.len().next_multiple_of(block_len)).collect()
 }
 
-/// Sets `number` to `number + addend + 1`, both big-endian, without a carry out of the first byte. This is a step in the
-/// derivation of keys in PKCS#12.
+/// Sets `number` to `number + addend + 1`, both big-endian, without a carry out of the first byte. This is a step in
+/// the derivation of keys in PKCS#12.
 fn add_one_more_than(number: &mut [u8], addend: &[u8]) {
     let mut carry = 1_u16;
     for (digit, added) in number.iter_mut().zip(addend).rev() {

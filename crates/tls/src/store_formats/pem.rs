@@ -22,8 +22,8 @@ pub(crate) fn is_pem(bytes: &[u8]) -> bool {
 
 /// Reads the certificates and private keys in PEM text. All other text is passed over.
 ///
-/// Text may stand between the blocks, and white space of any kind inside them: a value in a properties file has lost its line
-/// ends.
+/// Text may stand between the blocks, and white space of any kind inside them: a value in a properties file has lost
+/// its line ends.
 pub(crate) fn read(bytes: &[u8], passwords: StorePasswords<'_>) -> Result<StoreEntries, StoreError> {
     let text = String::from_utf8_lossy(bytes);
     let mut contents = StoreEntries::default();
@@ -48,8 +48,8 @@ pub(crate) fn find(text: &[u8], label: &str) -> Option<Vec<u8>> {
     decode(after.split_once(END)?.0).ok()
 }
 
-/// Returns the encoded certificate or key `der` as one PEM block with lines of 64 characters. `label` names its kind, such as
-/// `CERTIFICATE`.
+/// Returns the encoded certificate or key `der` as one PEM block with lines of 64 characters. `label` names its kind,
+/// such as `CERTIFICATE`.
 pub(crate) fn write(label: &str, der: &[u8]) -> String {
     let encoded = STANDARD.encode(der);
     let mut text = format!("{BEGIN}{label}{DASHES}\n");

@@ -1,7 +1,7 @@
 //! PKCS#12 stores (RFC 7292), which keytool writes by default since Java 9.
 //!
-//! A store is a list of *safes*, each encrypted or not, and each a list of *bags* with a key or a certificate. A MAC over all
-//! safes shows that password and content fit together.
+//! A store is a list of *safes*, each encrypted or not, and each a list of *bags* with a key or a certificate. A MAC
+//! over all safes shows that password and content fit together.
 
 use aws_lc_rs::{digest, hmac};
 use rustls::pki_types::PrivatePkcs8KeyDer;
@@ -24,7 +24,8 @@ const TRUSTED_KEY_USAGE: &str = "2.16.840.1.113894.746875.1.1";
 /// The deepest nesting of bags in a PKCS#12 store that is read. Neither keytool nor OpenSSL nests them at all.
 const DEPTH_MAX: u32 = 4;
 
-/// Reads a PKCS#12 store. Without a password the MAC is not checked and encrypted certificates are passed over, as in Java.
+/// Reads a PKCS#12 store. Without a password the MAC is not checked and encrypted certificates are passed over, as in
+/// Java.
 pub(crate) fn read(bytes: &[u8], passwords: StorePasswords<'_>) -> Result<StoreEntries, StoreError> {
     let mut store = Reader::new(bytes).sequence()?;
     // The version, which changes nothing here.

@@ -3,7 +3,8 @@
 use crate::der::Malformed;
 use crate::store_formats::password_encryption::DecryptError;
 
-/// The reason why a keystore or truststore cannot be used. Each text is meant to follow the name of the store and a colon.
+/// The reason why a keystore or truststore cannot be used. Each text is meant to follow the name of the store and a
+/// colon.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum StoreError {
     /// The store's file cannot be read, for this reason.

@@ -101,8 +101,8 @@ fn damaged_rules_are_applied_or_refused() {
     assert!(run.cases() < 1_000 || applied > run.cases() / 100, "only {applied} rules were applied");
 }
 
-/// Returns the bytes of a store with damage below its outer layer, which would hide it: below the text of PEM, and without the MAC
-/// of PKCS#12.
+/// Returns the bytes of a store with damage below its outer layer, which would hide it: below the text of PEM, and
+/// without the MAC of PKCS#12.
 fn damaged(random: &mut Random, valid: &[u8]) -> Vec<u8> {
     if random.below(8) == 0 {
         return mutate(random, valid);

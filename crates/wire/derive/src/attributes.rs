@@ -6,8 +6,8 @@ use syn::{
     Attribute, Data, DeriveInput, Error, Expr, ExprRange, Fields, Generics, Ident, LitInt, RangeLimits, Result, Type,
 };
 
-/// The schema of a Kafka message or of a part of one, read from the Rust struct to which the derive macro is applied: its name,
-/// generics, API and fields.
+/// The schema of a Kafka message or of a part of one, read from the Rust struct to which the derive macro is applied:
+/// its name, generics, API and fields.
 pub struct MessageSchema<'i> {
     pub name: &'i Ident,
     pub generics: &'i Generics,
@@ -24,8 +24,8 @@ pub struct Api {
     pub flexible: Option<LitInt>,
 }
 
-/// A field of a message, as the struct declares it: its type, the versions that have it, whether it may be null, its default, and
-/// its tag.
+/// A field of a message, as the struct declares it: its type, the versions that have it, whether it may be null, its
+/// default, and its tag.
 pub struct Field<'i> {
     pub name: &'i Ident,
     pub ty: &'i Type,

@@ -101,8 +101,8 @@ fn decode(declared: &MessageSchema<'_>) -> TokenStream {
     }
 }
 
-/// Returns the generated expression for the initial value of a field while its message is decoded: the decoded value, or the
-/// default if the field is tagged or missing in this version.
+/// Returns the generated expression for the initial value of a field while its message is decoded: the decoded value,
+/// or the default if the field is tagged or missing in this version.
 fn decode_field(declared: &MessageSchema<'_>, field: &Field<'_>) -> TokenStream {
     let default = field_default(field);
     if field.tag.is_some() {
@@ -115,8 +115,8 @@ fn decode_field(declared: &MessageSchema<'_>, field: &Field<'_>) -> TokenStream 
     }
 }
 
-/// Returns the generated match arms that decode a tagged field (KIP-482). Like Kafka, the decoder rejects a tag that only exists
-/// in other versions of the struct.
+/// Returns the generated match arms that decode a tagged field (KIP-482). Like Kafka, the decoder rejects a tag that
+/// only exists in other versions of the struct.
 fn decode_tagged(declared: &MessageSchema<'_>, tag: &LitInt, field: &Field<'_>) -> TokenStream {
     let (name, full_name, read) = (field.name, full_name(declared, field), read(declared, field));
     let other_versions = condition(&field.versions).map(|condition| {
@@ -178,8 +178,8 @@ fn write(declared: &MessageSchema<'_>, field: &Field<'_>) -> TokenStream {
     }
 }
 
-/// Returns the generated code that writes the number of tagged fields, and those that the version has and whose value is not the
-/// default.
+/// Returns the generated code that writes the number of tagged fields, and those that the version has and whose value
+/// is not the default.
 fn encode_tags(declared: &MessageSchema<'_>) -> TokenStream {
     let tagged = declared.tagged();
     let present = tagged.iter().map(|(_, field)| {
@@ -210,16 +210,16 @@ fn encode_tags(declared: &MessageSchema<'_>) -> TokenStream {
     }
 }
 
-/// Returns the generated code that starts to decode (`direction` is `r`) or encode (`w`) a request or response: it checks the
-/// version and sets the encoding. Returns `None` for a nested struct.
+/// Returns the generated code that starts to decode (`direction` is `r`) or encode (`w`) a request or response: it
+/// checks the version and sets the encoding. Returns `None` for a nested struct.
 fn begin(declared: &MessageSchema<'_>, direction: &str) -> Option<TokenStream> {
     let direction = syn::Ident::new(direction, Span::call_site());
     let api = quote!(<Self as ::wire::Api>);
     declared.api.as_ref().map(|_| quote!(#direction.begin(version, #api::VERSIONS, #api::FLEXIBLE)))
 }
 
-/// Returns the generated condition that the version of the message is in the range `versions`; `None` if the range contains all
-/// versions.
+/// Returns the generated condition that the version of the message is in the range `versions`; `None` if the range
+/// contains all versions.
 fn condition(versions: &VersionRange) -> Option<TokenStream> {
     match (&versions.min, &versions.max) {
         (None, None) => None,

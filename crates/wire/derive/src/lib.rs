@@ -1,13 +1,14 @@
 //! The derive macro for messages. It generates the code that decodes and encodes all versions of a struct.
 //!
-//! The macro implements `wire::Message` and `Default`, and `wire::Api` for a request or response. Those have this attribute:
+//! The macro implements `wire::Message` and `Default`, and `wire::Api` for a request or response. Those have this
+//! attribute:
 //!
 //! ```text
 //! #[kafka(request, key = 0, versions = 3..=13, flexible = 9..)]   // or `response`; without `flexible` no version is
 //! ```
 //!
-//! A nested struct needs no attribute, because it has the version and the encoding of the message around it. A field can have
-//! these:
+//! A nested struct needs no attribute, because it has the version and the encoding of the message around it. A field
+//! can have these:
 //!
 //! - `versions = 4..`, `8..=10` or `..=12`: the versions that have the field; all by default.
 //! - `nullable = 9..`: the versions in which an `Option` field may be null; all by default.

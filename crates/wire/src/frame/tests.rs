@@ -51,8 +51,8 @@ fn a_request_reads_back() {
     }
 }
 
-/// The request is accepted with its extra bytes. They are those of librdkafka 2.16, which requests all topics with a count of
-/// four bytes instead of one. Kafka accepts them too.
+/// The request is accepted with its extra bytes. They are those of librdkafka 2.16, which requests all topics with a
+/// count of four bytes instead of one. Kafka accepts them too.
 #[test]
 fn bytes_after_a_request_are_passed_over() {
     let with_spare_bytes = [0, 0, 0, 0, 1, 0, 0];
@@ -60,8 +60,8 @@ fn bytes_after_a_request_are_passed_over() {
     assert_eq!(decode_request(Reader::new(&with_spare_bytes), 13), Ok(request));
 }
 
-/// A ListOffsets request in version 11 has the expected bytes, which follow the field list of KIP-1075. Version 11 adds no field
-/// (KIP-1023).
+/// A ListOffsets request in version 11 has the expected bytes, which follow the field list of KIP-1075. Version 11 adds
+/// no field (KIP-1023).
 #[test]
 fn list_offsets_11_has_these_bytes() {
     let partition = ListOffsetsPartition { partition_index: 2, current_leader_epoch: 4, timestamp: -6 };

@@ -1,6 +1,7 @@
 use super::*;
 
-/// Returns the bytes of a request header with the given key and version, correlation id 7 and client id `c`, followed by `rest`.
+/// Returns the bytes of a request header with the given key and version, correlation id 7 and client id `c`, followed
+/// by `rest`.
 fn frame(key: i16, version: i16, rest: &[u8]) -> Vec<u8> {
     [&key.to_be_bytes()[..], &version.to_be_bytes(), &[0, 0, 0, 7, 0, 1, b'c'], rest].concat()
 }

@@ -25,7 +25,8 @@ pub struct AddOffsetsToTxnRequest<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 25, versions = 0..=4, flexible = 3..)]
 pub struct AddOffsetsToTxnResponse {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The reason why the group was not added; `NONE` means success.
     pub error_code: ErrorCode,

@@ -57,7 +57,8 @@ pub struct AddPartitionsToTxnTopic<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 24, versions = 0..=5, flexible = 3..)]
 pub struct AddPartitionsToTxnResponse<'a> {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The reason why the whole request failed; `NONE` means that each partition has its own result.
     #[kafka(versions = 4..)]

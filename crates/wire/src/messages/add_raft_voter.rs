@@ -30,7 +30,8 @@ pub struct AddRaftVoterRequest<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 80, versions = 0..=1, flexible = 0..)]
 pub struct AddRaftVoterResponse<'a> {
-    /// The time for which the controller delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the controller delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The reason why the voter was not added; `NONE` means success.
     pub error_code: ErrorCode,

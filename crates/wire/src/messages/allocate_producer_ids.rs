@@ -17,7 +17,8 @@ pub struct AllocateProducerIdsRequest {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 67, versions = 0..=0, flexible = 0..)]
 pub struct AllocateProducerIdsResponse {
-    /// The time for which the controller delays the broker because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the controller delays the broker because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The reason why no ids are returned; `NONE` means success.
     pub error_code: ErrorCode,

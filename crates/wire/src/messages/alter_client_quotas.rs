@@ -15,8 +15,8 @@ pub struct AlterClientQuotasRequest<'a> {
     pub validate_only: bool,
 }
 
-/// One part of the entity that has the quotas: a user, a client id or an IP address. A user and a client id together can be one
-/// entity.
+/// One part of the entity that has the quotas: a user, a client id or an IP address. A user and a client id together
+/// can be one entity.
 #[derive(Clone, Debug, PartialEq, Message)]
 pub struct EntityData<'a> {
     /// The type of this part of the entity: `user`, `client-id` or `ip`.
@@ -40,7 +40,8 @@ pub struct OpData<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 49, versions = 0..=1, flexible = 1..)]
 pub struct AlterClientQuotasResponse<'a> {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The results of changing quotas, one entry for each entity.
     pub entries: Array<'a, EntryData<'a>>,

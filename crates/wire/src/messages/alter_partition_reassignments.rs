@@ -33,8 +33,8 @@ pub struct ReassignableTopic<'a> {
 pub struct ReassignablePartition<'a> {
     /// The index of the partition in its topic.
     pub partition_index: i32,
-    /// The ids of the brokers that shall have a replica of the partition, the preferred leader first; null cancels a move in
-    /// progress.
+    /// The ids of the brokers that shall have a replica of the partition, the preferred leader first; null cancels a
+    /// move in progress.
     pub replicas: Option<Array<'a, i32>>,
 }
 
@@ -42,7 +42,8 @@ pub struct ReassignablePartition<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 45, versions = 0..=1, flexible = 0..)]
 pub struct AlterPartitionReassignmentsResponse<'a> {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// `true` if partitions may get another number of replicas, as in the request.
     #[kafka(versions = 1.., default = true)]

@@ -35,7 +35,8 @@ pub struct AlterReplicaLogDirTopic<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 34, versions = 1..=2, flexible = 2..)]
 pub struct AlterReplicaLogDirsResponse<'a> {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The results of moving replicas to other log directories, grouped by topic.
     pub results: Array<'a, AlterReplicaLogDirTopicResult<'a>>,

@@ -40,7 +40,8 @@ pub struct ScramCredentialUpsertion<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 51, versions = 0..=0, flexible = 0..)]
 pub struct AlterUserScramCredentialsResponse<'a> {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The results of changing credentials, one entry for each user.
     pub results: Array<'a, AlterUserScramCredentialsResult<'a>>,

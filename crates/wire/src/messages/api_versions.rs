@@ -2,7 +2,8 @@
 //!
 //! Changes by version:
 //! - 1: throttle time in the response.
-//! - 3: flexible encoding (KIP-482); the client's software in the request (KIP-511), features in the response (KIP-584).
+//! - 3: flexible encoding (KIP-482); the client's software in the request (KIP-511), features in the response
+//!   (KIP-584).
 //! - 4: features whose lowest version is 0 may be in the response (KAFKA-17011).
 
 use crate::{Array, ErrorCode, Message, Text};
@@ -23,12 +24,13 @@ pub struct ApiVersionsRequest<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 18, versions = 0..=4, flexible = 3..)]
 pub struct ApiVersionsResponse<'a> {
-    /// UNSUPPORTED_VERSION if the broker does not support the version of the request; the response then has version 0. `NONE`
-    /// means success.
+    /// UNSUPPORTED_VERSION if the broker does not support the version of the request; the response then has version 0.
+    /// `NONE` means success.
     pub error_code: ErrorCode,
     /// The supported APIs, with their versions.
     pub api_keys: Array<'a, ApiVersion>,
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     #[kafka(versions = 1..)]
     pub throttle_time_ms: i32,
     /// The features that the broker can support. Before version 4 those with a lowest version of 0 must be left out.

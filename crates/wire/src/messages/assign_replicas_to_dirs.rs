@@ -21,7 +21,8 @@ pub struct AssignReplicasToDirsRequest<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 73, versions = 0..=0, flexible = 0..)]
 pub struct AssignReplicasToDirsResponse<'a> {
-    /// The time for which the controller delays the broker because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the controller delays the broker because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The reason why the whole request was refused; `NONE` means that each partition has its own result.
     pub error_code: ErrorCode,

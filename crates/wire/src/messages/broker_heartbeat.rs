@@ -35,7 +35,8 @@ pub struct BrokerHeartbeatRequest<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 63, versions = 0..=2, flexible = 0..)]
 pub struct BrokerHeartbeatResponse {
-    /// The time for which the controller delays the broker because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the controller delays the broker because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The reason why the heartbeat does not count, such as STALE_BROKER_EPOCH; `NONE` means success.
     pub error_code: ErrorCode,

@@ -35,8 +35,8 @@ pub struct BrokerRegistrationRequest<'a> {
     /// The broker epoch before the last stop, if that was clean; otherwise -1.
     #[kafka(versions = 3.., default = -1)]
     pub previous_broker_epoch: i64,
-    /// The broker epoch that all log directories have noted, however the last process stopped; otherwise -1. The field is an
-    /// extension of Ottla, which Apache Kafka skips.
+    /// The broker epoch that all log directories have noted, however the last process stopped; otherwise -1. The field
+    /// is an extension of Ottla, which Apache Kafka skips.
     #[kafka(versions = 3.., tag = 20000, default = -1)]
     pub continued_broker_epoch: i64,
 }
@@ -45,7 +45,8 @@ pub struct BrokerRegistrationRequest<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 62, versions = 0..=4, flexible = 0..)]
 pub struct BrokerRegistrationResponse {
-    /// The time for which the controller delays the broker because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the controller delays the broker because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The reason why the broker was refused; `NONE` means success.
     pub error_code: ErrorCode,

@@ -1,5 +1,5 @@
-//! CheckAccess: returns what a principal may do, and the access rule that decides. The API is an extension of Ottla. ApiVersions does not
-//! list it, and Apache Kafka's brokers close the connection.
+//! CheckAccess: returns what a principal may do, and the ACL that decides. The API is an extension of Ottla.
+//! ApiVersions does not list it, and Apache Kafka's brokers close the connection.
 
 use crate::{Array, ErrorCode, Message};
 
@@ -43,6 +43,6 @@ pub struct CheckAccessResponse<'a> {
 pub struct AccessDecision<'a> {
     /// `true` if the principal may use the operation.
     pub is_allowed: bool,
-    /// The reason in words: the access rule that decides, or the setting.
+    /// The reason in words: the ACL that decides, or the setting.
     pub reason: &'a str,
 }

@@ -21,7 +21,8 @@ pub struct ConsumerGroupDescribeRequest<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 69, versions = 0..=1, flexible = 0..)]
 pub struct ConsumerGroupDescribeResponse<'a> {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The descriptions of the groups, one entry for each requested id.
     pub groups: Array<'a, DescribedGroup<'a>>,
@@ -46,7 +47,8 @@ pub struct DescribedGroup<'a> {
     pub assignor_name: &'a str,
     /// The members of the group, with their subscriptions and assignments.
     pub members: Array<'a, Member<'a>>,
-    /// The operations that the client may do with the group, one bit for each `AclOperation`; `i32::MIN` if not requested.
+    /// The operations that the client may do with the group, one bit for each `AclOperation`; `i32::MIN` if not
+    /// requested.
     #[kafka(default = i32::MIN)]
     pub authorized_operations: i32,
 }

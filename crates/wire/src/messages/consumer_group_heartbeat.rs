@@ -1,5 +1,5 @@
-//! ConsumerGroupHeartbeat: by this request a member joins a consumer group, stays in it, leaves it, and receives its assignment
-//! (KIP-848).
+//! ConsumerGroupHeartbeat: by this request a member joins a consumer group, stays in it, leaves it, and receives its
+//! assignment (KIP-848).
 //!
 //! Changes by version:
 //! - 1: subscription by regular expression (KIP-848); the member makes its own id (KIP-1082).
@@ -8,17 +8,18 @@ use record::Uuid;
 
 use crate::{Array, ErrorCode, Message};
 
-/// A heartbeat of a member of a consumer group. The first one has all fields; the next ones only those that have changed.
+/// A heartbeat of a member of a consumer group. The first one has all fields; the next ones only those that have
+/// changed.
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(request, key = 68, versions = 0..=1, flexible = 0..)]
 pub struct ConsumerGroupHeartbeatRequest<'a> {
     /// The id of the group.
     pub group_id: &'a str,
-    /// The id of the member, which stays for its whole life. A new member sends an empty id in version 0, and one of its own from
-    /// version 1.
+    /// The id of the member, which stays for its whole life. A new member sends an empty id in version 0, and one of
+    /// its own from version 1.
     pub member_id: &'a str,
-    /// The member epoch that the broker returned last; 0 to join, -1 to leave, -2 for a static member that leaves and will
-    /// return.
+    /// The member epoch that the broker returned last; 0 to join, -1 to leave, -2 for a static member that leaves and
+    /// will return.
     pub member_epoch: i32,
     /// The member's `group.instance.id`; null for a dynamic member, or if unchanged.
     pub instance_id: Option<&'a str>,
@@ -51,7 +52,8 @@ pub struct TopicPartitions<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 68, versions = 0..=1, flexible = 0..)]
 pub struct ConsumerGroupHeartbeatResponse<'a> {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The reason why the heartbeat was refused, such as FENCED_MEMBER_EPOCH; `NONE` means success.
     pub error_code: ErrorCode,
@@ -70,7 +72,7 @@ pub struct ConsumerGroupHeartbeatResponse<'a> {
 /// The partitions that a member shall read.
 #[derive(Clone, Debug, PartialEq, Message)]
 pub struct Assignment<'a> {
-    /// The partitions that the member shall read from now on, one entry for each topic. Partitions that another member still
-    /// reads are missing.
+    /// The partitions that the member shall read from now on, one entry for each topic. Partitions that another member
+    /// still reads are missing.
     pub topic_partitions: Array<'a, TopicPartitions<'a>>,
 }

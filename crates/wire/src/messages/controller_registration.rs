@@ -25,8 +25,8 @@ pub struct ControllerRegistrationRequest<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 70, versions = 0..=0, flexible = 0..)]
 pub struct ControllerRegistrationResponse<'a> {
-    /// The time for which the active controller delays the other one because of an exceeded quota, in milliseconds; 0 without a
-    /// delay.
+    /// The time for which the active controller delays the other one because of an exceeded quota, in milliseconds; 0
+    /// without a delay.
     pub throttle_time_ms: i32,
     /// The reason why the controller was refused; `NONE` means success.
     pub error_code: ErrorCode,

@@ -29,8 +29,8 @@ pub struct AclCreation<'a> {
     pub principal: &'a str,
     /// The IP address of the clients that the rule applies to; `*` stands for every address.
     pub host: &'a str,
-    /// The operation that the rule allows or denies, a number of Kafka's `AclOperation`, such as 3 for reading; 1 in a filter
-    /// matches every operation.
+    /// The operation that the rule allows or denies, a number of Kafka's `AclOperation`, such as 3 for reading; 1 in a
+    /// filter matches every operation.
     pub operation: i8,
     /// The effect of the access control rule: 2 denies the operation, 3 allows it; 1 in a filter matches both.
     pub permission_type: i8,
@@ -40,7 +40,8 @@ pub struct AclCreation<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 30, versions = 1..=3, flexible = 2..)]
 pub struct CreateAclsResponse<'a> {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The results of creating rules, in the order of the request.
     pub results: Array<'a, AclCreationResult<'a>>,

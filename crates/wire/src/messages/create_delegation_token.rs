@@ -57,6 +57,7 @@ pub struct CreateDelegationTokenResponse<'a> {
     pub token_id: &'a str,
     /// The secret of the token. Its Base64 text is the password.
     pub hmac: &'a [u8],
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
 }

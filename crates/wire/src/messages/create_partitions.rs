@@ -41,7 +41,8 @@ pub struct CreatePartitionsAssignment<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 37, versions = 0..=3, flexible = 2..)]
 pub struct CreatePartitionsResponse<'a> {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The results of adding partitions, one entry for each topic.
     pub results: Array<'a, CreatePartitionsTopicResult<'a>>,

@@ -31,7 +31,8 @@ pub struct CreatableTopic<'a> {
     pub name: &'a str,
     /// The number of partitions of the new topic; -1 for the broker's default, or if `assignments` is set.
     pub num_partitions: i32,
-    /// The number of replicas of each partition of the new topic; -1 for the broker's default, or if `assignments` is set.
+    /// The number of replicas of each partition of the new topic; -1 for the broker's default, or if `assignments` is
+    /// set.
     pub replication_factor: i16,
     /// The brokers that get the replicas of each partition; empty if the cluster chooses them.
     pub assignments: Array<'a, CreatableReplicaAssignment<'a>>,
@@ -62,7 +63,8 @@ pub struct CreatableTopicConfig<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 19, versions = 2..=7, flexible = 5..)]
 pub struct CreateTopicsResponse<'a> {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The results of creating topics, one entry for each topic.
     pub topics: Array<'a, CreatableTopicResult<'a>>,

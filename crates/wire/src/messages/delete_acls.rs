@@ -18,21 +18,21 @@ pub struct DeleteAclsRequest<'a> {
 /// A filter for the rules to delete. A rule matches if it matches every field.
 #[derive(Clone, Debug, PartialEq, Message)]
 pub struct DeleteAclsFilter<'a> {
-    /// The type of the resource in the rules to match, a number of Kafka's `ResourceType`, such as 2 for a topic; 1 matches
-    /// every type.
+    /// The type of the resource in the rules to match, a number of Kafka's `ResourceType`, such as 2 for a topic; 1
+    /// matches every type.
     pub resource_type_filter: i8,
     /// The name of the resource in the rules to match; null matches every name.
     pub resource_name_filter: Option<&'a str>,
-    /// The form of the resource name in the rules to match: 1 for any form, 2 for any that covers the given name, 3 for whole
-    /// names, 4 for prefixes (KIP-290).
+    /// The form of the resource name in the rules to match: 1 for any form, 2 for any that covers the given name, 3 for
+    /// whole names, 4 for prefixes (KIP-290).
     #[kafka(default = 3)]
     pub pattern_type_filter: i8,
     /// The principal in the rules to match, such as `User:alice`; null matches every principal.
     pub principal_filter: Option<&'a str>,
     /// The client address in the rules to match; null matches every address.
     pub host_filter: Option<&'a str>,
-    /// The operation that the rule allows or denies, a number of Kafka's `AclOperation`, such as 3 for reading; 1 in a filter
-    /// matches every operation.
+    /// The operation that the rule allows or denies, a number of Kafka's `AclOperation`, such as 3 for reading; 1 in a
+    /// filter matches every operation.
     pub operation: i8,
     /// The effect of the access control rule: 2 denies the operation, 3 allows it; 1 in a filter matches both.
     pub permission_type: i8,
@@ -42,7 +42,8 @@ pub struct DeleteAclsFilter<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 31, versions = 1..=3, flexible = 2..)]
 pub struct DeleteAclsResponse<'a> {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The results of deleting rules, one for each filter in the order of the request.
     pub filter_results: Array<'a, DeleteAclsFilterResult<'a>>,
@@ -77,8 +78,8 @@ pub struct DeleteAclsMatchingAcl<'a> {
     pub principal: &'a str,
     /// The IP address of the clients that the rule applies to; `*` stands for every address.
     pub host: &'a str,
-    /// The operation that the rule allows or denies, a number of Kafka's `AclOperation`, such as 3 for reading; 1 in a filter
-    /// matches every operation.
+    /// The operation that the rule allows or denies, a number of Kafka's `AclOperation`, such as 3 for reading; 1 in a
+    /// filter matches every operation.
     pub operation: i8,
     /// The effect of the access control rule: 2 denies the operation, 3 allows it; 1 in a filter matches both.
     pub permission_type: i8,

@@ -17,7 +17,8 @@ pub struct DeleteGroupsRequest<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 42, versions = 0..=2, flexible = 2..)]
 pub struct DeleteGroupsResponse<'a> {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The results of deleting groups, one entry for each group.
     pub results: Array<'a, DeletableGroupResult<'a>>,

@@ -38,7 +38,8 @@ pub struct DeleteRecordsPartition {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 21, versions = 0..=2, flexible = 2..)]
 pub struct DeleteRecordsResponse<'a> {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The results of deleting records, grouped by topic.
     pub topics: Array<'a, DeleteRecordsTopicResult<'a>>,

@@ -38,7 +38,8 @@ pub struct DeleteTopicState<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 20, versions = 1..=6, flexible = 4..)]
 pub struct DeleteTopicsResponse<'a> {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The results of deleting topics, one entry for each topic.
     pub responses: Array<'a, DeletableTopicResult<'a>>,

@@ -20,8 +20,8 @@ pub struct DescribeClientQuotasRequest<'a> {
 pub struct ComponentData<'a> {
     /// The type of the entities to match: `user`, `client-id` or `ip`.
     pub entity_type: &'a str,
-    /// The names to match: 0 for the name in `match`, 1 for the default quotas, which apply to all entities without their own, 2
-    /// for every name.
+    /// The names to match: 0 for the name in `match`, 1 for the default quotas, which apply to all entities without
+    /// their own, 2 for every name.
     pub match_type: i8,
     /// The name of the entity to match, such as that of a user; null unless `match_type` is 0.
     pub r#match: Option<&'a str>,
@@ -31,7 +31,8 @@ pub struct ComponentData<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 48, versions = 0..=1, flexible = 1..)]
 pub struct DescribeClientQuotasResponse<'a> {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The reason why no quotas are returned; `NONE` means success.
     pub error_code: ErrorCode,
@@ -50,8 +51,8 @@ pub struct EntryData<'a> {
     pub values: Array<'a, ValueData<'a>>,
 }
 
-/// One part of the entity that has the quotas: a user, a client id or an IP address. A user and a client id together can be one
-/// entity.
+/// One part of the entity that has the quotas: a user, a client id or an IP address. A user and a client id together
+/// can be one entity.
 #[derive(Clone, Debug, PartialEq, Message)]
 pub struct EntityData<'a> {
     /// The type of this part of the entity: `user`, `client-id` or `ip`.

@@ -27,7 +27,8 @@ pub struct DescribeClusterRequest {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 60, versions = 0..=2, flexible = 0..)]
 pub struct DescribeClusterResponse<'a> {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The reason why no nodes are returned; `NONE` means success.
     pub error_code: ErrorCode,
@@ -43,7 +44,8 @@ pub struct DescribeClusterResponse<'a> {
     pub controller_id: i32,
     /// The nodes of the cluster, which are brokers or controllers.
     pub brokers: Array<'a, DescribeClusterBroker<'a>>,
-    /// The operations that the client may do with the cluster, one bit for each `AclOperation`; `i32::MIN` if not requested.
+    /// The operations that the client may do with the cluster, one bit for each `AclOperation`; `i32::MIN` if not
+    /// requested.
     #[kafka(default = i32::MIN)]
     pub cluster_authorized_operations: i32,
     /// The status of the responding node, an extension of Ottla.

@@ -24,11 +24,11 @@ pub struct DescribeConfigsRequest<'a> {
 /// A resource whose configs to return, such as a topic.
 #[derive(Clone, Debug, PartialEq, Message)]
 pub struct DescribeConfigsResource<'a> {
-    /// The type of the resource: 2 for a topic, 4 for a broker, 8 for the loggers of a broker, 16 for client metrics, 32 for a
-    /// group.
+    /// The type of the resource: 2 for a topic, 4 for a broker, 8 for the loggers of a broker, 16 for client metrics,
+    /// 32 for a group.
     pub resource_type: i8,
-    /// The name of the resource: that of a topic, group or subscription, or the id of a broker; empty for the configs of all
-    /// brokers.
+    /// The name of the resource: that of a topic, group or subscription, or the id of a broker; empty for the configs
+    /// of all brokers.
     pub resource_name: &'a str,
     /// The keys of the requested configs; null for all.
     #[kafka(default = Some(Array::EMPTY))]
@@ -39,7 +39,8 @@ pub struct DescribeConfigsResource<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 32, versions = 1..=4, flexible = 4..)]
 pub struct DescribeConfigsResponse<'a> {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The requested configs, one entry for each resource.
     pub results: Array<'a, DescribeConfigsResult<'a>>,
@@ -71,16 +72,16 @@ pub struct DescribeConfigsResourceResult<'a> {
     pub value: Option<&'a str>,
     /// `true` if the config cannot be changed while the broker runs.
     pub read_only: bool,
-    /// The source of the value: 1 for the topic's config, 2 for the dynamic config of this broker, 3 for that of all brokers, 4
-    /// for the configuration at the broker's start, 5 for the default, -1 if unknown.
+    /// The source of the value: 1 for the topic's config, 2 for the dynamic config of this broker, 3 for that of all
+    /// brokers, 4 for the configuration at the broker's start, 5 for the default, -1 if unknown.
     #[kafka(default = -1)]
     pub config_source: i8,
     /// `true` if the value is a secret, such as a password.
     pub is_sensitive: bool,
     /// The values of the config in all its sources, the one in effect first; empty if not requested.
     pub synonyms: Array<'a, DescribeConfigsSynonym<'a>>,
-    /// The type of the value: 1 for boolean, 2 string, 3 int, 4 short, 5 long, 6 double, 7 list, 8 class, 9 password, 0 if
-    /// unknown.
+    /// The type of the value: 1 for boolean, 2 string, 3 int, 4 short, 5 long, 6 double, 7 list, 8 class, 9 password, 0
+    /// if unknown.
     #[kafka(versions = 3..)]
     pub config_type: i8,
     /// The documentation of the config; null if not requested.

@@ -31,7 +31,8 @@ pub struct DescribeDelegationTokenResponse<'a> {
     pub error_code: ErrorCode,
     /// The requested tokens.
     pub tokens: Array<'a, DescribedDelegationToken<'a>>,
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
 }
 

@@ -24,7 +24,8 @@ pub struct DescribeGroupsRequest<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 15, versions = 0..=6, flexible = 5..)]
 pub struct DescribeGroupsResponse<'a> {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     #[kafka(versions = 1..)]
     pub throttle_time_ms: i32,
     /// The descriptions of the groups, one entry for each requested id.
@@ -49,7 +50,8 @@ pub struct DescribedGroup<'a> {
     pub protocol_data: &'a str,
     /// The members of the group, with their subscriptions and assignments.
     pub members: Array<'a, DescribedGroupMember<'a>>,
-    /// The operations that the client may do with the group, one bit for each `AclOperation`; `i32::MIN` if not requested.
+    /// The operations that the client may do with the group, one bit for each `AclOperation`; `i32::MIN` if not
+    /// requested.
     #[kafka(versions = 3.., default = i32::MIN)]
     pub authorized_operations: i32,
 }

@@ -6,9 +6,10 @@
 //! - 4: the sizes of the volumes (KIP-827).
 //! - 5: cordoned directories (KIP-1066).
 //!
-//! Three tagged fields, each in the request and in a partition of the response, are extensions of Ottla: 20000 has the number of bytes
-//! of a log in the page cache, 20001 the progress of a leader's followers, and 20002 that of the log cleaner. A broker sends them only to clients that request them.
-//! Apache Kafka's brokers ignore the fields in the request, so their responses lack them.
+//! Three tagged fields, each in the request and in a partition of the response, are extensions of Ottla: 20000 has the
+//! number of bytes of a log in the page cache, 20001 the progress of a leader's followers, and 20002 that of the log
+//! cleaner. A broker sends them only to clients that request them. Apache Kafka's brokers ignore the fields in the
+//! request, so their responses lack them.
 
 use crate::{Array, ErrorCode, Message};
 
@@ -42,7 +43,8 @@ pub struct DescribableLogDirTopic<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 35, versions = 1..=5, flexible = 2..)]
 pub struct DescribeLogDirsResponse<'a> {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The reason why no log directories are returned; `NONE` means success.
     #[kafka(versions = 3..)]
@@ -54,8 +56,8 @@ pub struct DescribeLogDirsResponse<'a> {
 /// A log directory with its logs.
 #[derive(Clone, Debug, PartialEq, Message)]
 pub struct DescribeLogDirsResult<'a> {
-    /// The reason why the logs in this directory are not returned, such as KAFKA_STORAGE_ERROR for a failed directory; `NONE`
-    /// means success.
+    /// The reason why the logs in this directory are not returned, such as KAFKA_STORAGE_ERROR for a failed directory;
+    /// `NONE` means success.
     pub error_code: ErrorCode,
     /// The absolute path of the directory.
     pub log_dir: &'a str,
@@ -88,7 +90,8 @@ pub struct DescribeLogDirsPartition<'a> {
     pub partition_index: i32,
     /// The size of the log's segments, in bytes.
     pub partition_size: i64,
-    /// The number of offsets that the log is behind the high watermark, or behind the current log if this is a future log.
+    /// The number of offsets that the log is behind the high watermark, or behind the current log if this is a future
+    /// log.
     pub offset_lag: i64,
     /// `true` if this is a future log: a copy that will replace the current log, which is in another directory.
     pub is_future_key: bool,

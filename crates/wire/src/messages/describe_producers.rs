@@ -1,4 +1,5 @@
-//! DescribeProducers: returns what partitions remember of their idempotent producers, such as the last sequence number (KIP-664).
+//! DescribeProducers: returns what partitions remember of their idempotent producers, such as the last sequence number
+//! (KIP-664).
 
 use crate::{Array, ErrorCode, Message};
 
@@ -23,7 +24,8 @@ pub struct TopicRequest<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 61, versions = 0..=0, flexible = 0..)]
 pub struct DescribeProducersResponse<'a> {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The idempotent producers of the requested partitions, grouped by topic.
     pub topics: Array<'a, TopicResponse<'a>>,

@@ -37,7 +37,8 @@ pub struct Cursor<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 75, versions = 0..=0, flexible = 0..)]
 pub struct DescribeTopicPartitionsResponse<'a> {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The topics on the page.
     pub topics: Array<'a, DescribeTopicPartitionsResponseTopic<'a>>,
@@ -59,7 +60,8 @@ pub struct DescribeTopicPartitionsResponseTopic<'a> {
     pub is_internal: bool,
     /// The partitions of the topic that are on the requested page.
     pub partitions: Array<'a, DescribeTopicPartitionsResponsePartition<'a>>,
-    /// The operations that the client may do with the topic, one bit for each `AclOperation`; `i32::MIN` if not requested.
+    /// The operations that the client may do with the topic, one bit for each `AclOperation`; `i32::MIN` if not
+    /// requested.
     #[kafka(default = i32::MIN)]
     pub topic_authorized_operations: i32,
 }
@@ -67,7 +69,8 @@ pub struct DescribeTopicPartitionsResponseTopic<'a> {
 /// The leader and the replicas of one partition.
 #[derive(Clone, Debug, PartialEq, Message)]
 pub struct DescribeTopicPartitionsResponsePartition<'a> {
-    /// The reason why the partition has no leader or cannot be described, such as LEADER_NOT_AVAILABLE; `NONE` means success.
+    /// The reason why the partition has no leader or cannot be described, such as LEADER_NOT_AVAILABLE; `NONE` means
+    /// success.
     pub error_code: ErrorCode,
     /// The index of the partition in its topic.
     pub partition_index: i32,

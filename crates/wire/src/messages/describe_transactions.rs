@@ -14,7 +14,8 @@ pub struct DescribeTransactionsRequest<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 65, versions = 0..=0, flexible = 0..)]
 pub struct DescribeTransactionsResponse<'a> {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The states, one entry for each requested transactional id.
     pub transaction_states: Array<'a, TransactionState<'a>>,

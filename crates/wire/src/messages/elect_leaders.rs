@@ -33,7 +33,8 @@ pub struct TopicPartitions<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 43, versions = 0..=2, flexible = 2..)]
 pub struct ElectLeadersResponse<'a> {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The reason why the whole request was refused; `NONE` means that each partition has its own result.
     #[kafka(versions = 1..)]

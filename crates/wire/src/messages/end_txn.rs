@@ -26,7 +26,8 @@ pub struct EndTxnRequest<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 26, versions = 0..=5, flexible = 3..)]
 pub struct EndTxnResponse {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The reason why the transaction was not ended; `NONE` means success.
     pub error_code: ErrorCode,

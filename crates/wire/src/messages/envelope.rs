@@ -8,8 +8,8 @@ use crate::{DecodeError, DecodeErrorKind, ErrorCode, Message, Reader, Writer};
 pub struct EnvelopeRequest<'a> {
     /// The client's request, with its header but without the 4-byte size.
     pub request_data: &'a [u8],
-    /// The authenticated client, encoded by the principal builder of the broker (see [`DefaultPrincipalData`]); null if there is
-    /// no such encoding.
+    /// The authenticated client, encoded by the principal builder of the broker (see [`DefaultPrincipalData`]); null if
+    /// there is no such encoding.
     pub request_principal: Option<&'a [u8]>,
     /// The IP address of the client, in 4 or 16 bytes.
     pub client_host_address: &'a [u8],

@@ -23,6 +23,7 @@ pub struct ExpireDelegationTokenResponse {
     pub error_code: ErrorCode,
     /// The time at which the token ends, in milliseconds since 1970.
     pub expiry_timestamp_ms: i64,
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
 }

@@ -1,5 +1,5 @@
-//! ExplainGroup: returns the recent events of a group, with their reasons. The API is an extension of Ottla. ApiVersions does not
-//! list it, and Apache Kafka's brokers close the connection.
+//! ExplainGroup: returns the recent events of a group, with their reasons. The API is an extension of Ottla.
+//! ApiVersions does not list it, and Apache Kafka's brokers close the connection.
 
 use crate::{Array, ErrorCode, Message};
 

@@ -88,8 +88,8 @@ pub struct FetchTopic<'a> {
 pub struct FetchPartition {
     /// The index of the partition in its topic.
     pub partition: i32,
-    /// The leader epoch of the partition in the client's metadata; -1 if unknown. The broker rejects a request whose epoch
-    /// differs from its own.
+    /// The leader epoch of the partition in the client's metadata; -1 if unknown. The broker rejects a request whose
+    /// epoch differs from its own.
     #[kafka(versions = 9.., default = -1)]
     pub current_leader_epoch: i32,
     /// The offset of the first record to read.
@@ -100,7 +100,8 @@ pub struct FetchPartition {
     /// The log start offset of the follower; -1 for a consumer.
     #[kafka(versions = 5.., default = -1)]
     pub log_start_offset: i64,
-    /// The largest number of bytes of records to return for this partition; only the first batch may be larger (KIP-74).
+    /// The largest number of bytes of records to return for this partition; only the first batch may be larger
+    /// (KIP-74).
     pub partition_max_bytes: i32,
     /// The id of the log directory in which the follower has its replica.
     #[kafka(versions = 17.., tag = 0)]
@@ -127,9 +128,11 @@ pub struct ForgottenTopic<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 1, versions = 4..=18, flexible = 12..)]
 pub struct FetchResponse<'a> {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
-    /// The error of the whole request, such as FETCH_SESSION_ID_NOT_FOUND; `NONE` means that each partition has its own result.
+    /// The error of the whole request, such as FETCH_SESSION_ID_NOT_FOUND; `NONE` means that each partition has its own
+    /// result.
     #[kafka(versions = 7..)]
     pub error_code: ErrorCode,
     /// The id of the fetch session, in which the client sends only changes (KIP-227); 0 without a session.
@@ -179,8 +182,8 @@ pub struct PartitionData<'a> {
     /// The snapshot to read instead, if a follower of the metadata log requests deleted records.
     #[kafka(versions = 12.., tag = 2)]
     pub snapshot_id: SnapshotId,
-    /// The aborted transactions whose records are in `records`, for a consumer that reads committed records only; otherwise null
-    /// or empty.
+    /// The aborted transactions whose records are in `records`, for a consumer that reads committed records only;
+    /// otherwise null or empty.
     #[kafka(default = Some(Array::EMPTY))]
     pub aborted_transactions: Option<Array<'a, AbortedTransaction>>,
     /// The id of the broker that the consumer should read this partition from; -1 for the one that it reads from now.

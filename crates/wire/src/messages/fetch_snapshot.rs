@@ -27,7 +27,8 @@ pub struct FetchSnapshotRequest<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 59, versions = 0..=1, flexible = 0..)]
 pub struct FetchSnapshotResponse<'a> {
-    /// The time for which the controller delays the follower because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the controller delays the follower because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The error of the whole request; `NONE` means that each partition has its own result.
     pub error_code: ErrorCode,

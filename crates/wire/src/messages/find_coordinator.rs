@@ -28,7 +28,8 @@ pub struct FindCoordinatorRequest<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 10, versions = 0..=6, flexible = 3..)]
 pub struct FindCoordinatorResponse<'a> {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     #[kafka(versions = 1..)]
     pub throttle_time_ms: i32,
     /// The reason why the coordinator of the key is not returned, before version 4; `NONE` means success.

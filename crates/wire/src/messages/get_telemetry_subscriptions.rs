@@ -16,7 +16,8 @@ pub struct GetTelemetrySubscriptionsRequest {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 71, versions = 0..=0, flexible = 0..)]
 pub struct GetTelemetrySubscriptionsResponse<'a> {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The reason why no metrics are requested from the client; `NONE` means success.
     pub error_code: ErrorCode,

@@ -26,7 +26,8 @@ pub struct HeartbeatRequest<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 12, versions = 0..=4, flexible = 4..)]
 pub struct HeartbeatResponse {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     #[kafka(versions = 1..)]
     pub throttle_time_ms: i32,
     /// The error, such as REBALANCE_IN_PROGRESS if the member must join again; `NONE` means that it has nothing to do.

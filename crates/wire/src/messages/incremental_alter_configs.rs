@@ -19,11 +19,11 @@ pub struct IncrementalAlterConfigsRequest<'a> {
 /// The changes of the configs of one resource, such as a topic.
 #[derive(Clone, Debug, PartialEq, Message)]
 pub struct AlterConfigsResource<'a> {
-    /// The type of the resource: 2 for a topic, 4 for a broker, 8 for the loggers of a broker, 16 for client metrics, 32 for a
-    /// group.
+    /// The type of the resource: 2 for a topic, 4 for a broker, 8 for the loggers of a broker, 16 for client metrics,
+    /// 32 for a group.
     pub resource_type: i8,
-    /// The name of the resource: that of a topic, group or subscription, or the id of a broker; empty for the configs of all
-    /// brokers.
+    /// The name of the resource: that of a topic, group or subscription, or the id of a broker; empty for the configs
+    /// of all brokers.
     pub resource_name: &'a str,
     /// The changes of the resource's configs, one entry for each config.
     pub configs: Array<'a, AlterableConfig<'a>>,
@@ -45,7 +45,8 @@ pub struct AlterableConfig<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 44, versions = 0..=1, flexible = 1..)]
 pub struct IncrementalAlterConfigsResponse<'a> {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The results of changing configs, one entry for each resource.
     pub responses: Array<'a, AlterConfigsResourceResponse<'a>>,

@@ -28,7 +28,8 @@ pub struct InitProducerIdRequest<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 22, versions = 0..=5, flexible = 2..)]
 pub struct InitProducerIdResponse {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The reason why the producer gets no id; `NONE` means success.
     pub error_code: ErrorCode,

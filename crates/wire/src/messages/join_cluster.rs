@@ -1,5 +1,5 @@
-//! JoinCluster: admits a new node to a cluster, and gives it its node id. The API is an extension of Ottla. ApiVersions does not
-//! list it, and Apache Kafka's nodes close the connection.
+//! JoinCluster: admits a new node to a cluster, and gives it its node id. The API is an extension of Ottla. ApiVersions
+//! does not list it, and Apache Kafka's nodes close the connection.
 //!
 //! Any node of the cluster accepts the request and forwards it to the active controller.
 

@@ -20,8 +20,8 @@ pub struct JoinGroupRequest<'a> {
     pub group_id: &'a str,
     /// The time without a heartbeat after which the coordinator removes the member, in milliseconds.
     pub session_timeout_ms: i32,
-    /// The time that a rebalance waits for the member to join again, in milliseconds. Version 0 uses `session_timeout_ms`
-    /// instead.
+    /// The time that a rebalance waits for the member to join again, in milliseconds. Version 0 uses
+    /// `session_timeout_ms` instead.
     #[kafka(versions = 1.., default = -1)]
     pub rebalance_timeout_ms: i32,
     /// The id of the member; empty for a new one.
@@ -51,7 +51,8 @@ pub struct JoinGroupRequestProtocol<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 11, versions = 0..=9, flexible = 6..)]
 pub struct JoinGroupResponse<'a> {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     #[kafka(versions = 2..)]
     pub throttle_time_ms: i32,
     /// The reason why the member has not joined, such as MEMBER_ID_REQUIRED; `NONE` means success.

@@ -38,7 +38,8 @@ pub struct MemberIdentity<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 13, versions = 0..=5, flexible = 4..)]
 pub struct LeaveGroupResponse<'a> {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     #[kafka(versions = 1..)]
     pub throttle_time_ms: i32,
     /// The error of the whole request, and before version 3 that of the member; `NONE` means success.

@@ -19,7 +19,8 @@ pub struct ListConfigResourcesRequest<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 74, versions = 0..=1, flexible = 0..)]
 pub struct ListConfigResourcesResponse<'a> {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The reason why no resources are returned; `NONE` means success.
     pub error_code: ErrorCode,
@@ -32,8 +33,8 @@ pub struct ListConfigResourcesResponse<'a> {
 pub struct ConfigResource<'a> {
     /// The name of the resource, such as that of a topic.
     pub resource_name: &'a str,
-    /// The type of the resource: 2 for a topic, 4 for a broker, 8 for the loggers of a broker, 16 for client metrics, 32 for a
-    /// group.
+    /// The type of the resource: 2 for a topic, 4 for a broker, 8 for the loggers of a broker, 16 for client metrics,
+    /// 32 for a group.
     #[kafka(versions = 1.., default = 16)]
     pub resource_type: i8,
 }

@@ -24,7 +24,8 @@ pub struct ListGroupsRequest<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 16, versions = 0..=5, flexible = 3..)]
 pub struct ListGroupsResponse<'a> {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     #[kafka(versions = 1..)]
     pub throttle_time_ms: i32,
     /// The reason why groups are missing, such as COORDINATOR_LOAD_IN_PROGRESS; `NONE` means success.

@@ -44,12 +44,12 @@ pub struct ListOffsetsTopic<'a> {
 pub struct ListOffsetsPartition {
     /// The index of the partition in its topic.
     pub partition_index: i32,
-    /// The leader epoch of the partition in the client's metadata; -1 if unknown. The broker rejects a request whose epoch
-    /// differs from its own.
+    /// The leader epoch of the partition in the client's metadata; -1 if unknown. The broker rejects a request whose
+    /// epoch differs from its own.
     #[kafka(versions = 4.., default = -1)]
     pub current_leader_epoch: i32,
-    /// The timestamp to look up, in milliseconds since 1970; -1 for the end of the log, -2 for its start, -3 for the record with
-    /// the highest timestamp, -4 to -6 for offsets that depend on tiered storage.
+    /// The timestamp to look up, in milliseconds since 1970; -1 for the end of the log, -2 for its start, -3 for the
+    /// record with the highest timestamp, -4 to -6 for offsets that depend on tiered storage.
     pub timestamp: i64,
 }
 
@@ -57,7 +57,8 @@ pub struct ListOffsetsPartition {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 2, versions = 1..=11, flexible = 6..)]
 pub struct ListOffsetsResponse<'a> {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     #[kafka(versions = 2..)]
     pub throttle_time_ms: i32,
     /// The offsets that were found by timestamp, grouped by topic.
@@ -80,8 +81,8 @@ pub struct ListOffsetsPartitionResponse {
     pub partition_index: i32,
     /// The reason why no offset of this partition is returned; `NONE` means success.
     pub error_code: ErrorCode,
-    /// The timestamp of the record at `offset`, in milliseconds since 1970; -1 if no record was found, or for the start or end
-    /// of the log.
+    /// The timestamp of the record at `offset`, in milliseconds since 1970; -1 if no record was found, or for the start
+    /// or end of the log.
     #[kafka(default = -1)]
     pub timestamp: i64,
     /// The offset of the record that was found; -1 if no record matches.

@@ -26,7 +26,8 @@ pub struct ListPartitionReassignmentsTopics<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 46, versions = 0..=0, flexible = 0..)]
 pub struct ListPartitionReassignmentsResponse<'a> {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The reason why no reassignments are returned; `NONE` means success.
     pub error_code: ErrorCode,

@@ -42,8 +42,8 @@ pub struct MetadataRequestTopic<'a> {
     /// The id of the topic; zero if `name` is set.
     #[kafka(versions = 10..)]
     pub topic_id: Uuid,
-    /// The name of the topic; null if `topic_id` is set. No topic has a name that is not UTF-8, so the broker rejects such a name
-    /// and still answers for the other topics.
+    /// The name of the topic; null if `topic_id` is set. No topic has a name that is not UTF-8, so the broker rejects
+    /// such a name and still answers for the other topics.
     #[kafka(nullable = 10.., default = Some("".into()))]
     pub name: Option<Text<'a>>,
 }
@@ -52,7 +52,8 @@ pub struct MetadataRequestTopic<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 3, versions = 0..=13, flexible = 9..)]
 pub struct MetadataResponse<'a> {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     #[kafka(versions = 3..)]
     pub throttle_time_ms: i32,
     /// The brokers that are in service, with their addresses.
@@ -65,7 +66,8 @@ pub struct MetadataResponse<'a> {
     pub controller_id: i32,
     /// The requested topics, with their partitions.
     pub topics: Array<'a, MetadataResponseTopic<'a>>,
-    /// The operations that the client may do with the cluster, one bit for each `AclOperation`; `i32::MIN` if not requested.
+    /// The operations that the client may do with the cluster, one bit for each `AclOperation`; `i32::MIN` if not
+    /// requested.
     #[kafka(versions = 8..=10, default = i32::MIN)]
     pub cluster_authorized_operations: i32,
     /// The error of the whole request; `NONE` means that each topic has its own result.
@@ -103,7 +105,8 @@ pub struct MetadataResponseTopic<'a> {
     pub is_internal: bool,
     /// The partitions of the topic, with their leaders and replicas.
     pub partitions: Array<'a, MetadataResponsePartition<'a>>,
-    /// The operations that the client may do with the topic, one bit for each `AclOperation`; `i32::MIN` if not requested.
+    /// The operations that the client may do with the topic, one bit for each `AclOperation`; `i32::MIN` if not
+    /// requested.
     #[kafka(versions = 8.., default = i32::MIN)]
     pub topic_authorized_operations: i32,
 }
@@ -111,7 +114,8 @@ pub struct MetadataResponseTopic<'a> {
 /// The leader and the replicas of one partition.
 #[derive(Clone, Debug, PartialEq, Message)]
 pub struct MetadataResponsePartition<'a> {
-    /// The reason why the partition has no leader or cannot be described, such as LEADER_NOT_AVAILABLE; `NONE` means success.
+    /// The reason why the partition has no leader or cannot be described, such as LEADER_NOT_AVAILABLE; `NONE` means
+    /// success.
     pub error_code: ErrorCode,
     /// The index of the partition in its topic.
     pub partition_index: i32,

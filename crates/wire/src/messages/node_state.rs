@@ -1,8 +1,8 @@
-//! NodeState: returns which cluster a node belongs to, and the controllers that the node knows. The API is an extension of Ottla.
-//! ApiVersions does not list it, and Apache Kafka's nodes close the connection.
+//! NodeState: returns which cluster a node belongs to, and the controllers that the node knows. The API is an extension
+//! of Ottla. ApiVersions does not list it, and Apache Kafka's nodes close the connection.
 //!
-//! A node that starts with empty directories sends this request to the nodes that its configuration names. It creates a cluster
-//! only if all of them are empty too and expect the same node to do so.
+//! A node that starts with empty directories sends this request to the nodes that its configuration names. It creates a
+//! cluster only if all of them are empty too and expect the same node to do so.
 
 use record::Uuid;
 
@@ -43,13 +43,13 @@ pub struct NodeStateResponse<'a> {
     /// The id of the node that responds; -1 if it has none yet.
     #[kafka(default = -1)]
     pub node_id: i32,
-    /// The id of the log directory in which the responding node has its metadata log. A node that finds its own directory id here
-    /// has asked itself.
+    /// The id of the log directory in which the responding node has its metadata log. A node that finds its own
+    /// directory id here has asked itself.
     pub directory_id: Uuid,
     /// The id of the cluster that the responding node belongs to; zero if its directories are empty.
     pub cluster_id: Uuid,
-    /// The directory id of the node that shall create the cluster, as an empty node expects it; zero if it does not know, or if
-    /// it belongs to a cluster.
+    /// The directory id of the node that shall create the cluster, as an empty node expects it; zero if it does not
+    /// know, or if it belongs to a cluster.
     pub founder_directory_id: Uuid,
     /// The node id of the active controller, whose addresses are in `controllers`; -1 if unknown.
     #[kafka(default = -1)]

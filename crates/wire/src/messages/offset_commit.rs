@@ -19,7 +19,8 @@ use crate::{Array, ErrorCode, Message, Text};
 pub struct OffsetCommitRequest<'a> {
     /// The id of the group.
     pub group_id: &'a str,
-    /// The number of the classic group's generation, or the member epoch in a consumer group; -1 if the sender is no member.
+    /// The number of the classic group's generation, or the member epoch in a consumer group; -1 if the sender is no
+    /// member.
     #[kafka(default = -1)]
     pub generation_id_or_member_epoch: i32,
     /// The id of the member; empty if the sender is no member.
@@ -66,7 +67,8 @@ pub struct OffsetCommitRequestPartition<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 8, versions = 2..=10, flexible = 8..)]
 pub struct OffsetCommitResponse<'a> {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     #[kafka(versions = 3..)]
     pub throttle_time_ms: i32,
     /// The results of storing offsets, grouped by topic.

@@ -34,7 +34,8 @@ pub struct OffsetDeleteRequestPartition {
 pub struct OffsetDeleteResponse<'a> {
     /// The error of the whole request; `NONE` means that each partition has its own result.
     pub error_code: ErrorCode,
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The results of deleting committed offsets, grouped by topic.
     pub topics: Array<'a, OffsetDeleteResponseTopic<'a>>,

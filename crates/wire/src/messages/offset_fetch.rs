@@ -21,7 +21,8 @@ pub struct OffsetFetchRequest<'a> {
     /// The id of the group.
     #[kafka(versions = ..=7)]
     pub group_id: &'a str,
-    /// The partitions whose offsets to return, grouped by topic, before version 8; null for all with a committed offset.
+    /// The partitions whose offsets to return, grouped by topic, before version 8; null for all with a committed
+    /// offset.
     #[kafka(versions = ..=7, nullable = 2.., default = Some(Array::EMPTY))]
     pub topics: Option<Array<'a, OffsetFetchRequestTopic<'a>>>,
     /// The groups whose offsets to return, with the partitions of each, since version 8.
@@ -74,7 +75,8 @@ pub struct OffsetFetchRequestTopics<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 9, versions = 1..=10, flexible = 6..)]
 pub struct OffsetFetchResponse<'a> {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     #[kafka(versions = 3..)]
     pub throttle_time_ms: i32,
     /// The committed offsets, grouped by topic, before version 8.

@@ -11,7 +11,8 @@ use crate::{Array, ErrorCode, Message};
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(request, key = 23, versions = 2..=4, flexible = 4..)]
 pub struct OffsetForLeaderEpochRequest<'a> {
-    /// The broker id of a follower; -1 for a consumer, -2 for a tool that may also see records that are not replicated yet.
+    /// The broker id of a follower; -1 for a consumer, -2 for a tool that may also see records that are not replicated
+    /// yet.
     #[kafka(versions = 3.., default = -2)]
     pub replica_id: i32,
     /// The leader epochs whose end offsets to return, grouped by topic.
@@ -32,8 +33,8 @@ pub struct OffsetForLeaderTopic<'a> {
 pub struct OffsetForLeaderPartition {
     /// The index of the partition in its topic.
     pub partition: i32,
-    /// The leader epoch of the partition in the client's metadata; -1 if unknown. The broker rejects a request whose epoch
-    /// differs from its own.
+    /// The leader epoch of the partition in the client's metadata; -1 if unknown. The broker rejects a request whose
+    /// epoch differs from its own.
     #[kafka(default = -1)]
     pub current_leader_epoch: i32,
     /// The leader epoch whose end offset to return.
@@ -44,7 +45,8 @@ pub struct OffsetForLeaderPartition {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 23, versions = 2..=4, flexible = 4..)]
 pub struct OffsetForLeaderEpochResponse<'a> {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The end offsets of leader epochs, grouped by topic.
     pub topics: Array<'a, OffsetForLeaderTopicResult<'a>>,

@@ -22,8 +22,8 @@ use crate::{Array, ErrorCode, Message, Records};
 pub struct ProduceRequest<'a> {
     /// The transactional id of the producer; null without transactions.
     pub transactional_id: Option<&'a str>,
-    /// The replicas that must have the records before the broker responds: -1 for all that are in sync, 1 for the leader, 0 for
-    /// no response at all.
+    /// The replicas that must have the records before the broker responds: -1 for all that are in sync, 1 for the
+    /// leader, 0 for no response at all.
     pub acks: i16,
     /// The longest time that the leader waits for other replicas to receive the records, in milliseconds.
     pub timeout_ms: i32,
@@ -59,7 +59,8 @@ pub struct PartitionProduceData<'a> {
 pub struct ProduceResponse<'a> {
     /// The results of appending records, grouped by topic.
     pub responses: Array<'a, TopicProduceResponse<'a>>,
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The addresses of the brokers that `current_leader` names as leaders of partitions.
     #[kafka(versions = 10.., tag = 0)]
@@ -88,7 +89,8 @@ pub struct PartitionProduceResponse<'a> {
     pub error_code: ErrorCode,
     /// The offset that the first appended record got in the partition; -1 if the batch is not in the log.
     pub base_offset: i64,
-    /// The time of the append, in milliseconds since 1970, if the topic uses it as timestamp of the records; otherwise -1.
+    /// The time of the append, in milliseconds since 1970, if the topic uses it as timestamp of the records; otherwise
+    /// -1.
     #[kafka(default = -1)]
     pub log_append_time_ms: i64,
     /// The offset of the first record that the partition still has; -1 if unknown.

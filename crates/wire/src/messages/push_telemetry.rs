@@ -24,7 +24,8 @@ pub struct PushTelemetryRequest<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 72, versions = 0..=0, flexible = 0..)]
 pub struct PushTelemetryResponse {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The reason why the broker did not accept the metrics; `NONE` means success.
     pub error_code: ErrorCode,

@@ -1,8 +1,8 @@
-//! QuorumMessages: carries messages of the consensus engine from one controller to another. The API is an extension of Ottla.
-//! ApiVersions does not list it, and Apache Kafka's controllers close the connection.
+//! QuorumMessages: carries messages of the consensus engine from one controller to another. The API is an extension of
+//! Ottla. ApiVersions does not list it, and Apache Kafka's controllers close the connection.
 //!
-//! The response confirms that the messages have arrived. The engine of the receiver answers with messages of its own, which
-//! travel in a request in the other direction.
+//! The response confirms that the messages have arrived. The engine of the receiver answers with messages of its own,
+//! which travel in a request in the other direction.
 
 use record::Uuid;
 
@@ -34,8 +34,8 @@ pub struct QuorumMessagesResponse<'a> {
     pub error_message: Option<&'a str>,
 }
 
-/// A member of the consensus. A controller that lost its disk returns with its old node id and a new directory id, as a new
-/// member.
+/// A member of the consensus. A controller that lost its disk returns with its old node id and a new directory id, as a
+/// new member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Message)]
 pub struct Member {
     /// The node id of the controller.

@@ -20,7 +20,8 @@ pub struct RemoveRaftVoterRequest<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 81, versions = 0..=0, flexible = 0..)]
 pub struct RemoveRaftVoterResponse<'a> {
-    /// The time for which the controller delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the controller delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The reason why the voter was not removed; `NONE` means success.
     pub error_code: ErrorCode,

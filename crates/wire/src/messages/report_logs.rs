@@ -1,5 +1,6 @@
-//! ReportLogs: describes a broker's logs of partitions without a leader to the active controller, which elects the best replica. The API
-//! is an extension of Ottla. ApiVersions does not list it, and a broker sends it only to a controller that announces it.
+//! ReportLogs: describes a broker's logs of partitions without a leader to the active controller, which elects the best
+//! replica. The API is an extension of Ottla. ApiVersions does not list it, and a broker sends it only to a controller
+//! that announces it.
 
 use record::Uuid;
 
@@ -53,7 +54,8 @@ pub struct ReportedEpoch {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 20007, versions = 0..=0, flexible = 0..)]
 pub struct ReportLogsResponse {
-    /// The time for which the controller delays the broker because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the controller delays the broker because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The reason why the controller did not take the report; `NONE` means success.
     pub error_code: ErrorCode,

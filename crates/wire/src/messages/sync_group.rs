@@ -44,7 +44,8 @@ pub struct SyncGroupRequestAssignment<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 14, versions = 0..=5, flexible = 4..)]
 pub struct SyncGroupResponse<'a> {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     #[kafka(versions = 1..)]
     pub throttle_time_ms: i32,
     /// The reason why the member gets no assignment, such as REBALANCE_IN_PROGRESS; `NONE` means success.
@@ -55,6 +56,7 @@ pub struct SyncGroupResponse<'a> {
     /// The protocol that the group uses, such as the assignor `range`. All members support it.
     #[kafka(versions = 5..)]
     pub protocol_name: Option<&'a str>,
-    /// The partitions of the member, in the encoding of the group's protocol; empty if the leader sent none for the member.
+    /// The partitions of the member, in the encoding of the group's protocol; empty if the leader sent none for the
+    /// member.
     pub assignment: &'a [u8],
 }

@@ -2,8 +2,8 @@
 //!
 //! Changes by version:
 //! - 2: leader epoch of the last record read (KIP-320).
-//! - 3: flexible encoding (KIP-482); the member and its generation, so that the broker can reject members that the group has
-//!   removed (KIP-447).
+//! - 3: flexible encoding (KIP-482); the member and its generation, so that the broker can reject members that the
+//!   group has removed (KIP-447).
 //! - 4: TRANSACTION_ABORTABLE may be returned (KIP-890).
 //! - 5: the request also adds the group to the transaction (KIP-890).
 
@@ -21,7 +21,8 @@ pub struct TxnOffsetCommitRequest<'a> {
     pub producer_id: i64,
     /// The epoch of the producer id, by which brokers reject older instances of the producer.
     pub producer_epoch: i16,
-    /// The number of the classic group's generation, or the member epoch in a consumer group; -1 if the sender is no member.
+    /// The number of the classic group's generation, or the member epoch in a consumer group; -1 if the sender is no
+    /// member.
     #[kafka(versions = 3.., default = -1)]
     pub generation_id: i32,
     /// The id of the member; empty if the sender is no member.
@@ -62,7 +63,8 @@ pub struct TxnOffsetCommitRequestPartition<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 28, versions = 0..=5, flexible = 3..)]
 pub struct TxnOffsetCommitResponse<'a> {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The results of storing offsets, grouped by topic.
     pub topics: Array<'a, TxnOffsetCommitResponseTopic<'a>>,

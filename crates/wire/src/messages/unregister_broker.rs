@@ -14,7 +14,8 @@ pub struct UnregisterBrokerRequest {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 64, versions = 0..=0, flexible = 0..)]
 pub struct UnregisterBrokerResponse<'a> {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The reason why the broker was not removed; `NONE` means success.
     pub error_code: ErrorCode,

@@ -39,7 +39,8 @@ pub struct FeatureUpdateKey<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 57, versions = 0..=2, flexible = 0..)]
 pub struct UpdateFeaturesResponse<'a> {
-    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The reason why the levels were not changed; `NONE` means success.
     pub error_code: ErrorCode,

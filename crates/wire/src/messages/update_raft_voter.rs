@@ -1,4 +1,5 @@
-//! UpdateRaftVoter: changes the addresses and protocol versions of a voter of the metadata quorum, at its own request (KIP-853).
+//! UpdateRaftVoter: changes the addresses and protocol versions of a voter of the metadata quorum, at its own request
+//! (KIP-853).
 
 use record::Uuid;
 
@@ -36,7 +37,8 @@ pub struct KRaftVersionFeature {
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(response, key = 82, versions = 0..=0, flexible = 0..)]
 pub struct UpdateRaftVoterResponse<'a> {
-    /// The time for which the controller delays the voter because of an exceeded quota, in milliseconds; 0 without a delay.
+    /// The time for which the controller delays the voter because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
     pub throttle_time_ms: i32,
     /// The reason why the voter was not changed; `NONE` means success.
     pub error_code: ErrorCode,

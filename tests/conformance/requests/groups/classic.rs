@@ -1,5 +1,5 @@
-//! Requests to a classic group from its first member to its last, and to another one with a static member. Ottla's responses are
-//! compared with Kafka's.
+//! Requests to a classic group from its first member to its last, and to another one with a static member. Ottla's
+//! responses are compared with Kafka's.
 
 use super::*;
 use crate::compared_broker::ComparedBroker;
@@ -12,8 +12,8 @@ pub fn cases() -> Vec<RequestCase> {
     parts.into_iter().flatten().collect()
 }
 
-/// Returns the identity of the first member that joined the classic group [`G`], with the number `generation`, for use in
-/// requests.
+/// Returns the identity of the first member that joined the classic group [`G`], with the number `generation`, for use
+/// in requests.
 fn a(subject: &ComparedBroker, generation: i32) -> GroupMember {
     who(G, &subject.member(G, 0), generation)
 }
@@ -140,7 +140,8 @@ fn rebalancing() -> Vec<RequestCase> {
     ]
 }
 
-/// Returns a request to remove the unknown member `who` from the group `of` (LeaveGroup). The request is valid up to version 2.
+/// Returns a request to remove the unknown member `who` from the group `of` (LeaveGroup). The request is valid up to
+/// version 2.
 fn leave_alone(of: &str) -> RequestKind {
     RequestKind::LeaveGroup(LeaveGroupRequest::default().with_group_id(group(of)).with_member_id(text("who")))
 }

@@ -1,5 +1,5 @@
-//! Requests to a consumer group with a static member (KIP-848), and requests of the classic protocol to the same group. Ottla's
-//! responses are compared with Kafka's.
+//! Requests to a consumer group with a static member (KIP-848), and requests of the classic protocol to the same group.
+//! Ottla's responses are compared with Kafka's.
 
 use kafka_protocol::messages::{ConsumerGroupDescribeRequest, ConsumerGroupHeartbeatRequest};
 
@@ -21,8 +21,8 @@ fn named(member: &str, epoch: i32) -> Heartbeat {
     heartbeat_from(member, epoch).with_instance_id(Some(text("i")))
 }
 
-/// Adds the fields to a heartbeat that a member must send when it joins a consumer group: its rebalance timeout, its subscription
-/// to [`TOPIC`], and that it owns no partitions.
+/// Adds the fields to a heartbeat that a member must send when it joins a consumer group: its rebalance timeout, its
+/// subscription to [`TOPIC`], and that it owns no partitions.
 fn joining(heartbeat: Heartbeat) -> Heartbeat {
     heartbeat
         .with_rebalance_timeout_ms(10_000)

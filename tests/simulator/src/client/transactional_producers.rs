@@ -68,8 +68,8 @@ impl TransactionalProducers {
         self.repeated.remove(&producer);
     }
 
-    /// Writes the markers in these partitions once more, which have lost acknowledged records. Without its marker a transaction never
-    /// ends, and an operator must abort it.
+    /// Writes the markers in these partitions once more, which have lost acknowledged records. Without its marker a
+    /// transaction never ends, and an operator must abort it.
     pub(crate) fn repeat_markers(&mut self, partitions: &BTreeSet<PartitionKey>) {
         for (producer, transaction) in self.ended.extract_if(.., |(_, ended)| partitions.contains(&ended.partition)) {
             self.repeated.insert(producer);

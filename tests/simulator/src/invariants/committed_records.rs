@@ -17,9 +17,11 @@ use crate::topic_settings::{MIN_IN_SYNC, is_compacted};
 #[derive(Debug, Default)]
 pub(crate) struct CommittedRecords {
     partitions: BTreeMap<PartitionKey, CommittedBatches>,
-    /// The partitions that more replicas have failed at a time than they can survive. Nothing is promised for them any more.
+    /// The partitions that more replicas have failed at a time than they can survive. Nothing is promised for them any
+    /// more.
     pub(crate) given_up: BTreeSet<PartitionKey>,
-    /// The partitions that were given up once. A restored disk may bring their lost records back until it has met the leader.
+    /// The partitions that were given up once. A restored disk may bring their lost records back until it has met the
+    /// leader.
     adopted: BTreeSet<PartitionKey>,
 }
 
@@ -36,7 +38,8 @@ struct CommittedBatches {
 }
 
 impl CommittedRecords {
-    /// Compares what has changed on a node with the committed records. Returns the partitions with newly committed records.
+    /// Compares what has changed on a node with the committed records. Returns the partitions with newly committed
+    /// records.
     ///
     /// * Log matching: all replicas have the same batches below their high watermarks.
     /// * Leader completeness: a new leader has all committed records.
@@ -58,7 +61,8 @@ impl CommittedRecords {
                 continue;
             }
             if leads_in.is_none() && is_compacted(&watched.topic) {
-                // A follower that has missed a compaction copies its log anew. Only replicas that nobody relies on may do so.
+                // A follower that has missed a compaction copies its log anew. Only replicas that nobody relies on may
+                // do so.
                 watched.compared = watched.compared.min(high_watermark);
             }
             let batches = self.partitions.entry(*key).or_insert_with(|| CommittedBatches::of(&watched.topic));
@@ -80,7 +84,8 @@ impl CommittedRecords {
         Ok(grown)
     }
 
-    /// Promises the records of a partition again that was given up. Those of its `leader` are the committed ones from now on.
+    /// Promises the records of a partition again that was given up. Those of its `leader` are the committed ones from
+    /// now on.
     pub(crate) fn adopt(&mut self, key: PartitionKey, topic: &str, leader: &Replica) -> Result<(), String> {
         let (mut batches, end) = (CommittedBatches::of(topic), leader.high_watermark().offset);
         batches.compare(leader, Offset(0), end)?;
@@ -123,7 +128,8 @@ fn check_replica(
     if leads_in.is_none() && high_watermark > batches.end {
         return Err(format!("a follower calls {high_watermark} its high watermark, beyond {}", batches.end));
     }
-    // A node with old metadata may still believe that it leads. It commits nothing, because no follower knows its epoch any more.
+    // A node with old metadata may still believe that it leads. It commits nothing, because no follower knows its epoch
+    // any more.
     if leads_in != of.led_in && leads_in.is_some_and(|epoch| epoch >= batches.epoch) {
         if end < batches.end {
             return Err(format!("the new leader ends at {end} and lacks committed records up to {}", batches.end));

@@ -13,9 +13,9 @@ use crate::network::packet::KeyedRecord;
 pub(crate) struct ConsumedRecords {
     last_stable: Offset,
     values: BTreeMap<u8, u64>,
-    /// The keys that have a later record behind the last stable offset. A replica that restarts with a marker which is not
-    /// committed yet counts that transaction as ended, and may compact their older records away. The consumer gets the later
-    /// record when the marker is written again.
+    /// The keys that have a later record behind the last stable offset. A replica that restarts with a marker which is
+    /// not committed yet counts that transaction as ended, and may compact their older records away. The consumer gets
+    /// the later record when the marker is written again.
     superseded: BTreeSet<u8>,
 }
 
@@ -24,7 +24,8 @@ pub(crate) struct ConsumedRecords {
 pub(crate) struct RecordHistory(BTreeMap<Offset, KeyedRecord>);
 
 impl RecordHistory {
-    /// Compares the records between two offsets of a replica with the committed ones, which end at `end`. Adds those that are new.
+    /// Compares the records between two offsets of a replica with the committed ones, which end at `end`. Adds those
+    /// that are new.
     pub(crate) fn compare(&mut self, replica: &Replica, from: Offset, to: Offset, end: Offset) -> Result<(), String> {
         read(replica, from, to, |batch, _| {
             for (offset, record) in records(batch).into_iter().filter(|(offset, _)| (from..to).contains(offset)) {
@@ -63,7 +64,8 @@ impl RecordHistory {
 }
 
 impl ConsumedRecords {
-    /// Reads a replica as a consumer does: up to the last stable offset, and without the transactions that the broker calls aborted.
+    /// Reads a replica as a consumer does: up to the last stable offset, and without the transactions that the broker
+    /// calls aborted.
     pub(crate) fn of(replica: &Replica) -> Result<ConsumedRecords, String> {
         let last_stable = replica.last_stable().offset;
         let (mut consumed, mut aborted) =
@@ -101,8 +103,8 @@ impl ConsumedRecords {
     }
 }
 
-/// Calls `take` with each batch between two offsets of a replica, and with the producers that the response to a fetch would list as
-/// aborted.
+/// Calls `take` with each batch between two offsets of a replica, and with the producers that the response to a fetch
+/// would list as aborted.
 fn read(
     replica: &Replica,
     from: Offset,

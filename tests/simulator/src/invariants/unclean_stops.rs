@@ -1,7 +1,8 @@
 //! The processes that have ended without a proper stop, and whose replicas are not in sync again.
 //!
-//! A partition survives the loss of records on `min.insync.replicas` - 1 replicas at a time. Controllers can't tell whether a broker
-//! that announces nothing was killed or its machine lost power. With such brokers, one loss beside another end may be too much.
+//! A partition survives the loss of records on `min.insync.replicas` - 1 replicas at a time. Controllers can't tell
+//! whether a broker that announces nothing was killed or its machine lost power. With such brokers, one loss beside
+//! another end may be too much.
 
 use std::collections::BTreeMap;
 
@@ -58,8 +59,8 @@ impl UncleanStops {
         lost
     }
 
-    /// Forgets the ends of processes whose successors are in sync. `is_registered` returns whether the process that runs now has the
-    /// registration of a broker.
+    /// Forgets the ends of processes whose successors are in sync. `is_registered` returns whether the process that
+    /// runs now has the registration of a broker.
     pub(crate) fn forget(&mut self, image: &Image, is_registered: impl Fn(BrokerId) -> bool) {
         self.0.retain(|(topic, index), stops| {
             let Some(partition) = image.topic_by_id(*topic).and_then(|topic| topic.partition(*index)) else {

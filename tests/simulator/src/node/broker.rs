@@ -186,7 +186,8 @@ impl SimBroker {
         self.replication.fetched(&mut self.logs, id, answer);
     }
 
-    /// Returns the report of the replicas for which the metadata name a directory that the broker no longer has (KIP-858).
+    /// Returns the report of the replicas for which the metadata name a directory that the broker no longer has
+    /// (KIP-858).
     fn directory_report(&self) -> Option<controller::Request> {
         let (broker, directory) = (self.id(), self.registration.log_dirs[0]);
         let mut assignments = Vec::new();

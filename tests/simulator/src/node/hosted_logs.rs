@@ -195,8 +195,8 @@ impl HostedLogs {
         Ok(self.dir.write_checkpoints()?)
     }
 
-    /// Closes all logs and marks the stop as a clean one. `epoch` is that of the broker's registration. A process that has not opened its
-    /// logs yet doesn't know whether they are whole.
+    /// Closes all logs and marks the stop as a clean one. `epoch` is that of the broker's registration. A process that
+    /// has not opened its logs yet doesn't know whether they are whole.
     pub(crate) fn close(self, epoch: Option<i64>) -> Result<(), ProcessExit> {
         if self.closed.is_none() {
             return Err(ProcessExit::Stopped);

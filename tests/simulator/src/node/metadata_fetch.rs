@@ -15,7 +15,8 @@ const FENCED_LEADER_EPOCH: i16 = 74;
 const UNKNOWN_LEADER_EPOCH: i16 = 75;
 const SNAPSHOT_NOT_FOUND: i16 = 98;
 
-/// The largest part of the log or of a checkpoint in a response, in bytes. It is small, so that parts end within batches.
+/// The largest part of the log or of a checkpoint in a response, in bytes. It is small, so that parts end within
+/// batches.
 const MAX_BYTES: u32 = 3_000;
 
 /// Returns the response of `controller` to a fetch, and whether it has news, so that it needn't wait.

@@ -1,4 +1,5 @@
-//! A cluster that was founded before the simulation: three voters, two nodes that only observe them, and nothing decided yet.
+//! A cluster that was founded before the simulation: three voters, two nodes that only observe them, and nothing
+//! decided yet.
 //!
 //! Its brokers announce nothing beyond Kafka's protocol, as those of Apache Kafka and of earlier releases.
 

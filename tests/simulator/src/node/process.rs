@@ -76,7 +76,8 @@ struct ParkedMetadataFetch {
 }
 
 impl Process {
-    /// Starts the process of a node in a cluster that was founded before the simulation. `boot` is the number of its start.
+    /// Starts the process of a node in a cluster that was founded before the simulation. `boot` is the number of its
+    /// start.
     pub(crate) fn founded(
         node: MachineId,
         cluster: Uuid,
@@ -210,7 +211,8 @@ impl Process {
         match (packet, &mut self.roster_exchange) {
             (Packet::Quorum(_), Some(roster_exchange)) if !roster_exchange.admits(from, out) => {}
             (Packet::Quorum(message), _) => {
-                // The message takes the way through its encoding, as between real nodes. One for an earlier member is refused.
+                // The message takes the way through its encoding, as between real nodes. One for an earlier member is
+                // refused.
                 let _ = RaftMessage::decode(&message.encode()).map(|message| controller.receive(message, now));
             }
             (Packet::Response(_, Response::Probe(runs)), _) => self.probes.answered(controller, from, runs, now),
@@ -330,8 +332,8 @@ impl Process {
         Ok(())
     }
 
-    /// Asks to become a member of the quorum, if the node has lost its copy of the metadata. The controllers then let it vote in place
-    /// of the member that it was.
+    /// Asks to become a member of the quorum, if the node has lost its copy of the metadata. The controllers then let
+    /// it vote in place of the member that it was.
     fn join(&mut self, now: Duration, out: &mut Outbox) {
         let Some(controller) = self.controller.as_ref().filter(|_| now >= self.joins_at) else { return };
         let (own, status) = (controller.quorum().member(), controller.quorum().status());

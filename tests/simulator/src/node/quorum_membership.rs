@@ -1,4 +1,5 @@
-//! The part of a running node in the membership of its cluster: it takes new nodes, and tells the quorum its own address.
+//! The part of a running node in the membership of its cluster: it takes new nodes, and tells the quorum its own
+//! address.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -81,7 +82,8 @@ impl QuorumMembership {
         Ok(())
     }
 
-    /// Takes the response to a request that this node sent for a starting one. Returns `false` if it belongs to another request.
+    /// Takes the response to a request that this node sent for a starting one. Returns `false` if it belongs to another
+    /// request.
     pub(crate) fn receive(&mut self, number: u64, response: &Response, out: &mut Outbox) -> bool {
         if let Some((from, id)) = self.forwarded.remove(&number) {
             out.push((from, Packet::Response(id, response.clone())));

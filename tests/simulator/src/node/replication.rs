@@ -1,5 +1,5 @@
-//! The requests of a broker that replicates partitions: fetches from their leaders, those of its own followers, changes of in-sync
-//! sets, and records of clients that wait until all replicas have them.
+//! The requests of a broker that replicates partitions: fetches from their leaders, those of its own followers, changes
+//! of in-sync sets, and records of clients that wait until all replicas have them.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

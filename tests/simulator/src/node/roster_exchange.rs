@@ -1,4 +1,5 @@
-//! The exchange of rosters between running nodes, as the thread `peers` makes it. The verdicts are those of the real code.
+//! The exchange of rosters between running nodes, as the thread `peers` makes it. The verdicts are those of the real
+//! code.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -81,7 +82,8 @@ impl RosterExchange {
         self.queued.entry(address).or_default().push(message);
     }
 
-    /// Returns whether a message from `from` has come over a connection to this process. The sender must connect again otherwise.
+    /// Returns whether a message from `from` has come over a connection to this process. The sender must connect again
+    /// otherwise.
     pub(crate) fn admits(&self, from: MachineId, out: &mut Outbox) -> bool {
         let is_known = self.callers.contains(&from);
         out.extend((!is_known).then_some((from, Packet::Response(0, Response::Refused))));
@@ -150,7 +152,8 @@ impl RosterExchange {
         }
     }
 
-    /// Gives up the messages that have got no connection, and calls other nodes while this one lacks contact with a leader.
+    /// Gives up the messages that have got no connection, and calls other nodes while this one lacks contact with a
+    /// leader.
     pub(crate) fn work(
         &mut self,
         controller: &mut Controller,

@@ -74,7 +74,8 @@ fn start_together(world: &mut World, all: Vec<NodeSettings>) -> Result<(), Viola
     Ok(())
 }
 
-/// Gives the first node of a grown cluster its first snapshot, in which it is the only voter, and starts it with `--join`.
+/// Gives the first node of a grown cluster its first snapshot, in which it is the only voter, and starts it with
+/// `--join`.
 pub(crate) fn restore_founder(world: &mut World) -> Result<(), Violation> {
     world.wait_up_to(3_000)?;
     world.name_all();

@@ -144,7 +144,8 @@ fn join_or_leave(world: &mut World, node: MachineId) -> Result<(), Violation> {
     world.remove(id)
 }
 
-/// Lets the node on the machine `copy` run for a while, whose disk is a copy of that of `original`. The original must keep its place.
+/// Lets the node on the machine `copy` run for a while, whose disk is a copy of that of `original`. The original must
+/// keep its place.
 fn displace_nobody(world: &mut World, copy: MachineId, original: MachineId) -> Result<(), Violation> {
     world.note(&format!("node {copy} has a copy of the disk of node {original}"));
     world.watch(COPY_LIFETIME, |world| {
@@ -175,7 +176,8 @@ fn all_die(world: &mut World) -> bool {
 }
 
 fn all_die_and_return(world: &mut World, unlucky: MachineId) -> Result<(), Violation> {
-    // A voter with an older disk denies what it has acknowledged, so a decision that only one other voter has could get lost.
+    // A voter with an older disk denies what it has acknowledged, so a decision that only one other voter has could get
+    // lost.
     world.until(|world| {
         let processes = world.machines.values().filter_map(|machine| machine.process.as_ref());
         let mut ends = processes.map(|process| process.broker.image.end());

@@ -1,6 +1,7 @@
 //! The things that happen to a cluster in the hands of its operator.
 
-/// An event in the life of a cluster. The cluster must get through each one without more help than docs/cluster.md asks for.
+/// An event in the life of a cluster. The cluster must get through each one without more help than docs/cluster.md asks
+/// for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Operation {
     /// The cluster grows from one node, and the second node is down while the third one joins.
@@ -31,7 +32,8 @@ pub enum Operation {
     ElectUncleanly,
     /// A node is away for longer than `delete.retention.ms`.
     LongAbsence,
-    /// A controller that has missed decisions continues alone (`ottla cluster recover`), and the other nodes return to it.
+    /// A controller that has missed decisions continues alone (`ottla cluster recover`), and the other nodes return to
+    /// it.
     Recover,
     /// Clients keep the active controller busy.
     Storm,

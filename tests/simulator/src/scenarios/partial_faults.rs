@@ -1,4 +1,5 @@
-//! Load and faults that hit one part of a cluster, after which the other parts must not be taken for dead or for healthy.
+//! Load and faults that hit one part of a cluster, after which the other parts must not be taken for dead or for
+//! healthy.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -84,8 +85,8 @@ pub(crate) fn silence_followers(world: &mut World, spared: MachineId) -> Result<
     Ok(())
 }
 
-/// Holds back the requests that take the followers on `node` into in-sync sets, and lets them arrive twice: when the node is
-/// fenced, and when it is back with an older disk.
+/// Holds back the requests that take the followers on `node` into in-sync sets, and lets them arrive twice: when the
+/// node is fenced, and when it is back with an older disk.
 pub(crate) fn delay_alterations(world: &mut World, node: MachineId) -> Result<(), Violation> {
     world.stop(node)?;
     world.wait(MAX_LAG * 2)?;
@@ -118,8 +119,8 @@ fn release_held(world: &mut World) -> Vec<(MachineId, MachineId, Packet)> {
     held
 }
 
-/// Moves the logs of `node` to another directory while nothing is written, and no follower's fetch waits there. No follower may leave
-/// an in-sync set for that.
+/// Moves the logs of `node` to another directory while nothing is written, and no follower's fetch waits there. No
+/// follower may leave an in-sync set for that.
 pub(crate) fn move_logs(world: &mut World, node: MachineId) -> Result<(), Violation> {
     world.has_requests = false;
     world.until(|world| world.settled())?;

@@ -17,7 +17,8 @@ use crate::world::World;
 const ATTEMPTS: usize = 3;
 
 impl World {
-    /// Checks that exactly one controller is active, all nodes serve, and all replicas are in sync. The error is the first problem.
+    /// Checks that exactly one controller is active, all nodes serve, and all replicas are in sync. The error is the
+    /// first problem.
     pub(crate) fn healthy(&self) -> Result<(), String> {
         let active: Vec<_> = self.active().collect();
         let Some(image) = self.history.newest().filter(|_| active.len() == 1) else {
@@ -49,7 +50,8 @@ impl World {
         }
     }
 
-    /// Checks that the cluster is healthy, and that all nodes have the newest metadata, exactly their logs, and all records.
+    /// Checks that the cluster is healthy, and that all nodes have the newest metadata, exactly their logs, and all
+    /// records.
     pub(crate) fn settled(&self) -> Result<(), String> {
         self.healthy()?;
         let image = self.history.newest().expect("a healthy cluster has metadata");
@@ -74,10 +76,12 @@ impl World {
         Ok(())
     }
 
-    /// Returns whether no follower can copy a partition, because its leader was elected uncleanly and has damaged records.
+    /// Returns whether no follower can copy a partition, because its leader was elected uncleanly and has damaged
+    /// records.
     ///
-    /// A disk writes whole sectors, so a power failure leaves missing records, where recovery ends the log. The simulated disk also cuts a
-    /// write within a sector and keeps a later one there. That looks like damage, which recovery keeps.
+    /// A disk writes whole sectors, so a power failure leaves missing records, where recovery ends the log. The
+    /// simulated disk also cuts a write within a sector and keeps a later one there. That looks like damage, which
+    /// recovery keeps.
     fn is_damaged(&self, image: &Image, key: PartitionKey, partition: &Partition) -> bool {
         let leader = partition.leader.filter(|_| partition.leader_recovery_state() == 1);
         leader.is_some_and(|leader| self.has_damage(image, leader, key))
@@ -88,12 +92,13 @@ impl World {
         watched.is_some_and(|watched| watched.is_damaged(watched.partition.reader().end().offset))
     }
 
-    /// Checks that consumers get the committed records from each replica of a settled cluster. The replicas of a partition that was
-    /// given up must agree with their leader, whose records are the committed ones from now on.
+    /// Checks that consumers get the committed records from each replica of a settled cluster. The replicas of a
+    /// partition that was given up must agree with their leader, whose records are the committed ones from now on.
     pub(crate) fn check_consumers(&mut self) -> Result<(), Violation> {
         let image = Arc::clone(self.history.newest().expect("a settled cluster has metadata"));
         for (key, topic, partition) in partitions(&image) {
-            // A failed sync and a later power failure leave damage that only the scrubber finds, and that doesn't run here.
+            // A failed sync and a later power failure leave damage that only the scrubber finds, and that doesn't run
+            // here.
             let is_lost = self.committed.given_up.contains(&key)
                 && partition.replicas.iter().any(|id| self.has_damage(&image, *id, key));
             if is_lost || self.is_damaged(&image, key, partition) {

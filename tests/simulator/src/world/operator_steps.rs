@@ -157,7 +157,8 @@ impl World {
         }
     }
 
-    /// Copies the disk of a stopped node to a machine with another address, and starts the node there. Returns the address.
+    /// Copies the disk of a stopped node to a machine with another address, and starts the node there. Returns the
+    /// address.
     pub(crate) fn relocate(&mut self, node: MachineId) -> MachineId {
         let (disk, settings) = (self.machine(node).disk.fork_after_process_crash(), self.settings(node).clone());
         let moved = self.add(disk, settings);

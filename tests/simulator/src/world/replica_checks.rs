@@ -13,7 +13,8 @@ use crate::node::process::Process;
 use crate::world::World;
 
 impl World {
-    /// Checks the replicas of `node`, and those of all nodes where more records are committed or the metadata have changed.
+    /// Checks the replicas of `node`, and those of all nodes where more records are committed or the metadata have
+    /// changed.
     pub(crate) fn check_replicas(&mut self, node: MachineId) -> Result<(), Violation> {
         let process = self.machines.get_mut(&node).and_then(|machine| machine.process.as_mut());
         let Some(process) = process else { return Ok(()) };

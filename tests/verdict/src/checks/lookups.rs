@@ -1,4 +1,5 @@
-//! Checks the results of lookups by timestamp (ListOffsets) against the records that the partition has at the end of the run.
+//! Checks the results of lookups by timestamp (ListOffsets) against the records that the partition has at the end of
+//! the run.
 
 use crate::event::Phase;
 use crate::history::History;
@@ -9,8 +10,8 @@ use crate::{Options, Violation, ViolationClass};
 /// The special timestamp with which a ListOffsets request looks up the record with the largest timestamp (KIP-734).
 const MAX_TIMESTAMP: i64 = -3;
 
-/// Checks the results of all lookups by timestamp (ListOffsets) since the last power cut that may lose records. Earlier results
-/// cannot be checked, because the power cut may have taken their records.
+/// Checks the results of all lookups by timestamp (ListOffsets) since the last power cut that may lose records. Earlier
+/// results cannot be checked, because the power cut may have taken their records.
 pub fn check(history: &mut History, options: &Options) {
     let mut found = Vec::new();
     // Damaged logs are left out: records that are missing now were there during the lookup.
@@ -31,8 +32,8 @@ struct TimestampIndex<'a> {
     log: &'a PartitionFacts,
     sends: &'a SentRecords,
     start: i64,
-    /// For each offset that the partition has at the end of the run, from the log start offset on, the largest timestamp of the
-    /// records up to that offset, in ms.
+    /// For each offset that the partition has at the end of the run, from the log start offset on, the largest
+    /// timestamp of the records up to that offset, in ms.
     largest: Vec<i64>,
     era: PowerCutEra,
 }
@@ -66,8 +67,8 @@ impl<'a> TimestampIndex<'a> {
         batch.is_some_and(|batch| batch.acks_all && batch.outcome == Phase::Ok && is_before(batch.done_ns))
     }
 
-    /// Returns the offset and a description of the error if the response to a lookup by timestamp was wrong; `None` if it was
-    /// right.
+    /// Returns the offset and a description of the error if the response to a lookup by timestamp was wrong; `None` if
+    /// it was right.
     fn wrong(&self, lookup: &TimestampLookup) -> Option<(i64, String)> {
         let offset = lookup.observed.offset;
         if lookup.observed.era != self.era || (0..self.start).contains(&offset) {

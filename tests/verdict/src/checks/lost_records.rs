@@ -1,12 +1,13 @@
-//! The check for lost records. Every record that was acknowledged or read must still be there at the end of the run, unless a
-//! deletion or a power cut explains that it is missing.
+//! The check for lost records. Every record that was acknowledged or read must still be there at the end of the run,
+//! unless a deletion or a power cut explains that it is missing.
 
 use crate::event::Phase;
 use crate::history::History;
 use crate::partition_facts::{ACKED, FINAL, KnownRecord, PartitionFacts, PowerCutEra, SEEN};
 use crate::{Options, Violation, ViolationClass};
 
-/// Reports every known record that is missing at the end of the run, unless a deletion or a power cut explains the loss.
+/// Reports every known record that is missing at the end of the run, unless a deletion or a power cut explains the
+/// loss.
 pub fn check(history: &mut History, options: &Options) {
     let eras = history.last_era();
     let mut found = Vec::new();
@@ -51,8 +52,8 @@ pub fn check(history: &mut History, options: &Options) {
     history.found.extend(found);
 }
 
-/// Returns the first era from which on a record has been in the log without a break. After a
-/// power cut, a producer repeats a batch without a response, and the record may get its old offset again.
+/// Returns the first era from which on a record has been in the log without a break. After a power cut, a producer
+/// repeats a batch without a response, and the record may get its old offset again.
 pub fn present_since(history: &History, item: &KnownRecord) -> PowerCutEra {
     let batch = history.sends.find(item.value).map(|sent| history.sends.batch_of(sent));
     match batch.filter(|batch| batch.producer.0 >= 0) {
@@ -62,13 +63,13 @@ pub fn present_since(history: &History, item: &KnownRecord) -> PowerCutEra {
     }
 }
 
-/// Returns for each power cut the largest offset of a record that is known to have survived it; -1 if no record is. By this
-/// offset, the check for lost records recognizes records that are missing before surviving ones.
+/// Returns for each power cut the largest offset of a record that is known to have survived it; -1 if no record is. By
+/// this offset, the check for lost records recognizes records that are missing before surviving ones.
 fn survivors(history: &History, log: &PartitionFacts) -> Vec<i64> {
     let eras = history.last_era();
     let mut survivors = vec![-1; usize::from(eras)];
-    // A record that was known to the end survived every cut after its first era. It is stored at its first era only, and then
-    // applied to the later ones.
+    // A record that was known to the end survived every cut after its first era. It is stored at its first era only,
+    // and then applied to the later ones.
     let mut to_the_end = survivors.clone();
     for (offset, item) in log.items().filter(|(_, item)| item.first < item.last) {
         let first = present_since(history, item);
@@ -91,8 +92,9 @@ fn survivors(history: &History, log: &PartitionFacts) -> Vec<i64> {
     survivors
 }
 
-/// Returns the violation if the missing record `item` was lost without a reason, and `None` if a power cut explains the loss: the
-/// cut must also have taken every later record. `survivors` has the largest surviving offset of each power cut.
+/// Returns the violation if the missing record `item` was lost without a reason, and `None` if a power cut explains the
+/// loss: the cut must also have taken every later record. `survivors` has the largest surviving offset of each power
+/// cut.
 fn loss(
     offset: i64,
     item: &KnownRecord,
@@ -115,8 +117,8 @@ fn loss(
     })
 }
 
-/// Returns a violation for each batch that was acknowledged without an offset after the last power cut, although no client ever
-/// read it, not even at the end of the run. `eras` is the number of power cuts that may lose records.
+/// Returns a violation for each batch that was acknowledged without an offset after the last power cut, although no
+/// client ever read it, not even at the end of the run. `eras` is the number of power cuts that may lose records.
 fn unplaced(history: &History, eras: PowerCutEra) -> Vec<Violation> {
     let is_read = |partition: u32| {
         let log = history.logs.get(&partition);

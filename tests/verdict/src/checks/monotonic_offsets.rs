@@ -1,5 +1,5 @@
-//! Checks the reported offsets and epochs: log end offsets, log start offsets and leader epochs never go back in real time, and
-//! no reported log end offset is below an acknowledged record.
+//! Checks the reported offsets and epochs: log end offsets, log start offsets and leader epochs never go back in real
+//! time, and no reported log end offset is below an acknowledged record.
 
 use std::collections::HashMap;
 
@@ -8,8 +8,8 @@ use crate::history::History;
 use crate::partition_facts::{PowerCutEra, ReportedOffset};
 use crate::{Violation, ViolationClass};
 
-/// Checks in every partition that the offsets and leader epochs that the broker reported have never gone back, and that no log
-/// end offset is below an acknowledged record.
+/// Checks in every partition that the offsets and leader epochs that the broker reported have never gone back, and that
+/// no log end offset is below an acknowledged record.
 pub fn check(history: &mut History) {
     let mut acked: HashMap<u32, Vec<ReportedOffset>> = HashMap::new();
     for batch in history.sends.batches.iter().filter(|batch| batch.acks_all && batch.outcome == Phase::Ok) {
@@ -32,8 +32,9 @@ pub fn check(history: &mut History) {
     history.found.extend(found);
 }
 
-/// Returns a violation for the first offset or epoch in `observed` that is lower than one in `previous`. The response with the
-/// latter must have come before the request for the former, without a power cut in between that may lose records.
+/// Returns a violation for the first offset or epoch in `observed` that is lower than one in `previous`. The response
+/// with the latter must have come before the request for the former, without a power cut in between that may lose
+/// records.
 fn went_back<'a>(
     class: ViolationClass,
     partition: u32,

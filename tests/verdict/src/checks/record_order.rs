@@ -1,4 +1,5 @@
-//! Checks the order of a log, which must agree with the order in which each producer sent its batches, and with real time.
+//! Checks the order of a log, which must agree with the order in which each producer sent its batches, and with real
+//! time.
 
 use std::collections::HashMap;
 
@@ -8,8 +9,8 @@ use crate::partition_facts::{FINAL, PartitionFacts};
 use crate::sent_records::{SentBatch, SentRecords};
 use crate::{Options, Violation, ViolationClass};
 
-/// Checks that no record is stored before one that was already acknowledged when it was sent, and that the records of each
-/// producer are stored in the order in which it sent them. Lost records are left out.
+/// Checks that no record is stored before one that was already acknowledged when it was sent, and that the records of
+/// each producer are stored in the order in which it sent them. Lost records are left out.
 pub fn check(history: &mut History, options: &Options) {
     let mut found = Vec::new();
     for (partition, log) in &history.logs {
@@ -19,7 +20,8 @@ pub fn check(history: &mut History, options: &Options) {
     history.found.extend(found);
 }
 
-/// Checks that no record was sent after the acknowledgement of a record with a higher offset. Adds violations to `found`.
+/// Checks that no record was sent after the acknowledgement of a record with a higher offset. Adds violations to
+/// `found`.
 fn real_time(partition: u32, log: &PartitionFacts, sends: &SentRecords, found: &mut Vec<Violation>) {
     let (mut last_begun, mut of) = (0, 0);
     let mut reached = -1;
@@ -40,8 +42,9 @@ fn real_time(partition: u32, log: &PartitionFacts, sends: &SentRecords, found: &
     }
 }
 
-/// Checks that the batches of an idempotent producer are in the order of their sequence numbers, and that none is missing before
-/// an acknowledged one. The records of every batch must have consecutive offsets. Adds violations to `found`.
+/// Checks that the batches of an idempotent producer are in the order of their sequence numbers, and that none is
+/// missing before an acknowledged one. The records of every batch must have consecutive offsets. Adds violations to
+/// `found`.
 fn sequences(history: &History, options: &Options, found: &mut Vec<Violation>) {
     type Row = (i64, i16, u32);
     let mut rows: HashMap<Row, (i64, Option<u64>)> = HashMap::new();
@@ -71,8 +74,8 @@ fn sequences(history: &History, options: &Options, found: &mut Vec<Violation>) {
     }
 }
 
-/// Returns the offset at which the log has the first record of `batch`; -1 if the log does not have it. Adds a violation to
-/// `found` if the next records of the batch are not at the next offsets.
+/// Returns the offset at which the log has the first record of `batch`; -1 if the log does not have it. Adds a
+/// violation to `found` if the next records of the batch are not at the next offsets.
 fn place(sends: &SentRecords, log: &PartitionFacts, batch: &SentBatch, found: &mut Vec<Violation>) -> i64 {
     let Some(first) = sends.find(batch.first_value) else { return -1 };
     for (nth, value) in SentRecords::values(batch).enumerate() {

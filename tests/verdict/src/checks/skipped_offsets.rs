@@ -1,5 +1,5 @@
-//! Checks the offsets that responses to consumers left out. Only markers of transactions, and records that are not committed, may be
-//! missing there.
+//! Checks the offsets that responses to consumers left out. Only markers of transactions, and records that are not
+//! committed, may be missing there.
 
 use crate::history::History;
 use crate::partition_facts::{COMMITTED, FINAL, KnownRecord, PartitionFacts, SkippedOffsets};

@@ -1,5 +1,5 @@
-//! Checks at the end of the run that each transaction counts as a whole or not at all: its records in all partitions, and the offsets
-//! of groups. Each record that a group has processed must belong to exactly one committed transaction.
+//! Checks at the end of the run that each transaction counts as a whole or not at all: its records in all partitions,
+//! and the offsets of groups. Each record that a group has processed must belong to exactly one committed transaction.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,8 +22,8 @@ struct VisibleRecords {
     is_unread: bool,
 }
 
-/// Reports transactions that are torn or lost, records that were processed twice or never, and partitions whose last stable offset is
-/// held back.
+/// Reports transactions that are torn or lost, records that were processed twice or never, and partitions whose last
+/// stable offset is held back.
 pub fn check(history: &mut History) {
     let transactions = &history.transactions.0;
     let committed =
@@ -89,7 +89,8 @@ fn missing(sends: &SentRecords, batch: &SentBatch, value: u64) -> (u32, i64, u64
     (batch.partition, sends.find(value).map_or(-1, |sent| sent.offset), value)
 }
 
-/// Returns a violation for each partition whose last stable offset is below the end. All transactions have ended by then.
+/// Returns a violation for each partition whose last stable offset is below the end. All transactions have ended by
+/// then.
 fn held_back(history: &History) -> Vec<Violation> {
     let mut found = Vec::new();
     for (partition, log) in &history.logs {
@@ -102,7 +103,8 @@ fn held_back(history: &History) -> Vec<Violation> {
     found
 }
 
-/// Checks for each group and partition that the committed transactions have processed each record once, up to the committed offset.
+/// Checks for each group and partition that the committed transactions have processed each record once, up to the
+/// committed offset.
 fn offsets(history: &History, all: &[VisibleRecords]) -> Vec<Violation> {
     let mut groups: BTreeMap<(u64, u32), Vec<ProcessedRange>> =
         history.committed_offsets.keys().map(|of| (*of, Vec::new())).collect();

@@ -5,8 +5,8 @@ use crate::ViolationClass;
 use crate::history::History;
 use crate::partition_facts::KnownRecord;
 
-/// Reports every offset with two records and every record at two offsets. Only a power cut may free an offset for another record,
-/// or a record for another offset.
+/// Reports every offset with two records and every record at two offsets. Only a power cut may free an offset for
+/// another record, or a record for another offset.
 pub fn check(history: &mut History) {
     let mut found = Vec::new();
     for (partition, log) in &history.logs {
@@ -38,9 +38,9 @@ pub fn check(history: &mut History) {
     });
 }
 
-/// Returns two of the records that were found at one offset, if they contradict each other: both were known between the same two
-/// power cuts, or one was known before and after the other. The latter is allowed if the producer sent that record again
-/// meanwhile, because a second power cut may have freed its old offset.
+/// Returns two of the records that were found at one offset, if they contradict each other: both were known between the
+/// same two power cuts, or one was known before and after the other. The latter is allowed if the producer sent that
+/// record again meanwhile, because a second power cut may have freed its old offset.
 fn overlapping<'a>(history: &History, items: &[&'a KnownRecord]) -> Option<[&'a KnownRecord; 2]> {
     let mut sorted = items.to_vec();
     sorted.sort_by_key(|item| (item.first, item.last));

@@ -23,15 +23,15 @@ pub struct HistoryBuilder {
     pub incarnation: u16,
 }
 
-/// Returns the description of a record at `offset`, as the client that sent or read it would record it. The identity `value`
-/// determines all other fields.
+/// Returns the description of a record at `offset`, as the client that sent or read it would record it. The identity
+/// `value` determines all other fields.
 pub fn entry(offset: i64, value: u64) -> Entry {
     let mixed = value.wrapping_mul(0x9e37_79b9_7f4a_7c15);
     Entry { offset, value, timestamp: (value & 0xffff) as i64, checksum: mixed as u32, identity: (mixed >> 32) as u32 }
 }
 
-/// Returns the identity of a record, which consists of the number of its client and the record's number among those of the
-/// client.
+/// Returns the identity of a record, which consists of the number of its client and the record's number among those of
+/// the client.
 pub fn v(client: u16, counter: u64) -> u64 {
     value_of(client, counter)
 }
@@ -42,8 +42,8 @@ pub fn run(first_offset: i64, values: &[u64]) -> Vec<Entry> {
 }
 
 impl HistoryBuilder {
-    /// Adds an event to the history of a client, at the next time of the clock. An event of the phase `Invoke` starts a new
-    /// operation.
+    /// Adds an event to the history of a client, at the next time of the clock. An event of the phase `Invoke` starts a
+    /// new operation.
     pub fn event(&mut self, client: u16, mut event: Event, entries: Vec<Entry>) {
         self.now_ns += 1_000;
         if event.phase == Phase::Invoke {
@@ -59,8 +59,8 @@ impl HistoryBuilder {
         self.now_ns += ns;
     }
 
-    /// Adds to the history that a client begins to send `count` records in one batch. `first` is the number of the first record
-    /// among those of the client, and `pid` the producer id, or -1 without one.
+    /// Adds to the history that a client begins to send `count` records in one batch. `first` is the number of the
+    /// first record among those of the client, and `pid` the producer id, or -1 without one.
     pub fn sending(&mut self, client: u16, partition: u32, pid: i64, first: u64, count: u64) {
         let values: Vec<u64> = (first..first + count).map(|counter| v(client, counter)).collect();
         let mut event = Event::new(Kind::Send, Phase::Invoke);
@@ -69,32 +69,32 @@ impl HistoryBuilder {
         self.event(client, event, run(0, &values));
     }
 
-    /// Adds the result of a send to the history: `phase` is `Ok` for success, `Fail` for failure, and `Info` if the result is
-    /// unknown. `first` is the number of the first record among those of the client, and `offset` the base offset that the broker
-    /// returned, or -1 without one.
+    /// Adds the result of a send to the history: `phase` is `Ok` for success, `Fail` for failure, and `Info` if the
+    /// result is unknown. `first` is the number of the first record among those of the client, and `offset` the base
+    /// offset that the broker returned, or -1 without one.
     pub fn sent(&mut self, client: u16, partition: u32, phase: Phase, first: u64, offset: i64) {
         let mut event = Event::new(Kind::Send, phase);
         (event.partition, event.value, event.offset) = (partition, v(client, first), offset);
         self.event(client, event, Vec::new());
     }
 
-    /// Adds a send of `count` records, from the client's record number `first` on, that the broker acknowledges with the base
-    /// offset `offset`.
+    /// Adds a send of `count` records, from the client's record number `first` on, that the broker acknowledges with
+    /// the base offset `offset`.
     pub fn send(&mut self, client: u16, partition: u32, first: u64, count: u64, offset: i64) {
         self.sending(client, partition, -1, first, count);
         self.sent(client, partition, Phase::Ok, first, offset);
     }
 
-    /// Adds a client's request to the history, without a response. The meaning of `offset` and `aux` depends on `kind`, the
-    /// operation that the client begins.
+    /// Adds a client's request to the history, without a response. The meaning of `offset` and `aux` depends on `kind`,
+    /// the operation that the client begins.
     pub fn ask(&mut self, client: u16, kind: Kind, partition: u32, offset: i64, aux: i64) {
         let mut event = Event::new(kind, Phase::Invoke);
         (event.partition, event.offset, event.aux) = (partition, offset, aux);
         self.event(client, event, Vec::new());
     }
 
-    /// Adds the successful response to a client's last request to the history, with `entries` for the records in it. The meaning
-    /// of `offset` and `aux` depends on `kind`, the operation that the client has begun.
+    /// Adds the successful response to a client's last request to the history, with `entries` for the records in it.
+    /// The meaning of `offset` and `aux` depends on `kind`, the operation that the client has begun.
     pub fn hear(&mut self, client: u16, kind: Kind, partition: u32, offset: i64, aux: i64, entries: Vec<Entry>) {
         let mut event = Event::new(kind, Phase::Ok);
         (event.partition, event.offset, event.aux) = (partition, offset, aux);
@@ -107,7 +107,8 @@ impl HistoryBuilder {
         self.hear(client, Kind::Poll, partition, offset, -1, entries);
     }
 
-    /// Adds a lookup of an offset by the timestamp `requested`, and its response: the offset and timestamp of the found record.
+    /// Adds a lookup of an offset by the timestamp `requested`, and its response: the offset and timestamp of the found
+    /// record.
     pub fn lookup(&mut self, client: u16, partition: u32, requested: i64, offset: i64, timestamp: u64) {
         self.ask(client, Kind::ListOffsets, partition, -1, requested);
         let mut event = Event::new(Kind::ListOffsets, Phase::Ok);
@@ -121,8 +122,8 @@ impl HistoryBuilder {
         self.hear(client, Kind::DeleteRecords, partition, offset, -1, Vec::new());
     }
 
-    /// Adds the read of a whole partition at the end of the run. The partition has the log start offset `start`, and from there
-    /// on the records with the identities `values`.
+    /// Adds the read of a whole partition at the end of the run. The partition has the log start offset `start`, and
+    /// from there on the records with the identities `values`.
     pub fn last(&mut self, partition: u32, start: i64, values: &[u64]) {
         let end = start + values.len() as i64;
         self.hear(999, Kind::FinalRead, partition, start, end, run(start, values));
@@ -134,8 +135,8 @@ impl HistoryBuilder {
         self.hear(client, Kind::Begin, 0, -1, -1, Vec::new());
     }
 
-    /// Adds to the history that a client's transaction has processed the records of the partition from `from` on, before `to`, for
-    /// group 7.
+    /// Adds to the history that a client's transaction has processed the records of the partition from `from` on,
+    /// before `to`, for group 7.
     pub fn process(&mut self, client: u16, partition: u32, from: i64, to: i64) {
         let mut event = Event::new(Kind::TransactionOffsets, Phase::Invoke);
         (event.partition, event.value, event.aux, event.offset) = (partition, GROUP, from, to);
@@ -157,9 +158,9 @@ impl HistoryBuilder {
         self.event(client, Event { phase: Phase::Ok, ..event }, entries);
     }
 
-    /// Adds two reads of a whole partition at the end of the run. The first finds the records with the identities `all`, in which
-    /// [`MARKER`] stands for the marker of a transaction. The second, of committed records only, leaves out the markers and the records
-    /// in `hidden`, and ends at the last stable offset `stable`.
+    /// Adds two reads of a whole partition at the end of the run. The first finds the records with the identities
+    /// `all`, in which [`MARKER`] stands for the marker of a transaction. The second, of committed records only, leaves
+    /// out the markers and the records in `hidden`, and ends at the last stable offset `stable`.
     pub fn last_committed(&mut self, partition: u32, all: &[u64], hidden: &[u64], stable: i64) {
         self.last(partition, 0, all);
         let entries = run(0, all).into_iter().filter(|entry| entry.value != MARKER && !hidden.contains(&entry.value));
@@ -176,8 +177,8 @@ impl HistoryBuilder {
         self.event(999, event, Vec::new());
     }
 
-    /// Adds the end of the broker's process to the history, by a kill or a power cut as `kind` says, and the start of the next
-    /// process.
+    /// Adds the end of the broker's process to the history, by a kill or a power cut as `kind` says, and the start of
+    /// the next process.
     pub fn crash(&mut self, kind: Kind) {
         self.hear(1000, kind, 0, -1, -1, Vec::new());
         self.incarnation += 1;

@@ -10,15 +10,15 @@ use metadata::{Configs, NamedConfigs};
 use record::Uuid;
 use regex::Regex;
 
-/// The time between two pushes of metrics by a client without a subscription, and the default of a subscription's `interval.ms`
-/// (KIP-714).
+/// The time between two pushes of metrics by a client without a subscription, and the default of a subscription's
+/// `interval.ms` (KIP-714).
 pub const PUSH_INTERVAL: Duration = Duration::from_secs(300);
 
 /// The metrics that one client should push to the broker, and how often (KIP-714).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Subscription {
-    /// The prefixes of the names of the metrics that the client should push. An empty prefix selects all metrics, and an empty
-    /// list none.
+    /// The prefixes of the names of the metrics that the client should push. An empty prefix selects all metrics, and
+    /// an empty list none.
     pub metrics: Vec<String>,
     /// The time between two pushes of metrics by the client (PushTelemetry, KIP-714).
     pub push_interval: Duration,
@@ -73,8 +73,8 @@ impl Subscription {
         all
     }
 
-    /// Returns the id of this metrics subscription for `client`. It changes with the metrics and the interval, so that the client
-    /// notices a change.
+    /// Returns the id of this metrics subscription for `client`. It changes with the metrics and the interval, so that
+    /// the client notices a change.
     pub fn id(&self, client: Uuid) -> i32 {
         let mut bytes = client.0.to_vec();
         bytes.extend(self.push_interval.as_millis().to_be_bytes());
@@ -101,7 +101,8 @@ struct ConfiguredSubscription {
 }
 
 impl Subscriptions {
-    /// Compiles the patterns of the metrics subscriptions in `configs`. A subscription with an invalid pattern matches no client.
+    /// Compiles the patterns of the metrics subscriptions in `configs`. A subscription with an invalid pattern matches
+    /// no client.
     pub fn new(configs: &Arc<NamedConfigs>) -> Subscriptions {
         let all = configs.iter().filter_map(|(_, configs)| ConfiguredSubscription::new(configs)).collect();
         Subscriptions { configs: Arc::clone(configs), all }

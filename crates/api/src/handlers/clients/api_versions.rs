@@ -1,5 +1,5 @@
-//! ApiVersions (key 18), versions 0-4: the APIs and features that the broker serves, with their versions. v3 flexible, with the
-//! client's software (KIP-511); v4 features whose lowest version is 0 (KIP-584).
+//! ApiVersions (key 18), versions 0-4: the APIs and features that the broker serves, with their versions. v3 flexible,
+//! with the client's software (KIP-511); v4 features whose lowest version is 0 (KIP-584).
 
 use cluster::features;
 use metadata::Image;
@@ -17,8 +17,8 @@ use crate::call::{Api, Call, HandlerResult, Responder};
 use crate::clients::software::ClientSoftware;
 use crate::login::refuse;
 
-/// Responds with the features of the broker and the APIs that it serves on this listener, without Ottla's own APIs. Before version 4,
-/// clients fail on a feature whose lowest version is 0, so the response leaves such features out.
+/// Responds with the features of the broker and the APIs that it serves on this listener, without Ottla's own APIs.
+/// Before version 4, clients fail on a feature whose lowest version is 0, so the response leaves such features out.
 pub fn handle(call: &Call<'_>, request: ApiVersionsRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     if matches!(*call.connection.login.borrow(), LoginState::Exchanging(_)) {
         let (responder, reason) = (call.responder(), "the client sent ApiVersions while it logged in".to_owned());
@@ -54,8 +54,8 @@ pub fn handle(call: &Call<'_>, request: ApiVersionsRequest<'_>, outbox: &mut Out
     HandlerResult::Done
 }
 
-/// Responds to an ApiVersions request in a version that the broker doesn't serve. The response has version 0, which every
-/// client reads, and lists the versions of ApiVersions, so that the client can choose another one (KIP-511).
+/// Responds to an ApiVersions request in a version that the broker doesn't serve. The response has version 0, which
+/// every client reads, and lists the versions of ApiVersions, so that the client can choose another one (KIP-511).
 pub fn reject_version(apis: &[Api], header: &RequestHeader<'_>, outbox: &mut Outbox) {
     let own = apis.iter().filter(|api| api.key == ApiKey::API_VERSIONS).map(api_version);
     let response = ApiVersionsResponse {
@@ -68,8 +68,9 @@ pub fn reject_version(apis: &[Api], header: &RequestHeader<'_>, outbox: &mut Out
 
 /// Returns whether the response to ApiVersions lists an API.
 ///
-/// Apache Kafka lists the APIs of client metrics (KIP-714) only when it has a plugin that receives them. Here they need a
-/// subscription, because clients that find them in the list request their subscription and log a line about it at every start.
+/// Apache Kafka lists the APIs of client metrics (KIP-714) only when it has a plugin that receives them. Here they need
+/// a subscription, because clients that find them in the list request their subscription and log a line about it at
+/// every start.
 fn is_listed(key: ApiKey, image: &Image) -> bool {
     match key {
         GetTelemetrySubscriptionsRequest::API_KEY | PushTelemetryRequest::API_KEY => {
@@ -79,8 +80,9 @@ fn is_listed(key: ApiKey, image: &Image) -> bool {
     }
 }
 
-/// Returns the versions of an API that clients can use here. `controllers` has the APIs of the active controller on another node: of an API
-/// that changes the cluster metadata, only the versions count that it serves, too. `None` if there are none.
+/// Returns the versions of an API that clients can use here. `controllers` has the APIs of the active controller on
+/// another node: of an API that changes the cluster metadata, only the versions count that it serves, too. `None` if
+/// there are none.
 fn common_version(api: &Api, controllers: &[ApiVersion]) -> Option<ApiVersion> {
     let own = api_version(api);
     if !api.is_decision || controllers.is_empty() {
@@ -99,8 +101,8 @@ fn supported_feature(feature: &SupportedFeature) -> SupportedFeatureKey<'static>
     SupportedFeatureKey { name: feature.name, min_version: feature.min_level, max_version: feature.max_level }
 }
 
-/// Returns whether `text` matches `[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?`, as the name and version of software must
-/// (KIP-511).
+/// Returns whether `text` matches `[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?`, as the name and version of software
+/// must (KIP-511).
 fn is_software_name(text: &str) -> bool {
     let inner = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'.');
     let ends = |byte: Option<&u8>| byte.is_some_and(u8::is_ascii_alphanumeric);

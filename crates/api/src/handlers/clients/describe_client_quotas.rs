@@ -42,7 +42,8 @@ pub fn handle(call: &Call<'_>, request: DescribeClientQuotasRequest<'_>, outbox:
     HandlerResult::Done
 }
 
-/// Returns whether the owner of quotas has all properties that the filter names. With `strict`, it must not have others.
+/// Returns whether the owner of quotas has all properties that the filter names. With `strict`, it must not have
+/// others.
 fn matches(request: &DescribeClientQuotasRequest<'_>, owner: &QuotaOwner) -> bool {
     let has = |component: ComponentData<'_>| {
         let is_named = |property: &QuotaEntity| match component.match_type {

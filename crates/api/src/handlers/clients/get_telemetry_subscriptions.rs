@@ -10,7 +10,8 @@ use crate::call::{Call, HandlerResult};
 use crate::clients::telemetry::{COMPRESSION_TYPES, Client, MAX_BYTES, Subscription};
 use crate::node::random_id;
 
-/// Responds with the metrics that the client should push, and how often. A client without an instance id gets a new one.
+/// Responds with the metrics that the client should push, and how often. A client without an instance id gets a new
+/// one.
 pub fn handle(call: &Call<'_>, request: GetTelemetrySubscriptionsRequest, outbox: &mut Outbox) -> HandlerResult {
     let client_instance_id = match request.client_instance_id {
         Uuid::ZERO => random_id(&call.node.rng),
@@ -35,8 +36,8 @@ pub fn handle(call: &Call<'_>, request: GetTelemetrySubscriptionsRequest, outbox
     HandlerResult::Done
 }
 
-/// Returns the metrics that the client with this instance id should push, and the interval. They depend on its id, address and
-/// software.
+/// Returns the metrics that the client with this instance id should push, and the interval. They depend on its id,
+/// address and software.
 pub fn subscription(call: &Call<'_>, instance: Uuid) -> Subscription {
     let software = call.connection.software.borrow();
     let client = Client {

@@ -1,4 +1,5 @@
-//! PushTelemetry (key 72), version 0: the metrics of a client (KIP-714). The broker checks the push, then discards the metrics.
+//! PushTelemetry (key 72), version 0: the metrics of a client (KIP-714). The broker checks the push, then discards the
+//! metrics.
 
 use net::Outbox;
 use record::Uuid;

@@ -1,5 +1,5 @@
-//! BrokerHeartbeat (key 63), versions 0-2: keeps the session of a broker with the active controller, and changes its state
-//! (KIP-631). v1 offline log directories (KIP-858), v2 cordoned ones.
+//! BrokerHeartbeat (key 63), versions 0-2: keeps the session of a broker with the active controller, and changes its
+//! state (KIP-631). v1 offline log directories (KIP-858), v2 cordoned ones.
 
 use std::sync::Arc;
 

@@ -1,5 +1,5 @@
-//! BrokerRegistration (key 62), versions 0-4: registers a broker that has started (KIP-631). v2 log directories (KIP-858),
-//! v3 the epoch of the previous process (KIP-966).
+//! BrokerRegistration (key 62), versions 0-4: registers a broker that has started (KIP-631). v2 log directories
+//! (KIP-858), v3 the epoch of the previous process (KIP-966).
 
 use std::sync::Arc;
 

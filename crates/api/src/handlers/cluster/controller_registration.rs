@@ -1,4 +1,5 @@
-//! ControllerRegistration (key 70), version 0: stores the listeners and features of a controller that has started (KIP-919).
+//! ControllerRegistration (key 70), version 0: stores the listeners and features of a controller that has started
+//! (KIP-919).
 
 use std::sync::Arc;
 

@@ -1,5 +1,5 @@
-//! DescribeCluster (key 60), versions 0-2: the cluster's id and its brokers or controllers. v1 endpoint type (KIP-919), v2 fenced
-//! brokers (KIP-1073). Ottla adds the status of the responding node as a tagged field.
+//! DescribeCluster (key 60), versions 0-2: the cluster's id and its brokers or controllers. v1 endpoint type (KIP-919),
+//! v2 fenced brokers (KIP-1073). Ottla adds the status of the responding node as a tagged field.
 
 use std::borrow::Cow;
 
@@ -19,8 +19,8 @@ const BROKERS: i8 = 1;
 /// The `endpoint_type` in DescribeCluster requests and responses that stands for controllers.
 const CONTROLLERS: i8 = 2;
 
-/// Responds with the id of the cluster and its brokers, or on a listener for controllers with its controllers. Leaves out fenced
-/// brokers unless the client requests them.
+/// Responds with the id of the cluster and its brokers, or on a listener for controllers with its controllers. Leaves
+/// out fenced brokers unless the client requests them.
 pub fn handle(call: &Call<'_>, request: DescribeClusterRequest, outbox: &mut Outbox) -> HandlerResult {
     let listener = call.connection.listener;
     let served = match call.node.cluster.peer_admission.audience(listener) {

@@ -12,8 +12,9 @@ use wire::messages::envelope::{DefaultPrincipalData, EnvelopeRequest, EnvelopeRe
 use crate::call::{Api, Call, CallAuthorization, Connection, Handler, HandlerResult, Responder};
 use crate::cluster_authorization;
 
-/// Handles the request in the envelope as if its client had sent it here, and responds with the whole response in an envelope. If the client
-/// must pause, the response says so, and the other node sees to it. The connection between the nodes never pauses.
+/// Handles the request in the envelope as if its client had sent it here, and responds with the whole response in an
+/// envelope. If the client must pause, the response says so, and the other node sees to it. The connection between the
+/// nodes never pauses.
 pub fn handle(call: &Call<'_>, request: EnvelopeRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let responder = call.responder();
     // An envelope is never forwarded again: its sender looks for the active controller.
@@ -79,7 +80,8 @@ pub fn handle(call: &Call<'_>, request: EnvelopeRequest<'_>, outbox: &mut Outbox
     }
 }
 
-/// Decodes the principal of the client, and whether the client has logged in with a delegation token; `None` if it is malformed.
+/// Decodes the principal of the client, and whether the client has logged in with a delegation token; `None` if it is
+/// malformed.
 fn principal(bytes: &[u8]) -> Option<(Principal, bool)> {
     let data = DefaultPrincipalData::from_bytes(bytes).ok()?;
     Some((Principal::parse(&format!("{}:{}", data.r#type, data.name))?, data.token_authenticated))

@@ -28,7 +28,8 @@ const CONTROLLER: i8 = 2;
 /// The longest time for finding the IP address of a new node.
 const LOOKUP_PATIENCE: Duration = Duration::from_secs(1);
 
-/// Takes the node and responds with its id, once the quorum has added the node. The new member gets the metadata, but no vote yet.
+/// Takes the node and responds with its id, once the quorum has added the node. The new member gets the metadata, but
+/// no vote yet.
 pub fn handle(call: &Call<'_>, request: JoinClusterRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let (node, responder) = (Arc::clone(call.node), call.responder());
     let refuse = |outbox: &mut Outbox, error_code, text: &str, is_retriable| {
@@ -141,8 +142,8 @@ fn is_host(text: &str) -> bool {
     (1..=253).contains(&text.len()) && text.bytes().all(is_part)
 }
 
-/// Returns the new member of the quorum. One that must not become a controller supports only the level of `kraft.version` in which
-/// the voters never change.
+/// Returns the new member of the quorum. One that must not become a controller supports only the level of
+/// `kraft.version` in which the voters never change.
 fn member(node: BrokerId, directory: Uuid, request: &JoinClusterRequest<'_>) -> Voter {
     let endpoint = |Listener { name, host, port, .. }: Listener<'_>| VoterEndpoint {
         listener: name.into(),

@@ -1,5 +1,5 @@
-//! The status that only a node itself can report to operators: its contact with the quorum, its replicas that are offline,
-//! and its settings that are not in force.
+//! The status that only a node itself can report to operators: its contact with the quorum, its replicas that are
+//! offline, and its settings that are not in force.
 
 use cluster::peers::QuorumHealth;
 use config::OverriddenValue;

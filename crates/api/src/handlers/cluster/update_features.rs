@@ -1,5 +1,5 @@
-//! UpdateFeatures (key 57), versions 0-2: changes the levels of features (KIP-584). v1 unsafe downgrades and validation without
-//! a change (KIP-778), v2 one error for all features.
+//! UpdateFeatures (key 57), versions 0-2: changes the levels of features (KIP-584). v1 unsafe downgrades and validation
+//! without a change (KIP-778), v2 one error for all features.
 
 use std::sync::Arc;
 
@@ -13,8 +13,8 @@ use wire::{ErrorCode, KafkaError};
 
 use crate::call::{Call, HandlerResult};
 
-/// Changes the levels of cluster features, and responds when they are in force. If one feature cannot have its new level, none
-/// changes.
+/// Changes the levels of cluster features, and responds when they are in force. If one feature cannot have its new
+/// level, none changes.
 pub fn handle(call: &Call<'_>, request: UpdateFeaturesRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
     let version = call.version();
     let updates = request.feature_updates.iter().map(|update| FeatureUpdate {
@@ -39,8 +39,8 @@ pub fn handle(call: &Call<'_>, request: UpdateFeaturesRequest<'_>, _outbox: &mut
                 KafkaError::new(error.code(), text)
             });
             let error_code = error.as_ref().map_or(ErrorCode::NONE, |error| error.code);
-            // Versions below 2 have a result for each feature. An error is that of the whole response, and comes without results.
-            // Apache Kafka sends this message without an error.
+            // Versions below 2 have a result for each feature. An error is that of the whole response, and comes
+            // without results. Apache Kafka sends this message without an error.
             let updated =
                 |feature| UpdatableFeatureResult { feature, error_message: Some("NONE"), ..Default::default() };
             let updated_names = names.iter().filter(|_| error_code.is_none());

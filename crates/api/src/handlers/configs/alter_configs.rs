@@ -2,8 +2,8 @@
 //!
 //! IncrementalAlterConfigs shares [`ConfigAlteration`].
 //!
-//! The node that a client asks changes its loggers, and checks the configs that only its own files can confirm. The active controller
-//! decides on the rest. Clients send changes for one broker to that broker.
+//! The node that a client asks changes its loggers, and checks the configs that only its own files can confirm. The
+//! active controller decides on the rest. Clients send changes for one broker to that broker.
 
 use std::sync::Arc;
 
@@ -97,12 +97,12 @@ impl AlterationResult {
     }
 }
 
-/// The config changes of one request while they are made: the levels of loggers are changed at once, and the other changes wait
-/// for the controller.
+/// The config changes of one request while they are made: the levels of loggers are changed at once, and the other
+/// changes wait for the controller.
 pub struct ConfigAlteration {
     node: Arc<Node>,
-    /// The results for the resources, in the order of the request. Those that the controller still has to decide have no error
-    /// yet.
+    /// The results for the resources, in the order of the request. Those that the controller still has to decide have
+    /// no error yet.
     results: Vec<AlterationResult>,
     /// The config changes that the controller has to make in the cluster metadata.
     for_controller: AlterConfigs,
@@ -114,8 +114,8 @@ pub struct ConfigAlteration {
 }
 
 impl ConfigAlteration {
-    /// Changes the levels of loggers at once, and checks the types and names of all other resources in `requested`. Refuses resources whose
-    /// configs the client may not alter.
+    /// Changes the levels of loggers at once, and checks the types and names of all other resources in `requested`.
+    /// Refuses resources whose configs the client may not alter.
     pub fn new(call: &Call<'_>, requested: Vec<RequestedChanges>, options: AlterationOptions) -> ConfigAlteration {
         let AlterationOptions { replaces_all: replace, validate_only } = options;
         let (mut results, mut result_indexes, mut resources) = (Vec::new(), Vec::new(), Vec::new());
@@ -155,15 +155,16 @@ impl ConfigAlteration {
         }
     }
 
-    /// Sends the config changes to the controller and waits for them. Returns one result for each resource, in the order of the
-    /// request.
+    /// Sends the config changes to the controller and waits for them. Returns one result for each resource, in the
+    /// order of the request.
     pub async fn apply(mut self) -> Vec<AlterationResult> {
-        // Before the controller stores the configs: with an unusable certificate the listener would not open at the next start.
+        // Before the controller stores the configs: with an unusable certificate the listener would not open at the
+        // next start.
         let changes_certificates = self.check_certificates().await;
         let errors = self.decide().await;
         if changes_certificates {
-            // Before the response, so that the client's next connection meets the new certificate. This also reads a file again
-            // whose path stays the same.
+            // Before the response, so that the client's next connection meets the new certificate. This also reads a
+            // file again whose path stays the same.
             let certificates = Arc::clone(&self.node.security.certificates);
             let _ = self.node.pools.blocking_work.run(move || certificates.update()).await;
         }
@@ -178,7 +179,8 @@ impl ConfigAlteration {
 }
 
 impl ConfigAlteration {
-    /// Has the active controller make the changes that are left. Returns the error of each resource in order; `None` for changed ones.
+    /// Has the active controller make the changes that are left. Returns the error of each resource in order; `None`
+    /// for changed ones.
     async fn decide(&self) -> Result<Vec<Option<KafkaError>>, KafkaError> {
         if self.for_controller.resources.is_empty() {
             return Ok(Vec::new());
@@ -194,9 +196,9 @@ impl ConfigAlteration {
         Ok(decided.iter().map(|alteration| alteration.result.as_ref().err().map(refusal_error)).collect())
     }
 
-    /// Refuses the changes of this broker's configs if an encrypted listener could not use a certificate in them. The check reads
-    /// files of this node, so the controller, which may be another node, cannot make it. Returns whether certificates are to
-    /// change.
+    /// Refuses the changes of this broker's configs if an encrypted listener could not use a certificate in them. The
+    /// check reads files of this node, so the controller, which may be another node, cannot make it. Returns whether
+    /// certificates are to change.
     async fn check_certificates(&mut self) -> bool {
         let this = ConfigResource::Broker(self.node.config.node_id);
         let mut own = self.for_controller.resources.iter().enumerate().filter(|(_, wanted)| wanted.resource == this);
@@ -220,8 +222,8 @@ impl ConfigAlteration {
     }
 }
 
-/// Returns the resource with this type and name, or the error for the client if clients cannot change its configs. A broker must be `this`
-/// one, unless that is `None`.
+/// Returns the resource with this type and name, or the error for the client if clients cannot change its configs. A
+/// broker must be `this` one, unless that is `None`.
 fn resource(this: Option<BrokerId>, resource_type: i8, name: &str) -> Result<ConfigResource, KafkaError> {
     let invalid = |text: String| Err(KafkaError::new(ErrorCode::INVALID_REQUEST, text));
     match (resource_type, name) {

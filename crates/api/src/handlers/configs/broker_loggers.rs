@@ -14,8 +14,8 @@ use crate::node::Node;
 /// The number that Apache Kafka gives to the resource type of loggers.
 pub const BROKER_LOGGER: i8 = 8;
 
-/// Returns the loggers of this node and their levels as configs. `name` is the broker id in the request, which must be that of
-/// this node.
+/// Returns the loggers of this node and their levels as configs. `name` is the broker id in the request, which must be
+/// that of this node.
 pub fn describe<'a>(node: &'a Node, name: &str) -> Result<Vec<DescribedConfig<'a>>, KafkaError> {
     let this = node.config.node_id.0;
     match name.parse::<i32>() {
@@ -36,8 +36,8 @@ pub fn describe<'a>(node: &'a Node, name: &str) -> Result<Vec<DescribedConfig<'a
     Ok(node.log_levels.all().into_iter().map(described).collect())
 }
 
-/// Changes the levels of loggers. If one change is invalid, makes none, and with `validate_only` only checks them. `name` is the
-/// broker id in the request, which must be that of this node.
+/// Changes the levels of loggers. If one change is invalid, makes none, and with `validate_only` only checks them.
+/// `name` is the broker id in the request, which must be that of this node.
 pub fn alter(node: &Node, name: &str, changes: &[ConfigChange], validate_only: bool) -> Result<(), KafkaError> {
     let this = node.config.node_id.0;
     match name.parse::<i32>() {

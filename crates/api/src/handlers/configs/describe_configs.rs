@@ -21,11 +21,11 @@ const BROKER: i8 = 4;
 const CLIENT_METRICS: i8 = 16;
 const GROUP: i8 = 32;
 
-/// The number of configs after which a DescribeConfigs response contains no further resources, except for topics that it doesn't
-/// have yet. The resource that reaches the number is complete.
+/// The number of configs after which a DescribeConfigs response contains no further resources, except for topics that
+/// it doesn't have yet. The resource that reaches the number is complete.
 ///
-/// A short request could otherwise name the same resource, or resources that don't exist, often enough for a response of any
-/// size.
+/// A short request could otherwise name the same resource, or resources that don't exist, often enough for a response
+/// of any size.
 const CONFIGS_MAX: usize = 10_000;
 /// The numbers of the resource types that have configs.
 const RESOURCE_TYPES: [i8; 5] = [TOPIC, BROKER, BROKER_LOGGER, CLIENT_METRICS, GROUP];
@@ -62,8 +62,8 @@ pub fn handle(call: &Call<'_>, request: DescribeConfigsRequest<'_>, outbox: &mut
     HandlerResult::Done
 }
 
-/// Rejects all resources of a DescribeConfigs request, because one has an unknown type. Only the first [`CONFIGS_MAX`] results
-/// have the message, which is longer than a resource in the request.
+/// Rejects all resources of a DescribeConfigs request, because one has an unknown type. Only the first [`CONFIGS_MAX`]
+/// results have the message, which is longer than a resource in the request.
 fn reject(call: &Call<'_>, request: &DescribeConfigsRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let error_code = ErrorCode::INVALID_REQUEST;
     let results = request.resources.iter().enumerate().map(|(index, resource)| DescribeConfigsResult {
@@ -134,8 +134,8 @@ fn invalid_request(text: &str) -> KafkaError {
     KafkaError::new(ErrorCode::INVALID_REQUEST, text.to_owned())
 }
 
-/// The optional fields of a DescribeConfigs response that the client has requested: the synonyms and the documentation of each
-/// config.
+/// The optional fields of a DescribeConfigs response that the client has requested: the synonyms and the documentation
+/// of each config.
 #[derive(Clone, Copy)]
 struct IncludedConfigFields {
     synonyms: bool,

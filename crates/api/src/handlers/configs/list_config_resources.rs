@@ -1,5 +1,5 @@
-//! ListConfigResources (key 74), versions 0-1: the resources that have configs. v0 client metrics only (KIP-714), v1 all types
-//! (KIP-1142).
+//! ListConfigResources (key 74), versions 0-1: the resources that have configs. v0 client metrics only (KIP-714), v1
+//! all types (KIP-1142).
 
 use net::Outbox;
 use wire::ErrorCode;
@@ -37,7 +37,8 @@ pub fn handle(call: &Call<'_>, request: ListConfigResourcesRequest<'_>, outbox: 
     HandlerResult::Done
 }
 
-/// Returns the names of all resources of one type. Client metrics subscriptions and groups are listed only if they have configs.
+/// Returns the names of all resources of one type. Client metrics subscriptions and groups are listed only if they have
+/// configs.
 fn resource_names(call: &Call<'_>, resource_type: i8) -> Vec<String> {
     let image = call.view.image();
     match resource_type {

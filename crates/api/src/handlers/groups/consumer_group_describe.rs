@@ -21,7 +21,8 @@ use crate::call::{Call, HandlerResult};
 /// Apache Kafka's message for the description of a group that would show topics which the client may not know.
 const HIDDEN_TOPICS: &str = "The group has described topic(s) that the client is not authorized to describe.";
 
-/// Describes consumer groups and their members. Responds with one result for each group, however often the request names it.
+/// Describes consumer groups and their members. Responds with one result for each group, however often the request
+/// names it.
 pub fn handle(call: &Call<'_>, request: ConsumerGroupDescribeRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let (image, authorization) = (Arc::clone(call.view.image()), call.authorization());
     let describe = |group: &str| {
@@ -93,8 +94,8 @@ fn described_member<'r>(member: &'r DescribedConsumerMember, image: &'r Image) -
     }
 }
 
-/// Converts the partitions that are assigned to a member to the form that the response has. Leaves out topics that no longer
-/// exist.
+/// Converts the partitions that are assigned to a member to the form that the response has. Leaves out topics that no
+/// longer exist.
 fn assignment<'r>(partitions: &'r Partitions, image: &'r Image) -> Assignment<'r> {
     let topics = partitions.iter().filter_map(|(topic_id, partitions)| {
         let topic_name = &image.topic_by_id(*topic_id)?.name;

@@ -17,13 +17,13 @@ use crate::call::{Call, HandlerResult, Responder};
 
 /// The delay of a ConsumerGroupHeartbeat response that changes the member's assignment or removes the member.
 ///
-/// Apache Kafka needs as long to write its records. librdkafka, up to version 2.16 at least, relies on the delay: if it has to
-/// give up partitions while the application unsubscribes and subscribes again, it forgets the last subscription and reads
-/// nothing from then on.
+/// Apache Kafka needs as long to write its records. librdkafka, up to version 2.16 at least, relies on the delay: if it
+/// has to give up partitions while the application unsubscribes and subscribes again, it forgets the last subscription
+/// and reads nothing from then on.
 const ASSIGNMENT_DELAY: Duration = Duration::from_millis(4);
 
-/// Records that the member is alive. The response contains the member's assignment if it changed, and is then sent after
-/// [`ASSIGNMENT_DELAY`].
+/// Records that the member is alive. The response contains the member's assignment if it changed, and is then sent
+/// after [`ASSIGNMENT_DELAY`].
 pub fn handle(call: &Call<'_>, request: ConsumerGroupHeartbeatRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let (authorization, version) = (call.authorization(), call.version());
     let may_describe = super::may_describe(&authorization);

@@ -8,7 +8,8 @@ use wire::messages::delete_groups::{DeletableGroupResult, DeleteGroupsRequest, D
 use super::GroupResults;
 use crate::call::{Call, HandlerResult};
 
-/// Deletes consumer groups without members. Responds with one result for each group, however often the request names it.
+/// Deletes consumer groups without members. Responds with one result for each group, however often the request names
+/// it.
 pub fn handle(call: &Call<'_>, request: DeleteGroupsRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let authorization = call.authorization();
     let delete = |group: &str| {

@@ -1,5 +1,5 @@
-//! DescribeGroups (key 15), versions 0-6: classic groups and their members. v3 authorized operations (KIP-430), v4 static
-//! members, v5 flexible, v6 GROUP_ID_NOT_FOUND (KIP-1043).
+//! DescribeGroups (key 15), versions 0-6: classic groups and their members. v3 authorized operations (KIP-430), v4
+//! static members, v5 flexible, v6 GROUP_ID_NOT_FOUND (KIP-1043).
 
 use access::{Operation, Resource};
 use coordinator::DescribedGroup;
@@ -10,8 +10,8 @@ use wire::messages::describe_groups::{DescribeGroupsRequest, DescribeGroupsRespo
 use super::GroupResults;
 use crate::call::{Call, HandlerResult};
 
-/// Describes classic consumer groups and their members. Responds with one result for each group, however often the request names
-/// it.
+/// Describes classic consumer groups and their members. Responds with one result for each group, however often the
+/// request names it.
 pub fn handle(call: &Call<'_>, request: DescribeGroupsRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let (version, authorization) = (call.version(), call.authorization());
     let describe = |group: &str| {

@@ -7,8 +7,8 @@ use wire::{ErrorCode, MESSAGE_BYTES_MAX};
 
 use crate::call::{Call, HandlerResult};
 
-/// Responds with the recent events of the consumer group, or with GROUP_ID_NOT_FOUND if it has neither members nor offsets nor
-/// events.
+/// Responds with the recent events of the consumer group, or with GROUP_ID_NOT_FOUND if it has neither members nor
+/// offsets nor events.
 pub fn handle(call: &Call<'_>, request: ExplainGroupRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let name = request.group_id;
     let checked = call.authorization().check(Operation::Describe, Resource::group(name));
@@ -32,8 +32,8 @@ pub fn handle(call: &Call<'_>, request: ExplainGroupRequest<'_>, outbox: &mut Ou
     })
 }
 
-/// Returns the text of a consumer group's event. Cuts it to a length that a response has room for, because it may contain ids and
-/// reasons from clients.
+/// Returns the text of a consumer group's event. Cuts it to a length that a response has room for, because it may
+/// contain ids and reasons from clients.
 fn sentence(event: &coordinator::GroupEvent) -> String {
     let mut text = event.to_string();
     text.truncate(text.floor_char_boundary(MESSAGE_BYTES_MAX));

@@ -1,8 +1,8 @@
-//! FindCoordinator (key 10), versions 0-6: the broker that coordinates a group or the transactions of a producer. v1 key types
-//! (KIP-98), v3 flexible, v4 many keys (KIP-699), v5 as v4 on the wire (KIP-890), v6 share groups (KIP-932).
+//! FindCoordinator (key 10), versions 0-6: the broker that coordinates a group or the transactions of a producer. v1
+//! key types (KIP-98), v3 flexible, v4 many keys (KIP-699), v5 as v4 on the wire (KIP-890), v6 share groups (KIP-932).
 //!
-//! The first request for a group creates `__consumer_offsets`, the first one for transactions `__transaction_state`. librdkafka
-//! takes version 0 of this API as a sign that the broker supports lz4.
+//! The first request for a group creates `__consumer_offsets`, the first one for transactions `__transaction_state`.
+//! librdkafka takes version 0 of this API as a sign that the broker supports lz4.
 
 use std::sync::Arc;
 
@@ -28,8 +28,8 @@ const SHARE_GROUP: i8 = 2;
 /// The first version of FindCoordinator whose requests name several groups.
 const MANY_KEYS_FROM: i16 = 4;
 
-/// Responds with the broker that coordinates each requested group or transactional id. Creates the internal topic that stores them first,
-/// if it is missing.
+/// Responds with the broker that coordinates each requested group or transactional id. Creates the internal topic that
+/// stores them first, if it is missing.
 pub fn handle(call: &Call<'_>, request: FindCoordinatorRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let query = CoordinatorQuery::new(call, &request);
     if let Some((error_code, message)) = key_type_error(call.version(), request.key_type) {
@@ -50,7 +50,8 @@ pub fn handle(call: &Call<'_>, request: FindCoordinatorRequest<'_>, outbox: &mut
     })
 }
 
-/// Returns the error for FindCoordinator keys of a type that no broker coordinates; `None` for groups and transactional ids.
+/// Returns the error for FindCoordinator keys of a type that no broker coordinates; `None` for groups and transactional
+/// ids.
 fn key_type_error(version: i16, key_type: i8) -> Option<(ErrorCode, &'static str)> {
     match key_type {
         GROUP | TRANSACTION => None,
@@ -59,8 +60,8 @@ fn key_type_error(version: i16, key_type: i8) -> Option<(ErrorCode, &'static str
     }
 }
 
-/// The parts of a FindCoordinator request that its response depends on. They are copies, because the request is gone when
-/// `__consumer_offsets` has been created.
+/// The parts of a FindCoordinator request that its response depends on. They are copies, because the request is gone
+/// when `__consumer_offsets` has been created.
 struct CoordinatorQuery {
     responder: Responder,
     /// `true` if the keys are transactional ids, `false` if they are groups.
@@ -103,7 +104,8 @@ impl CoordinatorQuery {
         }
     }
 
-    /// Responds with the coordinator of each key: the leader of the partition that stores the group or the transactional id.
+    /// Responds with the coordinator of each key: the leader of the partition that stores the group or the
+    /// transactional id.
     fn find(&self, node: &Node, view: &View, outbox: &mut Outbox) {
         let cluster = ListenerView::new(view, node, self.listener);
         let topic = view.image().topic(self.topic());

@@ -1,5 +1,5 @@
-//! Heartbeat (key 12), versions 0-4: a member of a classic group reports that it is alive. v3 static members (KIP-345), v4
-//! flexible.
+//! Heartbeat (key 12), versions 0-4: a member of a classic group reports that it is alive. v3 static members (KIP-345),
+//! v4 flexible.
 
 use access::{Operation, Resource};
 use net::Outbox;
@@ -9,8 +9,8 @@ use wire::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
 
 use crate::call::{Call, HandlerResult};
 
-/// Records that the member is alive, so that its session begins anew. While the coordinator loads the group, the response has no
-/// error, as in Apache Kafka: the sessions begin when the group is loaded.
+/// Records that the member is alive, so that its session begins anew. While the coordinator loads the group, the
+/// response has no error, as in Apache Kafka: the sessions begin when the group is loaded.
 pub fn handle(call: &Call<'_>, request: HeartbeatRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let checked = call.authorization().check(Operation::Read, Resource::group(request.group_id));
     let coordinator = checked.and_then(|()| super::coordinator(call, request.group_id));

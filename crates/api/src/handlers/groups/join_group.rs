@@ -1,6 +1,6 @@
-//! JoinGroup (key 11), versions 0-9: a member joins a classic group and waits for the others. v4 member ids before the join
-//! (KIP-394), v5 static members (KIP-345), v6 flexible, v7 protocol types in responses, v8 reasons (KIP-800), v9 leaders that
-//! skip the assignment (KIP-814).
+//! JoinGroup (key 11), versions 0-9: a member joins a classic group and waits for the others. v4 member ids before the
+//! join (KIP-394), v5 static members (KIP-345), v6 flexible, v7 protocol types in responses, v8 reasons (KIP-800), v9
+//! leaders that skip the assignment (KIP-814).
 
 use access::{Operation, Resource};
 use coordinator::{JoinResponse, Response};

@@ -1,5 +1,5 @@
-//! LeaveGroup (key 13), versions 0-5: members leave a classic group. v3 several members, also by instance id (KIP-345), v4
-//! flexible, v5 reasons (KIP-800).
+//! LeaveGroup (key 13), versions 0-5: members leave a classic group. v3 several members, also by instance id (KIP-345),
+//! v4 flexible, v5 reasons (KIP-800).
 
 use access::{Operation, Resource};
 use coordinator::LeaveResponse;

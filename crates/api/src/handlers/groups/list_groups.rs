@@ -45,11 +45,11 @@ pub fn handle(call: &Call<'_>, request: ListGroupsRequest<'_>, outbox: &mut Outb
     })
 }
 
-/// Returns the names in a filter of ListGroups that are in `all`, each once, so that a long filter doesn't slow down the
-/// comparison with every group.
+/// Returns the names in a filter of ListGroups that are in `all`, each once, so that a long filter doesn't slow down
+/// the comparison with every group.
 ///
-/// The result is empty for an empty filter, which every group matches. For a filter without known names it is an empty name,
-/// which no group matches.
+/// The result is empty for an empty filter, which every group matches. For a filter without known names it is an empty
+/// name, which no group matches.
 fn known_names<'n>(filter: impl Iterator<Item = &'n str>, all: &[&'static str]) -> Vec<&'static str> {
     let (mut known, mut has_names) = (Vec::new(), false);
     for name in filter {

@@ -1,5 +1,6 @@
-//! OffsetCommit (key 8), versions 2-10: stores the offsets that a consumer group has reached. v5 no retention time (KIP-211),
-//! v6 leader epochs (KIP-320), v7 static members (KIP-345), v8 flexible, v9 member epochs (KIP-848), v10 topic ids.
+//! OffsetCommit (key 8), versions 2-10: stores the offsets that a consumer group has reached. v5 no retention time
+//! (KIP-211), v6 leader epochs (KIP-320), v7 static members (KIP-345), v8 flexible, v9 member epochs (KIP-848), v10
+//! topic ids.
 
 use access::{Operation, Resource};
 use coordinator_runtime::shards::StepOutcome;
@@ -17,8 +18,8 @@ use crate::call::{Call, HandlerResult};
 /// The first version of OffsetCommit that names topics by id.
 const TOPIC_IDS_FROM: i16 = 10;
 
-/// Commits the offsets of a consumer group, and responds when they are durable. Partitions that don't exist get an error and no
-/// committed offset: tools would try for ever to find the end offset of such a partition.
+/// Commits the offsets of a consumer group, and responds when they are durable. Partitions that don't exist get an
+/// error and no committed offset: tools would try for ever to find the end offset of such a partition.
 pub fn handle(call: &Call<'_>, request: OffsetCommitRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let authorization = call.authorization();
     let refused = authorization.check(Operation::Read, Resource::group(request.group_id)).err();
@@ -51,7 +52,8 @@ struct CheckedTopic {
     id: Uuid,
     /// The id of the topic in the cluster metadata; zero if the topic doesn't exist.
     existing_id: Uuid,
-    /// The index of each partition in the request, with an error if the partition doesn't exist or the client may not read it.
+    /// The index of each partition in the request, with an error if the partition doesn't exist or the client may not
+    /// read it.
     partitions: Vec<(i32, Option<ErrorCode>)>,
 }
 
@@ -86,8 +88,8 @@ impl CheckedTopic {
         }
     }
 
-    /// Returns the topic's existing partitions for the coordinator; `None` when there are none. They have the topic's id, so that
-    /// the offsets do not count for a new topic of the same name.
+    /// Returns the topic's existing partitions for the coordinator; `None` when there are none. They have the topic's
+    /// id, so that the offsets do not count for a new topic of the same name.
     fn existing<'r>(&'r self, topic: &OffsetCommitRequestTopic<'r>) -> Option<OffsetCommitRequestTopic<'r>> {
         let exists = self.partitions.iter().map(|(_, error)| error.is_none());
         let partitions = topic.partitions.iter().zip(exists).filter(|(_, exists)| *exists);
@@ -97,8 +99,8 @@ impl CheckedTopic {
     }
 }
 
-/// Builds the OffsetCommit response from the coordinator's result: an error code for each existing partition in the order of the
-/// request, or one for all.
+/// Builds the OffsetCommit response from the coordinator's result: an error code for each existing partition in the
+/// order of the request, or one for all.
 fn response<'r>(topics: &'r [CheckedTopic], result: &Result<Vec<ErrorCode>, ErrorCode>) -> OffsetCommitResponse<'r> {
     let mut codes = result.iter().flatten().copied();
     let topics = topics.iter().map(|topic| {

@@ -12,8 +12,8 @@ use wire::{Array, ErrorCode};
 
 use crate::call::{Call, HandlerResult};
 
-/// Deletes committed offsets of a consumer group, and responds when the deletion is durable. If the whole group has an error, the
-/// response has no topics.
+/// Deletes committed offsets of a consumer group, and responds when the deletion is durable. If the whole group has an
+/// error, the response has no topics.
 pub fn handle(call: &Call<'_>, request: OffsetDeleteRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let authorization = call.authorization();
     let checked = authorization.check(Operation::Delete, Resource::group(request.group_id));
@@ -67,8 +67,8 @@ impl CheckedTopic {
     }
 }
 
-/// Builds the topics of the OffsetDelete response. `error_codes` are those of the partitions that the coordinator has seen, in the
-/// order of the request.
+/// Builds the topics of the OffsetDelete response. `error_codes` are those of the partitions that the coordinator has
+/// seen, in the order of the request.
 fn response_topics(topics: &[CheckedTopic], error_codes: Vec<ErrorCode>) -> Array<'_, OffsetDeleteResponseTopic<'_>> {
     let mut error_codes = error_codes.into_iter();
     let mut partitions = |topic: &CheckedTopic| {

@@ -1,5 +1,5 @@
-//! OffsetFetch (key 9), versions 1-10: the committed offsets of consumer groups. v2 all topics, v5 leader epochs (KIP-320), v6
-//! flexible, v7 stable offsets (KIP-447), v8 many groups (KIP-709), v9 members (KIP-848), v10 topic ids.
+//! OffsetFetch (key 9), versions 1-10: the committed offsets of consumer groups. v2 all topics, v5 leader epochs
+//! (KIP-320), v6 flexible, v7 stable offsets (KIP-447), v8 many groups (KIP-709), v9 members (KIP-848), v10 topic ids.
 
 mod response;
 
@@ -19,9 +19,9 @@ use response::{CommittedOffsets, MANY_GROUPS_FROM, RequestedGroup, RequestedTopi
 /// in the request. Requests for all offsets of groups have no limit: their responses are no larger than what is stored.
 const NAMED_MAX: usize = 100_000;
 
-/// Responds with the committed offsets of each requested group. The response waits until these offsets are durable. Groups and
-/// partitions that are named several times appear once, because the metadata of a partition can be much longer than its name in
-/// the request.
+/// Responds with the committed offsets of each requested group. The response waits until these offsets are durable.
+/// Groups and partitions that are named several times appear once, because the metadata of a partition can be much
+/// longer than its name in the request.
 pub fn handle(call: &Call<'_>, request: OffsetFetchRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let require_stable = request.require_stable;
     let mut items_left = NAMED_MAX;
@@ -83,8 +83,9 @@ fn fetch_one_of_many(
     (requested, result)
 }
 
-/// Subtracts the topics and partitions that a group needs in the response from `items_left`, the number that still fits.
-/// `partitions` has each topic's number of partitions. Returns `false` if they don't fit; then those of no later group do.
+/// Subtracts the topics and partitions that a group needs in the response from `items_left`, the number that still
+/// fits. `partitions` has each topic's number of partitions. Returns `false` if they don't fit; then those of no later
+/// group do.
 fn take_items(items_left: &mut usize, partitions: impl Iterator<Item = usize>) -> bool {
     let items: usize = partitions.map(|partitions| partitions + 1).sum();
     let fits = items <= *items_left;

@@ -10,8 +10,8 @@ use wire::messages::sync_group::{SyncGroupRequest, SyncGroupResponse};
 
 use crate::call::{Call, HandlerResult};
 
-/// Stores the assignments if the member is the leader of its classic group. Responds with the member's assignment once the leader
-/// has sent it.
+/// Stores the assignments if the member is the leader of its classic group. Responds with the member's assignment once
+/// the leader has sent it.
 pub fn handle(call: &Call<'_>, request: SyncGroupRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let version = call.version();
     let checked = call.authorization().check(Operation::Read, Resource::group(request.group_id));

@@ -1,5 +1,5 @@
-//! AddRaftVoter (key 80), versions 0-1: lets a member of the metadata quorum vote (KIP-853). v1 whether to wait for the commit; this
-//! node always waits.
+//! AddRaftVoter (key 80), versions 0-1: lets a member of the metadata quorum vote (KIP-853). v1 whether to wait for the
+//! commit; this node always waits.
 
 use std::sync::Arc;
 
@@ -12,7 +12,8 @@ use wire::messages::add_raft_voter::{AddRaftVoterRequest, AddRaftVoterResponse};
 use super::voter_changes::{self, VoterChangeError};
 use crate::call::{Call, HandlerResult};
 
-/// Adds the voter, which must follow the metadata already: an empty voter could stop all decisions until it has caught up.
+/// Adds the voter, which must follow the metadata already: an empty voter could stop all decisions until it has caught
+/// up.
 pub fn handle(call: &Call<'_>, request: AddRaftVoterRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
     let (node, responder) = (Arc::clone(call.node), call.responder());
     let quorum = node.cluster.quorum.borrow().clone();

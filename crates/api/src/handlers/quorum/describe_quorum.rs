@@ -1,5 +1,5 @@
-//! DescribeQuorum (key 55), versions 0-2: the voters of the metadata log (KIP-595). v1 the times of their latest fetches
-//! (KIP-836), v2 directory ids and endpoints (KIP-853).
+//! DescribeQuorum (key 55), versions 0-2: the voters of the metadata log (KIP-595). v1 the times of their latest
+//! fetches (KIP-836), v2 directory ids and endpoints (KIP-853).
 
 use std::sync::Arc;
 

@@ -1,5 +1,5 @@
-//! FetchSnapshot (key 59), versions 0-1: a part of a checkpoint of the cluster metadata (KIP-630). v1 directory ids and endpoints
-//! (KIP-853).
+//! FetchSnapshot (key 59), versions 0-1: a part of a checkpoint of the cluster metadata (KIP-630). v1 directory ids and
+//! endpoints (KIP-853).
 
 use host::FileSlice;
 use metadata::LogEnd;

@@ -1,4 +1,5 @@
-//! QuorumMessages (key 20002), version 0: messages between the controllers that decide together. Only Ottla has this API.
+//! QuorumMessages (key 20002), version 0: messages between the controllers that decide together. Only Ottla has this
+//! API.
 
 use cluster::peers::PROTOCOL_VERSION;
 use net::Outbox;

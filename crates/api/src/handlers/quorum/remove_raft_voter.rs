@@ -13,8 +13,8 @@ use super::voter_changes;
 use crate::call::{Call, HandlerResult};
 use crate::node::Node;
 
-/// Takes the vote of the node. A node that is still registered goes on following the metadata. The active controller can't leave: it
-/// hands over to another voter, to which the client sends the request again.
+/// Takes the vote of the node. A node that is still registered goes on following the metadata. The active controller
+/// can't leave: it hands over to another voter, to which the client sends the request again.
 pub fn handle(call: &Call<'_>, request: RemoveRaftVoterRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
     let (node, responder) = (Arc::clone(call.node), call.responder());
     let quorum = node.cluster.quorum.borrow().clone();

@@ -30,9 +30,9 @@ pub const CHOSEN: KRaftVersionRange = KRaftVersionRange { min_supported_version:
 /// The levels of `kraft.version` of a member that gets a vote only when somebody asks for it.
 pub const FOLLOWS: KRaftVersionRange = KRaftVersionRange { min_supported_version: 0, max_supported_version: 0 };
 
-/// Returns the member of the quorum with this node id and `directory`, if it is among `replicas`. Kafka's tools read the id of the
-/// directory from its `meta.properties`. Directories that are older than this rule, and recovered ones, have another id in the quorum; the
-/// broker has registered the one in the file.
+/// Returns the member of the quorum with this node id and `directory`, if it is among `replicas`. Kafka's tools read
+/// the id of the directory from its `meta.properties`. Directories that are older than this rule, and recovered ones,
+/// have another id in the quorum; the broker has registered the one in the file.
 pub fn find<'r>(replicas: &'r [QuorumReplica], node: i32, directory: Uuid, image: &Image) -> Option<&'r QuorumReplica> {
     let id = MemberId { node: BrokerId(node), directory };
     let is_registered = image.broker(id.node).is_some_and(|broker| broker.log_dirs.contains(&directory));

@@ -29,11 +29,12 @@ use crate::node::Node;
 
 /// The offset in a DeleteRecords request that stands for the high watermark at the time of the deletion.
 const HIGH_WATERMARK: i64 = -1;
-/// The time between two looks at the live brokers. The fencing of one that is out of sync changes no partition, so it wakes nobody.
+/// The time between two looks at the live brokers. The fencing of one that is out of sync changes no partition, so it
+/// wakes nobody.
 const LOOK_AGAIN: Duration = Duration::from_millis(250);
 
-/// Deletes the records below the requested offsets. Runs on a pool thread, because the new log start offsets have to be on disk
-/// before the response.
+/// Deletes the records below the requested offsets. Runs on a pool thread, because the new log start offsets have to be
+/// on disk before the response.
 pub fn handle(call: &Call<'_>, request: DeleteRecordsRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
     let authorization = call.authorization();
     let topics = request.topics.iter().map(|topic| {
@@ -62,16 +63,16 @@ pub fn handle(call: &Call<'_>, request: DeleteRecordsRequest<'_>, _outbox: &mut 
     }))
 }
 
-/// Returns the partitions that a DeleteRecords request names for `topic`, each once. For a partition that is named several times,
-/// the last offset counts.
+/// Returns the partitions that a DeleteRecords request names for `topic`, each once. For a partition that is named
+/// several times, the last offset counts.
 fn unique(topic: &DeleteRecordsTopic<'_>) -> Vec<DeleteRecordsPartition> {
     let unique: BTreeMap<i32, DeleteRecordsPartition> =
         topic.partitions.iter().map(|partition| (partition.partition_index, partition)).collect();
     unique.into_values().collect()
 }
 
-/// Deletes records in three steps: stores the new log start offsets, writes one checkpoint file for each log directory, and
-/// applies the offsets. After the checkpoint no crash brings the records back.
+/// Deletes records in three steps: stores the new log start offsets, writes one checkpoint file for each log directory,
+/// and applies the offsets. After the checkpoint no crash brings the records back.
 fn delete(topics: &mut [TopicDeletion], node: &Node) {
     let mut deletions: Vec<&mut PartitionDeletion> =
         topics.iter_mut().flat_map(|topic| &mut topic.partitions).collect();
@@ -109,7 +110,8 @@ struct PartitionDeletion {
 }
 
 impl PartitionDeletion {
-    /// Finds the partition that the client `requested`, unless `checked` says that the client may not delete its records.
+    /// Finds the partition that the client `requested`, unless `checked` says that the client may not delete its
+    /// records.
     fn new(
         call: &Call<'_>,
         topic: &str,
@@ -126,7 +128,8 @@ impl PartitionDeletion {
         PartitionDeletion { index, before, partition: found.ok(), result }
     }
 
-    /// Stores the new log start offset that the deletion leads to in the partition, so that the next checkpoint file contains it.
+    /// Stores the new log start offset that the deletion leads to in the partition, so that the next checkpoint file
+    /// contains it.
     fn note(&mut self) {
         let Some(partition) = &self.partition else { return };
         let before = match self.before {
@@ -137,8 +140,8 @@ impl PartitionDeletion {
         self.result = noted.map_err(|error| delete_records_failure(&error));
     }
 
-    /// Moves the partition's log start offset, so that clients no longer see the deleted records. Files without later records are
-    /// removed after `file.delete.delay.ms`.
+    /// Moves the partition's log start offset, so that clients no longer see the deleted records. Files without later
+    /// records are removed after `file.delete.delay.ms`.
     fn apply(&mut self, node: &Node) {
         let (Some(partition), Ok(before)) = (&self.partition, self.result) else { return };
         self.result = match partition.advance_start(before, Timestamp(node.clock.now_ms())) {
@@ -179,8 +182,8 @@ impl PartitionDeletion {
     }
 }
 
-/// A future that is ready when the logs of all replicas on live brokers begin at `start` or later. Its value is the lowest of these log
-/// start offsets, or the error for the client if this node no longer leads the partition.
+/// A future that is ready when the logs of all replicas on live brokers begin at `start` or later. Its value is the
+/// lowest of these log start offsets, or the error for the client if this node no longer leads the partition.
 struct LowWatermarkFuture<'d> {
     partition: &'d Partition,
     node: &'d Node,
@@ -222,8 +225,8 @@ impl Drop for LowWatermarkFuture<'_> {
     }
 }
 
-/// Rejects the deletion of records from internal topics, and from topics with `cleanup.policy=compact`, which would lose the
-/// latest records of some keys.
+/// Rejects the deletion of records from internal topics, and from topics with `cleanup.policy=compact`, which would
+/// lose the latest records of some keys.
 fn check_allowed(topic: &str, partition: &Partition) -> Result<(), ErrorCode> {
     match partition.cleanup() {
         _ if is_internal(topic) => Err(ErrorCode::INVALID_TOPIC_EXCEPTION),

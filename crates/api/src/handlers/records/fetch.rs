@@ -1,12 +1,12 @@
-//! Fetch (key 1), versions 4-18: reads record batches, for consumers and for followers. v5 log start offset, v7 sessions (KIP-227),
-//! v9 leader epochs (KIP-320), v11 reads from the closest replica (KIP-392), v12 flexible, v13 topic ids (KIP-516), v15 broker epochs
-//! of followers (KIP-903), v18 their high watermarks.
+//! Fetch (key 1), versions 4-18: reads record batches, for consumers and for followers. v5 log start offset, v7
+//! sessions (KIP-227), v9 leader epochs (KIP-320), v11 reads from the closest replica (KIP-392), v12 flexible, v13
+//! topic ids (KIP-516), v15 broker epochs of followers (KIP-903), v18 their high watermarks.
 //!
-//! A *full* fetch names every partition that it reads ([`full`]). With epoch 0 it also opens a session; later fetches of the
-//! session name only what has changed ([`incremental`]).
+//! A *full* fetch names every partition that it reads ([`full`]). With epoch 0 it also opens a session; later fetches
+//! of the session name only what has changed ([`incremental`]).
 //!
-//! Both kinds read batch headers and indexes, never records: the connection sends the records from the segment files. A fetch
-//! with fewer than `min_bytes` parks until its partitions grow or `max_wait_ms` is over ([`park`]).
+//! Both kinds read batch headers and indexes, never records: the connection sends the records from the segment files. A
+//! fetch with fewer than `min_bytes` parks until its partitions grow or `max_wait_ms` is over ([`park`]).
 
 mod full;
 mod incremental;
@@ -107,8 +107,8 @@ fn leader_side(node: &Node) -> LeaderFetchContext {
     }
 }
 
-/// Returns the brokers in the consumer's `rack`, whose replicas are closer to it than this node's (KIP-392). Empty if this node is in
-/// that rack, or if `replica.selector.class` is not set.
+/// Returns the brokers in the consumer's `rack`, whose replicas are closer to it than this node's (KIP-392). Empty if
+/// this node is in that rack, or if `replica.selector.class` is not set.
 fn nearer(call: &Call<'_>, rack: &str) -> Box<[BrokerId]> {
     if !call.node.config.replication.reads_from_closest {
         return Box::default();

@@ -1,9 +1,9 @@
-//! ListOffsets (key 2), versions 1-11: the first and last offsets of partitions, and offsets by timestamp. v2 isolation level,
-//! v4 leader epochs (KIP-320), v6 flexible, v7 the maximum timestamp (KIP-734), v8 earliest local (KIP-405), v9 latest tiered
-//! (KIP-1005), v11 earliest pending upload (KIP-1023).
+//! ListOffsets (key 2), versions 1-11: the first and last offsets of partitions, and offsets by timestamp. v2 isolation
+//! level, v4 leader epochs (KIP-320), v6 flexible, v7 the maximum timestamp (KIP-734), v8 earliest local (KIP-405), v9
+//! latest tiered (KIP-1005), v11 earliest pending upload (KIP-1023).
 //!
-//! Clients get offsets up to the high watermark, followers up to the end of the log. A new leader must first learn which records of
-//! earlier leaders are committed (KIP-207).
+//! Clients get offsets up to the high watermark, followers up to the end of the log. A new leader must first learn
+//! which records of earlier leaders are committed (KIP-207).
 //!
 //! Lookups by timestamp run on a pool thread, because they read files and decompress batches.
 
@@ -53,7 +53,8 @@ struct PartitionLookup {
     state: Result<LookupState, ErrorCode>,
 }
 
-/// The result of looking up an offset, or the lookup that is still to be made. `Done(None)` says that there is no such offset.
+/// The result of looking up an offset, or the lookup that is still to be made. `Done(None)` says that there is no such
+/// offset.
 enum LookupState {
     Done(Option<FoundOffset>),
     /// The lookup, still to be made, of the partition's first record that isn't older than the timestamp.
@@ -125,8 +126,8 @@ pub fn handle(call: &Call<'_>, request: ListOffsetsRequest<'_>, outbox: &mut Out
     )
 }
 
-/// Returns the partitions that the request names for a topic, in order and each once; `None` for a partition that is named
-/// several times, which is an error.
+/// Returns the partitions that the request names for a topic, in order and each once; `None` for a partition that is
+/// named several times, which is an error.
 fn unique(topic: &ListOffsetsTopic<'_>) -> Vec<(i32, Option<ListOffsetsPartition>)> {
     let mut positions: HashMap<i32, usize> = HashMap::new();
     let mut unique = Vec::new();
@@ -224,8 +225,8 @@ impl PartitionLookup {
     }
 }
 
-/// Adds the leader epoch to the record that a lookup up to `end` has found. If it has found none, the partition must know all committed
-/// records: one of the others may be the right one.
+/// Adds the leader epoch to the record that a lookup up to `end` has found. If it has found none, the partition must
+/// know all committed records: one of the others may be the right one.
 fn finish(
     partition: &Partition,
     end: ReadUpperBound,

@@ -1,5 +1,5 @@
-//! OffsetForLeaderEpoch (key 23), versions 2-4: the end offsets of leader epochs (KIP-101, KIP-279). v2 current leader epoch
-//! (KIP-320), v3 replica id, v4 flexible.
+//! OffsetForLeaderEpoch (key 23), versions 2-4: the end offsets of leader epochs (KIP-101, KIP-279). v2 current leader
+//! epoch (KIP-320), v3 replica id, v4 flexible.
 
 use access::{Operation, Resource};
 use net::Outbox;
@@ -46,8 +46,8 @@ fn response(
     }
 }
 
-/// Returns the partition's largest leader epoch up to the requested one, and its end offset; `None` if the log knows no such
-/// epoch.
+/// Returns the partition's largest leader epoch up to the requested one, and its end offset; `None` if the log knows no
+/// such epoch.
 fn end_of_epoch(
     call: &Call<'_>,
     topic: &str,

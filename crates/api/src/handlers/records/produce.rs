@@ -7,7 +7,8 @@
 //! 3. [`decompress`] decompresses batches whose headers don't say enough, or whose topic wants another codec;
 //! 4. [`append`] writes once for each partition, however many requests have batches for it;
 //! 5. [`requests`] builds a response to each request;
-//! 6. [`wait_for_acks`] delays the responses until the records are on the disk or on other replicas, where an acknowledgement guarantees that.
+//! 6. [`wait_for_acks`] delays the responses until the records are on the disk or on other replicas, where an
+//!    acknowledgement guarantees that.
 //!
 //! When step 3 takes too long for an event loop, [`offload`] moves the turn from step 3 on to the pool.
 
@@ -55,18 +56,19 @@ impl<'f> ProduceTurn<'f> {
         Ok(())
     }
 
-    /// Appends all batches of the turn, and responds to the requests in order. Returns a future for
-    /// the responses that have to wait for the disk, other replicas or the pool, and for those behind them; `None` when all responses are in the
-    /// outbox.
+    /// Appends all batches of the turn, and responds to the requests in order. Returns a future for the responses that
+    /// have to wait for the disk, other replicas or the pool, and for those behind them; `None` when all responses are
+    /// in the outbox.
     ///
     /// # Errors
-    /// A request with `acks=0` has failed. It gets no response, so the connection has to close. The other requests get their
-    /// responses first: their batches are in the log, and a client without a response would send them again.
+    /// A request with `acks=0` has failed. It gets no response, so the connection has to close. The other requests get
+    /// their responses first: their batches are in the log, and a client without a response would send them again.
     pub fn flush(&mut self, node: &Arc<Node>, outbox: &mut Outbox) -> Result<Option<PendingResponse>, CloseReason> {
         if self.requests.is_empty() {
             return Ok(None);
         }
-        // Before the append: no marker would ever end a transaction in a partition that its coordinator doesn't know (KIP-890).
+        // Before the append: no marker would ever end a transaction in a partition that its coordinator doesn't know
+        // (KIP-890).
         if !self.appends.verifications.is_empty()
             && !verify_transactions::complete_verification_at_once(node, &mut self.appends)
         {
@@ -85,8 +87,9 @@ impl<'f> ProduceTurn<'f> {
         wait
     }
 
-    /// Responds to the Produce requests after their batches were appended. Returns a future for the responses that have to wait
-    /// until the records are safe; `None` when there are none. Leaves the requests in `self`: moving them would copy a lot for every request.
+    /// Responds to the Produce requests after their batches were appended. Returns a future for the responses that have
+    /// to wait until the records are safe; `None` when there are none. Leaves the requests in `self`: moving them would
+    /// copy a lot for every request.
     fn respond(
         &mut self,
         node: &Arc<Node>,

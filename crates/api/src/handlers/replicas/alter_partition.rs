@@ -1,5 +1,5 @@
-//! AlterPartition (key 56), versions 2-3: changes the in-sync replicas of partitions, at the request of their leader (KIP-497). v3 the
-//! broker epoch of each replica (KIP-903).
+//! AlterPartition (key 56), versions 2-3: changes the in-sync replicas of partitions, at the request of their leader
+//! (KIP-497). v3 the broker epoch of each replica (KIP-903).
 
 use std::sync::Arc;
 
@@ -47,7 +47,8 @@ fn alterations(request: &AlterPartitionRequest<'_>) -> Vec<PartitionAlteration> 
     request.topics.iter().flat_map(of_topic).collect()
 }
 
-/// Returns the proposed replicas with their broker epochs. A request has them in one of two fields, according to its version.
+/// Returns the proposed replicas with their broker epochs. A request has them in one of two fields, according to its
+/// version.
 fn in_sync(partition: &request::PartitionData<'_>) -> Vec<(BrokerId, i64)> {
     let without_epochs = partition.new_isr.iter().map(|id| (BrokerId(id), -1));
     let with_epochs = partition.new_isr_with_epochs.iter().map(|state| (BrokerId(state.broker_id), state.broker_epoch));

@@ -1,5 +1,5 @@
-//! AlterPartitionReassignments (key 45), versions 0-1: moves replicas to other brokers (KIP-455). v1 may require that the
-//! replication factor stays (KIP-860).
+//! AlterPartitionReassignments (key 45), versions 0-1: moves replicas to other brokers (KIP-455). v1 may require that
+//! the replication factor stays (KIP-860).
 
 use std::sync::Arc;
 
@@ -17,8 +17,8 @@ use wire::{ErrorCode, KafkaError};
 
 use crate::call::{Call, HandlerResult, Responder};
 
-/// Begins or cancels the moves, and responds when that is in the cluster metadata. The new replicas copy the partitions afterwards.
-/// Rejects a request for more partitions than one metadata batch can change.
+/// Begins or cancels the moves, and responds when that is in the cluster metadata. The new replicas copy the partitions
+/// afterwards. Rejects a request for more partitions than one metadata batch can change.
 pub fn handle(call: &Call<'_>, request: AlterPartitionReassignmentsRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     if let Err(code) = call.authorization().check(Operation::Alter, Resource::CLUSTER) {
         refuse(call, code, &request, outbox);

@@ -1,8 +1,8 @@
 //! AlterReplicaLogDirs (key 34), versions 1-2: moves replicas between log directories (KIP-113). v2 flexible.
 //!
-//! The response reports that a move has begun; DescribeLogDirs reports its progress. For a partition that doesn't exist yet,
-//! the broker remembers the directory until the partition is created, as Apache Kafka does. It does so, too, for a partition that
-//! only other brokers have.
+//! The response reports that a move has begun; DescribeLogDirs reports its progress. For a partition that doesn't exist
+//! yet, the broker remembers the directory until the partition is created, as Apache Kafka does. It does so, too, for a
+//! partition that only other brokers have.
 
 use std::collections::BTreeMap;
 
@@ -41,8 +41,8 @@ pub fn handle(call: &Call<'_>, request: AlterReplicaLogDirsRequest<'_>, outbox: 
     HandlerResult::Done
 }
 
-/// Begins to move the partition `index` of `topic` to the log directory at `path`, or remembers the directory for a partition of
-/// which this node has no replica yet. Returns the error code for the client; NONE after a success.
+/// Begins to move the partition `index` of `topic` to the log directory at `path`, or remembers the directory for a
+/// partition of which this node has no replica yet. Returns the error code for the client; NONE after a success.
 fn begin_move(call: &Call<'_>, path: &str, topic: &str, index: i32) -> ErrorCode {
     let dirs = &call.node.partitions.log_dirs;
     let Some((target, dir)) = dirs.find_path(path) else { return ErrorCode::LOG_DIR_NOT_FOUND };

@@ -1,4 +1,5 @@
-//! AssignReplicasToDirs (key 73), version 0: stores which log directories a broker has chosen for its replicas (KIP-858).
+//! AssignReplicasToDirs (key 73), version 0: stores which log directories a broker has chosen for its replicas
+//! (KIP-858).
 
 use std::sync::Arc;
 

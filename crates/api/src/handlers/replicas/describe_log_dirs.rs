@@ -1,8 +1,9 @@
-//! DescribeLogDirs (key 35), versions 1-5: the logs in each log directory, and the free space of its volume (KIP-113). v2
-//! flexible, v3 an error code for the whole response, v4 the sizes of the volume (KIP-827), v5 cordoned directories (KIP-1066).
+//! DescribeLogDirs (key 35), versions 1-5: the logs in each log directory, and the free space of its volume (KIP-113).
+//! v2 flexible, v3 an error code for the whole response, v4 the sizes of the volume (KIP-827), v5 cordoned directories
+//! (KIP-1066).
 //!
-//! With tagged fields of Ottla's own, a client also requests how much of each log is in the page cache, how far the followers of each
-//! leader are, and how far the log cleaner is.
+//! With tagged fields of Ottla's own, a client also requests how much of each log is in the page cache, how far the
+//! followers of each leader are, and how far the log cleaner is.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -50,15 +51,15 @@ struct DescribedDir {
     topics: Vec<Vec<DescribedLog>>,
 }
 
-/// The largest number of segments that one request may look up in the page cache. Each costs a system call, and more if its file
-/// isn't open. With reads from the disk they take a second at worst.
+/// The largest number of segments that one request may look up in the page cache. Each costs a system call, and more if
+/// its file isn't open. With reads from the disk they take a second at worst.
 const SEGMENTS_MAX: usize = 1024;
 
-/// Describes the requested logs in each log directory: their sizes, and their shares of the page cache if the client requests
-/// them.
+/// Describes the requested logs in each log directory: their sizes, and their shares of the page cache if the client
+/// requests them.
 ///
-/// Page cache queries run on a pool thread, for one request at a time, because they need at least one system call for each
-/// segment.
+/// Page cache queries run on a pool thread, for one request at a time, because they need at least one system call for
+/// each segment.
 pub fn handle(call: &Call<'_>, request: DescribeLogDirsRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let dirs = requested_dirs(call, &request);
     let responder = call.responder();
@@ -84,8 +85,8 @@ pub fn handle(call: &Call<'_>, request: DescribeLogDirsRequest<'_>, outbox: &mut
 struct PageCacheQueryBudget(usize);
 
 impl PageCacheQueryBudget {
-    /// Subtracts `segments` from the budget. Returns `false` and subtracts nothing if fewer are left, so that smaller logs may
-    /// still fit.
+    /// Subtracts `segments` from the budget. Returns `false` and subtracts nothing if fewer are left, so that smaller
+    /// logs may still fit.
     fn try_take(&mut self, segments: usize) -> bool {
         let left = self.0.checked_sub(segments);
         self.0 = left.unwrap_or(self.0);
@@ -121,8 +122,8 @@ fn topics_in(dir: &Arc<LogDir>, call: &Call<'_>, requested: Option<&RequestedTop
     }
 }
 
-/// Returns the logs of `topic` in the log directory `dir`: those of the partitions `only`, or of all if it is `None`. Returns
-/// `None` when there are none.
+/// Returns the logs of `topic` in the log directory `dir`: those of the partitions `only`, or of all if it is `None`.
+/// Returns `None` when there are none.
 fn topic_in(
     dir: &Arc<LogDir>,
     topic: &HostedTopic,
@@ -185,8 +186,8 @@ fn log(partition: &Partition) -> DescribedLog {
     }
 }
 
-/// Adds the progress of the partition's followers to the description of its log, if the client requests them. `now` is then the time
-/// on the monotonic clock of the node.
+/// Adds the progress of the partition's followers to the description of its log, if the client requests them. `now` is
+/// then the time on the monotonic clock of the node.
 fn with_followers(described: DescribedLog, partition: &Partition, now: Option<Duration>) -> DescribedLog {
     let Some(now) = now else { return described };
     let end = partition.reader().end().offset;
@@ -216,8 +217,8 @@ fn with_compaction(described: DescribedLog, partition: &Partition) -> DescribedL
     DescribeLogDirsPartition { compaction, ..described }
 }
 
-/// Describes a log with the number of its bytes in the page cache. The number is -1 if the log exceeds the budget or the system
-/// cannot report it.
+/// Describes a log with the number of its bytes in the page cache. The number is -1 if the log exceeds the budget or
+/// the system cannot report it.
 fn log_with_cache(partition: &Partition, budget: &mut PageCacheQueryBudget) -> DescribedLog {
     let reader = partition.reader();
     let is_in_budget = budget.try_take(reader.segment_count());

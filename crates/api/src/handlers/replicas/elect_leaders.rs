@@ -1,5 +1,5 @@
-//! ElectLeaders (key 43), versions 0-2: elects partition leaders (KIP-183). v1 preferred or unclean elections (KIP-460), v2
-//! flexible.
+//! ElectLeaders (key 43), versions 0-2: elects partition leaders (KIP-183). v1 preferred or unclean elections
+//! (KIP-460), v2 flexible.
 
 use std::sync::Arc;
 
@@ -15,8 +15,8 @@ use wire::{Array, ErrorCode, KafkaError};
 
 use crate::call::{Call, HandlerResult, Responder};
 
-/// Elects leaders for the requested partitions, and responds when they are in the cluster metadata. Rejects a request for more
-/// partitions than one metadata batch can change.
+/// Elects leaders for the requested partitions, and responds when they are in the cluster metadata. Rejects a request
+/// for more partitions than one metadata batch can change.
 pub fn handle(call: &Call<'_>, request: ElectLeadersRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     if let Err(code) = call.authorization().check(Operation::Alter, Resource::CLUSTER) {
         reject(call, code, &KafkaError::new(code, code.message()), &request, outbox);
@@ -81,7 +81,8 @@ fn elections(topic: &TopicPartitions<'_>) -> Vec<ElectionTarget> {
     indexes.map(|index| ElectionTarget { topic: Arc::clone(&name), index }).collect()
 }
 
-/// Responds to an ElectLeaders request with the result of each election. Successive results for the same topic share one entry.
+/// Responds to an ElectLeaders request with the result of each election. Successive results for the same topic share
+/// one entry.
 fn respond(responder: Responder, outcomes: &[ElectionOutcome], outbox: &mut Outbox) {
     let errors: Vec<Option<KafkaError>> =
         outcomes.iter().map(|outcome| outcome.result.as_ref().err().map(refusal_error)).collect();

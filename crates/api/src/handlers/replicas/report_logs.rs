@@ -1,5 +1,5 @@
-//! ReportLogs (key 20007), version 0: takes a broker's logs of partitions without a leader, and elects leaders by them. Only Ottla has
-//! this API.
+//! ReportLogs (key 20007), version 0: takes a broker's logs of partitions without a leader, and elects leaders by them.
+//! Only Ottla has this API.
 
 use std::sync::Arc;
 

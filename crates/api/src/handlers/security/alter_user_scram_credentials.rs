@@ -19,8 +19,8 @@ use wire::messages::alter_user_scram_credentials::{
 
 use crate::call::{Call, HandlerResult};
 
-/// Changes credentials, and responds with one result for each user when the changes are in force. The cluster metadata get only keys from
-/// which the password can't be found.
+/// Changes credentials, and responds with one result for each user when the changes are in force. The cluster metadata
+/// get only keys from which the password can't be found.
 pub fn handle(call: &Call<'_>, request: AlterUserScramCredentialsRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
     let deletions = request.deletions.iter().map(|deletion| (deletion.name.to_owned(), deletion.mechanism));
     let wanted = AlterScramCredentials {

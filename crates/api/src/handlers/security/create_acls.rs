@@ -1,5 +1,5 @@
-//! CreateAcls (key 30), versions 1-3: adds ACLs, the entries of access control lists (KIP-140). v2 flexible, v3 user resources
-//! (KIP-373).
+//! CreateAcls (key 30), versions 1-3: adds ACLs, the entries of access control lists (KIP-140). v2 flexible, v3 user
+//! resources (KIP-373).
 
 use std::sync::Arc;
 

@@ -1,5 +1,5 @@
-//! CreateDelegationToken (key 38), versions 1-3: makes a token for a user (KIP-48). v2 flexible, v3 another owner than the client
-//! (KIP-373).
+//! CreateDelegationToken (key 38), versions 1-3: makes a token for a user (KIP-48). v2 flexible, v3 another owner than
+//! the client (KIP-373).
 
 use std::sync::Arc;
 

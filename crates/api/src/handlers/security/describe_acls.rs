@@ -1,5 +1,5 @@
-//! DescribeAcls (key 29), versions 1-3: the ACLs, the entries of access control lists (KIP-140). v2 flexible, v3 user resources
-//! (KIP-373).
+//! DescribeAcls (key 29), versions 1-3: the ACLs, the entries of access control lists (KIP-140). v2 flexible, v3 user
+//! resources (KIP-373).
 
 use std::sync::Arc;
 

@@ -1,4 +1,5 @@
-//! DescribeDelegationToken (key 41), versions 1-3: the delegation tokens of users (KIP-48). v2 flexible, v3 requesters (KIP-373).
+//! DescribeDelegationToken (key 41), versions 1-3: the delegation tokens of users (KIP-48). v2 flexible, v3 requesters
+//! (KIP-373).
 
 use std::collections::HashSet;
 
@@ -13,8 +14,9 @@ use wire::messages::describe_delegation_token::{
 use super::token_requests::delegation;
 use crate::call::{Call, HandlerResult};
 
-/// Responds with the tokens that the client may see: those that it owns, has requested or may renew, and those that ACLs show it.
-/// If the request has `owners`, only tokens that one of them owns, has requested or may renew are returned, as in Apache Kafka.
+/// Responds with the tokens that the client may see: those that it owns, has requested or may renew, and those that
+/// ACLs show it. If the request has `owners`, only tokens that one of them owns, has requested or may renew are
+/// returned, as in Apache Kafka.
 pub fn handle(call: &Call<'_>, request: DescribeDelegationTokenRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let delegation = match delegation(call) {
         Ok(delegation) => delegation,

@@ -1,4 +1,5 @@
-//! ExpireDelegationToken (key 40), versions 1-2: lets a delegation token end earlier, or removes it (KIP-48). v2 flexible.
+//! ExpireDelegationToken (key 40), versions 1-2: lets a delegation token end earlier, or removes it (KIP-48). v2
+//! flexible.
 
 use std::sync::Arc;
 

@@ -1,8 +1,8 @@
-//! NodeCertificate (key 20005), version 0: has the private authority of the cluster sign the certificate of a node. Only Ottla has this
-//! API.
+//! NodeCertificate (key 20005), version 0: has the private authority of the cluster sign the certificate of a node.
+//! Only Ottla has this API.
 //!
-//! All listeners serve it, because the request itself proves that its sender was invited or is a node. Only members of the
-//! cluster get more time for their certificates.
+//! All listeners serve it, because the request itself proves that its sender was invited or is a node. Only members of
+//! the cluster get more time for their certificates.
 
 use std::sync::Arc;
 

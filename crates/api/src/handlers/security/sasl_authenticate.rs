@@ -1,5 +1,5 @@
-//! SaslAuthenticate (key 36), versions 0-2: a message of a client that logs in (KIP-152). v1 lifetime of the session (KIP-368), v2
-//! flexible.
+//! SaslAuthenticate (key 36), versions 0-2: a message of a client that logs in (KIP-152). v1 lifetime of the session
+//! (KIP-368), v2 flexible.
 
 use net::Outbox;
 use security::authentication::{LoginFailure, LoginState};
@@ -9,7 +9,8 @@ use wire::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticat
 use crate::call::{Call, HandlerResult};
 use crate::login::{accept, refuse};
 
-/// Passes the message to the login of the client, and responds with the next message. After a failed login, the connection closes.
+/// Passes the message to the login of the client, and responds with the next message. After a failed login, the
+/// connection closes.
 pub fn handle(call: &Call<'_>, request: SaslAuthenticateRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let connection = call.connection;
     if !matches!(*connection.login.borrow(), LoginState::Exchanging(_)) {

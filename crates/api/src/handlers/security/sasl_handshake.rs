@@ -1,5 +1,5 @@
-//! SaslHandshake (key 17), versions 0-1: chooses the mechanism by which a client logs in (KIP-43). v0 the messages of the mechanism
-//! follow without headers, v1 they follow in SaslAuthenticate requests (KIP-152).
+//! SaslHandshake (key 17), versions 0-1: chooses the mechanism by which a client logs in (KIP-43). v0 the messages of
+//! the mechanism follow without headers, v1 they follow in SaslAuthenticate requests (KIP-152).
 
 use metrics::requests;
 use net::Outbox;

@@ -12,7 +12,8 @@ use wire::ErrorCode;
 use crate::call::Call;
 use crate::node::Node;
 
-/// Returns the delegation tokens of this node, if the client may handle them: it must have logged in, and not by a token.
+/// Returns the delegation tokens of this node, if the client may handle them: it must have logged in, and not by a
+/// token.
 ///
 /// # Errors
 /// Kafka's error for the client.

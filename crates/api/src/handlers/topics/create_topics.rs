@@ -1,5 +1,5 @@
-//! CreateTopics (key 19), versions 2-7: creates topics. v4 default counts (KIP-464), v5 flexible, with counts and configs in
-//! the response (KIP-525), v7 topic ids (KIP-516).
+//! CreateTopics (key 19), versions 2-7: creates topics. v4 default counts (KIP-464), v5 flexible, with counts and
+//! configs in the response (KIP-525), v7 topic ids (KIP-516).
 
 use std::sync::Arc;
 
@@ -70,13 +70,15 @@ pub fn handle(call: &Call<'_>, request: CreateTopicsRequest<'_>, _outbox: &mut O
     })
 }
 
-/// Prepares to count the partitions of the request. Nodes send it too, for topics that their clients need but don't create themselves.
+/// Prepares to count the partitions of the request. Nodes send it too, for topics that their clients need but don't
+/// create themselves.
 fn mutations(call: &Call<'_>, request: &CreateTopicsRequest<'_>) -> MutationQuota {
     if request.topics.iter().all(|topic| is_internal(topic.name)) {
         call.exempt_node();
     }
     let mutations = call.mutations(STRICT_FROM);
-    // A pause would hold up all requests that the node forwards. Refusals keep the rate without one, so the client id gains nothing.
+    // A pause would hold up all requests that the node forwards. Refusals keep the rate without one, so the client id
+    // gains nothing.
     if call.version() >= STRICT_FROM && !call.is_forwarded && peers::is_client_id(call.client_id) {
         call.exempt_node();
     }
@@ -109,8 +111,8 @@ fn partitions(topic: &NewTopic, node: &Node) -> usize {
 
 struct TopicResult<'r> {
     name: &'r str,
-    /// The new topic with its configs, or the error for the client if it wasn't created. The configs are `None` if the client may not read
-    /// them.
+    /// The new topic with its configs, or the error for the client if it wasn't created. The configs are `None` if the
+    /// client may not read them.
     result: Result<(&'r CreatedTopic, Option<Vec<DescribedConfig<'r>>>), KafkaError>,
 }
 

@@ -20,8 +20,8 @@ use crate::call::{Call, HandlerResult, Responder};
 /// The first version of DeleteTopics whose clients know the error for a used-up quota (KIP-599).
 const STRICT_FROM: i16 = 5;
 
-/// Deletes the requested topics, and responds when they are gone from the cluster metadata. Their files are deleted after
-/// `file.delete.delay.ms`.
+/// Deletes the requested topics, and responds when they are gone from the cluster metadata. Their files are deleted
+/// after `file.delete.delay.ms`.
 pub fn handle(call: &Call<'_>, request: DeleteTopicsRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let selectors = selectors(call.version(), &request);
     let responder = call.responder();
@@ -72,8 +72,8 @@ impl TopicResult {
     }
 }
 
-/// Returns the topics that the client may delete, and answers for the others. They don't tell a client that may not describe a topic
-/// that it exists.
+/// Returns the topics that the client may delete, and answers for the others. They don't tell a client that may not
+/// describe a topic that it exists.
 fn check(call: &Call<'_>, selectors: Vec<TopicSelector>) -> (Vec<TopicSelector>, Vec<TopicResult>) {
     let authorization = call.authorization();
     let image = call.view.image();
@@ -108,7 +108,8 @@ fn check(call: &Call<'_>, selectors: Vec<TopicSelector>) -> (Vec<TopicSelector>,
     (allowed, refused)
 }
 
-/// Returns the topics whose deletion fits into the quota of the client. Adds an answer for each of the others to `refused`.
+/// Returns the topics whose deletion fits into the quota of the client. Adds an answer for each of the others to
+/// `refused`.
 fn within_quota(call: &Call<'_>, selectors: Vec<TopicSelector>, refused: &mut Vec<TopicResult>) -> Vec<TopicSelector> {
     let mutations = call.mutations(STRICT_FROM);
     let mut allowed = Vec::with_capacity(selectors.len());

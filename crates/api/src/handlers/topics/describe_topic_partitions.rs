@@ -17,7 +17,8 @@ use wire::{Array, ErrorCode};
 use crate::call::{Call, HandlerResult};
 use crate::listener_view::ListenerView;
 
-/// The most partitions in one DescribeTopicPartitions response: the default of Apache Kafka's `max.request.partition.size.limit`.
+/// The most partitions in one DescribeTopicPartitions response: the default of Apache Kafka's
+/// `max.request.partition.size.limit`.
 const PAGE_MAX: i32 = 2000;
 
 /// Responds with one page of topics and their partitions, ordered by topic name.
@@ -55,15 +56,16 @@ pub fn handle(call: &Call<'_>, request: DescribeTopicPartitionsRequest<'_>, outb
     HandlerResult::Done
 }
 
-/// Returns whether the position from which the client continues is valid: it is missing, or names a requested topic and no
-/// negative partition.
+/// Returns whether the position from which the client continues is valid: it is missing, or names a requested topic and
+/// no negative partition.
 fn is_cursor_valid(request: &DescribeTopicPartitionsRequest<'_>) -> bool {
     let Some(cursor) = &request.cursor else { return true };
     let is_requested = request.topics.is_empty() || request.topics.iter().any(|topic| topic.name == cursor.topic_name);
     is_requested && cursor.partition_index >= 0
 }
 
-/// Returns the names of the requested topics, or of all topics if the request names none, sorted and without duplicates.
+/// Returns the names of the requested topics, or of all topics if the request names none, sorted and without
+/// duplicates.
 fn names<'n>(image: &'n Arc<Image>, request: &DescribeTopicPartitionsRequest<'n>) -> Vec<&'n str> {
     let mut names: Vec<&str> = if request.topics.is_empty() {
         image.topics().iter().map(|topic| &*topic.name).collect()
@@ -75,7 +77,8 @@ fn names<'n>(image: &'n Arc<Image>, request: &DescribeTopicPartitionsRequest<'n>
     names
 }
 
-/// Removes the topics from `names` that the client may not describe. Returns errors for them if the client has named them.
+/// Removes the topics from `names` that the client may not describe. Returns errors for them if the client has named
+/// them.
 fn refuse<'n>(
     names: &mut Vec<&'n str>,
     authorization: &ClientAuthorization,
@@ -106,7 +109,8 @@ struct ResponsePage<'i> {
 }
 
 impl<'i> ResponsePage<'i> {
-    /// Adds the topic's partitions from the index `first` on to the page. Returns `false` and sets `next` when the page is full.
+    /// Adds the topic's partitions from the index `first` on to the page. Returns `false` and sets `next` when the page
+    /// is full.
     fn add(&mut self, name: &'i str, first: i32) -> bool {
         if self.partitions_left == 0 {
             self.next = Some(Cursor { topic_name: name, partition_index: first });

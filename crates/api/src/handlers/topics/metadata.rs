@@ -1,8 +1,9 @@
-//! Metadata (key 3), versions 0-13: brokers, topics and partition leaders. v4 may forbid the creation of topics, v7 leader
-//! epochs, v9 flexible, v10 topic ids in responses, v12 topic ids in requests (KIP-516), v13 an error code for the whole
-//! response.
+//! Metadata (key 3), versions 0-13: brokers, topics and partition leaders. v4 may forbid the creation of topics, v7
+//! leader epochs, v9 flexible, v10 topic ids in responses, v12 topic ids in requests (KIP-516), v13 an error code for
+//! the whole response.
 //!
-//! Missing topics are created first, if the broker and the client allow that, so that the first response already contains them.
+//! Missing topics are created first, if the broker and the client allow that, so that the first response already
+//! contains them.
 
 mod auto_create;
 mod response;
@@ -17,7 +18,8 @@ use wire::{ErrorCode, Text};
 use crate::call::{Call, HandlerResult};
 use response::{MetadataQuery, RequestedTopic};
 
-/// Responds with the brokers and the requested topics. Creates missing topics first, if the broker and the client allow that.
+/// Responds with the brokers and the requested topics. Creates missing topics first, if the broker and the client allow
+/// that.
 pub fn handle(call: &Call<'_>, request: MetadataRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let topics = match requested_topics(call.version(), &request) {
         Ok(topics) => topics,
@@ -35,8 +37,8 @@ pub fn handle(call: &Call<'_>, request: MetadataRequest<'_>, outbox: &mut Outbox
     auto_create::create_then_respond(call, query, missing, refused)
 }
 
-/// Returns the topics that a Metadata request names, each once; `None` for all topics. Version 0 cannot send a null list, so its
-/// empty list means all.
+/// Returns the topics that a Metadata request names, each once; `None` for all topics. Version 0 cannot send a null
+/// list, so its empty list means all.
 fn requested_topics(version: i16, request: &MetadataRequest<'_>) -> Result<Option<Vec<RequestedTopic>>, ErrorCode> {
     let Some(topics) = &request.topics else { return Ok(None) };
     if version == 0 && topics.is_empty() {

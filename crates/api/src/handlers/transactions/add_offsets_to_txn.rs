@@ -1,5 +1,6 @@
-//! AddOffsetsToTxn (key 25), versions 0-4: announces that a transaction will commit offsets of a group. v2 PRODUCER_FENCED, v3 flexible,
-//! v4 TRANSACTION_ABORTABLE (KIP-890). Producers of version 2 of transactions don't send it.
+//! AddOffsetsToTxn (key 25), versions 0-4: announces that a transaction will commit offsets of a group. v2
+//! PRODUCER_FENCED, v3 flexible, v4 TRANSACTION_ABORTABLE (KIP-890). Producers of version 2 of transactions don't send
+//! it.
 
 use std::sync::Arc;
 

@@ -1,5 +1,5 @@
-//! AddPartitionsToTxn (key 24), versions 0-5: adds partitions to a transaction. v2 PRODUCER_FENCED, v3 flexible; from v4 on brokers send
-//! it, for several transactions, or to verify their partitions (KIP-890).
+//! AddPartitionsToTxn (key 24), versions 0-5: adds partitions to a transaction. v2 PRODUCER_FENCED, v3 flexible; from
+//! v4 on brokers send it, for several transactions, or to verify their partitions (KIP-890).
 
 use std::collections::HashSet;
 use std::sync::Arc;

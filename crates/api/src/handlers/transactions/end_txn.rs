@@ -1,5 +1,5 @@
-//! EndTxn (key 26), versions 0-5: commits or aborts a transaction. v2 PRODUCER_FENCED, v3 flexible, v4 TRANSACTION_ABORTABLE, v5 each
-//! transaction has an epoch of its own (KIP-890).
+//! EndTxn (key 26), versions 0-5: commits or aborts a transaction. v2 PRODUCER_FENCED, v3 flexible, v4
+//! TRANSACTION_ABORTABLE, v5 each transaction has an epoch of its own (KIP-890).
 
 use std::sync::Arc;
 

@@ -1,5 +1,5 @@
-//! InitProducerId (key 22), versions 0-5: an id for an idempotent or a transactional producer. v2 flexible, v3 epoch bumps
-//! (KIP-360), v4 PRODUCER_FENCED, v5 TRANSACTION_ABORTABLE (KIP-890).
+//! InitProducerId (key 22), versions 0-5: an id for an idempotent or a transactional producer. v2 flexible, v3 epoch
+//! bumps (KIP-360), v4 PRODUCER_FENCED, v5 TRANSACTION_ABORTABLE (KIP-890).
 
 use std::sync::Arc;
 
@@ -55,8 +55,8 @@ pub fn handle(call: &Call<'_>, request: InitProducerIdRequest<'_>, outbox: &mut 
     })
 }
 
-/// Checks that the client may write with the transactional id. Without one, it needs permission to write to at least one topic, or
-/// IDEMPOTENT_WRITE, which clusters had before.
+/// Checks that the client may write with the transactional id. Without one, it needs permission to write to at least
+/// one topic, or IDEMPOTENT_WRITE, which clusters had before.
 fn check(authorization: &ClientAuthorization, transactional_id: Option<&str>) -> Result<(), ErrorCode> {
     match transactional_id {
         Some(id) => authorization.check(Operation::Write, Resource::transactional_id(id)),

@@ -1,5 +1,5 @@
-//! ListTransactions (key 66), versions 0-2: the transactional ids that this broker coordinates (KIP-664). v1 a filter by duration
-//! (KIP-994), v2 a filter by a regular expression (KIP-1152).
+//! ListTransactions (key 66), versions 0-2: the transactional ids that this broker coordinates (KIP-664). v1 a filter
+//! by duration (KIP-994), v2 a filter by a regular expression (KIP-1152).
 
 use access::{Operation, Resource};
 use coordinator::Now;

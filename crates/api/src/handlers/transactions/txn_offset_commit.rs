@@ -1,5 +1,5 @@
-//! TxnOffsetCommit (key 28), versions 0-5: stores offsets of a group when a transaction commits. v2 leader epochs, v3 flexible, and the
-//! member (KIP-447), v4 TRANSACTION_ABORTABLE, v5 also adds the group to the transaction (KIP-890).
+//! TxnOffsetCommit (key 28), versions 0-5: stores offsets of a group when a transaction commits. v2 leader epochs, v3
+//! flexible, and the member (KIP-447), v4 TRANSACTION_ABORTABLE, v5 also adds the group to the transaction (KIP-890).
 
 use std::collections::HashMap;
 use std::sync::Arc;

@@ -1,5 +1,5 @@
-//! WriteTxnMarkers (key 27), versions 1-2: writes the ends of transactions to partitions. Coordinators on other brokers send it, and
-//! tools that abort a hanging transaction. v2 the version of the transaction (KIP-1228).
+//! WriteTxnMarkers (key 27), versions 1-2: writes the ends of transactions to partitions. Coordinators on other brokers
+//! send it, and tools that abort a hanging transaction. v2 the version of the transaction (KIP-1228).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -18,7 +18,8 @@ use wire::messages::write_txn_markers::{
 
 use crate::call::{Call, HandlerResult};
 
-/// The client ids of coordinators begin or end with these texts: those of Ottla, and those of Apache Kafka in a mixed cluster.
+/// The client ids of coordinators begin or end with these texts: those of Ottla, and those of Apache Kafka in a mixed
+/// cluster.
 const COORDINATORS: (&str, &str) = ("ottla-transactions-", "-txn-marker-sender");
 
 /// The results by producer id, topic and partition.
@@ -71,15 +72,16 @@ pub fn handle(call: &Call<'_>, request: WriteTxnMarkersRequest<'_>, _outbox: &mu
     })
 }
 
-/// Returns whether a coordinator has sent the request. Its client id counts only if the sender may be a node, because an administrator
-/// could choose the same one to stay out of the audit log.
+/// Returns whether a coordinator has sent the request. Its client id counts only if the sender may be a node, because
+/// an administrator could choose the same one to stay out of the audit log.
 fn is_from_coordinator(call: &Call<'_>, authorization: &ClientAuthorization) -> bool {
     (call.client_id.starts_with(COORDINATORS.0) || call.client_id.ends_with(COORDINATORS.1))
         && authorization.may(Operation::ClusterAction, Resource::CLUSTER)
         && !call.connection.is_other_user(call.node)
 }
 
-/// Writes to the audit log in which topics an administrator ends transactions. A hanging one can't be ended otherwise (KIP-664).
+/// Writes to the audit log in which topics an administrator ends transactions. A hanging one can't be ended otherwise
+/// (KIP-664).
 fn note_topics(authorization: &ClientAuthorization, request: &WriteTxnMarkersRequest<'_>) {
     if authorization.may(Operation::Alter, Resource::CLUSTER) {
         let topics: BTreeSet<&str> = request.markers.iter().flat_map(|marker| marker.topics).map(|t| t.name).collect();

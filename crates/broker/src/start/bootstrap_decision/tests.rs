@@ -1,5 +1,5 @@
-//! Tests the steps of starting nodes as tables of cases, and that nodes with empty directories found one cluster in every order of
-//! their questions.
+//! Tests the steps of starting nodes as tables of cases, and that nodes with empty directories found one cluster in
+//! every order of their questions.
 
 use super::*;
 
@@ -16,7 +16,8 @@ fn member(cluster: u8) -> NodeState {
     NodeState::Member { cluster: id(cluster), gives_ids: true }
 }
 
-/// Returns the state of an empty node with the id `node`, the directory of that number, and the `founder` that it expects.
+/// Returns the state of an empty node with the id `node`, the directory of that number, and the `founder` that it
+/// expects.
 fn empty(node: u8, founder: Option<u8>) -> NodeState {
     NodeState::Empty { id: Some(BrokerId(node.into())), directory: id(node), founder: founder.map(id) }
 }
@@ -38,7 +39,8 @@ fn node(stored: Option<Membership>, roles: ProcessRoles, states: &[NodeState]) -
     }
 }
 
-/// Returns the step of a node in one or two words, with the nodes through which it joins; an error begins with `refused`.
+/// Returns the step of a node in one or two words, with the nodes through which it joins; an error begins with
+/// `refused`.
 fn outcome(starting: &BootstrapFacts) -> String {
     match decide(starting) {
         Ok(BootstrapStep::Continue(_)) => "continue".to_owned(),
@@ -169,8 +171,8 @@ impl Peer {
     }
 }
 
-/// Runs three nodes with the same settings, which ask each other in random order. Before one of them founds the cluster, any of them
-/// may restart, with a new `directory.id`. Nodes without ids are told apart by these.
+/// Runs three nodes with the same settings, which ask each other in random order. Before one of them founds the
+/// cluster, any of them may restart, with a new `directory.id`. Nodes without ids are told apart by these.
 #[test]
 fn three_empty_nodes_make_one_cluster_in_every_order() {
     for seed in 0..2000_u64 {

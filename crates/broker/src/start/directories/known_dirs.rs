@@ -1,5 +1,5 @@
-//! Reads and writes the file `.ottla-log-dirs`, a list of the log directories that a node has used. It lies beside the metadata
-//! log.
+//! Reads and writes the file `.ottla-log-dirs`, a list of the log directories that a node has used. It lies beside the
+//! metadata log.
 //!
 //! ```text
 //! 0
@@ -7,9 +7,9 @@
 //! mJ0kzZb1S1uJ7c2g2k9n8A /mnt/disk2/ottla
 //! ```
 //!
-//! The first line is the version, the others have the `directory.id` and the latest known path of a directory. The broker creates
-//! a log that it does not find only while none of these directories is missing, because a missing one may hold the records. A
-//! node with a single directory has no list.
+//! The first line is the version, the others have the `directory.id` and the latest known path of a directory. The
+//! broker creates a log that it does not find only while none of these directories is missing, because a missing one
+//! may hold the records. A node with a single directory has no list.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -27,8 +27,8 @@ const VERSION: &str = "0";
 #[derive(Debug, Default)]
 pub struct KnownDirs {
     file: PathBuf,
-    /// The `directory.id` of each log directory that the node has used, with the absolute path at which the directory was last
-    /// found.
+    /// The `directory.id` of each log directory that the node has used, with the absolute path at which the directory
+    /// was last found.
     dirs: Vec<(Uuid, String)>,
 }
 
@@ -36,7 +36,8 @@ impl KnownDirs {
     /// Reads the list of log directories in `metadata_dir`. Without a file the list is empty.
     ///
     /// # Errors
-    /// The file cannot be read, or has an invalid line: without that line, nobody would notice that the directory is missing.
+    /// The file cannot be read, or has an invalid line: without that line, nobody would notice that the directory is
+    /// missing.
     pub fn read(disk: &Disk, metadata_dir: &Path) -> Result<KnownDirs, StartError> {
         let file = metadata_dir.join(FILE);
         let dirs = match disk.read(&file) {
@@ -50,8 +51,9 @@ impl KnownDirs {
         }
     }
 
-    /// Refuses the new directory `dir` if the node last found one of its log directories at this path, and the `directory.id` of
-    /// that one is not among those `found` elsewhere now. The disk of the old directory may not be mounted.
+    /// Refuses the new directory `dir` if the node last found one of its log directories at this path, and the
+    /// `directory.id` of that one is not among those `found` elsewhere now. The disk of the old directory may not be
+    /// mounted.
     pub fn refuse_lost(&self, dir: &Path, found: &[Uuid]) -> Result<(), IdentityError> {
         let here = absolute(dir);
         match self.dirs.iter().find(|(id, was)| *was == here && !found.contains(id)) {
@@ -60,8 +62,8 @@ impl KnownDirs {
         }
     }
 
-    /// Adds the log directories `named`, which are present, to the list of those that the node has used, and writes the list.
-    /// Each has its path and its `directory.id`. Returns whether a directory of the list is missing.
+    /// Adds the log directories `named`, which are present, to the list of those that the node has used, and writes the
+    /// list. Each has its path and its `directory.id`. Returns whether a directory of the list is missing.
     pub fn remember(mut self, disk: &Disk, metadata_dir: &Path, named: &[(PathBuf, Uuid)]) -> Result<bool, StartError> {
         let before = self.dirs.clone();
         for (path, id) in named {
@@ -89,8 +91,8 @@ impl KnownDirs {
     }
 }
 
-/// Parses the list of log directories. An error has the number of the first invalid line, from 1, and a description of a valid
-/// one. Empty lines are skipped.
+/// Parses the list of log directories. An error has the number of the first invalid line, from 1, and a description of
+/// a valid one. Empty lines are skipped.
 fn parse(bytes: &[u8]) -> Result<Vec<(Uuid, String)>, (usize, &'static str)> {
     let mut lines = (1..).zip(bytes.split(|byte| *byte == b'\n').map(std::str::from_utf8));
     if lines.next() != Some((1, Ok(VERSION))) {

@@ -1,8 +1,9 @@
 //! Finds the cluster of a starting node: it founds one, joins one, or continues in the one that its data directory
 //! belongs to. If that cluster has gone on without the node, it joins again ([`rejoin`](super::rejoin)).
 //!
-//! [`find`] repeats the decision of [`bootstrap_decision`](crate::start::bootstrap_decision) until the node has a cluster. Meanwhile it answers other nodes
-//! ([`interim_service`](super::interim_service)). [`open_quorum`] then makes the result durable, before anything depends on it.
+//! [`find`] repeats the decision of [`bootstrap_decision`](crate::start::bootstrap_decision) until the node has a
+//! cluster. Meanwhile it answers other nodes ([`interim_service`](super::interim_service)). [`open_quorum`] then makes
+//! the result durable, before anything depends on it.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -44,9 +45,11 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(1);
 pub struct ClusterPlacement {
     /// The id of the node.
     pub node: BrokerId,
-    /// The id of the node's cluster; `None` if the node founds one, or continues in one that it founded and didn't finish.
+    /// The id of the node's cluster; `None` if the node founds one, or continues in one that it founded and didn't
+    /// finish.
     pub cluster: Option<Uuid>,
-    /// The id that the directory for the metadata gets, if it is new. The cluster expects it after a JoinCluster request.
+    /// The id that the directory for the metadata gets, if it is new. The cluster expects it after a JoinCluster
+    /// request.
     pub directory: Uuid,
     /// The addresses at which the node finds the controllers, if its data doesn't tell it.
     pub controllers: Vec<Address>,
@@ -69,7 +72,8 @@ pub struct ClusterSearch<'a> {
     pub addresses: &'a [SocketAddr],
     /// Handles to the listening sockets, in the same order. The node answers others there while it waits.
     pub listeners: Vec<net::Listener>,
-    /// The file with the certificate authority that signed the certificates of the named nodes (`--ca`); `None` without the option.
+    /// The file with the certificate authority that signed the certificates of the named nodes (`--ca`); `None` without
+    /// the option.
     pub authority: Option<&'a Path>,
     /// The certificate of the encrypted listeners, if options of `ottla serve` name one.
     pub serve: Option<&'a ServeCertificateOptions>,
@@ -324,8 +328,8 @@ async fn wait_for_cluster(
     }
 }
 
-/// Opens this node's copy of the metadata quorum, and marks the data directories as those of the node. Returns the id of the
-/// cluster, too.
+/// Opens this node's copy of the metadata quorum, and marks the data directories as those of the node. Returns the id
+/// of the cluster, too.
 ///
 /// A new member stores its cluster and its id first. If it crashes then, its next start continues with them.
 pub fn open_quorum(
@@ -371,7 +375,8 @@ pub fn open_quorum(
     }
 }
 
-/// Opens the files of the quorum. If they belong to another node than `meta.properties` says, the error names `meta.properties`.
+/// Opens the files of the quorum. If they belong to another node than `meta.properties` says, the error names
+/// `meta.properties`.
 fn open_files(
     disk: &Disk,
     config: &Config,

@@ -1,7 +1,8 @@
 //! Answers other nodes while this one belongs to no cluster yet.
 //!
-//! Nodes that start together with empty directories ask each other for their state, and agree on the one that founds the cluster.
-//! Clients that connect meanwhile get no answers. Their connections close when the node has a cluster, and they connect again.
+//! Nodes that start together with empty directories ask each other for their state, and agree on the one that founds
+//! the cluster. Clients that connect meanwhile get no answers. Their connections close when the node has a cluster, and
+//! they connect again.
 
 use std::future::pending;
 use std::io;
@@ -92,7 +93,8 @@ impl InterimServer {
         Ok(())
     }
 
-    /// Stops answering. The sockets stay open, so connections wait until this node answers again, here or as a member of a cluster.
+    /// Stops answering. The sockets stay open, so connections wait until this node answers again, here or as a member
+    /// of a cluster.
     pub fn pause(&mut self) {
         self.server = None;
     }
@@ -150,8 +152,8 @@ impl Service for InterimService {
 }
 
 impl InterimService {
-    /// Handles a message of another node that logs in. Returns the end of the turn if the login failed, or has to wait: a client may be
-    /// a user of the cluster to which this node will belong, so all of them wait.
+    /// Handles a message of another node that logs in. Returns the end of the turn if the login failed, or has to wait:
+    /// a client may be a user of the cluster to which this node will belong, so all of them wait.
     fn log_in(
         &self,
         logins: &SaslListener,

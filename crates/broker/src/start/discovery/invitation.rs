@@ -43,7 +43,8 @@ pub struct InvitationOptions<'a> {
     pub must_join: bool,
 }
 
-/// Gets the certificate of this node from its cluster, if the node needs one and has none. Waits until a node of the cluster answers.
+/// Gets the certificate of this node from its cluster, if the node needs one and has none. Waits until a node of the
+/// cluster answers.
 ///
 /// # Errors
 /// The node has no invitation, or the cluster refuses it.

@@ -120,7 +120,8 @@ fn refusal(message: Option<&str>, code: ErrorCode) -> String {
     message.map_or_else(|| code.to_string(), str::to_owned)
 }
 
-/// Returns the id of the cluster whose controller, one of Apache Kafka, is at `address`; or a clause that says why there is none.
+/// Returns the id of the cluster whose controller, one of Apache Kafka, is at `address`; or a clause that says why
+/// there is none.
 async fn kafkas_cluster(address: &Address, options: &ConnectOptions) -> Result<Result<Uuid, &'static str>, CallError> {
     const CONTROLLERS: i8 = 2;
     let connection = Connection::open(address, options).await?;

@@ -1,4 +1,5 @@
-//! The questions of a starting node to the nodes that its settings name: the state of each, and a place in their cluster.
+//! The questions of a starting node to the nodes that its settings name: the state of each, and a place in their
+//! cluster.
 
 use std::net::ToSocketAddrs;
 use std::sync::Arc;
@@ -31,7 +32,8 @@ pub struct SeedQuery<'a> {
     pub own: Arc<OwnAddresses>,
     /// The protection of connections to the named nodes.
     pub protection: ClientSecurity,
-    /// The `directory.id` of the data directory, by which the cluster recognizes a node that returns; `None` if the directory is empty.
+    /// The `directory.id` of the data directory, by which the cluster recognizes a node that returns; `None` if the
+    /// directory is empty.
     pub directory: Option<Uuid>,
 }
 
@@ -84,8 +86,8 @@ pub async fn ask_all(seed_query: &SeedQuery<'_>, starting: &mut BootstrapFacts, 
     }
 }
 
-/// Returns whether the name in `address` has an IP address of this machine, and one of the node's ports. Without an answer of DNS
-/// within `patience`, the address counts as that of another node.
+/// Returns whether the name in `address` has an IP address of this machine, and one of the node's ports. Without an
+/// answer of DNS within `patience`, the address counts as that of another node.
 pub async fn is_own(own: Arc<OwnAddresses>, Address { host, port }: Address, patience: Duration) -> bool {
     let resolve = move || (host, port).to_socket_addrs().is_ok_and(|mut all| all.any(|one| own.has_resolved(one)));
     matches!(timeout(patience, spawn_blocking(resolve)).await, Ok(Ok(true)))

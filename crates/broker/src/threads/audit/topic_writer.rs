@@ -1,7 +1,7 @@
 //! Writes the audit log to a topic: to a partition that this node leads, or to one of another broker.
 //!
-//! No line results from this. Writes that ACLs allow are not in the audit log. A leader that refuses another node notes that in a
-//! partition of its own.
+//! No line results from this. Writes that ACLs allow are not in the audit log. A leader that refuses another node notes
+//! that in a partition of its own.
 
 use std::io;
 use std::sync::Arc;
@@ -50,7 +50,8 @@ struct AuditTopicWriter {
 }
 
 impl AuditTopicThread {
-    /// Starts the thread, which writes `lines` to `topic` once the logs of the node are open. `route` leads to other brokers.
+    /// Starts the thread, which writes `lines` to `topic` once the logs of the node are open. `route` leads to other
+    /// brokers.
     pub fn start(
         node: &Arc<Node>,
         topic: String,
@@ -144,7 +145,8 @@ impl AuditTopicWriter {
         KafkaError::new(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, reason)
     }
 
-    /// Appends lines to a partition that this node leads. A single node may have no login with which it could connect to itself.
+    /// Appends lines to a partition that this node leads. A single node may have no login with which it could connect
+    /// to itself.
     async fn append(&self, partition: &Arc<Partition>, lines: &[String]) -> Result<(), KafkaError> {
         let now = Timestamp(self.node.clock.now_ms());
         let rules = partition.rules(now);

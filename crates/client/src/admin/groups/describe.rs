@@ -58,8 +58,8 @@ pub struct GroupMember {
     pub assigned: Vec<TopicPartition>,
     /// The partitions that the member is to read when the rebalance is complete; `None` in a classic group.
     pub target: Option<Vec<TopicPartition>>,
-    /// `true` if the member uses the classic protocol, `false` for the consumer protocol; `None` if the broker does not report
-    /// it.
+    /// `true` if the member uses the classic protocol, `false` for the consumer protocol; `None` if the broker does not
+    /// report it.
     pub is_classic: Option<bool>,
 }
 

@@ -18,16 +18,16 @@ pub struct PartitionLag {
 }
 
 impl PartitionLag {
-    /// Returns the number of records between the committed offset and the end; `None` if one of them is unknown. A committed
-    /// offset beyond the end, as after a loss of records, counts as 0.
+    /// Returns the number of records between the committed offset and the end; `None` if one of them is unknown. A
+    /// committed offset beyond the end, as after a loss of records, counts as 0.
     pub fn lag(&self) -> Option<i64> {
         Some((self.end? - self.committed.as_ref()?.offset).max(0))
     }
 }
 
 impl Admin {
-    /// Returns the committed offset and the end of each partition for which a group has committed, and of those in `others`, such
-    /// as partitions that members read.
+    /// Returns the committed offset and the end of each partition for which a group has committed, and of those in
+    /// `others`, such as partitions that members read.
     ///
     /// # Errors
     /// A broker refused or did not respond.

@@ -13,7 +13,8 @@ fn wanted(partition: i32, offset: i64) -> FetchTarget {
     }
 }
 
-/// Returns the session id and the epoch of the planned request, the partitions that it names, and those that it removes.
+/// Returns the session id and the epoch of the planned request, the partitions that it names, and those that it
+/// removes.
 fn said(plan: &FetchSessionRequest) -> (i32, i32, Vec<i32>, Vec<i32>) {
     let named = plan.named.iter().map(|wanted| wanted.partition.0).collect();
     let forgotten = plan.forgotten.iter().map(|forgotten| forgotten.partition.0).collect();

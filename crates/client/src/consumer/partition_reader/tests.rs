@@ -100,7 +100,8 @@ fn a_failing_partition_is_delayed_and_reported_once_per_timeout() {
     assert!(reader.may_be_asked(now));
 }
 
-/// The response may have records of a later epoch than the one whose end the next leader is asked for. They would look truncated.
+/// The response may have records of a later epoch than the one whose end the next leader is asked for. They would look
+/// truncated.
 #[test]
 fn no_response_of_the_previous_leader_is_taken_once_the_next_one_is_checked() {
     let mut reader = reader(0);

@@ -14,8 +14,8 @@ fn subscription() -> MemberSubscription {
     }
 }
 
-/// A subscription of each version from 0 to 3 is decoded; fields that a version lacks get their defaults. Three KIPs each added a
-/// field at the end: KIP-429, KIP-792 and KIP-881.
+/// A subscription of each version from 0 to 3 is decoded; fields that a version lacks get their defaults. Three KIPs
+/// each added a field at the end: KIP-429, KIP-792 and KIP-881.
 #[test]
 fn subscriptions_of_all_versions_are_decoded() {
     let newest = subscription().encode();

@@ -12,8 +12,8 @@ pub(crate) struct SubscribedMember {
 }
 
 impl SubscribedMember {
-    /// Returns the key by which the members are sorted before partitions are assigned. Static members come first, ordered by
-    /// instance id, which stays the same when they restart.
+    /// Returns the key by which the members are sorted before partitions are assigned. Static members come first,
+    /// ordered by instance id, which stays the same when they restart.
     pub(super) fn rank(&self) -> (bool, &str, &str) {
         (self.instance_id.is_none(), self.instance_id.as_deref().unwrap_or_default(), &self.id)
     }

@@ -9,8 +9,8 @@ use crate::coordinator::member_metadata::{decode_cooperative, decode_sticky};
 /// The partitions that a member says it has, and the generation of the group in which it got them.
 type ClaimedPartitions = (Vec<TopicPartition>, i32);
 
-/// Returns the partitions that a member with the assignor `sticky` says it has, from its user data; none if they cannot be
-/// decoded.
+/// Returns the partitions that a member with the assignor `sticky` says it has, from its user data; none if they cannot
+/// be decoded.
 pub(super) fn remembered(member: &SubscribedMember) -> ClaimedPartitions {
     let user_data = member.subscription.user_data.as_deref();
     user_data.and_then(|bytes| decode_sticky(bytes).ok()).unwrap_or((Vec::new(), -1))
@@ -24,8 +24,8 @@ pub(super) fn owned(member: &SubscribedMember) -> ClaimedPartitions {
     (subscription.owned.clone(), generation)
 }
 
-/// Removes from the assignment `wanted` the partitions that another member still owns. That member gives them up and joins again,
-/// and only then they are assigned (KIP-429).
+/// Removes from the assignment `wanted` the partitions that another member still owns. That member gives them up and
+/// joins again, and only then they are assigned (KIP-429).
 pub(super) fn held_back(
     members: &[&SubscribedMember],
     mut wanted: Vec<Vec<TopicPartition>>,
@@ -43,8 +43,8 @@ pub(super) fn held_back(
     wanted
 }
 
-/// The assignment that a sticky assignor is computing. Partitions and members are indexes, because they are compared and moved
-/// often.
+/// The assignment that a sticky assignor is computing. Partitions and members are indexes, because they are compared
+/// and moved often.
 struct StickyAssignment {
     /// All partitions to assign, topic by topic.
     partitions: Vec<TopicPartition>,
@@ -58,8 +58,8 @@ struct StickyAssignment {
     load: Vec<usize>,
 }
 
-/// Assigns all partitions to `members`, which are in the order of [`SubscribedMember::rank`]. `claims` returns the partitions that a member
-/// says it has; it keeps them if possible.
+/// Assigns all partitions to `members`, which are in the order of [`SubscribedMember::rank`]. `claims` returns the
+/// partitions that a member says it has; it keeps them if possible.
 pub(super) fn assign(
     members: &[&SubscribedMember],
     counts: &BTreeMap<String, i32>,
@@ -99,8 +99,8 @@ impl StickyAssignment {
         }
     }
 
-    /// Leaves the partitions that a member claims with that member. Of two members that claim the same partition, the one with
-    /// the later generation gets it; with equal generations neither does.
+    /// Leaves the partitions that a member claims with that member. Of two members that claim the same partition, the
+    /// one with the later generation gets it; with equal generations neither does.
     fn keep(&mut self, members: &[&SubscribedMember], claims: fn(&SubscribedMember) -> ClaimedPartitions) {
         let numbers: HashMap<TopicPartition, usize> = self.partitions.iter().cloned().zip(0..).collect();
         let mut best: Vec<Option<(i32, Option<usize>)>> = vec![None; self.partitions.len()];
@@ -132,8 +132,8 @@ impl StickyAssignment {
         self.load[member] += 1;
     }
 
-    /// Frees the surplus partitions of each member. Each member then keeps the average number at most, some of them one more.
-    /// Called only if all members read the same topics.
+    /// Frees the surplus partitions of each member. Each member then keeps the average number at most, some of them one
+    /// more. Called only if all members read the same topics.
     fn trim(&mut self) {
         let members = self.load.len();
         let (least, mut extra) = (self.partitions.len() / members, self.partitions.len() % members);
@@ -152,8 +152,8 @@ impl StickyAssignment {
         }
     }
 
-    /// Gives each free partition to the member with the fewest partitions among those that read its topic. Topics with few
-    /// readers come first.
+    /// Gives each free partition to the member with the fewest partitions among those that read its topic. Topics with
+    /// few readers come first.
     fn deal(&mut self) {
         let mut free: Vec<usize> = (0..self.partitions.len()).filter(|&number| self.owner[number].is_none()).collect();
         free.sort_by_key(|&number| self.readers[self.topic_of[number]].len());
@@ -171,8 +171,8 @@ impl StickyAssignment {
         }
     }
 
-    /// Moves single partitions from members with many to members with few. Returns `false` if nothing was left to move. Each move
-    /// reduces the sum of the squares of the loads, so repeated calls come to an end.
+    /// Moves single partitions from members with many to members with few. Returns `false` if nothing was left to move.
+    /// Each move reduces the sum of the squares of the loads, so repeated calls come to an end.
     fn level(&mut self) -> bool {
         let mut of_topic = vec![Vec::new(); self.readers.len()];
         (0..self.partitions.len()).for_each(|number| of_topic[self.topic_of[number]].push(number));

@@ -38,7 +38,8 @@ fn range_and_round_robin_assign_as_in_java() {
     assert_eq!(shown(&assign(Assignor::RoundRobin, &differ, &grows)), "c0: a0, c1: b0, c2: b1 c0 c1 c2");
 }
 
-/// Static members are sorted by instance id, so the assignment stays the same when one returns under another member id (KIP-345).
+/// Static members are sorted by instance id, so the assignment stays the same when one returns under another member id
+/// (KIP-345).
 #[test]
 fn static_members_come_first_in_the_order_of_their_instance_ids() {
     let named =
@@ -67,8 +68,8 @@ fn sticky_moves_as_few_partitions_as_possible() {
     }
 }
 
-/// If two members claim a partition, the one with the later generation gets it, so a member that returns with old claims does not
-/// win against the present owner (KIP-341).
+/// If two members claim a partition, the one with the later generation gets it, so a member that returns with old
+/// claims does not win against the present owner (KIP-341).
 #[test]
 fn of_two_claims_the_later_generation_wins_and_of_equal_ones_neither() {
     let of = |id: &str, had: &[i32], generation| {
@@ -83,8 +84,8 @@ fn of_two_claims_the_later_generation_wins_and_of_equal_ones_neither() {
     assert_eq!(shown(&assigned), "a: t1, b: t0");
 }
 
-/// A member must give a partition up before another one gets it (KIP-429): the first assignment leaves the partition out, and the
-/// next one has it.
+/// A member must give a partition up before another one gets it (KIP-429): the first assignment leaves the partition
+/// out, and the next one has it.
 #[test]
 fn cooperative_members_get_no_partition_that_another_owns() {
     let owner = |id: &str, owned: &[i32]| {
@@ -199,8 +200,8 @@ fn after_random_changes_each_partition_has_one_reader_and_loads_are_even() {
     }
 }
 
-/// If all members read the same topics, the assignor `sticky` moves the fewest possible partitions: none from a member with no
-/// more than its share.
+/// If all members read the same topics, the assignor `sticky` moves the fewest possible partitions: none from a member
+/// with no more than its share.
 #[test]
 fn sticky_takes_partitions_only_from_members_above_their_share() {
     for seed in 0..60 {

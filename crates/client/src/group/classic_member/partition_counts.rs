@@ -17,8 +17,8 @@ type PartitionCounts = BTreeMap<String, i32>;
 const UNSETTLED_MAX_AGE: Duration = Duration::from_secs(1);
 
 impl ClassicMember {
-    /// Returns the number of partitions of each topic that `members` subscribe to, from which this member computes the assignment
-    /// for all. Retries as long as necessary, and sends heartbeats meanwhile.
+    /// Returns the number of partitions of each topic that `members` subscribe to, from which this member computes the
+    /// assignment for all. Retries as long as necessary, and sends heartbeats meanwhile.
     pub(super) async fn count(&mut self, members: &[SubscribedMember]) -> Result<BTreeMap<String, i32>, MembershipEnd> {
         let topics: BTreeSet<&str> =
             members.iter().flat_map(|member| member.subscription.topics.iter().map(String::as_str)).collect();
@@ -38,8 +38,8 @@ impl ClassicMember {
         }
     }
 
-    /// Waits until a topic has another number of partitions than in the last assignment, which the member then has to compute
-    /// again. Never ends for a member that did not compute the assignment.
+    /// Waits until a topic has another number of partitions than in the last assignment, which the member then has to
+    /// compute again. Never ends for a member that did not compute the assignment.
     pub(super) fn counts_changed(&self) -> impl Future<Output = ()> + use<> {
         let (client, counted) = (self.shared.coordinator.client().clone(), self.counted.clone());
         let mut is_settled = self.is_settled;
@@ -59,8 +59,8 @@ impl ClassicMember {
     }
 }
 
-/// Requests the number of partitions of each topic once, for the member that computes the assignment for all. A topic whose
-/// metadata is not ready keeps its number in `last`; the returned `bool` is `true` if there is no such topic.
+/// Requests the number of partitions of each topic once, for the member that computes the assignment for all. A topic
+/// whose metadata is not ready keeps its number in `last`; the returned `bool` is `true` if there is no such topic.
 async fn counts(
     client: &Client,
     topics: &[&str],
@@ -72,9 +72,9 @@ async fn counts(
     Ok((count(topics, told, last), is_settled))
 }
 
-/// Returns the number of partitions of each topic, from the topics' metadata `told`, for the leader of a classic group, which
-/// computes the assignment. A missing topic has none. A topic that is not ready keeps its number in `last`, because all members
-/// wait for the assignment.
+/// Returns the number of partitions of each topic, from the topics' metadata `told`, for the leader of a classic group,
+/// which computes the assignment. A missing topic has none. A topic that is not ready keeps its number in `last`,
+/// because all members wait for the assignment.
 fn count(
     topics: &[&str],
     told: impl Iterator<Item = (String, Result<usize, Refusal>)>,

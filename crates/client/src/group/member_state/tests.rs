@@ -152,8 +152,8 @@ fn a_failed_offset_counts_as_uncommitted_until_it_is_queued_again() {
 
 #[test]
 fn a_commit_of_all_positions_reports_the_failure_of_the_commit_under_way() {
-    // Each row: whether the caller commits all, whether the commit under way failed, whether a later offset is under way, and
-    // the result for the caller.
+    // Each row: whether the caller commits all, whether the commit under way failed, whether a later offset is under
+    // way, and the result for the caller.
     let rows =
         [(true, false, false, true), (true, true, false, false), (true, true, true, true), (false, true, false, true)];
     for (of_all, fails, is_newer, expected) in rows {
@@ -182,8 +182,8 @@ fn a_commit_after_the_end_of_the_membership_fails_at_once() {
 
 #[test]
 fn a_revocation_waits_for_earlier_commits_and_not_for_later_ones() {
-    // The commit batches under way and queued when the partitions are given up, and the number of batches after which the
-    // change is complete.
+    // The commit batches under way and queued when the partitions are given up, and the number of batches after which
+    // the change is complete.
     for (is_under_way, is_left, expected) in [(false, false, 0), (true, false, 1), (false, true, 1), (true, true, 2)] {
         let mut state = assigned(&[0, 1]);
         if is_under_way {
@@ -226,7 +226,8 @@ fn an_assignment_can_be_withdrawn_until_the_caller_has_taken_it() {
 
 #[test]
 fn partitions_that_were_given_up_are_not_announced_as_lost() {
-    // The number of steps that the caller has made with the revocation of partition 1, and the partitions that it then loses.
+    // The number of steps that the caller has made with the revocation of partition 1, and the partitions that it then
+    // loses.
     for (steps, expected) in [(0, vec![of(0), of(1)]), (1, vec![of(0), of(1)]), (2, vec![of(0)])] {
         let mut state = assigned(&[0, 1]);
         state.announce(AssignmentChange::Revoke(vec![of(1)]));

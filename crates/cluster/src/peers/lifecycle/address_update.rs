@@ -13,8 +13,8 @@ use crate::peers::Peers;
 /// The pause before the active controller gets the addresses again, because it didn't store them.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// Sends the addresses in `own`, this node's part in the quorum, to the active controller until the quorum has them. The active
-/// controller itself stores its own addresses without a request.
+/// Sends the addresses in `own`, this node's part in the quorum, to the active controller until the quorum has them.
+/// The active controller itself stores its own addresses without a request.
 pub async fn announce(peers: Peers, own: Voter) {
     let id = MemberId::from(&own);
     let mut quorum = peers.0.quorum.clone();

@@ -23,7 +23,8 @@ pub struct BrokerLifecycle {
     pub timing: LifecycleTimeouts,
     /// The clock for heartbeats.
     pub clock: Clock,
-    /// The newest cluster metadata that this node has applied. There is a new version, too, when a view with them is published.
+    /// The newest cluster metadata that this node has applied. There is a new version, too, when a view with them is
+    /// published.
     pub images: watch::Receiver<Arc<Image>>,
     /// `true` once all logs of the node are open.
     pub logs_open: watch::Receiver<bool>,

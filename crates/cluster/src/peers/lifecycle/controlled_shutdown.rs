@@ -6,15 +6,15 @@ use tokio::time::timeout;
 
 use crate::peers::Peers;
 
-/// The longest time that a stopping node waits until the active controller has taken its leaderships away. Service managers kill a
-/// process that needs much longer to stop.
+/// The longest time that a stopping node waits until the active controller has taken its leaderships away. Service
+/// managers kill a process that needs much longer to stop.
 const LEADERSHIPS_MAX: Duration = Duration::from_secs(5);
 /// The longest time that a stopping node waits for another active controller.
 const CONTROLLER_MAX: Duration = Duration::from_secs(1);
 
 impl Peers {
-    /// Gives up the leadership of partitions, then that of the quorum. Returns at once on a node without other nodes. Blocks for a
-    /// few seconds at most.
+    /// Gives up the leadership of partitions, then that of the quorum. Returns at once on a node without other nodes.
+    /// Blocks for a few seconds at most.
     pub fn leave(&self, is_controlled: bool) {
         let Some(running) = self.0.running.get() else { return };
         if self.0.cluster_error.borrow().as_ref().is_some_and(|error| error.is_expulsion()) {

@@ -32,7 +32,8 @@ struct HeartbeatResult {
     connection: Option<Arc<Connection>>,
 }
 
-/// Registers the broker, then sends heartbeats until the node may stop, or until the controllers don't accept the broker.
+/// Registers the broker, then sends heartbeats until the node may stop, or until the controllers don't accept the
+/// broker.
 pub async fn keep_alive(peers: &Peers, mut lifecycle: BrokerLifecycle) -> LifecycleEnd {
     let (id, incarnation) = (lifecycle.registration.id, lifecycle.registration.incarnation);
     let previous_epoch = lifecycle.registration.previous_epoch;

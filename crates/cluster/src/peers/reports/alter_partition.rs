@@ -1,4 +1,5 @@
-//! Requests changes of the in-sync sets of partitions that this node leads from the active controller (AlterPartition, KIP-497).
+//! Requests changes of the in-sync sets of partitions that this node leads from the active controller (AlterPartition,
+//! KIP-497).
 //!
 //! ```text
 //! a follower has caught up    --IsrChangeQueue--> Partition::alteration --request--> active controller
@@ -40,7 +41,8 @@ pub struct LedPartitions {
 }
 
 impl Peers {
-    /// Requests the changes of in-sync sets until the node stops. `images` has a new version after each change of the published view.
+    /// Requests the changes of in-sync sets until the node stops. `images` has a new version after each change of the
+    /// published view.
     pub(in crate::peers) async fn keep_in_sync(self, led: LedPartitions, mut images: watch::Receiver<Arc<Image>>) {
         let mut next_look = Instant::now();
         loop {

@@ -20,8 +20,9 @@ const REPLICAS_MAX: usize = 2250;
 const PAUSE: Duration = Duration::from_millis(500);
 
 impl Peers {
-    /// Starts the thread `peers` on a node that decides alone, if a replica could never lead without a report: the metadata have
-    /// a wrong log directory for it, or other brokers whose logs are compared with it. To be called when the logs are open.
+    /// Starts the thread `peers` on a node that decides alone, if a replica could never lead without a report: the
+    /// metadata have a wrong log directory for it, or other brokers whose logs are compared with it. To be called when
+    /// the logs are open.
     ///
     /// # Errors
     /// The operating system refuses the thread.
@@ -38,8 +39,8 @@ impl Peers {
         }
     }
 
-    /// Reports the log directories of replicas whenever the metadata lack them. `images` has a new version after each change of the
-    /// published view. Ends when the node stops.
+    /// Reports the log directories of replicas whenever the metadata lack them. `images` has a new version after each
+    /// change of the published view. Ends when the node stops.
     pub(in crate::peers) async fn report_directories(
         self,
         replicas: ReplicaDirs,

@@ -1,4 +1,5 @@
-//! Turns the changes of in-sync sets that leaders on this node want into a request, and the response into results for them.
+//! Turns the changes of in-sync sets that leaders on this node want into a request, and the response into results for
+//! them.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -19,8 +20,8 @@ pub type IsrChange = (Arc<Partition>, IsrAlteration);
 /// The results of a request by partition. One without a result must be requested again.
 pub type IsrChangeResults = HashMap<(Uuid, PartitionIndex), IsrAlterationOutcome>;
 
-/// Returns the changes that the leaders of `partitions` want now. `image` is the newest cluster metadata, and `max_lag` is
-/// `replica.lag.time.max.ms`.
+/// Returns the changes that the leaders of `partitions` want now. `image` is the newest cluster metadata, and `max_lag`
+/// is `replica.lag.time.max.ms`.
 pub fn wanted(partitions: Vec<Arc<Partition>>, image: &Image, max_lag: Duration, now: Duration) -> Vec<IsrChange> {
     let alteration = |partition: Arc<Partition>| {
         let alteration = partition.alteration(image, max_lag, now)?;
@@ -55,8 +56,8 @@ pub fn outcomes_of_reply(results: Vec<Result<AlteredPartition, Refusal>>, wanted
     outcomes.collect()
 }
 
-/// Tells the leaders the results. Those that may want another change come to `queue`. Returns `false` if some of the changes were not made
-/// and may work later.
+/// Tells the leaders the results. Those that may want another change come to `queue`. Returns `false` if some of the
+/// changes were not made and may work later.
 pub fn settle(wanted: &[IsrChange], mut outcomes: IsrChangeResults, queue: &IsrChangeQueue<Partition>) -> bool {
     let mut is_done = true;
     for (partition, alteration) in wanted {
@@ -132,7 +133,8 @@ pub fn outcomes_of_response(response: &AlterPartitionResponse<'_>, wanted: &[Isr
     outcomes
 }
 
-/// Returns the result for a partition that the controller has not changed as requested, or that has another leader epoch now.
+/// Returns the result for a partition that the controller has not changed as requested, or that has another leader
+/// epoch now.
 fn failure(error: ErrorCode) -> IsrAlterationOutcome {
     match error {
         ErrorCode::INELIGIBLE_REPLICA | ErrorCode::INVALID_REQUEST | ErrorCode::OPERATION_NOT_ATTEMPTED => {

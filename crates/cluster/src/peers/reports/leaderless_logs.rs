@@ -17,12 +17,13 @@ use crate::peers::Peers;
 
 /// The shortest time between two looks at all partitions.
 const PAUSE: Duration = Duration::from_millis(10);
-/// The time after which a report is repeated, because the controller may have changed or has waited for a broker that died.
+/// The time after which a report is repeated, because the controller may have changed or has waited for a broker that
+/// died.
 const REPEAT: Duration = Duration::from_millis(500);
 
 impl Peers {
-    /// Reports the logs of partitions without a leader until the node stops. `images` has a new version after each change of the
-    /// published view.
+    /// Reports the logs of partitions without a leader until the node stops. `images` has a new version after each
+    /// change of the published view.
     pub(in crate::peers) async fn report_logs(
         self,
         published: Arc<ArcSwap<View>>,
@@ -51,7 +52,8 @@ impl Peers {
         }
     }
 
-    /// Returns whether the active controller takes reports. Those of Apache Kafka and of earlier releases close the connection.
+    /// Returns whether the active controller takes reports. Those of Apache Kafka and of earlier releases close the
+    /// connection.
     fn has_comparing_controller(&self, image: &Image) -> bool {
         let active = self.0.active.borrow().as_ref().map(|active| active.node);
         self.0.quorum.borrow().is_active || active.is_some_and(|node| image.has_self_healing_controller(node))

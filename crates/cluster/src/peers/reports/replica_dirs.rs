@@ -1,8 +1,9 @@
-//! Decides which log directories of replicas this node's broker reports to the controllers (KIP-858). They elect no leader whose
-//! directory has failed.
+//! Decides which log directories of replicas this node's broker reports to the controllers (KIP-858). They elect no
+//! leader whose directory has failed.
 //!
-//! The broker chooses the directories itself. So the metadata are wrong after a partition was created or moved, and after a directory
-//! got another id. Nothing depends on a report in time: until it arrives, a replica without a known directory counts as working.
+//! The broker chooses the directories itself. So the metadata are wrong after a partition was created or moved, and
+//! after a directory got another id. Nothing depends on a report in time: until it arrives, a replica without a known
+//! directory counts as working.
 
 use std::sync::Arc;
 
@@ -59,9 +60,9 @@ enum ReplicaLocation {
 }
 
 impl ReplicaLocation {
-    /// Returns the directory that the metadata should have in place of `known`; `None` if `known` can stay. `is_online` says that the
-    /// controllers take the replica in `known` for a working one. With `is_choice_known`, they need no report of the broker's choice:
-    /// there is only one directory, or no other broker that could lead.
+    /// Returns the directory that the metadata should have in place of `known`; `None` if `known` can stay. `is_online`
+    /// says that the controllers take the replica in `known` for a working one. With `is_choice_known`, they need no
+    /// report of the broker's choice: there is only one directory, or no other broker that could lead.
     fn to_report(self, known: Uuid, is_online: bool, is_choice_known: bool) -> Option<Uuid> {
         let is_unchosen = matches!(known, directory::UNASSIGNED | directory::MIGRATING);
         match self {

@@ -23,7 +23,8 @@ Examples:
 New partitions avoid the node from then on. Ctrl-C ends the command, but not the moves: `ottla cluster` shows them.
 The node may be down if each of its partitions has a replica in sync on another node.";
 
-/// The number of times that the command looks for partitions on the node. Brokers older than KIP-1066 may get new ones meanwhile.
+/// The number of times that the command looks for partitions on the node. Brokers older than KIP-1066 may get new ones
+/// meanwhile.
 const ROUNDS_MAX: usize = 5;
 
 /// Move all partitions of a node to the others, so that the node can be removed

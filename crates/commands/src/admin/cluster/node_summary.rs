@@ -10,7 +10,8 @@ use crate::replicas::follower_lag::FollowerLag;
 pub struct NodeSummary {
     /// The id, address and rack of the node.
     pub broker: Broker,
-    /// `false` for a node that only decides (`process.roles=controller`). It may have replicas from its time as a broker.
+    /// `false` for a node that only decides (`process.roles=controller`). It may have replicas from its time as a
+    /// broker.
     pub has_partitions: bool,
     /// The state of the node, by the metadata and by its own answer.
     pub state: NodeState,

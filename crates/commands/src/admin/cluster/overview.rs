@@ -29,8 +29,8 @@ pub struct ClusterOverview {
     not_in_force: Vec<IneffectiveSetting>,
     replication: ReplicationSummary,
     problems: Vec<String>,
-    /// The setting with which every node finds the cluster again, even without its data; `None` for a single node, or if the brokers
-    /// don't tell the addresses of the controllers.
+    /// The setting with which every node finds the cluster again, even without its data; `None` for a single node, or
+    /// if the brokers don't tell the addresses of the controllers.
     setting: Option<String>,
 }
 
@@ -207,10 +207,12 @@ impl ClusterOverview {
     }
 }
 
-/// Returns the value of [`ClusterOverview::setting`]. `controllers` has the voters of the metadata quorum with their addresses.
+/// Returns the value of [`ClusterOverview::setting`]. `controllers` has the voters of the metadata quorum with their
+/// addresses.
 ///
-/// A node of Ottla leads others to the cluster at the address for clients. If a controller has that address, all nodes are named, because
-/// other ones may become controllers. Apache Kafka's controllers always listen at a separate address, and only they lead others on.
+/// A node of Ottla leads others to the cluster at the address for clients. If a controller has that address, all nodes
+/// are named, because other ones may become controllers. Apache Kafka's controllers always listen at a separate
+/// address, and only they lead others on.
 fn setting(nodes: &[NodeSummary], controllers: &[(BrokerId, Option<&Address>)]) -> Option<String> {
     let broker_address = |id| nodes.iter().find(|node| node.broker.id == id && node.has_partitions).map(address);
     let addresses = match controllers.iter().any(|(id, address)| address.is_some() && *address == broker_address(*id)) {

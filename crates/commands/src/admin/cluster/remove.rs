@@ -16,7 +16,8 @@ pub struct RemoveNodeArgs {
     node: i32,
 }
 
-/// Takes the node out of the metadata quorum and out of the list of brokers. Refuses a node that runs or has partitions.
+/// Takes the node out of the metadata quorum and out of the list of brokers. Refuses a node that runs or has
+/// partitions.
 pub async fn run(
     args: &RemoveNodeArgs,
     admin: &Admin,

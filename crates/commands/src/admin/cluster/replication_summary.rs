@@ -21,7 +21,8 @@ const NAMES_MAX: usize = 10;
 /// The replicas that lack records, and the partitions that have too few replicas.
 #[derive(Debug, Default)]
 pub struct ReplicationSummary {
-    /// The number of partitions that refuse records with `acks=all`, because fewer replicas than `min.insync.replicas` are in sync.
+    /// The number of partitions that refuse records with `acks=all`, because fewer replicas than `min.insync.replicas`
+    /// are in sync.
     pub too_few_in_sync: usize,
     /// The names of the topics whose partitions have one replica each. Internal topics are left out.
     pub single: Vec<String>,
@@ -86,7 +87,8 @@ impl ReplicationSummary {
     }
 }
 
-/// Counts the partitions that have fewer replicas in sync than `min.insync.replicas` demands, which counts as at most all replicas.
+/// Counts the partitions that have fewer replicas in sync than `min.insync.replicas` demands, which counts as at most
+/// all replicas.
 async fn too_few_in_sync(topics: &[Topic], admin: &Admin) -> Result<usize, CommandError> {
     let is_incomplete = |partition: &Partition| partition.isr.len() < partition.replicas.len();
     let incomplete: Vec<&Topic> = topics.iter().filter(|topic| topic.partitions.iter().any(is_incomplete)).collect();

@@ -76,7 +76,8 @@ async fn show(
     if rows.is_empty() { Ok(()) } else { Ok(output.table(&table)?) }
 }
 
-/// Returns a row for each partition of the topics in which the group has committed an offset, or which are `assigned` to its members.
+/// Returns a row for each partition of the topics in which the group has committed an offset, or which are `assigned`
+/// to its members.
 async fn rows(group: &str, assigned: Vec<TopicPartition>, admin: &Admin) -> Result<Vec<LagRow>, CommandError> {
     let mut lags = admin.group_lag(group, &assigned).await?;
     let topics: HashSet<&str> = lags.iter().map(|lag| lag.partition.topic.as_str()).collect();

@@ -116,7 +116,8 @@ async fn committed(group: &str, admin: &Admin) -> Result<BTreeMap<TopicPartition
     }
 }
 
-/// Returns the partitions whose committed offsets the user wants to change, each with its new offset if `--from-file` is given.
+/// Returns the partitions whose committed offsets the user wants to change, each with its new offset if `--from-file`
+/// is given.
 async fn chosen_partitions(
     args: &GroupResetArgs,
     committed: &BTreeMap<TopicPartition, Offset>,
@@ -232,7 +233,8 @@ async fn look_up(
     found.into_iter().map(|(partition, found)| Ok((partition, found?))).collect()
 }
 
-/// Prints the changes of committed offsets: those that were made, or without `outcomes` those that `--execute` would make.
+/// Prints the changes of committed offsets: those that were made, or without `outcomes` those that `--execute` would
+/// make.
 fn show(changes: &[OffsetChange], outcomes: Option<&CommitResults>, output: OutputFormat) -> Result<(), CommandError> {
     let is_done = |change: &OffsetChange| {
         outcomes.is_some_and(|outcomes| matches!(outcomes.get(&change.partition), Some(Ok(()))))

@@ -34,11 +34,12 @@ fn partition(text: &str) -> Option<PartitionIndex> {
     text.parse::<i32>().ok().filter(|&number| number >= 0).map(PartitionIndex)
 }
 
-/// Parses the new offsets for `group` from a file with lines `topic,partition,offset` or `group,topic,partition,offset`, as
-/// Kafka's tools write them.
+/// Parses the new offsets for `group` from a file with lines `topic,partition,offset` or
+/// `group,topic,partition,offset`, as Kafka's tools write them.
 ///
 /// Ignores lines of other groups, empty lines, comments (`#`) and a first line with column names. Accepts files from
-/// spreadsheets, with semicolons or tabs as separators, with quotes around fields, and with separators at the ends of lines.
+/// spreadsheets, with semicolons or tabs as separators, with quotes around fields, and with separators at the ends of
+/// lines.
 ///
 /// # Errors
 /// A line has another form, two lines have different offsets for a partition, or no line is for the group.
@@ -106,8 +107,8 @@ fn has_known_order(names: &[String]) -> bool {
     names.iter().filter_map(rank).is_sorted()
 }
 
-/// Splits a line of the file with offsets into its fields. Removes quotes and spaces around them, and empty fields at the end. Separators
-/// between quotes belong to the field (RFC 4180). Returns `None` if a quote is not closed.
+/// Splits a line of the file with offsets into its fields. Removes quotes and spaces around them, and empty fields at
+/// the end. Separators between quotes belong to the field (RFC 4180). Returns `None` if a quote is not closed.
 fn fields(line: &str) -> Option<Vec<String>> {
     if line.matches('"').count() % 2 == 1 {
         return None;
@@ -150,12 +151,13 @@ pub enum ResetTarget {
     Latest,
     /// The group goes on at this offset, which the user gave.
     Offset(Offset),
-    /// The group goes on this number of offsets after its present committed offset; before it if the number is negative.
+    /// The group goes on this number of offsets after its present committed offset; before it if the number is
+    /// negative.
     ShiftBy(i64),
 }
 
-/// Returns the new committed offset that `target` means, limited to the offsets of the partition and its end. Returns `None` for
-/// [`ResetTarget::ShiftBy`] without a committed offset.
+/// Returns the new committed offset that `target` means, limited to the offsets of the partition and its end. Returns
+/// `None` for [`ResetTarget::ShiftBy`] without a committed offset.
 pub fn new_offset(target: ResetTarget, offsets: PartitionOffsets) -> Option<Offset> {
     let offset = match target {
         ResetTarget::Earliest => offsets.earliest,

@@ -7,8 +7,8 @@ use crate::failure::CommandError;
 use crate::output::formatting::{size, time};
 use crate::output::{OutputFormat, table};
 
-/// Prints a table with the dirty part of each partition's log and the time of its last compaction. Prints nothing if the brokers don't
-/// report them.
+/// Prints a table with the dirty part of each partition's log and the time of its last compaction. Prints nothing if
+/// the brokers don't report them.
 pub fn show<'a>(
     replicas: impl Iterator<Item = (PartitionIndex, &'a Replica)>,
     output: OutputFormat,

@@ -33,8 +33,8 @@ pub struct TopicDescribeArgs {
     /// Also show the configs, with the source of each value
     #[arg(short, long)]
     configs: bool,
-    /// Also show the part of each log that is in the leader's page cache, the part of the fetched bytes that came from there, and
-    /// the offset from which on all records are there. Only Ottla brokers report this
+    /// Also show the part of each log that is in the leader's page cache, the part of the fetched bytes that came from
+    /// there, and the offset from which on all records are there. Only Ottla brokers report this
     #[arg(long)]
     cache: bool,
 }
@@ -91,7 +91,8 @@ async fn check_controller(admin: &Admin) -> bool {
     false
 }
 
-/// Returns the topics with these names, and failures for those that are missing; without a name all topics that are not internal.
+/// Returns the topics with these names, and failures for those that are missing; without a name all topics that are not
+/// internal.
 async fn chosen(names: &[String], admin: &Admin) -> Result<(Vec<Topic>, Vec<CommandError>), CommandError> {
     if names.is_empty() {
         let mut topics = admin.list_topics().await?;
@@ -286,7 +287,8 @@ impl DescribedTopic<'_> {
         self.partitions.moving.get(&topic_partition(self.topic, partition))
     }
 
-    /// Returns the number of replicas that must be in sync for a record with `acks=all`: `min.insync.replicas`, but at most all.
+    /// Returns the number of replicas that must be in sync for a record with `acks=all`: `min.insync.replicas`, but at
+    /// most all.
     fn min_in_sync(&self, partition: &Partition) -> usize {
         let set = self.configs.value("min.insync.replicas").parse().unwrap_or(1);
         let exempt =

@@ -48,7 +48,8 @@ fn row(index: PartitionIndex, log: &LogDescription) -> [String; 8] {
     ]
 }
 
-/// Returns the size, the cached part and the fetched bytes of a partition's log as JSON, for scripts. Unknown values are null.
+/// Returns the size, the cached part and the fetched bytes of a partition's log as JSON, for scripts. Unknown values
+/// are null.
 pub fn described(log: Option<&LogDescription>) -> Value {
     let (reads, cached) = (log.and_then(|log| log.reads), log.and_then(|log| log.cached));
     json!({
@@ -67,8 +68,8 @@ fn cached_percent(log: &LogDescription) -> Option<f64> {
     part(log.cached?.bytes, log.size_bytes)
 }
 
-/// Returns the percentage of the fetched bytes that were in the page cache already; `None` if nothing was fetched or it is
-/// unknown. Bytes that were evicted and fetched again count each time.
+/// Returns the percentage of the fetched bytes that were in the page cache already; `None` if nothing was fetched or it
+/// is unknown. Bytes that were evicted and fetched again count each time.
 fn hit_percent(log: &LogDescription) -> Option<f64> {
     let reads = log.reads?;
     part(reads.fetched_bytes.saturating_sub(reads.cold_bytes), reads.fetched_bytes)
@@ -79,8 +80,8 @@ fn part(bytes: u64, of: u64) -> Option<f64> {
     (of > 0).then(|| 100.0 * bytes.min(of) as f64 / of as f64)
 }
 
-/// Formats a percentage with one decimal. Only exactly 0 and 100 are shown as 0.0 and 100.0; all other values are shown as 0.1 to
-/// 99.9.
+/// Formats a percentage with one decimal. Only exactly 0 and 100 are shown as 0.0 and 100.0; all other values are shown
+/// as 0.1 to 99.9.
 fn percent(percent: f64) -> String {
     let rounded = (percent * 10.0).round() / 10.0;
     let shown = if percent > 0.0 && percent < 100.0 { rounded.clamp(0.1, 99.9) } else { rounded };

@@ -41,8 +41,8 @@ pub struct ConsumeArgs {
     #[arg(short, long, value_name = "N", conflicts_with = "group")]
     pub partition: Vec<i32>,
     /// First record to read: beginning, end, an OFFSET, -N for the last N records of each partition, a TIME such as
-    /// 2026-11-21T14:00:00+01:00 (in UTC without a zone), or @MS since 1970. A group begins at its committed offsets, if it has
-    /// any
+    /// 2026-11-21T14:00:00+01:00 (in UTC without a zone), or @MS since 1970. A group begins at its committed offsets,
+    /// if it has any
     #[arg(long, value_name = "WHERE", default_value = "beginning", value_parser = read_from, allow_hyphen_values = true)]
     pub from: StartPosition,
     /// Wait for more records at the end of the partitions
@@ -54,8 +54,8 @@ pub struct ConsumeArgs {
     /// Stop after N records
     #[arg(short = 'n', long, value_name = "N")]
     pub max: Option<u64>,
-    /// Content of a line; `full` has partition, offset, time, key, value and headers, separated by tabs, and begins with the
-    /// topic if there are several
+    /// Content of a line; `full` has partition, offset, time, key, value and headers, separated by tabs, and begins
+    /// with the topic if there are several
     #[arg(long, value_enum, default_value_t = RecordFormat::Value, conflicts_with = "keys")]
     pub format: RecordFormat,
     /// Print key and value; short for --format key-value

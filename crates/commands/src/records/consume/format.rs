@@ -32,7 +32,8 @@ pub struct RecordFormatter {
     pub key_separator: Vec<u8>,
     /// The text that is printed for a key or value that is null.
     pub null: Vec<u8>,
-    /// `true` if the lines go to a terminal. Files and pipes get keys and values byte for byte, except in [`RecordFormat::Full`].
+    /// `true` if the lines go to a terminal. Files and pipes get keys and values byte for byte, except in
+    /// [`RecordFormat::Full`].
     pub is_terminal: bool,
 }
 

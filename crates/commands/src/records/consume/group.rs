@@ -24,8 +24,8 @@ const BUFFER_BYTES: usize = 256 << 10;
 /// The longest time that the command waits at its end for the member to commit its last offsets and leave the group.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Prints records as a member of the group `name` until the end that the partitions had when they were assigned, the largest
-/// number of records, or Ctrl-C.
+/// Prints records as a member of the group `name` until the end that the partitions had when they were assigned, the
+/// largest number of records, or Ctrl-C.
 pub async fn run(
     args: &ConsumeArgs,
     name: &str,
@@ -63,8 +63,8 @@ pub async fn run(
     finished.and(closed.map_err(CommandError::from))
 }
 
-/// Standard output, written by a separate thread, so that the member's heartbeats continue while the reader of the output is
-/// slow.
+/// Standard output, written by a separate thread, so that the member's heartbeats continue while the reader of the
+/// output is slow.
 struct StdoutWriter {
     /// The formatted lines that are not handed to the writing thread yet.
     formatted: Vec<u8>,
@@ -89,8 +89,8 @@ impl StdoutWriter {
         StdoutWriter { formatted: Vec::with_capacity(BUFFER_BYTES), writer }
     }
 
-    /// Writes all lines to stdout and waits until that is done. Fails after a signal, because it is then unknown which lines were
-    /// written.
+    /// Writes all lines to stdout and waits until that is done. Fails after a signal, because it is then unknown which
+    /// lines were written.
     async fn flush(&mut self, signals: &mut SignalListener) -> Result<(), CommandError> {
         if self.formatted.is_empty() {
             return Ok(());
@@ -106,8 +106,8 @@ impl StdoutWriter {
     }
 }
 
-/// Returns `Ok` if a commit failed only because the member no longer has one of the partitions, so that it need not commit the
-/// offset of that partition.
+/// Returns `Ok` if a commit failed only because the member no longer has one of the partitions, so that it need not
+/// commit the offset of that partition.
 fn ignore_not_member(error: client::GroupError) -> Result<(), client::GroupError> {
     if matches!(error, client::GroupError::NotOwned { .. }) { Ok(()) } else { Err(error) }
 }
@@ -195,7 +195,8 @@ impl GroupReader<'_> {
         Ok(())
     }
 
-    /// Prints a record, looks up the ends of new partitions, or commits the offsets of partitions that the member gives up.
+    /// Prints a record, looks up the ends of new partitions, or commits the offsets of partitions that the member gives
+    /// up.
     async fn handle(
         &mut self,
         event: GroupEvent,

@@ -82,8 +82,8 @@ impl ProduceArgs {
         self.keys || self.key_separator.is_some()
     }
 
-    /// Splits an input line into the key and the value of its record, as the options demand. Returns `None` if the separator is
-    /// missing.
+    /// Splits an input line into the key and the value of its record, as the options demand. Returns `None` if the
+    /// separator is missing.
     pub fn split<'l>(&self, line: &'l [u8]) -> Option<KeyValue<'l>> {
         let marker = self.null_marker.as_deref().map(str::as_bytes);
         let unless_null = |bytes: &'l [u8]| Some(bytes).filter(|&bytes| Some(bytes) != marker);

@@ -35,7 +35,8 @@ pub struct DeliveryCounts {
     pub stored_bytes: u64,
     /// The number of input lines whose records weren't delivered.
     pub failed: u64,
-    /// The number of input lines without an acknowledgement when a signal ended the command. Their records may be stored.
+    /// The number of input lines without an acknowledgement when a signal ended the command. Their records may be
+    /// stored.
     unknown: u64,
     /// The number of the first line that wasn't delivered, with the kind of its failure, which decides the exit code.
     first_failed: Option<(u64, FailureKind)>,
@@ -54,7 +55,8 @@ pub struct DeliveryCounts {
     stop: Option<Arc<Notify>>,
     admin: Admin,
     topic: String,
-    /// The topic's `max.message.bytes`, for error messages. `None` before it was requested, `Some(None)` if the request failed.
+    /// The topic's `max.message.bytes`, for error messages. `None` before it was requested, `Some(None)` if the request
+    /// failed.
     limit: Option<Option<String>>,
 }
 
@@ -161,8 +163,8 @@ impl DeliveryCounts {
         }
     }
 
-    /// Returns the error message for a record of `len` bytes that the broker refused as too large. Adds the topic's limit, which
-    /// the broker's error doesn't contain.
+    /// Returns the error message for a record of `len` bytes that the broker refused as too large. Adds the topic's
+    /// limit, which the broker's error doesn't contain.
     async fn too_large(&mut self, len: usize) -> String {
         if self.limit.is_none() {
             self.limit = Some(limit(&self.admin, &self.topic).await);
@@ -172,7 +174,8 @@ impl DeliveryCounts {
         format!("its {bytes} are too many for topic `{}` (max.message.bytes{limit})", self.topic)
     }
 
-    /// Counts a line whose record wasn't delivered, and stops the sending of further lines unless `--keep-going` is set.
+    /// Counts a line whose record wasn't delivered, and stops the sending of further lines unless `--keep-going` is
+    /// set.
     fn fail(&mut self, number: u64, kind: FailureKind, reason: String) {
         self.failed += 1;
         self.first_failed.get_or_insert((number, kind));
@@ -199,8 +202,8 @@ impl DeliveryCounts {
         }
     }
 
-    /// Returns the result of the command, which decides its exit code. `signal` is the signal that ended the command, if there
-    /// was one.
+    /// Returns the result of the command, which decides its exit code. `signal` is the signal that ended the command,
+    /// if there was one.
     pub fn verdict(&self, signal: Option<StopSignal>) -> Result<(), CommandError> {
         let message = self.summary(signal.is_some());
         match (signal, self.first_failed) {
@@ -216,8 +219,9 @@ impl DeliveryCounts {
         self.last > 0
     }
 
-    /// Returns a sentence about the stored lines, such as `249 of the first 250 lines are stored, 233 of them after line 17; no
-    /// later line was sent`. The last part is there if `no_more_sent` is set, and always without `--keep-going`.
+    /// Returns a sentence about the stored lines, such as `249 of the first 250 lines are stored, 233 of them after
+    /// line 17; no later line was
+    /// sent`. The last part is there if `no_more_sent` is set, and always without `--keep-going`.
     pub fn summary(&self, no_more_sent: bool) -> String {
         let DeliveryCounts { stored, last, done, .. } = self;
         let mut summary = match (stored, last) {

@@ -1,4 +1,5 @@
-//! The lines of a file or of stdin. A separate thread reads them, because reading from a terminal blocks until the user types.
+//! The lines of a file or of stdin. A separate thread reads them, because reading from a terminal blocks until the user
+//! types.
 
 use std::io::{self, Read};
 use std::path::Path;
@@ -13,7 +14,8 @@ const CHUNK_BYTES: usize = 256 << 10;
 /// The number of chunks of the input that are read before their lines are sent.
 const CHUNKS_AHEAD: usize = 8;
 
-/// The length of the longest accepted line in bytes. It only limits memory, because the producer refuses shorter lines already.
+/// The length of the longest accepted line in bytes. It only limits memory, because the producer refuses shorter lines
+/// already.
 const LINE_MAX: usize = 16 << 20;
 /// The byte-order mark of UTF-8, which is removed from the start of the input unless `--raw-lines` is given.
 const UTF_8: &[u8] = b"\xef\xbb\xbf";
@@ -32,8 +34,8 @@ pub struct InputLines {
 }
 
 impl InputLines {
-    /// Starts to read the file `path`, or stdin without one. `raw` keeps the CR of lines that end with CRLF, and a byte-order
-    /// mark.
+    /// Starts to read the file `path`, or stdin without one. `raw` keeps the CR of lines that end with CRLF, and a
+    /// byte-order mark.
     pub fn open(path: Option<&Path>, raw: bool) -> Result<InputLines, CommandError> {
         let (sender, chunks) = mpsc::channel(CHUNKS_AHEAD);
         let len = match path {
@@ -58,8 +60,8 @@ impl InputLines {
     /// Returns the next chunk of lines; `None` at the end of the input.
     ///
     /// # Errors
-    /// The input can't be read, a line has more than [`LINE_MAX`] bytes, or lines don't end with the byte LF, because the input
-    /// is UTF-16 or has CR in place of LF.
+    /// The input can't be read, a line has more than [`LINE_MAX`] bytes, or lines don't end with the byte LF, because
+    /// the input is UTF-16 or has CR in place of LF.
     pub async fn next(&mut self) -> Result<Option<Vec<u8>>, CommandError> {
         let Some(mut chunk) = self.chunks.recv().await.transpose()? else { return Ok(None) };
         if !std::mem::replace(&mut self.begun, true) && !self.raw {
@@ -108,8 +110,8 @@ fn read_chunks(mut input: impl Read, sender: &mpsc::Sender<io::Result<Vec<u8>>>)
     }
 }
 
-/// Reads until there is a whole line. Returns all whole lines, and keeps the beginning of the next one in `rest`. Returns `None`
-/// at the end of the input.
+/// Reads until there is a whole line. Returns all whole lines, and keeps the beginning of the next one in `rest`.
+/// Returns `None` at the end of the input.
 fn read_chunk(input: &mut impl Read, rest: &mut Vec<u8>) -> io::Result<Option<Vec<u8>>> {
     let mut chunk = std::mem::take(rest);
     loop {

@@ -19,8 +19,8 @@ pub struct ProduceProgress {
 }
 
 impl ProduceProgress {
-    /// Starts the clock of the progress bar. `len` is the length of the input in bytes, if it is known. With `json` the bar is
-    /// hidden.
+    /// Starts the clock of the progress bar. `len` is the length of the input in bytes, if it is known. With `json` the
+    /// bar is hidden.
     pub fn start(len: Option<u64>, json: bool) -> ProduceProgress {
         let watched = !json && io::stderr().is_terminal();
         ProduceProgress { started: Instant::now(), bar: if watched { bar(len) } else { ProgressBar::hidden() } }

@@ -5,6 +5,7 @@
 pub struct FileDamage {
     /// The number of intact bytes in the file before the damage.
     pub position: u64,
-    /// The reason why the dumped file counts as damaged, as text for the error message, such as `the checksum is wrong`.
+    /// The reason why the dumped file counts as damaged, as text for the error message, such as
+    /// `the checksum is wrong`.
     pub reason: String,
 }

@@ -1,5 +1,5 @@
-//! The entries of an index file, in Kafka's formats. Numbers are big-endian, and offsets are relative to the one in the file's
-//! name:
+//! The entries of an index file, in Kafka's formats. Numbers are big-endian, and offsets are relative to the one in the
+//! file's name:
 //!
 //! ```text
 //! .index      relative offset i32 | position i32      position of the batch with this offset
@@ -16,7 +16,8 @@ use serde_json::json;
 use super::damage::FileDamage;
 use crate::output::formatting::time;
 
-/// Writes a line for each entry of an `.index` file. `base` is the offset in the name of the file. Returns the first damage.
+/// Writes a line for each entry of an `.index` file. `base` is the offset in the name of the file. Returns the first
+/// damage.
 pub fn dump_offsets(input: impl Read, base: i64, json: bool, out: &mut impl Write) -> io::Result<Option<FileDamage>> {
     if !json {
         writeln!(out, "{:>12} {:>12}", "OFFSET", "POSITION")?;
@@ -36,7 +37,8 @@ pub fn dump_offsets(input: impl Read, base: i64, json: bool, out: &mut impl Writ
     })
 }
 
-/// Writes a line for each entry of a `.timeindex` file. `base` is the offset in the name of the file. Returns the first damage.
+/// Writes a line for each entry of a `.timeindex` file. `base` is the offset in the name of the file. Returns the first
+/// damage.
 pub fn dump_times(input: impl Read, base: i64, json: bool, out: &mut impl Write) -> io::Result<Option<FileDamage>> {
     if !json {
         writeln!(out, "{:>12} {:>15} TIME", "OFFSET", "TIMESTAMP")?;
@@ -56,8 +58,8 @@ pub fn dump_times(input: impl Read, base: i64, json: bool, out: &mut impl Write)
     })
 }
 
-/// Calls `entry` for each entry of an index file, up to the end of the file or the zeros that fill a preallocated one. Returns
-/// the first damage. `entry` returns `false` for an entry that can't follow the one before it.
+/// Calls `entry` for each entry of an index file, up to the end of the file or the zeros that fill a preallocated one.
+/// Returns the first damage. `entry` returns `false` for an entry that can't follow the one before it.
 fn each_entry<const LEN: usize>(
     mut input: impl Read,
     mut entry: impl FnMut(&[u8; LEN]) -> io::Result<bool>,

@@ -1,5 +1,5 @@
-//! Tests that broker configs which clients change at run time apply to topics without own values, and that an invalid one never
-//! deletes records. Also tests the limits that tools set for the time of a reassignment.
+//! Tests that broker configs which clients change at run time apply to topics without own values, and that an invalid
+//! one never deletes records. Also tests the limits that tools set for the time of a reassignment.
 
 use metadata::records::{ConfigRecord, ConfigResource};
 

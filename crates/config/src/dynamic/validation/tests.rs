@@ -14,8 +14,8 @@ const RULES: DynamicConfigValidator = DynamicConfigValidator {
     log_dirs: Vec::new(),
 };
 
-/// Checks one config as if a client had set it at run time. An error is a text with the name of Kafka's error code and the
-/// message for the client.
+/// Checks one config as if a client had set it at run time. An error is a text with the name of Kafka's error code and
+/// the message for the client.
 fn verdict(resource: &ConfigResource, key: &str, value: &str) -> Result<(), String> {
     RULES.check(resource, &BTreeMap::from([(key, value)])).map_err(|refusal| match refusal {
         Refusal::InvalidRequest(text) => format!("INVALID_REQUEST {text}"),

@@ -1,5 +1,5 @@
-//! Lists the configuration keys of logs: periodic tasks, times with several units, and compaction. Other defaults of topics are
-//! described in `topic.rs`.
+//! Lists the configuration keys of logs: periodic tasks, times with several units, and compaction. Other defaults of
+//! topics are described in `topic.rs`.
 
 use super::value_parsers::{HOUR_MS, MINUTE_MS, hours, optional, retention};
 use crate::definition::key::{ConfigKey, UpdateMode, double, flag, int, long};

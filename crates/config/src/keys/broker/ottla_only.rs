@@ -1,4 +1,5 @@
-//! Lists the configuration keys that only Ottla has. Their names begin with `ottla.`, so that no later key of Kafka has the same one.
+//! Lists the configuration keys that only Ottla has. Their names begin with `ottla.`, so that no later key of Kafka has
+//! the same one.
 
 use metadata::decide::AlterConfigs;
 
@@ -10,8 +11,8 @@ use crate::settings::Config;
 /// The name of the configuration key for the time in which each old segment is checked once.
 pub const SCRUB_INTERVAL: &str = "ottla.scrub.interval.ms";
 
-/// All configuration keys that only Ottla has. They are internal, so that clients get the same list of configs as from Kafka, unless
-/// somebody has set them.
+/// All configuration keys that only Ottla has. They are internal, so that clients get the same list of configs as from
+/// Kafka, unless somebody has set them.
 pub const KEYS: &[ConfigKey<Config>] = &[
     text("ottla.audit.log")
         .default("")

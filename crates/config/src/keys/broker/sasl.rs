@@ -1,5 +1,5 @@
-//! Lists the configuration keys of SASL, by which clients log in. With the prefix `listener.name.NAME.MECHANISM.`, a key sets the value
-//! for one mechanism of one listener.
+//! Lists the configuration keys of SASL, by which clients log in. With the prefix `listener.name.NAME.MECHANISM.`, a
+//! key sets the value for one mechanism of one listener.
 
 use super::value_parsers::by_listeners;
 use crate::definition::key::{ConfigKey, UpdateMode, class, double, flag, int, list, long, password, short, text};

@@ -1,5 +1,5 @@
-//! Lists the configuration keys of encrypted listeners. With the prefix `listener.name.NAME.`, a key sets the value for a single
-//! listener.
+//! Lists the configuration keys of encrypted listeners. With the prefix `listener.name.NAME.`, a key sets the value for
+//! a single listener.
 
 use super::value_parsers::by_listeners;
 use crate::definition::key::{ConfigKey, UpdateMode, class, flag, list, password, text};

@@ -1,4 +1,5 @@
-//! Compares the tables of configuration keys with `tests/kafka-4.3.1.txt`, a list of all keys that Apache Kafka 4.3.1 wrote.
+//! Compares the tables of configuration keys with `tests/kafka-4.3.1.txt`, a list of all keys that Apache Kafka 4.3.1
+//! wrote.
 
 use std::collections::BTreeMap;
 
@@ -6,9 +7,9 @@ use super::*;
 use crate::definition::validator::{ConfigType, Validator};
 use crate::keys::{client_metrics, group};
 
-/// The names of the configuration keys with another default than Kafka's: Ottla listens on loopback only, keeps its data below
-/// the directory in which it is started, uses all cores, limits connections, memory and the journal of its metadata, and has no
-/// Kerberos.
+/// The names of the configuration keys with another default than Kafka's: Ottla listens on loopback only, keeps its
+/// data below the directory in which it is started, uses all cores, limits connections, memory and the journal of its
+/// metadata, and has no Kerberos.
 const OWN_DEFAULTS: &[&str] = &[
     "listeners",
     "log.dir",
@@ -30,7 +31,8 @@ const OWN: &str = "ottla.";
 /// The text that stands for no default in the list of keys that Apache Kafka wrote.
 const NO_DEFAULT: &str = "-";
 
-/// Returns the keys that Apache Kafka has for `resource`, each with its type, default and scope, from the list that Kafka wrote.
+/// Returns the keys that Apache Kafka has for `resource`, each with its type, default and scope, from the list that
+/// Kafka wrote.
 fn kafkas(resource: &str) -> BTreeMap<&'static str, (String, String, String)> {
     let lines = include_str!("tests/kafka-4.3.1.txt").lines().filter(|line| !line.starts_with('#'));
     let words = lines.map(|line| line.splitn(5, ' ').collect::<Vec<_>>());

@@ -27,7 +27,8 @@ pub fn loops(value: &str) -> Result<usize, InvalidValue> {
     bounded(value, 1, 1024)
 }
 
-/// Parses the value of `broker.id`, the older name of `node.id`. Returns `None` for -1, which means that `node.id` has the id.
+/// Parses the value of `broker.id`, the older name of `node.id`. Returns `None` for -1, which means that `node.id` has
+/// the id.
 pub fn older_id(value: &str) -> Result<Option<BrokerId>, InvalidValue> {
     let id = bounded(value, -1, i64::from(i32::MAX))?;
     Ok(Some(BrokerId(id)).filter(|id| id.0 >= 0))
@@ -51,13 +52,14 @@ pub fn directory(value: &str) -> Result<PathBuf, InvalidValue> {
     }
 }
 
-/// Parses a number from `least` on, for a setting that is `None` until its key is set. Returns `Some` for every valid number.
+/// Parses a number from `least` on, for a setting that is `None` until its key is set. Returns `Some` for every valid
+/// number.
 pub fn optional(value: &str, least: i64) -> Result<Option<i64>, InvalidValue> {
     bounded(value, least, i64::MAX).map(Some)
 }
 
-/// Parses a retention time in units of `unit_ms` milliseconds, and returns it in milliseconds, always as `Some`. Every negative
-/// value gives -1, which means no limit. Refuses 0, as Kafka does.
+/// Parses a retention time in units of `unit_ms` milliseconds, and returns it in milliseconds, always as `Some`. Every
+/// negative value gives -1, which means no limit. Refuses 0, as Kafka does.
 pub fn retention(value: &str, unit_ms: i64) -> Result<Option<i64>, InvalidValue> {
     match number::<i64>(value)? {
         ..0 => Ok(Some(-1)),
@@ -71,7 +73,8 @@ pub fn hours(value: &str) -> Result<Option<i64>, InvalidValue> {
     number::<i64>(value).map(|hours| Some(hours.saturating_mul(HOUR_MS)))
 }
 
-/// Parses `queued.max.request.bytes`. Kafka's -1 means no limit; Ottla always limits this memory, so it returns the default.
+/// Parses `queued.max.request.bytes`. Kafka's -1 means no limit; Ottla always limits this memory, so it returns the
+/// default.
 pub fn request_budget(value: &str) -> Result<u64, InvalidValue> {
     match number::<i64>(value)? {
         ..=0 => Ok(Config::default().request_budget_bytes),
@@ -79,8 +82,8 @@ pub fn request_budget(value: &str) -> Result<u64, InvalidValue> {
     }
 }
 
-/// Accepts every value, because listeners read and check it when they open (see [`Config::listener_value`] and [`Config::sasl_value`]),
-/// together with the files that it names.
+/// Accepts every value, because listeners read and check it when they open (see [`Config::listener_value`] and
+/// [`Config::sasl_value`]), together with the files that it names.
 pub fn by_listeners(_: &mut Config, _: &str) -> Result<(), InvalidValue> {
     Ok(())
 }
@@ -90,8 +93,8 @@ pub fn protocol(value: &str) -> Result<SecurityProtocol, InvalidValue> {
     SecurityProtocol::parse(value).ok_or_else(|| InvalidValue::new("there is no such protocol"))
 }
 
-/// Parses the value of `connections.max.idle.ms`. A negative value means that connections are never closed, and gives the longest
-/// possible time.
+/// Parses the value of `connections.max.idle.ms`. A negative value means that connections are never closed, and gives
+/// the longest possible time.
 pub fn max_idle(value: &str) -> Result<Duration, InvalidValue> {
     match number::<i64>(value)? {
         ..0 => Ok(Duration::MAX),

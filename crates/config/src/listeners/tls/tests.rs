@@ -1,5 +1,5 @@
-//! Tests that encrypted listeners get their own settings, and that settings for encryption are refused if no listener is
-//! encrypted.
+//! Tests that encrypted listeners get their own settings, and that settings for encryption are refused if no listener
+//! is encrypted.
 
 use super::*;
 use crate::sources::StartupSources;

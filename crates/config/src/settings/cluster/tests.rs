@@ -1,5 +1,5 @@
-//! Tests that Kafka's configuration keys and the options of `ottla serve` give a node its roles, its neighbours and its listeners
-//! for them.
+//! Tests that Kafka's configuration keys and the options of `ottla serve` give a node its roles, its neighbours and its
+//! listeners for them.
 
 use super::*;
 use crate::settings::Config;

@@ -53,7 +53,8 @@ pub fn add_defaults(sources: &StartupSources, values: &mut BTreeMap<String, Stri
         values.insert("log.dirs".to_owned(), dir.to_owned());
         return None;
     };
-    // The data may lie in the image's own directory although the key names another. A node that left its data would look as if it had lost all topics.
+    // The data may lie in the image's own directory although the key names another. A node that left its data would
+    // look as if it had lost all topics.
     if !has_data(OWN_DIR) || entries(dirs).any(has_data) {
         return None;
     }

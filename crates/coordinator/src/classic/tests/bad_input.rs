@@ -105,8 +105,8 @@ fn requests_from_other_generations_are_refused() {
     }
 }
 
-/// The name in a member id is cut to 255 bytes. A `client.id` can be as long as the longest string of a request, which would
-/// leave no room for the UUID.
+/// The name in a member id is cut to 255 bytes. A `client.id` can be as long as the longest string of a request, which
+/// would leave no room for the UUID.
 #[test]
 fn long_names_are_cut_in_member_ids() {
     for (letter, kept) in [("a", 255), ("é", 127), ("€", 85)] {

@@ -1,5 +1,5 @@
-//! A classic group `g` for tests, with a clock that the test sets. Requests and responses are short texts: `a-3` is the third
-//! member id that was handed out, to client `a`.
+//! A classic group `g` for tests, with a clock that the test sets. Requests and responses are short texts: `a-3` is the
+//! third member id that was handed out, to client `a`.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -161,8 +161,8 @@ impl Fixture {
         fixture
     }
 
-    /// Sends SyncGroup for each member after they have joined, first for the leader, which completes the generation. The
-    /// assignment of each member is the first letter of its id.
+    /// Sends SyncGroup for each member after they have joined, first for the leader, which completes the generation.
+    /// The assignment of each member is the first letter of its id.
     pub(super) fn settle(&mut self, generation: i32) -> &mut Fixture {
         let ids = self.ids_of_members();
         let parts: Vec<(&str, &str)> = ids.iter().map(|id| (id.as_str(), &id[..1])).collect();

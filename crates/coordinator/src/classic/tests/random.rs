@@ -75,7 +75,8 @@ fn counted(group: &ClassicGroup) {
     assert!(!group.is_empty() || members.is_empty());
 }
 
-/// Asserts, if the group is stable, that another shard restores the same group from the last record that the group wrote.
+/// Asserts, if the group is stable, that another shard restores the same group from the last record that the group
+/// wrote.
 fn written(fixture: &Fixture, name: &Arc<str>) {
     let group = fixture.group();
     if let Some(record) = fixture.records.last().filter(|_| group.is_stable()) {

@@ -2,8 +2,8 @@
 
 use super::fixture::{Fixture, Join, known, named, new, settings};
 
-/// Returns a group in which `a` and `b` have joined. Its record reaches the size limit when the assignments have `assigned`
-/// bytes.
+/// Returns a group in which `a` and `b` have joined. Its record reaches the size limit when the assignments have
+/// `assigned` bytes.
 fn two_joined_with_room_for(assigned: usize) -> Fixture {
     let mut fixture = Fixture::new();
     fixture.join(new("a")).join(new("b")).at(6.0);

@@ -1,4 +1,5 @@
-//! Tests that regular expressions match the same topic names ([`NAMES`]) as in RE2/J 1.8, which Apache Kafka 4.3.1 uses.
+//! Tests that regular expressions match the same topic names ([`NAMES`]) as in RE2/J 1.8, which Apache Kafka 4.3.1
+//! uses.
 
 use super::*;
 

@@ -36,8 +36,8 @@ fn an_invalid_field_is_named_in_the_error() {
     }
 }
 
-/// A member whose first heartbeat lacks fields gets FENCED_MEMBER_EPOCH, after which it rejoins. librdkafka sends such a
-/// heartbeat when an application unsubscribes and subscribes at once, and would never recover after INVALID_REQUEST.
+/// A member whose first heartbeat lacks fields gets FENCED_MEMBER_EPOCH, after which it rejoins. librdkafka sends such
+/// a heartbeat when an application unsubscribes and subscribes at once, and would never recover after INVALID_REQUEST.
 #[test]
 fn a_member_that_joins_with_an_incomplete_heartbeat_is_fenced() {
     let names = Some(vec!["a"].into());
@@ -153,8 +153,8 @@ fn long_names_are_abbreviated_in_messages() {
     assert_eq!(&*described, format!("Group {} not found.", "é".repeat(256)));
 }
 
-/// A heartbeat that would make the member's record too large gets UNKNOWN_SERVER_ERROR, with which Apache Kafka responds if the
-/// log refuses a record.
+/// A heartbeat that would make the member's record too large gets UNKNOWN_SERVER_ERROR, with which Apache Kafka
+/// responds if the log refuses a record.
 #[test]
 fn a_member_with_a_too_large_record_is_refused() {
     let names: Vec<String> = (0..50).map(|number| format!("topic-{number}")).collect();

@@ -23,8 +23,8 @@ impl LargeGroup {
         LargeGroup { fixture, ids, epochs: vec![0; MEMBERS], has: vec![Partitions::new(); MEMBERS] }
     }
 
-    /// Sends the heartbeat of member number `who` without the slow checks of [`Fixture::step`]. Returns the number of records
-    /// that it wrote.
+    /// Sends the heartbeat of member number `who` without the slow checks of [`Fixture::step`]. Returns the number of
+    /// records that it wrote.
     fn heartbeat(&mut self, who: usize, request: &ConsumerGroupHeartbeatRequest<'_>) -> usize {
         let now = Now { wall: self.fixture.wall(), monotonic: self.fixture.now };
         let mut step = CoordinatorStep::new(now, &self.fixture.image, Uuid([1; 16]));
@@ -77,8 +77,8 @@ fn topics() -> Vec<String> {
     (0..100).map(|n| format!("t{n:03}")).collect()
 }
 
-/// A group with 1,000 members gets from the first join to the full assignment. Each phase, such as the joins, must take less
-/// than 10 s; the real times are far below.
+/// A group with 1,000 members gets from the first join to the full assignment. Each phase, such as the joins, must take
+/// less than 10 s; the real times are far below.
 #[test]
 #[expect(clippy::disallowed_methods, reason = "how long it takes is what is looked at")]
 fn a_thousand_members_reconcile_within_seconds() {

@@ -49,8 +49,8 @@ fn a_heartbeat_without_changes_writes_nothing() {
     assert_eq!(fixture.written, []);
 }
 
-/// The response to a heartbeat with all fields contains the member's assignment even if that is unchanged: clients send all
-/// fields again after an error, and then need the assignment.
+/// The response to a heartbeat with all fields contains the member's assignment even if that is unchanged: clients send
+/// all fields again after an error, and then need the assignment.
 #[test]
 fn the_response_to_a_full_heartbeat_contains_the_assignment() {
     let mut fixture = Fixture::new(&[("a", 2)]);
@@ -73,8 +73,8 @@ fn a_partition_changes_its_owner_only_after_it_was_revoked() {
     assert_eq!(fixture.accepted(&join("m2", &["a"])), (3, Some(parts(&[]))));
     assert_eq!(fixture.describe().state, "Reconciling");
     assert_eq!(fixture.accepted(&heartbeat_of("m2", 3)), (3, None));
-    // The old member has to revoke the partition, and stays in its epoch until it has. Descriptions still list the partition as
-    // its own.
+    // The old member has to revoke the partition, and stays in its epoch until it has. Descriptions still list the
+    // partition as its own.
     assert_eq!(fixture.accepted(&heartbeat_of("m1", 2)), (2, Some(parts(&[("a", &[0])]))));
     let described = &fixture.describe().members[0];
     assert_eq!((&described.assigned, &described.target), (&parts(&[("a", &[0, 1])]), &parts(&[("a", &[0])])));
@@ -154,8 +154,8 @@ fn the_revocation_timer_stops_when_the_partitions_are_revoked() {
     assert_eq!(fixture.members().len(), 2);
 }
 
-/// The coordinator accepts a heartbeat with the member's previous epoch, because the response with the new one may have been
-/// lost. The partitions that the member reports must be in its assignment.
+/// The coordinator accepts a heartbeat with the member's previous epoch, because the response with the new one may have
+/// been lost. The partitions that the member reports must be in its assignment.
 #[test]
 fn the_previous_epoch_is_accepted_if_the_member_owns_only_assigned_partitions() {
     let mut fixture = Fixture::new(&[("a", 2), ("b", 1)]);
@@ -199,8 +199,8 @@ fn members_revoke_the_partitions_of_a_deleted_topic() {
     assert_eq!(fixture.accepted(&heartbeat_with("m", 2, &parts(&[("b", &[0])]))), (3, None));
 }
 
-/// A member must give up the partitions of a topic at once when it no longer subscribes to the topic. Otherwise, a commit for
-/// this topic would still look valid (KAFKA-19862).
+/// A member must give up the partitions of a topic at once when it no longer subscribes to the topic. Otherwise, a
+/// commit for this topic would still look valid (KAFKA-19862).
 #[test]
 fn partitions_of_an_unsubscribed_topic_are_revoked_before_the_next_target() {
     let mut fixture = Fixture::new(&[("a", 1), ("b", 1)]).with(|s| s.consumer.assignment_interval = seconds(60));
@@ -299,8 +299,8 @@ fn a_partition_that_was_revoked_and_returns_has_a_new_epoch() {
     assert_eq!(accepted(&fixture), is_kept);
 }
 
-/// Commits succeed with the current member epoch, and with an earlier one for partitions that the member has owned since
-/// (KIP-848, KIP-1251).
+/// Commits succeed with the current member epoch, and with an earlier one for partitions that the member has owned
+/// since (KIP-848, KIP-1251).
 #[test]
 fn offsets_are_committed_in_the_members_epoch() {
     let mut fixture = Fixture::new(&[("a", 2)]);

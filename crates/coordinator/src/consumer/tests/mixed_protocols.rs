@@ -1,5 +1,5 @@
-//! Members with the classic and the consumer protocol share a group, and keep their partitions when the group changes its
-//! protocol (KIP-848).
+//! Members with the classic and the consumer protocol share a group, and keep their partitions when the group changes
+//! its protocol (KIP-848).
 
 use std::collections::HashMap;
 
@@ -55,8 +55,8 @@ impl Fixture {
         })
     }
 
-    /// Sends JoinGroup for a member with the classic protocol that subscribes to `topics` and owns the partitions in `has`.
-    /// Returns the generation in the response.
+    /// Sends JoinGroup for a member with the classic protocol that subscribes to `topics` and owns the partitions in
+    /// `has`. Returns the generation in the response.
     fn classic_join(&mut self, member: &str, topics: &[&str], has: &[(&str, &[i32])]) -> i32 {
         let response =
             self.join_group(3, &joins(member, None, &blob(topics, has))).expect("the response comes at once");
@@ -114,8 +114,8 @@ impl Fixture {
         self.step(|shard, step| shard.leave_group(step, 5, &request))
     }
 
-    /// Creates the given topics with their numbers of partitions, and a stable classic group in which each member has the given
-    /// partitions. The first member leads.
+    /// Creates the given topics with their numbers of partitions, and a stable classic group in which each member has
+    /// the given partitions. The first member leads.
     fn classic(topics: &[(&str, i32)], members: &[(&str, GivenPartitions<'_>)]) -> Fixture {
         let mut fixture =
             Fixture::new(topics).with(|settings| settings.initial_rebalance_delay = Duration::from_secs(3));
@@ -217,8 +217,8 @@ fn a_classic_member_revokes_partitions_by_rejoining_without_them() {
     fixture.assert_replays();
 }
 
-/// A heartbeat tells a member with the classic protocol to rejoin only when there is a new target assignment. Each join raises
-/// the group epoch, and before the assignment rejoining would change nothing.
+/// A heartbeat tells a member with the classic protocol to rejoin only when there is a new target assignment. Each join
+/// raises the group epoch, and before the assignment rejoining would change nothing.
 #[test]
 fn a_classic_member_rejoins_for_a_new_assignment_not_for_a_new_epoch() {
     let mut fixture = Fixture::new(&[("a", 2)]).with(|s| s.consumer.assignment_interval = Duration::from_secs(8));
@@ -233,8 +233,8 @@ fn a_classic_member_rejoins_for_a_new_assignment_not_for_a_new_epoch() {
     assert_eq!(fixture.classic_join("k1", &["a"], &[]), 3);
 }
 
-/// A static member loses its regular expression when it returns with the classic protocol. Otherwise, it would get topics that it
-/// does not subscribe to, and would rejoin forever to revoke them.
+/// A static member loses its regular expression when it returns with the classic protocol. Otherwise, it would get
+/// topics that it does not subscribe to, and would rejoin forever to revoke them.
 #[test]
 fn a_static_member_that_returns_with_the_classic_protocol_loses_its_regular_expression() {
     let mut fixture = Fixture::new(&[("a", 1), ("b1", 1), ("b2", 1)]);
@@ -457,8 +457,8 @@ fn the_group_becomes_classic_when_its_last_static_member_returns_with_the_classi
     assert_eq!(assignment.partitions.iter().next().unwrap().partitions.to_vec(), [0, 1]);
 }
 
-/// The member whose join converts the group to a classic one gets partitions of its topics at once, although the assignment
-/// interval has not passed yet.
+/// The member whose join converts the group to a classic one gets partitions of its topics at once, although the
+/// assignment interval has not passed yet.
 #[test]
 fn the_member_that_converts_the_group_gets_its_new_topics() {
     let mut fixture =
@@ -483,8 +483,8 @@ fn a_classic_group_of_another_protocol_type_cannot_become_a_consumer_group() {
     );
 }
 
-/// A classic group with a subscription that cannot be read stays classic, and a member with the consumer protocol that wants to
-/// join is refused.
+/// A classic group with a subscription that cannot be read stays classic, and a member with the consumer protocol that
+/// wants to join is refused.
 #[test]
 fn a_classic_group_with_an_invalid_subscription_is_not_converted() {
     let mut fixture = Fixture::new(&[("a", 2)]);
@@ -508,8 +508,8 @@ fn a_parked_join_is_refused_when_the_group_is_converted() {
     assert_eq!(response.error, ErrorCode::REBALANCE_IN_PROGRESS);
 }
 
-/// When a classic group becomes a consumer group during a rebalance, the members keep the partitions that they still read,
-/// although the rebalance has already removed their assignments.
+/// When a classic group becomes a consumer group during a rebalance, the members keep the partitions that they still
+/// read, although the rebalance has already removed their assignments.
 #[test]
 fn members_keep_their_owned_partitions_if_the_group_is_converted_during_a_rebalance() {
     // Columns: generation and owned partitions that each member reports, and the partitions that each has afterwards.
@@ -527,7 +527,8 @@ fn members_keep_their_owned_partitions_if_the_group_is_converted_during_a_rebala
         ids.sort();
         let Record::GroupMetadata { value: Some(written), .. } = group.record(&"g".into()) else { panic!() };
         let leader = written.leader.unwrap().to_string();
-        // The leader begins a rebalance. All members have rejoined and none has an assignment when another member joins.
+        // The leader begins a rebalance. All members have rejoined and none has an assignment when another member
+        // joins.
         let blobs: Vec<Vec<u8>> = said.iter().map(|(generation, owned)| blob_of(*generation, owned)).collect();
         let mut order: Vec<usize> = vec![0, 1];
         order.sort_by_key(|place| ids[*place] != leader);
@@ -627,8 +628,8 @@ fn thousands_of_members_leave_at_once() {
     assert_eq!((left, response.members.len(), fixture.ids().len()), (5_000, 10_000, 0));
 }
 
-/// After a restart of the broker, a member with the classic protocol stays in the group as long as it sends heartbeats. It need
-/// not send SyncGroup again.
+/// After a restart of the broker, a member with the classic protocol stays in the group as long as it sends heartbeats.
+/// It need not send SyncGroup again.
 #[test]
 fn after_a_restart_a_classic_member_stays_as_long_as_it_sends_heartbeats() {
     for (synced, beats, stays) in [(true, true, true), (false, true, true), (true, false, false), (false, false, false)]
@@ -669,8 +670,8 @@ fn before_version_3_a_request_names_a_single_member() {
     }
 }
 
-/// A group keeps its protocol if it would not fit in one record after the conversion: a classic group with all its members is a
-/// single record, and that of a consumer group's member includes its subscription.
+/// A group keeps its protocol if it would not fit in one record after the conversion: a classic group with all its
+/// members is a single record, and that of a consumer group's member includes its subscription.
 #[test]
 fn a_group_that_does_not_fit_in_one_record_is_not_converted() {
     let mut fixture = Fixture::new(&[("a", 2)]);

@@ -1,4 +1,5 @@
-//! Members of both protocols act at random, while the group changes its protocol (KIP-848). No partition may have two owners.
+//! Members of both protocols act at random, while the group changes its protocol (KIP-848). No partition may have two
+//! owners.
 
 use wire::messages::heartbeat::HeartbeatRequest;
 use wire::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol};

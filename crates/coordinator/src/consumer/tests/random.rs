@@ -1,5 +1,5 @@
-//! Members of a consumer group act at random (KIP-848). No partition may ever have two owners, and in the end every partition has
-//! one.
+//! Members of a consumer group act at random (KIP-848). No partition may ever have two owners, and in the end every
+//! partition has one.
 
 use super::*;
 
@@ -80,8 +80,8 @@ impl Simulation {
         }
     }
 
-    /// Restarts client number `who`. A static member leaves temporarily and returns with another member id; a dynamic member
-    /// joins again with its old id.
+    /// Restarts client number `who`. A static member leaves temporarily and returns with another member id; a dynamic
+    /// member joins again with its old id.
     fn restart(&mut self, who: usize) {
         self.born += 1;
         let consumer = &mut self.consumers[who];

@@ -13,8 +13,8 @@ fn to_t1<'a>(group: &'a str, member: &'a str, epoch: i32) -> OffsetCommitRequest
     request(group, member, epoch, vec![named("t1", vec![at(0, 7)])])
 }
 
-/// A client that is no member of a group commits offsets under a name that no group has. The commit succeeds and creates a group
-/// without members.
+/// A client that is no member of a group commits offsets under a name that no group has. The commit succeeds and
+/// creates a group without members.
 #[test]
 fn a_client_without_a_group_may_commit_under_a_free_name() {
     let mut fixture = given([]);
@@ -37,8 +37,8 @@ fn a_client_without_a_group_may_commit_under_a_free_name() {
     );
 }
 
-/// A commit from a member of a missing group gets ILLEGAL_GENERATION before version 9 of OffsetCommit, and GROUP_ID_NOT_FOUND
-/// from version 9 on (KIP-848).
+/// A commit from a member of a missing group gets ILLEGAL_GENERATION before version 9 of OffsetCommit, and
+/// GROUP_ID_NOT_FOUND from version 9 on (KIP-848).
 #[test]
 fn a_commit_from_a_member_of_a_missing_group_is_refused() {
     let mut fixture = given([]);
@@ -62,8 +62,8 @@ fn a_classic_group_accepts_commits_from_its_members_only() {
     }
 }
 
-/// The group accepts commits with the current epoch of a member. It refuses commits with another epoch and those of other
-/// clients (KIP-848).
+/// The group accepts commits with the current epoch of a member. It refuses commits with another epoch and those of
+/// other clients (KIP-848).
 #[test]
 fn a_consumer_group_accepts_commits_from_its_members_only() {
     let mut fixture = given(consumer("g", &["t1"]));
@@ -89,8 +89,8 @@ fn anyone_may_commit_to_an_empty_group() {
     assert_eq!(fixture.offsets("new"), ["t1-0@7"]);
 }
 
-/// A partition gets an error if the text that a client commits with its offset is longer than 4,096 UTF-16 code units. The
-/// offsets of the other partitions are stored.
+/// A partition gets an error if the text that a client commits with its offset is longer than 4,096 UTF-16 code units.
+/// The offsets of the other partitions are stored.
 #[test]
 fn too_long_metadata_affects_its_partition_only() {
     let (fits, long) = ("é".repeat(4096), "é".repeat(4097));
@@ -110,8 +110,8 @@ fn too_long_metadata_affects_its_partition_only() {
     assert_eq!(fetched.unwrap().iter().map(|found| &*found.metadata).collect::<Vec<_>>(), [&*fits, ""]);
 }
 
-/// The broker stores a committed offset of -1 in place of the previous offset, because kafkajs removes an offset in this way. If
-/// the broker refused the commit, kafkajs would wait forever.
+/// The broker stores a committed offset of -1 in place of the previous offset, because kafkajs removes an offset in
+/// this way. If the broker refused the commit, kafkajs would wait forever.
 #[test]
 fn a_negative_offset_replaces_the_previous_one() {
     let mut fixture = given([]);
@@ -122,8 +122,8 @@ fn a_negative_offset_replaces_the_previous_one() {
     assert_eq!(fixture.offsets("g"), ["t1-0@-1", "t1-1@0"]);
 }
 
-/// Until version 4 of OffsetCommit the retention time in the request decides when the offset expires; version 5 has none
-/// (KIP-211).
+/// Until version 4 of OffsetCommit the retention time in the request decides when the offset expires; version 5 has
+/// none (KIP-211).
 #[test]
 fn a_request_has_a_retention_time_until_version_4() {
     for (version, retention, expires) in
@@ -190,8 +190,8 @@ fn an_earlier_epoch_may_commit_partitions_owned_since_then() {
     assert_eq!(fixture.offsets("g"), ["t9-0@7"]);
 }
 
-/// A member with the classic protocol commits in an earlier generation, which was its member epoch then. The commit succeeds for
-/// partitions that the member has owned since (KIP-1251).
+/// A member with the classic protocol commits in an earlier generation, which was its member epoch then. The commit
+/// succeeds for partitions that the member has owned since (KIP-1251).
 #[test]
 fn an_earlier_generation_may_commit_partitions_owned_since_then() {
     let mut records = consumer("g", &["t9"]);
@@ -213,7 +213,8 @@ fn an_earlier_generation_may_commit_partitions_owned_since_then() {
     }
 }
 
-/// A committed offset survives encoding and decoding. A record with an expiry time has neither a leader epoch nor a topic id.
+/// A committed offset survives encoding and decoding. A record with an expiry time has neither a leader epoch nor a
+/// topic id.
 #[test]
 fn the_stored_offset_equals_its_record() {
     for (version, retention_time_ms) in [(4, 1_000), (4, -1), (9, -1), (9, 1_000)] {

@@ -105,8 +105,8 @@ fn the_next_scan_removes_groups_without_members_and_offsets() {
     assert_eq!(fixture.groups(), ["busy"]);
 }
 
-/// Offsets don't expire early when somebody sets the wall clock ahead while the broker runs: they stay until the retention time
-/// has really passed.
+/// Offsets don't expire early when somebody sets the wall clock ahead while the broker runs: they stay until the
+/// retention time has really passed.
 #[test]
 fn a_clock_that_jumps_ahead_expires_no_offsets() {
     let mut fixture = given([offset("g", "t1", 0, 7, DAY)]);
@@ -116,7 +116,8 @@ fn a_clock_that_jumps_ahead_expires_no_offsets() {
     assert_eq!(fixture.after(6 * DAY).tick(), [deleted("g", "t1", 0)]);
 }
 
-/// Offsets with a commit time in 1970 do not expire at once. Some machines start with the year 1970 and set their clock later.
+/// Offsets with a commit time in 1970 do not expire at once. Some machines start with the year 1970 and set their clock
+/// later.
 #[test]
 fn offsets_that_were_committed_before_the_clock_was_set_are_kept() {
     let mut fixture = given([]);
@@ -151,8 +152,8 @@ fn a_group_without_recent_commits_keeps_the_offsets_of_subscribed_topics() {
     assert_eq!(fixture.offsets("g"), ["t1-0@7"]);
 }
 
-/// Runs the timers that are due, then those that become due 1 ms later, until there are none. Returns the number of records that
-/// each run wrote.
+/// Runs the timers that are due, then those that become due 1 ms later, until there are none. Returns the number of
+/// records that each run wrote.
 fn steps(fixture: &mut Fixture) -> Vec<usize> {
     let mut written = Vec::new();
     while fixture.shard.next_due().is_some_and(|due| due <= fixture.run) {

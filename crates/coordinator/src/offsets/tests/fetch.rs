@@ -43,9 +43,9 @@ fn all_offsets_of_a_group_come_in_order() {
     assert_eq!(fixture.offsets("g"), ["t1-2@2", "t1-10@3", "t2-1@4"]);
 }
 
-/// The response omits offsets of partitions that do not exist, which earlier versions of Ottla stored. `kafka-consumer-groups.sh
-/// --describe` requests the log end offset of each partition in the response, and repeats the request forever for partitions that
-/// do not exist.
+/// The response omits offsets of partitions that do not exist, which earlier versions of Ottla stored.
+/// `kafka-consumer-groups.sh --describe` requests the log end offset of each partition in the response, and repeats the
+/// request forever for partitions that do not exist.
 #[test]
 fn a_fetch_of_all_offsets_omits_missing_partitions() {
     let offsets = [("t1", PARTITIONS - 1, 3), ("t1", PARTITIONS, 4), ("t1", 999, 5), ("gone", 999, 6)];

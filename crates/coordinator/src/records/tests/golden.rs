@@ -1,5 +1,5 @@
-//! Records decode to the expected values, and encode to the bytes that Apache Kafka 4.3.1 wrote for console consumers with both
-//! protocols and for OffsetCommit requests.
+//! Records decode to the expected values, and encode to the bytes that Apache Kafka 4.3.1 wrote for console consumers
+//! with both protocols and for OffsetCommit requests.
 
 use super::*;
 
@@ -54,8 +54,8 @@ fn an_offset() {
     );
 }
 
-/// The record that Kafka wrote for an OffsetCommit in version 2, with metadata and a retention time of one hour, is decoded and
-/// encoded alike.
+/// The record that Kafka wrote for an OffsetCommit in version 2, with metadata and a retention time of one hour, is
+/// decoded and encoded alike.
 #[test]
 fn an_offset_with_a_retention_time() {
     let commit_timestamp = 1_795_290_830_353;
@@ -77,8 +77,8 @@ fn an_offset_with_a_retention_time() {
     );
 }
 
-/// The record that Kafka wrote for a stable group with one console consumer, which uses the classic protocol, is decoded and
-/// encoded alike.
+/// The record that Kafka wrote for a stable group with one console consumer, which uses the classic protocol, is
+/// decoded and encoded alike.
 #[test]
 fn a_classic_group() {
     let subscription = "00030000000100066f7264657273ffffffff00000000ffffffffffff";
@@ -144,8 +144,8 @@ fn console_consumer() -> ConsumerGroupMemberMetadata {
     }
 }
 
-/// The record that Kafka wrote for a console consumer with a rack, an instance id and an empty regular expression is decoded and
-/// encoded alike.
+/// The record that Kafka wrote for a console consumer with a rack, an instance id and an empty regular expression is
+/// decoded and encoded alike.
 #[test]
 fn a_member_of_a_consumer_group() {
     let member = ConsumerGroupMemberMetadata {
@@ -165,7 +165,8 @@ fn a_member_of_a_consumer_group() {
     );
 }
 
-/// The record that Kafka wrote for a console consumer with the classic protocol in a consumer group is decoded and encoded alike.
+/// The record that Kafka wrote for a console consumer with the classic protocol in a consumer group is decoded and
+/// encoded alike.
 #[test]
 fn a_classic_member_of_a_consumer_group() {
     let range = "00030000000100066f7264657273ffffffff00000000ffffffffffff";
@@ -226,8 +227,8 @@ fn the_target_assignment_of_a_consumer_group() {
     );
 }
 
-/// The record of a member's assignment is decoded and encoded alike, with the epochs in which the member got its partitions.
-/// Kafka writes them into a tagged field of each topic (KIP-1251).
+/// The record of a member's assignment is decoded and encoded alike, with the epochs in which the member got its
+/// partitions. Kafka writes them into a tagged field of each topic (KIP-1251).
 #[test]
 fn the_assignment_of_a_member() {
     let key = "0008000a636f6e73756d65722d670016494f4d336c2d6a56522d694449466955517a734e4c67";

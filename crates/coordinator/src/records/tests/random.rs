@@ -22,8 +22,8 @@ fn partitions() -> impl Strategy<Value = Partitions> {
     btree_map(topic_id(), btree_set(any::<i32>(), 0..5), 0..4)
 }
 
-/// Generates random committed offsets. Those with an expiry time have neither leader epoch nor topic id, because version 1 of the
-/// record lacks them.
+/// Generates random committed offsets. Those with an expiry time have neither leader epoch nor topic id, because
+/// version 1 of the record lacks them.
 fn offset_commit() -> impl Strategy<Value = OffsetCommit> {
     let fields = (any::<i64>(), -1..i32::MAX, name(), any::<i64>(), option::of(0..i64::MAX), topic_id());
     fields.prop_map(|(offset, leader_epoch, metadata, commit_timestamp, expire_timestamp, topic_id)| OffsetCommit {

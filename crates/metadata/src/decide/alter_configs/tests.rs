@@ -7,7 +7,8 @@ use crate::decide::topics::delete_topics;
 use crate::decide::{DeleteTopics, TopicSelector};
 use crate::testing::{add_topic, brokers, committed, uuid};
 
-/// Rules for tests with two configs: `size`, a number below 100, and `list`. `size` must not be 13 if `list` contains `unlucky`.
+/// Rules for tests with two configs: `size`, a number below 100, and `list`. `size` must not be 13 if `list` contains
+/// `unlucky`.
 #[derive(Debug)]
 struct TestConfigRules;
 

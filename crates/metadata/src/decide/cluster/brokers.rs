@@ -33,12 +33,13 @@ pub struct RegisterBroker {
     pub log_dirs: Vec<Uuid>,
     /// The epoch of the broker's last registration if its last process stopped in order; otherwise -1 (KIP-966).
     pub previous_epoch: i64,
-    /// The epoch of the last registration that all log directories have noted, however its process stopped; otherwise -1.
+    /// The epoch of the last registration that all log directories have noted, however its process stopped; otherwise
+    /// -1.
     pub continued_epoch: i64,
     /// The rack of the broker (`broker.rack`); `None` if not configured.
     pub rack: Option<Arc<str>>,
-    /// `true` if the process that registered the broker id before has ended: its session has expired, or it had locked the
-    /// directories that this process has now.
+    /// `true` if the process that registered the broker id before has ended: its session has expired, or it had locked
+    /// the directories that this process has now.
     pub previous_is_gone: bool,
     /// `true` if another node of the cluster, which is only a controller, has the id.
     pub is_other_controller: bool,
@@ -53,7 +54,8 @@ pub struct BrokerEpoch(pub i64);
 pub struct UnfenceBroker {
     /// The id of the broker that may lead partitions from now on.
     pub id: BrokerId,
-    /// The epoch that the broker received when it registered. The request is refused if the broker has registered again since.
+    /// The epoch that the broker received when it registered. The request is refused if the broker has registered again
+    /// since.
     pub epoch: i64,
 }
 
@@ -62,16 +64,19 @@ pub struct UnfenceBroker {
 pub struct FenceBroker {
     /// The id of the broker to fence.
     pub id: BrokerId,
-    /// The epoch that the broker received when it registered. The request is refused if the broker has registered again since.
+    /// The epoch that the broker received when it registered. The request is refused if the broker has registered again
+    /// since.
     pub epoch: i64,
 }
 
-/// A request to take the leaderships from a broker that is about to stop. It may stop when the other brokers know of that.
+/// A request to take the leaderships from a broker that is about to stop. It may stop when the other brokers know of
+/// that.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ShutDownBroker {
     /// The id of the broker that is about to stop.
     pub id: BrokerId,
-    /// The epoch that the broker received when it registered. The request is refused if the broker has registered again since.
+    /// The epoch that the broker received when it registered. The request is refused if the broker has registered again
+    /// since.
     pub epoch: i64,
 }
 
@@ -82,12 +87,12 @@ pub struct UnregisterBroker {
     pub id: BrokerId,
 }
 
-/// Registers a broker, which is fenced at first. A new process loses the leaderships of the previous one, and if that did not stop in
-/// order, its replicas are no longer eligible leaders (KIP-966). If the same process registers again, it keeps its epoch, and nothing
-/// changes unless its listeners or other properties have.
+/// Registers a broker, which is fenced at first. A new process loses the leaderships of the previous one, and if that
+/// did not stop in order, its replicas are no longer eligible leaders (KIP-966). If the same process registers again,
+/// it keeps its epoch, and nothing changes unless its listeners or other properties have.
 ///
-/// The epoch is the offset of the registration's record. Each offset is the base of at most one batch that counts, so every
-/// registration has a different epoch.
+/// The epoch is the offset of the registration's record. Each offset is the base of at most one batch that counts, so
+/// every registration has a different epoch.
 pub(crate) fn register(
     image: &Image,
     defaults: &ReplicaDefaults,
@@ -209,8 +214,8 @@ fn check_features(image: &Image, intent: &RegisterBroker) -> Result<(), Refusal>
     Ok(())
 }
 
-/// Permits a broker to lead partitions. The broker becomes the leader of partitions that have none and whose in-sync replicas
-/// include it.
+/// Permits a broker to lead partitions. The broker becomes the leader of partitions that have none and whose in-sync
+/// replicas include it.
 pub(crate) fn unfence(
     image: &Image,
     defaults: &ReplicaDefaults,
@@ -226,8 +231,8 @@ pub(crate) fn unfence(
     Ok(Decision { records, reply: () })
 }
 
-/// Fences a broker, so that it leads no partitions. The broker also leaves the in-sync replicas of every partition that has
-/// others.
+/// Fences a broker, so that it leads no partitions. The broker also leaves the in-sync replicas of every partition that
+/// has others.
 pub(crate) fn fence(image: &Image, defaults: &ReplicaDefaults, intent: &FenceBroker) -> Result<Decision<()>, Refusal> {
     let broker = check_epoch(image, intent.id, intent.epoch)?;
     let mut records = Vec::new();
@@ -239,8 +244,8 @@ pub(crate) fn fence(image: &Image, defaults: &ReplicaDefaults, intent: &FenceBro
     Ok(Decision { records, reply: () })
 }
 
-/// Moves the leaderships of a broker that is about to stop to other brokers, and gives it no new ones. A repeated request changes
-/// nothing.
+/// Moves the leaderships of a broker that is about to stop to other brokers, and gives it no new ones. A repeated
+/// request changes nothing.
 pub(crate) fn shut_down(
     image: &Image,
     defaults: &ReplicaDefaults,

@@ -1,5 +1,5 @@
-//! Decides on the registrations of controllers (KIP-919), which tell other nodes their listeners and features. The quorum itself
-//! doesn't need them.
+//! Decides on the registrations of controllers (KIP-919), which tell other nodes their listeners and features. The
+//! quorum itself doesn't need them.
 
 use crate::Image;
 use crate::decide::decision::Decision;

@@ -1,4 +1,5 @@
-//! Decides on UpdateFeatures, which changes the levels of features for the whole cluster. All levels are changed, or none.
+//! Decides on UpdateFeatures, which changes the levels of features for the whole cluster. All levels are changed, or
+//! none.
 
 use std::sync::Arc;
 

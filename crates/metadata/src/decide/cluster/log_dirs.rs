@@ -46,7 +46,8 @@ pub struct ReportLogDirs {
     pub cordoned: Option<Vec<Uuid>>,
 }
 
-/// Stores the log directories of replicas. Each result tells whether the replica in the same place of the request was known.
+/// Stores the log directories of replicas. Each result tells whether the replica in the same place of the request was
+/// known.
 pub(crate) fn assign(
     image: &Image,
     defaults: &ReplicaDefaults,
@@ -59,8 +60,8 @@ pub(crate) fn assign(
     Ok(Decision { records, reply })
 }
 
-/// Returns the record that stores the directory of one replica; `None` if it is known. The partition may have waited for this replica,
-/// because the directory had another id before. Then it gets its leader back.
+/// Returns the record that stores the directory of one replica; `None` if it is known. The partition may have waited
+/// for this replica, because the directory had another id before. Then it gets its leader back.
 fn assign_one(
     image: &Image,
     rules: &PartitionChangeRules<'_>,
@@ -85,9 +86,9 @@ fn assign_one(
     Ok(change.map(Record::from))
 }
 
-/// Returns the change of a partition whose replica on `broker` lies in a failed directory: the replica is no longer in sync, and does
-/// not lead. Returns `None` if no other replica can lead. Then the leader stays, unlike in Apache Kafka, because its records can still
-/// be read. A follower that has read them becomes the leader.
+/// Returns the change of a partition whose replica on `broker` lies in a failed directory: the replica is no longer in
+/// sync, and does not lead. Returns `None` if no other replica can lead. Then the leader stays, unlike in Apache Kafka,
+/// because its records can still be read. A follower that has read them becomes the leader.
 fn replacement(
     rules: &PartitionChangeRules<'_>,
     known: PartitionRef<'_>,
@@ -99,8 +100,9 @@ fn replacement(
     rules.without(broker).change(known, wanted).filter(|change| change.leader != BrokerId::NONE)
 }
 
-/// Stores which log directories of a broker have failed or take no new partitions. Replicas in a failed directory lose their
-/// leadership and leave the in-sync replicas, if there are others. The broker repeats its report for as long as a directory has failed.
+/// Stores which log directories of a broker have failed or take no new partitions. Replicas in a failed directory lose
+/// their leadership and leave the in-sync replicas, if there are others. The broker repeats its report for as long as a
+/// directory has failed.
 pub(crate) fn report(
     image: &Image,
     defaults: &ReplicaDefaults,

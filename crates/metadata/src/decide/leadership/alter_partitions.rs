@@ -1,7 +1,7 @@
 //! Decides on AlterPartition, by which the leaders of partitions change the sets of in-sync replicas (KIP-497).
 //!
-//! A leader may only propose members that can be elected at once: their brokers are active, and still the processes whose fetches
-//! the leader has seen (KIP-903).
+//! A leader may only propose members that can be elected at once: their brokers are active, and still the processes
+//! whose fetches the leader has seen (KIP-903).
 
 use std::collections::HashSet;
 
@@ -49,7 +49,8 @@ pub struct AlteredPartition {
     pub leader: Option<BrokerId>,
     /// The number of the partition's current leadership.
     pub leader_epoch: LeaderEpoch,
-    /// The ids of the brokers whose replica is in sync. They may differ from the request when a reassignment is complete.
+    /// The ids of the brokers whose replica is in sync. They may differ from the request when a reassignment is
+    /// complete.
     pub isr: Vec<BrokerId>,
     /// The number 1 while the leader recovers from an unclean election, otherwise 0 (KIP-704).
     pub leader_recovery_state: i8,
@@ -57,8 +58,8 @@ pub struct AlteredPartition {
     pub partition_epoch: i32,
 }
 
-/// Changes the in-sync replicas of partitions. Each result belongs to the partition in the same place of the request. A change may
-/// complete a reassignment, which may give the partition another leader.
+/// Changes the in-sync replicas of partitions. Each result belongs to the partition in the same place of the request. A
+/// change may complete a reassignment, which may give the partition another leader.
 pub(crate) fn decide(
     image: &Image,
     defaults: &ReplicaDefaults,
@@ -161,8 +162,8 @@ fn check_members(image: &Image, partition: &Partition, wanted: &PartitionAlterat
     }
 }
 
-/// Returns whether the replica on a broker may be in sync: the broker is active and has the epoch with which the replica fetched,
-/// unless that is unknown (-1).
+/// Returns whether the replica on a broker may be in sync: the broker is active and has the epoch with which the
+/// replica fetched, unless that is unknown (-1).
 fn is_eligible(image: &Image, id: BrokerId, epoch: i64) -> bool {
     image.broker(id).is_some_and(|broker| {
         // A broker that has restarted since its fetch may have lost the records that the leader saw there (KIP-903).

@@ -28,7 +28,8 @@ pub struct ElectLeaders {
 pub enum ElectionType {
     /// Elects the first replica of the partition's assignment if it is in sync.
     Preferred,
-    /// Elects the live replica with the best log if the partition has no leader. Records that only other replicas have are lost.
+    /// Elects the live replica with the best log if the partition has no leader. Records that only other replicas have
+    /// are lost.
     Unclean,
 }
 
@@ -62,14 +63,15 @@ pub struct BalanceLeaders {
 /// The reason why a partition needs an election.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ElectionReason {
-    /// The partition has no leader, although a replica may lead now. That happens when `unclean.leader.election.enable` changes.
+    /// The partition has no leader, although a replica may lead now. That happens when `unclean.leader.election.enable`
+    /// changes.
     NoLeader,
     /// The partition has another leader than the first replica of its assignment.
     OtherLeader,
 }
 
-/// Elects leaders of partitions and returns the records for this. A request for all partitions gets no results for those that
-/// need no election.
+/// Elects leaders of partitions and returns the records for this. A request for all partitions gets no results for
+/// those that need no election.
 pub(crate) fn decide(
     image: &Image,
     defaults: &ReplicaDefaults,
@@ -95,7 +97,8 @@ pub(crate) fn decide(
 
 fn find<'a>(image: &'a Image, election: &ElectionTarget) -> Result<PartitionRef<'a>, Refusal> {
     let ElectionTarget { topic: name, index } = election;
-    // A request may contain the same long name many times. The messages contain at most as many bytes as a valid name has.
+    // A request may contain the same long name many times. The messages contain at most as many bytes as a valid name
+    // has.
     let shown = || &name[..name.floor_char_boundary(MAX_TOPIC_NAME_LEN)];
     let topic =
         image.topic(name).ok_or_else(|| Refusal::UnknownTopicOrPartition(format!("No such topic as {}", shown())))?;
@@ -126,7 +129,8 @@ fn elect(rules: &PartitionChangeRules<'_>, known: PartitionRef<'_>, intent: &Ele
     elected.or_else(best).map(Record::from).ok_or(refusal)
 }
 
-/// Elects the leaders that partitions lack. Returns `true` if there may be more partitions than `elections_max` that need this.
+/// Elects the leaders that partitions lack. Returns `true` if there may be more partitions than `elections_max` that
+/// need this.
 pub(crate) fn balance(image: &Image, defaults: &ReplicaDefaults, intent: &BalanceLeaders) -> Decision<bool> {
     let rules = PartitionChangeRules::new(image, defaults);
     let needs_leader = |known: &PartitionRef<'_>| match intent.imbalance {
@@ -148,8 +152,8 @@ fn has_preferred_leader(known: PartitionRef<'_>) -> bool {
     known.partition.leader == known.partition.replicas.first().copied()
 }
 
-/// Returns the records that change partitions when broker `gone` is fenced or about to stop. The broker leaves the in-sync replicas,
-/// and other brokers take over the partitions that it led.
+/// Returns the records that change partitions when broker `gone` is fenced or about to stop. The broker leaves the
+/// in-sync replicas, and other brokers take over the partitions that it led.
 pub(crate) fn after_fencing<'a>(
     rules: PartitionChangeRules<'a>,
     image: &'a Image,
@@ -176,8 +180,8 @@ pub(crate) struct BrokerRestart {
     pub(crate) is_emptied: bool,
 }
 
-/// Returns the records that change partitions when `broker` registers a new process. It leaves the in-sync replicas. Unless it has
-/// stopped in order, its replicas may lack committed records, and are no longer eligible leaders.
+/// Returns the records that change partitions when `broker` registers a new process. It leaves the in-sync replicas.
+/// Unless it has stopped in order, its replicas may lack committed records, and are no longer eligible leaders.
 pub(crate) fn after_restart<'a>(
     rules: PartitionChangeRules<'a>,
     image: &'a Image,
@@ -219,8 +223,8 @@ fn serves(known: &PartitionRef<'_>, broker: BrokerId) -> bool {
     known.partition.isr.contains(&broker) || known.partition.leader == Some(broker)
 }
 
-/// Returns the partitions for which `records` declare replicas to be in sync that may lack committed records: unclean elections, and
-/// cancelled reassignments whose old replicas are out of sync. The records were decided from `image`.
+/// Returns the partitions for which `records` declare replicas to be in sync that may lack committed records: unclean
+/// elections, and cancelled reassignments whose old replicas are out of sync. The records were decided from `image`.
 pub fn unclean_elections<'a>(image: &'a Image, records: &'a [Record]) -> impl Iterator<Item = ElectionTarget> + 'a {
     records.iter().filter_map(|record| {
         let Record::PartitionChange(change) = record else { return None };

@@ -1,8 +1,8 @@
 //! The feature of eligible leader replicas (KIP-966), and what it demands of `min.insync.replicas`.
 //!
-//! A leader commits no records while fewer replicas are in sync than `min.insync.replicas` says, and the controller remembers who was in
-//! sync then. Both must count to the same number. With the feature, the config therefore has one value for all brokers, which only topics
-//! may replace, and a change of it makes the controller forget.
+//! A leader commits no records while fewer replicas are in sync than `min.insync.replicas` says, and the controller
+//! remembers who was in sync then. Both must count to the same number. With the feature, the config therefore has one
+//! value for all brokers, which only topics may replace, and a change of it makes the controller forget.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -14,8 +14,8 @@ use crate::{ConfigResource, Image, Record, Refusal};
 /// The level of the feature in which it is on.
 const ON: i16 = 1;
 
-/// Returns the records that switch the feature on when a cluster gets its second broker, which is `new`. A single broker has no use for
-/// it. Returns none if a broker does not support the feature.
+/// Returns the records that switch the feature on when a cluster gets its second broker, which is `new`. A single
+/// broker has no use for it. Returns none if a broker does not support the feature.
 pub(crate) fn with_second_broker(image: &Image, defaults: &ReplicaDefaults, new: &RegisterBrokerRecord) -> Vec<Record> {
     let is_supported = new.features.iter().any(|range| &*range.name == ELR_FEATURE && range.contains(ON));
     let is_second = image.brokers().count() == 1
@@ -28,7 +28,8 @@ pub(crate) fn with_second_broker(image: &Image, defaults: &ReplicaDefaults, new:
     records
 }
 
-/// Returns the records that give `min.insync.replicas` one value for all brokers. They must come with those that switch the feature on.
+/// Returns the records that give `min.insync.replicas` one value for all brokers. They must come with those that switch
+/// the feature on.
 pub(crate) fn common_min_in_sync(image: &Image, defaults: &ReplicaDefaults) -> Vec<Record> {
     let all = ConfigResource::DefaultBroker;
     let common = match image.default_broker_configs().value(MIN_IN_SYNC) {
@@ -45,8 +46,9 @@ pub(crate) fn common_min_in_sync(image: &Image, defaults: &ReplicaDefaults) -> V
     common.into_iter().chain(of_one).map(Record::from).collect()
 }
 
-/// Returns the records that remove all eligible leaders. They must come with those that switch the feature off. If no replica of a
-/// partition is in sync, those that may lead count as in sync from then on, because otherwise none ever could again.
+/// Returns the records that remove all eligible leaders. They must come with those that switch the feature off. If no
+/// replica of a partition is in sync, those that may lead count as in sync from then on, because otherwise none ever
+/// could again.
 pub(crate) fn without_feature(image: &Image) -> Vec<Record> {
     let change = |known: PartitionRef<'_>| match (known.partition.elr(), known.partition.last_known_elr()) {
         ([], []) => None,
@@ -87,11 +89,12 @@ pub(crate) fn check_configs(image: &Image, resource: &ConfigResource, changes: &
     Err(Refusal::InvalidConfig(text.to_owned()))
 }
 
-/// Returns the records that remove the eligible leaders which `changes` of `min.insync.replicas` make doubtful: the leader may now commit
-/// records without them. A partition whose replicas are all out of sync keeps them, because nothing is committed there.
+/// Returns the records that remove the eligible leaders which `changes` of `min.insync.replicas` make doubtful: the
+/// leader may now commit records without them. A partition whose replicas are all out of sync keeps them, because
+/// nothing is committed there.
 ///
-/// Apache Kafka removes these too, with a [`ClearElrRecord`](crate::records::ClearElrRecord), after which only an unclean election can
-/// help.
+/// Apache Kafka removes these too, with a [`ClearElrRecord`](crate::records::ClearElrRecord), after which only an
+/// unclean election can help.
 pub(crate) fn after_configs(image: &Image, changes: &[Record]) -> Vec<Record> {
     if image.feature(ELR_FEATURE) == 0 {
         return Vec::new();

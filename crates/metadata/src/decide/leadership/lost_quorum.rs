@@ -8,16 +8,16 @@ use crate::image::partition_record;
 use crate::records::{PartitionRecord, ProducerIdsRecord};
 use crate::{Image, Partition, Record};
 
-/// The step by which the epochs of each partition rise. It is far more than the elections that a controller can have missed, and an
-/// epoch has room for 2,000 such steps.
+/// The step by which the epochs of each partition rise. It is far more than the elections that a controller can have
+/// missed, and an epoch has room for 2,000 such steps.
 const EPOCH_STEP: i32 = 1_000_000;
 /// The number of producer ids that are skipped: a million blocks.
 const PRODUCER_ID_STEP: i64 = 1_000_000_000;
 
 /// Returns the records with which a controller must begin to decide alone, after the majority of the quorum was lost.
 ///
-/// Logs may have leader epochs and producer ids that `image` doesn't know, so both skip ahead. Replicas that `image` has in sync may
-/// have fallen behind since, so none counts as complete, and leaders are elected by comparing all logs.
+/// Logs may have leader epochs and producer ids that `image` doesn't know, so both skip ahead. Replicas that `image`
+/// has in sync may have fallen behind since, so none counts as complete, and leaders are elected by comparing all logs.
 pub fn after_lost_quorum(image: &Image) -> Vec<Record> {
     let defaults = ReplicaDefaults::default();
     let rules = PartitionChangeRules::new(image, &defaults);
@@ -43,8 +43,8 @@ fn corrected(rules: &PartitionChangeRules<'_>, known: PartitionRef<'_>) -> Parti
     record
 }
 
-/// Returns whether decisions on `partition` may have been lost with a quorum. A broker may then have a replica that the metadata
-/// don't know.
+/// Returns whether decisions on `partition` may have been lost with a quorum. A broker may then have a replica that the
+/// metadata don't know.
 pub fn has_outlived_a_quorum(partition: &Partition) -> bool {
     partition.leader_epoch.0 >= EPOCH_STEP
 }

@@ -1,14 +1,15 @@
 //! The rules for every change of a partition's replicas, in-sync replicas and leader.
 //!
-//! A decision describes the state that it wants, for example with fewer in-sync replicas. [`PartitionChangeRules::change`] adds what follows from it:
+//! A decision describes the state that it wants, for example with fewer in-sync replicas.
+//! [`PartitionChangeRules::change`] adds what follows from it:
 //!
 //! 1. A reassignment is complete when its new replicas are in sync (KIP-455).
-//! 2. Too few in-sync replicas can't commit records. Who leaves them then still has all committed records, and stays an eligible
-//!    leader (KIP-966). After a crash of its broker, it is a last known eligible leader.
-//! 3. The leader stays if it can. Otherwise the first replica in the assignment that is in sync and active leads. Without one, the
-//!    partition has no leader until the logs of its replicas are compared ([`super::unclean_recovery`]). Where a replica can't take part in
-//!    that, Kafka's rule holds: an eligible leader leads, or else the last known leader, or any replica if
-//!    `unclean.leader.election.enable` allows it.
+//! 2. Too few in-sync replicas can't commit records. Who leaves them then still has all committed records, and stays an
+//!    eligible leader (KIP-966). After a crash of its broker, it is a last known eligible leader.
+//! 3. The leader stays if it can. Otherwise the first replica in the assignment that is in sync and active leads.
+//!    Without one, the partition has no leader until the logs of its replicas are compared
+//!    ([`super::unclean_recovery`]). Where a replica can't take part in that, Kafka's rule holds: an eligible leader
+//!    leads, or else the last known leader, or any replica if `unclean.leader.election.enable` allows it.
 //! 4. A new leader begins a new leader epoch. So does the loss of a replica, which thus can't fetch any more.
 
 use record::planted::{self, Bug};
@@ -58,7 +59,8 @@ pub(crate) fn partitions(image: &Image) -> impl Iterator<Item = PartitionRef<'_>
 
 /// The state that a decision wants for a partition.
 pub(crate) struct TargetPartitionState {
-    /// The brokers that have a replica, the preferred leader first. During a reassignment they include those in `removing`.
+    /// The brokers that have a replica, the preferred leader first. During a reassignment they include those in
+    /// `removing`.
     pub(crate) replicas: Vec<BrokerId>,
     /// The members of `replicas` that the reassignment adds.
     pub(crate) adding: Vec<BrokerId>,
@@ -105,8 +107,9 @@ impl TargetPartitionState {
         }
     }
 
-    /// Ends the reassignment if all new replicas are in sync. One that leaves fewer replicas than before also waits until all that
-    /// stay are in sync. Otherwise its end could leave a single replica in sync, although the old ones still are.
+    /// Ends the reassignment if all new replicas are in sync. One that leaves fewer replicas than before also waits
+    /// until all that stay are in sync. Otherwise its end could leave a single replica in sync, although the old ones
+    /// still are.
     fn complete_reassignment(&mut self) {
         if self.adding.is_empty() && self.removing.is_empty() {
             return;
@@ -155,7 +158,8 @@ impl<'a> PartitionChangeRules<'a> {
         PartitionChangeRules { returning: Some(broker), ..self }
     }
 
-    /// Returns the record that takes a partition to the wanted state, with all that follows from it; `None` if nothing changes.
+    /// Returns the record that takes a partition to the wanted state, with all that follows from it; `None` if nothing
+    /// changes.
     pub(crate) fn change(
         &self,
         known: PartitionRef<'_>,
@@ -220,7 +224,8 @@ impl<'a> PartitionChangeRules<'a> {
         }
     }
 
-    /// Returns whether a partition with these replicas gets its leader by a comparison of their logs, when none is in sync.
+    /// Returns whether a partition with these replicas gets its leader by a comparison of their logs, when none is in
+    /// sync.
     pub(crate) fn compares_logs(&self, replicas: &[BrokerId]) -> bool {
         let describes_logs = |id: &BrokerId| self.image.broker(*id).is_some_and(|broker| broker.is_self_healing());
         replicas.len() > 1 && replicas.iter().all(describes_logs) && !planted::is(Bug::LogsAreNotCompared)
@@ -263,7 +268,8 @@ impl<'a> PartitionChangeRules<'a> {
         let preferred = wanted.replicas.first().filter(|_| wanted.prefers_first);
         // The present leader stays if it can, because each election interrupts the clients.
         let mut in_order = preferred.into_iter().chain(&partition.leader).chain(&wanted.replicas);
-        // The records of a leader whose log directory has failed can still be read. A follower that reads them can lead then.
+        // The records of a leader whose log directory has failed can still be read. A follower that reads them can lead
+        // then.
         let reader = || partition.leader.as_ref().filter(|id| wanted.isr.contains(id) && self.can_lead(**id, None));
         if let Some(leader) = in_order.find(|id| has_all_records(id) && can_lead(id)).or_else(reader) {
             return Some(ElectedLeader { leader: *leader, is_clean: true });
@@ -284,7 +290,8 @@ impl<'a> PartitionChangeRules<'a> {
         last_known.or_else(any).map(|leader| ElectedLeader { leader: *leader, is_clean: false })
     }
 
-    /// Returns whether a broker may lead a partition whose replica lies in `directory`: the broker is active, and the directory works.
+    /// Returns whether a broker may lead a partition whose replica lies in `directory`: the broker is active, and the
+    /// directory works.
     pub(crate) fn can_lead(&self, id: BrokerId, directory: Option<Uuid>) -> bool {
         let is_fenced = |fenced: bool| fenced && self.returning != Some(id);
         self.leaving != Some(id)
@@ -295,8 +302,8 @@ impl<'a> PartitionChangeRules<'a> {
             })
     }
 
-    /// Returns the eligible leaders of a partition in its wanted state: the replicas that have left the in-sync ones while these were
-    /// too few to commit records.
+    /// Returns the eligible leaders of a partition in its wanted state: the replicas that have left the in-sync ones
+    /// while these were too few to commit records.
     fn eligible_leaders(&self, known: PartitionRef<'_>, wanted: &TargetPartitionState) -> Vec<BrokerId> {
         let (partition, count) = (known.partition, wanted.replicas.len());
         // While records can be committed, a replica that isn't in sync falls behind the high watermark (KIP-966).
@@ -310,7 +317,8 @@ impl<'a> PartitionChangeRules<'a> {
         replicas.filter(|id| had_all_records(id) && !wanted.isr.contains(id) && !is_damaged(id)).collect()
     }
 
-    /// Returns the replicas that would be eligible leaders if their broker had not crashed since they left the in-sync ones.
+    /// Returns the replicas that would be eligible leaders if their broker had not crashed since they left the in-sync
+    /// ones.
     fn last_known_eligible_leaders(
         &self,
         known: PartitionRef<'_>,
@@ -333,9 +341,9 @@ impl<'a> PartitionChangeRules<'a> {
         wanted.isr.len() >= established.min(self.min_in_sync(known.topic))
     }
 
-    /// Returns the last leader of a partition that will have none, as the list that the metadata has for it. With `leader` the list
-    /// is empty. Unlike in Apache Kafka, a broker that returns with new disks is not listed: the others would truncate their logs to
-    /// its empty one.
+    /// Returns the last leader of a partition that will have none, as the list that the metadata has for it. With
+    /// `leader` the list is empty. Unlike in Apache Kafka, a broker that returns with new disks is not listed: the
+    /// others would truncate their logs to its empty one.
     fn last_known_leader(
         &self,
         partition: &Partition,
@@ -357,7 +365,8 @@ impl<'a> PartitionChangeRules<'a> {
         number.unwrap_or(self.defaults.min_insync_replicas as usize)
     }
 
-    /// Returns the value of a topic's config that was set at run time, for the topic or as a default; `None` without any.
+    /// Returns the value of a topic's config that was set at run time, for the topic or as a default; `None` without
+    /// any.
     fn config<'t>(&'t self, topic: &'t Topic, key: &str) -> Option<&'t str> {
         let of_node = || self.image.broker_configs(self.defaults.node)?.value(key);
         // Kafka's precedence: the topic, then this node, then all brokers (KIP-226).
@@ -404,8 +413,8 @@ pub(crate) struct ElectedLeader {
     pub(crate) is_clean: bool,
 }
 
-/// Returns the log directory of a new replica on a broker: the only one that the broker has. A broker with several chooses one itself
-/// and reports it.
+/// Returns the log directory of a new replica on a broker: the only one that the broker has. A broker with several
+/// chooses one itself and reports it.
 pub(crate) fn directory_of_new_replica(image: &Image, broker: BrokerId) -> Uuid {
     match image.broker(broker).map(|broker| &*broker.log_dirs) {
         Some([only]) => *only,

@@ -1,8 +1,9 @@
 //! The description of a replica's log, and the comparison of such logs.
 //!
-//! The log with the latest epoch and the highest end is not always the best one. A leader commits records of earlier epochs without
-//! writing any of its own, so another replica can have a later epoch in records that were never committed, and lack committed ones.
-//! A log therefore [supersedes](ReplicaLog::supersedes) another one only with evidence.
+//! The log with the latest epoch and the highest end is not always the best one. A leader commits records of earlier
+//! epochs without writing any of its own, so another replica can have a later epoch in records that were never
+//! committed, and lack committed ones. A log therefore [supersedes](ReplicaLog::supersedes) another one only with
+//! evidence.
 
 use record::{BrokerId, LeaderEpoch, Offset};
 
@@ -23,7 +24,8 @@ pub struct ReplicaLog {
     pub high_watermark: Offset,
     /// The leader epochs of the records, the latest first, and at most [`ReplicaLog::EPOCHS_MAX`] of them.
     pub epochs: Vec<EpochRange>,
-    /// `true` if the broker knows of no loss of records since the replica was in sync. A restored snapshot of a disk says so, too.
+    /// `true` if the broker knows of no loss of records since the replica was in sync. A restored snapshot of a disk
+    /// says so, too.
     pub is_intact: bool,
     /// `true` if the log has damaged records, at which consumers stop until they are repaired.
     pub is_damaged: bool,
@@ -42,7 +44,8 @@ impl ReplicaLog {
     /// The largest number of leader epochs in the description of a log.
     pub const EPOCHS_MAX: usize = 16;
 
-    /// Returns the last leader epoch and the end of the log. Without other evidence, the greater log is the better one (KIP-966).
+    /// Returns the last leader epoch and the end of the log. Without other evidence, the greater log is the better one
+    /// (KIP-966).
     pub(crate) fn rank(&self) -> (LeaderEpoch, Offset) {
         (self.last_epoch(), self.end)
     }
@@ -58,7 +61,8 @@ impl ReplicaLog {
         }
         let (epoch, end) = self.end_of(other.last_epoch());
         let continues = epoch.is_none_or(|epoch| epoch == other.last_epoch()) && end >= other.end;
-        // The logs differ from here on at the latest. Records below a high watermark are committed, so the other ones are not.
+        // The logs differ from here on at the latest. Records below a high watermark are committed, so the other ones
+        // are not.
         let has_committed_others = self.high_watermark > end.min(other.end);
         self.rank() > other.rank() && (continues || has_committed_others)
     }

@@ -1,7 +1,8 @@
 //! Elects the leader of a partition that has no replica in sync, by comparing the logs of its replicas (after KIP-966).
 //!
-//! The metadata say which replicas had all committed records when they left: the eligible leaders, and the last known eligible
-//! leaders, whose broker has crashed since. Each live replica says what its log holds, and whether it may have lost records.
+//! The metadata say which replicas had all committed records when they left: the eligible leaders, and the last known
+//! eligible leaders, whose broker has crashed since. Each live replica says what its log holds, and whether it may have
+//! lost records.
 //!
 //! | the present replicas include | the election waits for |
 //! |---|---|
@@ -31,7 +32,8 @@ pub type ReplicaLogs = BTreeMap<(TopicId, PartitionIndex), Vec<ReplicaLog>>;
 /// A request to elect leaders of partitions by the logs of their replicas.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct RecoverPartitions {
-    /// The partitions with the known logs of their replicas. A broker names its own logs, and the controller adds the others.
+    /// The partitions with the known logs of their replicas. A broker names its own logs, and the controller adds the
+    /// others.
     pub logs: ReplicaLogs,
     /// The fenced brokers that send heartbeats, and so will describe their logs soon. The controller fills this in.
     pub starting: Vec<BrokerId>,
@@ -56,8 +58,8 @@ pub(crate) fn decide(image: &Image, defaults: &ReplicaDefaults, intent: &Recover
     Decision { records: intent.logs.iter().filter_map(recover).map(Record::from).collect(), reply: () }
 }
 
-/// Returns the change that elects the best of the live replicas, without waiting for absent ones; `None` if there is none, or while a
-/// live replica has not described its log.
+/// Returns the change that elects the best of the live replicas, without waiting for absent ones; `None` if there is
+/// none, or while a live replica has not described its log.
 pub(crate) fn elect_best(
     rules: &PartitionChangeRules<'_>,
     known: PartitionRef<'_>,
@@ -75,7 +77,8 @@ struct ReplicaLogComparison<'a> {
 }
 
 impl<'a> ReplicaLogComparison<'a> {
-    /// Returns `None` if the partition needs no comparison. Ignores logs that may have changed since they were described.
+    /// Returns `None` if the partition needs no comparison. Ignores logs that may have changed since they were
+    /// described.
     fn new(
         rules: &'a PartitionChangeRules<'a>,
         known: PartitionRef<'a>,
@@ -115,7 +118,8 @@ impl<'a> ReplicaLogComparison<'a> {
         let first = complete.or_else(|| self.best(|log| self.had_all_records(log.broker)));
         let first = first.or_else(|| self.best(|_| true))?;
         let longest = self.best(|log| log.supersedes(first)).unwrap_or(first);
-        // Consumers stop at damage. A follower mends its own by a new copy, so a whole log leads if it has the committed records.
+        // Consumers stop at damage. A follower mends its own by a new copy, so a whole log leads if it has the
+        // committed records.
         let can_replace = |log: &ReplicaLog| {
             let had_them = if is_clean { is_complete(log) } else { self.had_all_records(log.broker) };
             longest.is_damaged && !log.is_damaged && had_them && log.end >= longest.high_watermark
@@ -132,8 +136,9 @@ impl<'a> ReplicaLogComparison<'a> {
         self.rules.change(self.known, wanted)
     }
 
-    /// Returns whether enough other logs are present to show that `claim` is no restored snapshot: one of every set of replicas that
-    /// can have committed a record. Where a single replica commits, no number proves that, and only running nodes are awaited.
+    /// Returns whether enough other logs are present to show that `claim` is no restored snapshot: one of every set of
+    /// replicas that can have committed a record. Where a single replica commits, no number proves that, and only
+    /// running nodes are awaited.
     fn confirms(&self, claim: &ReplicaLog, starting: &[BrokerId]) -> bool {
         // A log that was behind already says nothing about later records, and an empty one may lie on a new disk.
         let reached = claim.high_watermark.max(claim.end.min(Offset(1)));
@@ -148,7 +153,8 @@ impl<'a> ReplicaLogComparison<'a> {
         self.absent().next().is_none() || (compared >= needed && (compared > 1 || !self.lacks_any(starting)))
     }
 
-    /// Returns the best of the logs that `is_candidate` accepts. Of equal logs, the first in the assignment is the best.
+    /// Returns the best of the logs that `is_candidate` accepts. Of equal logs, the first in the assignment is the
+    /// best.
     fn best(&self, is_candidate: impl Fn(&ReplicaLog) -> bool) -> Option<&'a ReplicaLog> {
         let candidates = || self.logs.iter().copied().filter(|log| is_candidate(log));
         // A log whose records have all expired has no epoch, so its rank is too low.

@@ -10,8 +10,8 @@ use crate::decide::decision::Decision;
 use crate::records::{AccessControlEntryRecord, RemoveAccessControlEntryRecord};
 use crate::{Image, Refusal};
 
-/// The maximum number of ACLs that one request may add or remove, as in Apache Kafka. It limits the size of the request's batch
-/// in the metadata log.
+/// The maximum number of ACLs that one request may add or remove, as in Apache Kafka. It limits the size of the
+/// request's batch in the metadata log.
 pub const MAX_ACLS_PER_BATCH: usize = 10_000;
 
 /// A request to add ACLs. ACLs that exist already are not added again.

@@ -33,8 +33,8 @@ pub enum TokenChange {
     Move {
         /// The id of the token; `None` if no token has the secret that the client has sent.
         id: Option<Arc<str>>,
-        /// The principal that demands the change. It must be the owner or a renewer; as in Apache Kafka, the requester of a token for
-        /// somebody else is neither.
+        /// The principal that demands the change. It must be the owner or a renewer; as in Apache Kafka, the requester
+        /// of a token for somebody else is neither.
         by: Arc<str>,
         /// The new end in milliseconds since 1970; `None` to remove the token at once.
         to_ms: Option<i64>,

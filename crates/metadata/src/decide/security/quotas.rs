@@ -20,7 +20,8 @@ pub const CONTROLLER_MUTATION_RATE: &str = "controller_mutation_rate";
 /// The quota on new connections of an IP address, in connections per second (KIP-612).
 pub const CONNECTION_CREATION_RATE: &str = "connection_creation_rate";
 
-/// The maximum number of quotas that one request may change. It limits the size of the request's batch in the metadata log.
+/// The maximum number of quotas that one request may change. It limits the size of the request's batch in the metadata
+/// log.
 const MAX_QUOTAS_PER_BATCH: usize = 10_000;
 
 /// A request to set and remove quotas.
@@ -78,7 +79,8 @@ fn changed<'c>(
     })
 }
 
-/// Checks the properties of clients that shall have quotas, with the messages of Apache Kafka. Returns them in their one order.
+/// Checks the properties of clients that shall have quotas, with the messages of Apache Kafka. Returns them in their
+/// one order.
 fn check_owner(properties: &[QuotaEntity]) -> Result<QuotaOwner, Refusal> {
     let mut owner = quota_owner(properties);
     if let Some(pair) = owner.windows(2).find(|pair| pair[0].entity_type == pair[1].entity_type) {

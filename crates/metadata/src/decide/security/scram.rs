@@ -26,7 +26,8 @@ pub struct AlterScramCredentials {
 /// The name of a user, with the reason why none of the user's credentials were changed.
 pub type ScramAlteration = (String, Result<(), Refusal>);
 
-/// Returns one result for each user, in the order of the request. If one change of a user is refused, none of that user is made.
+/// Returns one result for each user, in the order of the request. If one change of a user is refused, none of that user
+/// is made.
 pub(crate) fn decide(image: &Image, intent: &AlterScramCredentials) -> Decision<Vec<ScramAlteration>> {
     let mut changes: HashMap<(&str, i8), usize> = HashMap::new();
     let deleted = intent.deletions.iter().map(|(name, mechanism)| (name.as_str(), *mechanism));

@@ -1,4 +1,5 @@
-//! Decides on CreatePartitions. Each topic is checked separately, in Kafka's order: existence, number of partitions, assignments.
+//! Decides on CreatePartitions. Each topic is checked separately, in Kafka's order: existence, number of partitions,
+//! assignments.
 
 use std::collections::HashMap;
 
@@ -64,7 +65,8 @@ pub(crate) fn decide(image: &Image, intent: &CreatePartitions) -> Result<Decisio
     Ok(Decision { records, reply })
 }
 
-/// Refuses a request that would add more than `MAX_PARTITIONS_PER_BATCH` partitions in all, before any record is created.
+/// Refuses a request that would add more than `MAX_PARTITIONS_PER_BATCH` partitions in all, before any record is
+/// created.
 fn check_total(image: &Image, intent: &CreatePartitions) -> Result<(), Refusal> {
     let more = |wanted: &PartitionIncrease| {
         let there = image.topic(&wanted.name).map_or(0, |topic| topic.partitions.len());

@@ -12,7 +12,8 @@ use crate::records::{ConfigRecord, ConfigResource, TopicRecord};
 use crate::topic_name::collision_form;
 use crate::{Image, Record, Refusal, check_topic_name};
 
-/// The maximum number of partitions that one request may create, which limits the size of its batch in the metadata log.
+/// The maximum number of partitions that one request may create, which limits the size of its batch in the metadata
+/// log.
 pub const MAX_PARTITIONS_PER_BATCH: usize = 10_000;
 
 /// Kafka's name for the metadata log. No topic may have this name, although the log is not a topic here.
@@ -31,7 +32,8 @@ pub struct CreateTopics {
     pub check_configs: ConfigCheck,
 }
 
-/// The numbers of partitions and replicas that topics get by default: `num.partitions` and `default.replication.factor`.
+/// The numbers of partitions and replicas that topics get by default: `num.partitions` and
+/// `default.replication.factor`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct TopicDefaults {
     /// The number of partitions of topics whose request has -1.
@@ -48,8 +50,8 @@ pub type ConfigCheck = fn(&BTreeMap<&str, &str>) -> Result<(), Refusal>;
 pub struct NewTopic {
     /// The name of the topic.
     pub name: String,
-    /// The id that the topic gets, a random one that no topic has ever had. It also determines the broker at which the placement
-    /// of replicas begins.
+    /// The id that the topic gets, a random one that no topic has ever had. It also determines the broker at which the
+    /// placement of replicas begins.
     pub id: TopicId,
     /// The number of partitions; -1 for the broker's default, or if `assignments` is set.
     pub num_partitions: i32,
@@ -105,7 +107,8 @@ pub(crate) fn decide(image: &Image, intent: &CreateTopics) -> Result<Decision<Ve
     Ok(Decision { records, reply })
 }
 
-/// Refuses a request that would create more than `MAX_PARTITIONS_PER_BATCH` partitions in all, before any record is created.
+/// Refuses a request that would create more than `MAX_PARTITIONS_PER_BATCH` partitions in all, before any record is
+/// created.
 fn check_total(intent: &CreateTopics) -> Result<(), Refusal> {
     let total: usize = intent.topics.iter().map(|topic| wanted_partitions(topic, &intent.defaults)).sum();
     if total <= MAX_PARTITIONS_PER_BATCH {
@@ -125,7 +128,8 @@ struct TopicCreator<'a> {
     intent: &'a CreateTopics,
     /// The number of times that each topic name occurs in the request; 0 after its result was returned.
     occurrences: HashMap<&'a str, usize>,
-    /// The names of existing topics that contain `.` or `_`, by their [`collision_form`]. A new topic must not collide with them.
+    /// The names of existing topics that contain `.` or `_`, by their [`collision_form`]. A new topic must not collide
+    /// with them.
     collisions: HashMap<String, String>,
     placement: ReplicaPlacer<'a>,
     records: Vec<Record>,
@@ -149,8 +153,8 @@ impl<'a> TopicCreator<'a> {
         }
     }
 
-    /// Returns the result of creating a topic, which is an error if its name occurs several times in the request. Returns `None`
-    /// if the name already has a result.
+    /// Returns the result of creating a topic, which is an error if its name occurs several times in the request.
+    /// Returns `None` if the name already has a result.
     fn create(&mut self, topic: &'a NewTopic) -> Option<Result<CreatedTopic, Refusal>> {
         let occurrences = self.occurrences.get_mut(topic.name.as_str()).expect("all names were counted");
         match std::mem::replace(occurrences, 0) {

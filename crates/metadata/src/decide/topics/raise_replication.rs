@@ -1,7 +1,7 @@
 //! Gives the partitions of a topic more replicas when the cluster has grown.
 //!
-//! Each decision begins a limited number of moves and counts those that are under way. The controller repeats it until nothing is left to
-//! do, so the moves never take up the whole network.
+//! Each decision begins a limited number of moves and counts those that are under way. The controller repeats it until
+//! nothing is left to do, so the moves never take up the whole network.
 
 use std::sync::Arc;
 
@@ -24,8 +24,8 @@ pub struct RaiseReplication {
     pub moves_max: usize,
 }
 
-/// Adds replicas to partitions that have too few, as far as there are active brokers for them. Returns the number of partitions that
-/// still get replicas.
+/// Adds replicas to partitions that have too few, as far as there are active brokers for them. Returns the number of
+/// partitions that still get replicas.
 pub(crate) fn decide(image: &Image, defaults: &ReplicaDefaults, intent: &RaiseReplication) -> Decision<usize> {
     let mut records = Vec::new();
     let Some(topic) = image.topic(&intent.topic) else { return Decision { records, reply: 0 } };

@@ -7,7 +7,8 @@
 //! [2, 1]          []       []         it is in sync
 //! ```
 //!
-//! The last step belongs to the change of the in-sync replicas that makes it possible ([`PartitionChangeRules::change`]).
+//! The last step belongs to the change of the in-sync replicas that makes it possible
+//! ([`PartitionChangeRules::change`]).
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -38,7 +39,8 @@ pub struct Reassignment {
     pub topic: Arc<str>,
     /// The number of the partition in its topic, from 0.
     pub index: PartitionIndex,
-    /// The ids of the brokers that shall have a replica, the preferred leader first; `None` cancels the present reassignment.
+    /// The ids of the brokers that shall have a replica, the preferred leader first; `None` cancels the present
+    /// reassignment.
     pub replicas: Option<Vec<BrokerId>>,
 }
 
@@ -107,8 +109,8 @@ fn change(
     Ok(toward(partition, target))
 }
 
-/// Returns the state of a partition that moves its replicas to the brokers in `target`. Those that the present reassignment has added
-/// and that aren't in sync yet leave at once, unless they are in `target`, too.
+/// Returns the state of a partition that moves its replicas to the brokers in `target`. Those that the present
+/// reassignment has added and that aren't in sync yet leave at once, unless they are in `target`, too.
 pub(crate) fn toward(partition: &Partition, target: &[BrokerId]) -> TargetPartitionState {
     let is_added = |id: &BrokerId| partition.adding_replicas().contains(id);
     let mut adding = target.to_vec();

@@ -1,8 +1,8 @@
 //! Chooses the brokers that get the replicas of partitions.
 //!
-//! Leaderships and replicas go to the brokers that have the fewest, so a new broker fills up first. The replicas of a partition
-//! go to as many racks as possible. Brokers that are equal take turns. Brokers that are fenced or stopping get replicas only if there
-//! are too few others, so that topics can be created while a broker is restarted.
+//! Leaderships and replicas go to the brokers that have the fewest, so a new broker fills up first. The replicas of a
+//! partition go to as many racks as possible. Brokers that are equal take turns. Brokers that are fenced or stopping
+//! get replicas only if there are too few others, so that topics can be created while a broker is restarted.
 
 use std::collections::HashMap;
 use std::ops::Range;
@@ -13,14 +13,16 @@ use crate::decide::leadership::partition_change::directory_of_new_replica;
 use crate::records::PartitionRecord;
 use crate::{Image, Record, Refusal};
 
-/// The brokers that can get replicas, with the number that they have. The numbers grow with the partitions of a request.
+/// The brokers that can get replicas, with the number that they have. The numbers grow with the partitions of a
+/// request.
 pub(crate) struct ReplicaPlacer<'a> {
     image: &'a Image,
     /// The brokers that are active and have a log directory for new partitions, sorted by id.
     active: Vec<CandidateBroker<'a>>,
     /// The fenced or stopping brokers with a log directory for new partitions, sorted by id.
     fenced: Vec<CandidateBroker<'a>>,
-    /// The numbers of partitions by their first two replicas: the preferred leader, and the broker that leads if this one fails.
+    /// The numbers of partitions by their first two replicas: the preferred leader, and the broker that leads if this
+    /// one fails.
     successions: HashMap<(BrokerId, BrokerId), usize>,
 }
 
@@ -78,8 +80,8 @@ impl<'a> ReplicaPlacer<'a> {
         }
     }
 
-    /// Returns the brokers that get the replicas of each partition in `partitions`, `factor` for each. The random id of the topic
-    /// determines the first broker among equal ones.
+    /// Returns the brokers that get the replicas of each partition in `partitions`, `factor` for each. The random id of
+    /// the topic determines the first broker among equal ones.
     pub(crate) fn place(
         &mut self,
         partitions: Range<usize>,
@@ -116,11 +118,11 @@ impl<'a> ReplicaPlacer<'a> {
         chosen
     }
 
-    /// Returns the broker in `candidates` that gets the next replica of a partition, whose other replicas are on `chosen`. `turn`
-    /// decides between equal ones. Returns `None` if all have a replica.
+    /// Returns the broker in `candidates` that gets the next replica of a partition, whose other replicas are on
+    /// `chosen`. `turn` decides between equal ones. Returns `None` if all have a replica.
     ///
-    /// The second replica goes to the broker that has followed the leader least often, so that all brokers share the leaderships of one
-    /// that fails.
+    /// The second replica goes to the broker that has followed the leader least often, so that all brokers share the
+    /// leaderships of one that fails.
     fn best(
         &self,
         candidates: &[CandidateBroker<'_>],
@@ -140,8 +142,8 @@ impl<'a> ReplicaPlacer<'a> {
         best.map(|(_, one)| one.id)
     }
 
-    /// Returns the active broker that can best take another replica of a partition, whose others are on `chosen`, and counts that
-    /// replica. Returns `None` if no broker is left.
+    /// Returns the active broker that can best take another replica of a partition, whose others are on `chosen`, and
+    /// counts that replica. Returns `None` if no broker is left.
     pub(crate) fn another(&mut self, chosen: &[BrokerId]) -> Option<BrokerId> {
         let best = self.best(&self.active, chosen, |at| at)?;
         let at = self.active.binary_search_by_key(&best, |one| one.id).ok()?;
@@ -174,8 +176,8 @@ impl NewPartitionAssignment {
     }
 }
 
-/// Returns a new partition with its in-sync replicas and its leader. All replicas on active brokers are in sync, because the
-/// partition is empty. `index` is the number of the partition, for error messages.
+/// Returns a new partition with its in-sync replicas and its leader. All replicas on active brokers are in sync,
+/// because the partition is empty. `index` is the number of the partition, for error messages.
 pub(crate) fn with_isr(
     image: &Image,
     index: usize,
@@ -193,8 +195,8 @@ pub(crate) fn with_isr(
     }
 }
 
-/// Checks the brokers that a client chose for the replicas of one partition. They must be registered and distinct, and their
-/// number must equal `others`, that of the topic's other partitions.
+/// Checks the brokers that a client chose for the replicas of one partition. They must be registered and distinct, and
+/// their number must equal `others`, that of the topic's other partitions.
 pub(crate) fn check_replicas(image: &Image, replicas: &[BrokerId], others: Option<usize>) -> Result<(), Refusal> {
     let bad = |what: String| Err(bad_assignment(format!("The manual partition assignment includes {what}")));
     if replicas.is_empty() {

@@ -1,4 +1,5 @@
-//! The buffer of a connection grows with the bytes that arrive, and the memory budget is charged for exactly what it holds.
+//! The buffer of a connection grows with the bytes that arrive, and the memory budget is charged for exactly what it
+//! holds.
 
 use std::sync::Arc;
 use std::task::Waker;

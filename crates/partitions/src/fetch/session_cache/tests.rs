@@ -8,8 +8,8 @@ fn new_session(partitions: usize) -> RequiredCapacity {
     RequiredCapacity::by_new(size(partitions))
 }
 
-/// Returns a table of fetch sessions whose sessions are just their ids. Each of `sessions` is an id, a time of creation in
-/// milliseconds and a number of partitions.
+/// Returns a table of fetch sessions whose sessions are just their ids. Each of `sessions` is an id, a time of creation
+/// in milliseconds and a number of partitions.
 fn table(slots: usize, bytes_max: usize, sessions: &[(i32, i64, usize)]) -> SessionTable<i32> {
     let mut table = SessionTable::new(slots, bytes_max, bytes_max);
     sessions.iter().for_each(|&(id, now_ms, partitions)| table.insert(id, id, now_ms, size(partitions)));
@@ -19,8 +19,8 @@ fn table(slots: usize, bytes_max: usize, sessions: &[(i32, i64, usize)]) -> Sess
 #[test]
 fn a_new_session_evicts_an_unused_one_or_an_old_and_smaller_one() {
     let old = EVICTION_MS + 1;
-    // Two sessions with 10 and 20 partitions were created at 0. `used` are the times of their latest use; `partitions` and
-    // `now_ms` belong to the new session.
+    // Two sessions with 10 and 20 partitions were created at 0. `used` are the times of their latest use; `partitions`
+    // and `now_ms` belong to the new session.
     for (used, partitions, now_ms, evicted) in [
         ([0, 0], 100, 0, None),
         // Unused for too long: the one unused for longest goes, whatever its size.

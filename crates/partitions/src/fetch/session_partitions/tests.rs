@@ -46,8 +46,8 @@ fn view(partition: &Arc<Partition>) -> View {
     View::default().next(Arc::new(Image::default()), vec![HostedTopic { name: "t".into(), id: TOPIC, partitions }])
 }
 
-/// Opens a fetch session with `partition`, whose client has all records. Calls `between` after the partition was read, before the
-/// session is opened.
+/// Opens a fetch session with `partition`, whose client has all records. Calls `between` after the partition was read,
+/// before the session is opened.
 fn session(view: &View, partition: &Arc<Partition>, between: impl FnOnce()) -> SessionPartitions {
     let request = FetchPartition { partition_max_bytes: 1000, ..Default::default() };
     open(view, partition, PartitionRequest::new(&request, VERSION, false), &consumer(), between)
@@ -99,8 +99,8 @@ fn a_leader_that_changes_while_the_session_is_opened_is_not_missed() {
     assert_eq!(errors(&mut session, &view), [ErrorCode::NOT_LEADER_OR_FOLLOWER]);
 }
 
-/// Tests that a follower which has all records gets a response as soon as the high watermark rises, so that its consumers see the
-/// records.
+/// Tests that a follower which has all records gets a response as soon as the high watermark rises, so that its
+/// consumers see the records.
 #[test]
 fn a_follower_learns_of_a_higher_high_watermark_at_once() {
     let partition = partition();

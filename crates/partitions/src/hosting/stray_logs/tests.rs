@@ -14,7 +14,8 @@ const OTHER: Uuid = Uuid([8; 16]);
 const THIS: BrokerId = BrokerId(1);
 const INCARNATION: Uuid = Uuid([1; 16]);
 
-/// Returns cluster metadata with the topic `orders`. This node has its partitions 0 and 1, and broker 2 has partition 2.
+/// Returns cluster metadata with the topic `orders`. This node has its partitions 0 and 1, and broker 2 has
+/// partition 2.
 fn image() -> Image {
     let partition = |index, broker| {
         let (replicas, isr, leader) = (vec![BrokerId(broker)], vec![BrokerId(broker)], BrokerId(1));
@@ -43,8 +44,8 @@ fn dirs() -> LogDirs {
     LogDirs::new(vec![dir("/a"), dir("/b")], Some(0), false)
 }
 
-/// Creates the log `name` in the log directory with this index, and renames it as `kind` says: as a deleted log, an unfinished
-/// copy or a stray.
+/// Creates the log `name` in the log directory with this index, and renames it as `kind` says: as a deleted log, an
+/// unfinished copy or a stray.
 fn leftover(dirs: &LogDirs, index: usize, name: &str, topic: Uuid, kind: LeftoverKind) -> (usize, LeftoverDir) {
     let dir = &dirs.all()[index];
     Log::create(dir, name, topic, LogConfig::default()).unwrap().close().unwrap();
@@ -119,7 +120,8 @@ fn a_leftover_of_a_partition_on_other_brokers_is_removed_unless_it_is_a_stray() 
     }
 }
 
-/// Tests that a node that is behind compares nothing: a topic that its metadata lacks may be new, with live data in its log.
+/// Tests that a node that is behind compares nothing: a topic that its metadata lacks may be new, with live data in its
+/// log.
 #[test]
 fn metadata_is_compared_with_logs_only_if_it_has_the_registration_of_this_process() {
     let (image, earlier_process) = (image(), Uuid([2; 16]));

@@ -1,19 +1,21 @@
 //! Detects when somebody sets the wall clock ahead.
 //!
-//! Machines without a battery for their clock, and virtual machines that were suspended, start with a clock that is behind, until
-//! a time server corrects it. Records that were written before the correction then seem older than they are, and retention must
-//! allow for that.
+//! Machines without a battery for their clock, and virtual machines that were suspended, start with a clock that is
+//! behind, until a time server corrects it. Records that were written before the correction then seem older than they
+//! are, and retention must allow for that.
 
 use host::Clock;
 
-/// A detector of jumps of the wall clock, which compares it with the monotonic clock. Nobody can set the monotonic clock.
+/// A detector of jumps of the wall clock, which compares it with the monotonic clock. Nobody can set the monotonic
+/// clock.
 #[derive(Debug)]
 pub struct ClockJumpDetector {
     /// The milliseconds by which the wall clock was ahead of the monotonic clock at the last comparison.
     difference_ms: i64,
 }
 
-/// The smallest jump of the wall clock that counts, in milliseconds. Smaller ones are ordinary corrections of a running clock.
+/// The smallest jump of the wall clock that counts, in milliseconds. Smaller ones are ordinary corrections of a running
+/// clock.
 const JUMP_MS_MIN: i64 = 10_000;
 
 impl ClockJumpDetector {
@@ -22,8 +24,9 @@ impl ClockJumpDetector {
         ClockJumpDetector { difference_ms: difference_ms(clock) }
     }
 
-    /// Returns the milliseconds by which the wall clock was set ahead since the last call; 0 if it was not, or was set back. The
-    /// time during which the machine was suspended counts as well, because the monotonic clock stands still then.
+    /// Returns the milliseconds by which the wall clock was set ahead since the last call; 0 if it was not, or was set
+    /// back. The time during which the machine was suspended counts as well, because the monotonic clock stands still
+    /// then.
     pub fn set_ahead_ms(&mut self, clock: &Clock) -> i64 {
         let before = std::mem::replace(&mut self.difference_ms, difference_ms(clock));
         let jump = self.difference_ms.saturating_sub(before);

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use config::LogTaskIntervals;
 
-/// The interval at which the files of deleted logs are removed and the disk space is checked. It also bounds the delay that a
-/// suspended machine adds, because the monotonic clock stands still meanwhile.
+/// The interval at which the files of deleted logs are removed and the disk space is checked. It also bounds the delay
+/// that a suspended machine adds, because the monotonic clock stands still meanwhile.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// The interval at which the broker tries again to open partitions whose logs could not be opened.
 pub const OPEN_OFFLINE_INTERVAL: Duration = Duration::from_secs(30);
@@ -23,8 +23,8 @@ pub enum PeriodicTaskKind {
     Retention,
     /// Removes the state of idempotent producers that appended nothing for `producer.id.expiration.ms`.
     Producers,
-    /// Writes the checkpoint files of the log directory: high watermarks, log start offsets and recovery points. Also begins to
-    /// flush sealed segments, which a recovery can skip after the next checkpoint.
+    /// Writes the checkpoint files of the log directory: high watermarks, log start offsets and recovery points. Also
+    /// begins to flush sealed segments, which a recovery can skip after the next checkpoint.
     Checkpoints,
     /// Tries again to open partitions whose logs could not be opened.
     OpenOffline,
@@ -45,8 +45,8 @@ struct ScheduledTask {
 const INTERVAL_MIN: Duration = Duration::from_millis(10);
 
 impl TaskSchedule {
-    /// Creates the schedule of the periodic tasks, which begins at `now` on the monotonic clock. Retention and checkpoints begin
-    /// after the initial delay, as in Apache Kafka.
+    /// Creates the schedule of the periodic tasks, which begins at `now` on the monotonic clock. Retention and
+    /// checkpoints begin after the initial delay, as in Apache Kafka.
     pub fn new(intervals: &LogTaskIntervals, now: Duration) -> TaskSchedule {
         let entry = |task, delay, every: Duration| ScheduledTask {
             task,
@@ -70,8 +70,8 @@ impl TaskSchedule {
         self.0.iter().map(|entry| entry.due).min().expect("the schedule has seven tasks")
     }
 
-    /// Returns the periodic task that has been due for the longest time, and schedules its next run one interval after `now`.
-    /// Returns `None` if no task is due. A task that missed several runs is returned once.
+    /// Returns the periodic task that has been due for the longest time, and schedules its next run one interval after
+    /// `now`. Returns `None` if no task is due. A task that missed several runs is returned once.
     pub fn take_due(&mut self, now: Duration) -> Option<PeriodicTaskKind> {
         let entry = self.0.iter_mut().filter(|entry| entry.due <= now).min_by_key(|entry| entry.due)?;
         entry.due = now.saturating_add(entry.every);
@@ -92,7 +92,8 @@ mod tests {
         std::iter::from_fn(|| schedule.take_due(now)).collect()
     }
 
-    /// Returns the seconds at which `task` runs until `until`, on a simulated clock that jumps from one due time to the next.
+    /// Returns the seconds at which `task` runs until `until`, on a simulated clock that jumps from one due time to the
+    /// next.
     fn times_of(task: PeriodicTaskKind, intervals: &LogTaskIntervals, until: Duration) -> Vec<u64> {
         let mut schedule = TaskSchedule::new(intervals, Duration::ZERO);
         let mut times = Vec::new();

@@ -1,7 +1,7 @@
 //! Shares a task of the whole node between the threads for periodic work, so that one of them does it.
 //!
-//! Each log directory has a tasks thread. The first one that finds a shared task due does it, so a thread that hangs with its
-//! disk does not hold the task up.
+//! Each log directory has a tasks thread. The first one that finds a shared task due does it, so a thread that hangs
+//! with its disk does not hold the task up.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -14,8 +14,8 @@ pub struct SharedTaskDeadline {
 }
 
 impl SharedTaskDeadline {
-    /// Returns whether the calling thread must do the shared task at `now`. If so, the task is due again for all threads after
-    /// the time `pause`.
+    /// Returns whether the calling thread must do the shared task at `now`. If so, the task is due again for all
+    /// threads after the time `pause`.
     pub fn claim(&self, now: Duration, pause: Duration) -> bool {
         let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
         let (due, next) = (self.due_ms.load(Ordering::Relaxed), millis(now.saturating_add(pause)));

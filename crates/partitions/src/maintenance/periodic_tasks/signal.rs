@@ -5,8 +5,8 @@ use std::sync::mpsc::{self, Receiver, SyncSender};
 /// A signal that wakes a thread for periodic work before its next task is due.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PeriodicTasksSignal {
-    /// The settings of topics have changed. The thread applies retention at once, because a new `retention.ms` must hold from now
-    /// on.
+    /// The settings of topics have changed. The thread applies retention at once, because a new `retention.ms` must
+    /// hold from now on.
     SettingsChanged,
     /// The node is stopping, so the thread must end.
     Stop,

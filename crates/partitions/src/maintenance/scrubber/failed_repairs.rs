@@ -36,7 +36,8 @@ impl FailedRepairs {
         is_news
     }
 
-    /// Returns whether a segment may be repaired at `now`. No pause is longer than `interval`, in which the segment would be checked again.
+    /// Returns whether a segment may be repaired at `now`. No pause is longer than `interval`, in which the segment
+    /// would be checked again.
     pub fn is_due(&self, key: &SegmentKey, now: Duration, interval: Duration) -> bool {
         self.0.get(key).is_none_or(|failure| {
             let pause = FIRST_PAUSE.saturating_mul(1_u32.checked_shl(failure.count - 1).unwrap_or(u32::MAX));

@@ -1,7 +1,8 @@
 //! Reads partitions on other brokers, for repairs.
 //!
-//! The requests are those of a consumer of committed records. Every replica answers them from Fetch 11 on (KIP-392), whether it leads the
-//! partition or not, up to the high watermark that it knows. That holds for Apache Kafka's brokers, too.
+//! The requests are those of a consumer of committed records. Every replica answers them from Fetch 11 on (KIP-392),
+//! whether it leads the partition or not, up to the high watermark that it knows. That holds for Apache Kafka's
+//! brokers, too.
 
 use std::io;
 use std::time::Duration;

@@ -1,7 +1,8 @@
 //! Decides when each old segment is checked.
 //!
-//! A segment has one time in each interval, which follows from its name. So the checks spread evenly over the interval, a new segment
-//! gets its first one within an interval, and the only thing to remember is the time up to which all due segments were checked.
+//! A segment has one time in each interval, which follows from its name. So the checks spread evenly over the interval,
+//! a new segment gets its first one within an interval, and the only thing to remember is the time up to which all due
+//! segments were checked.
 
 use std::time::Duration;
 
@@ -16,7 +17,8 @@ pub struct ScrubWindow {
 }
 
 impl ScrubWindow {
-    /// Returns the time after `checked_until` up to `now`. It is never longer than `interval`: after a long pause, each segment is due once.
+    /// Returns the time after `checked_until` up to `now`. It is never longer than `interval`: after a long pause, each
+    /// segment is due once.
     pub fn new(checked_until: Timestamp, now: Timestamp, interval: Duration) -> ScrubWindow {
         let interval_ms = i64::try_from(interval.as_millis()).unwrap_or(i64::MAX).max(1);
         let after_ms = checked_until.0.max(now.0.saturating_sub(interval_ms));

@@ -136,7 +136,8 @@ fn deletions_of_the_leader_are_followed_as_far_as_records_are_committed() {
     assert_eq!(end(6, 50), 6);
 }
 
-/// Follows a leader whose log has other epochs, until both logs agree. Returns the ends to which the follower truncates its log.
+/// Follows a leader whose log has other epochs, until both logs agree. Returns the ends to which the follower truncates
+/// its log.
 fn agree(own: &[i32], leaders: &[i32]) -> Vec<i64> {
     let (follower, leader) = (TestReplica::leading(own), TestReplica::leading(leaders));
     let epoch = 1 + own.iter().chain(leaders).max().unwrap();

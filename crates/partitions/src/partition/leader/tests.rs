@@ -120,8 +120,8 @@ fn followers_are_woken_by_new_records_and_by_a_higher_high_watermark() {
     assert_eq!(counter.0.load(Ordering::SeqCst), 2);
 }
 
-/// Tests that a producer gets no acknowledgement of records that another leader may have removed, even if this node leads again and
-/// the high watermark passes their offsets.
+/// Tests that a producer gets no acknowledgement of records that another leader may have removed, even if this node
+/// leads again and the high watermark passes their offsets.
 #[test]
 fn a_lost_leadership_acknowledges_nothing_any_more() {
     let partition = replicated(TopicConfig::default());
@@ -187,8 +187,8 @@ fn a_follower_never_shows_more_than_its_own_log() {
     assert_eq!(after(0), 1);
 }
 
-/// Tests that the high watermark stands still, and that no producer with `acks=all` may write, while too few replicas are in sync
-/// (KIP-966).
+/// Tests that the high watermark stands still, and that no producer with `acks=all` may write, while too few replicas
+/// are in sync (KIP-966).
 #[test]
 fn too_few_replicas_in_sync_commit_nothing() {
     let partition = replicated(TopicConfig { min_insync_replicas: 2, ..TopicConfig::default() });

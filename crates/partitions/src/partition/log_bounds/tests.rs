@@ -1,5 +1,5 @@
-//! Tests that a partition returns the right leader epochs and log start offsets in states that clients cannot cause on a single
-//! node, for example after another node has led the partition.
+//! Tests that a partition returns the right leader epochs and log start offsets in states that clients cannot cause on
+//! a single node, for example after another node has led the partition.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -31,8 +31,8 @@ fn two_records() -> Vec<u8> {
     builder.build()
 }
 
-/// Returns an empty partition that this node leads in epoch 5. `before` changes the log first, as an earlier leader may have
-/// done.
+/// Returns an empty partition that this node leads in epoch 5. `before` changes the log first, as an earlier leader may
+/// have done.
 fn partition_after(before: impl FnOnce(&mut Log)) -> Arc<Partition> {
     let disk = Disk::sim(SimDisk::new());
     disk.create_dir_all(Path::new("/data")).unwrap();
@@ -55,8 +55,9 @@ fn an_epoch_below_the_first_ends_where_the_log_starts_and_one_above_the_leaders_
     assert_eq!(end(-2), Some((-2, 0)), "Kafka treats every negative number but -1 as an epoch");
 }
 
-/// The leader epoch of an offset is that of the record there; the log end offset, which has no record yet, has the epoch of the
-/// present leader. Apache Kafka 4.3.1 answers ListOffsets in the same way after a change of the leader epoch.
+/// The leader epoch of an offset is that of the record there; the log end offset, which has no record yet, has the
+/// epoch of the present leader. Apache Kafka 4.3.1 answers ListOffsets in the same way after a change of the leader
+/// epoch.
 #[test]
 fn an_offset_has_the_epoch_of_its_record_and_the_log_end_has_the_leaders_epoch() {
     let epoch_at = |partition: &Partition, offset| partition.epoch_at(Offset(offset)).0;

@@ -65,8 +65,8 @@ fn notify_all_wakes_every_waiter() {
     assert_eq!(count.get(), 1);
 }
 
-/// No wake-up is lost when a request registers during an append: either the request sees the new end of the log, or the append
-/// sees the request and wakes it.
+/// No wake-up is lost when a request registers during an append: either the request sees the new end of the log, or the
+/// append sees the request and wakes it.
 #[test]
 fn no_wake_up_is_lost_when_a_registration_races_with_an_append() {
     for _ in 0..20_000 {

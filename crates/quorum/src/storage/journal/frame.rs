@@ -5,8 +5,8 @@ const HEADER_LEN: usize = 20;
 /// The position in a frame of the first byte that its checksum covers.
 const COVERED_FROM: usize = 8;
 
-/// Encodes one frame of the journal. `sequence` is its number in the file, from 0. The payload is smaller than 4 GiB, because it
-/// holds the records of a few requests only.
+/// Encodes one frame of the journal. `sequence` is its number in the file, from 0. The payload is smaller than 4 GiB,
+/// because it holds the records of a few requests only.
 pub(super) fn encode(sequence: u64, payload: &[u8]) -> Vec<u8> {
     let len = u32::try_from(payload.len()).expect("a turn's entries stay below 4 GiB");
     let mut bytes = Vec::with_capacity(HEADER_LEN + payload.len());
@@ -74,8 +74,8 @@ fn parse(bytes: &[u8]) -> Option<JournalFrame<'_>> {
     whole.then_some(JournalFrame { sequence: u64::from_be_bytes(*sequence), payload })
 }
 
-/// Returns whether a valid frame begins anywhere in `bytes`, which follow an invalid one. Tries every position, because the
-/// length in the invalid frame may be wrong.
+/// Returns whether a valid frame begins anywhere in `bytes`, which follow an invalid one. Tries every position, because
+/// the length in the invalid frame may be wrong.
 fn follows_a_frame(bytes: &[u8]) -> bool {
     bytes.windows(MAGIC.len()).enumerate().any(|(at, magic)| magic == MAGIC && parse(&bytes[at..]).is_some())
 }

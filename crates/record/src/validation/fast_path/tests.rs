@@ -85,8 +85,8 @@ proptest! {
     }
 }
 
-/// A wrong offset delta is found at each index in a long batch, also where the deltas get another byte: from the records 64 and
-/// 8,192 on.
+/// A wrong offset delta is found at each index in a long batch, also where the deltas get another byte: from the
+/// records 64 and 8,192 on.
 #[test(long)]
 fn a_wrong_offset_delta_is_found_anywhere_in_a_long_batch() {
     let mut builder = BatchBuilder::new(Compression::None);
@@ -109,8 +109,8 @@ fn a_wrong_offset_delta_is_found_anywhere_in_a_long_batch() {
     }
 }
 
-/// The fast and the slow check return the same result for every combination of some bytes in place of a record's headers, such as
-/// negative counts and lengths.
+/// The fast and the slow check return the same result for every combination of some bytes in place of a record's
+/// headers, such as negative counts and lengths.
 #[test]
 fn headers_get_the_same_checks() {
     const BYTES: [u8; 8] = [0, 1, 2, 3, 4, 0x80, 0x81, 0xFF];

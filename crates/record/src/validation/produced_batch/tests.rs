@@ -174,8 +174,8 @@ fn timestamps_must_be_near() {
     }
 }
 
-/// The topic's bounds apply to the timestamps of the records, not to those in the header: `base_timestamp` need not be that of a
-/// record, and `max_timestamp` may be unset.
+/// The topic's bounds apply to the timestamps of the records, not to those in the header: `base_timestamp` need not be
+/// that of a record, and `max_timestamp` may be unset.
 #[test]
 fn timestamps_in_the_header_have_no_bounds() {
     for codec in Compression::ALL {
@@ -271,8 +271,8 @@ fn records_are_walked() {
     assert_eq!(walked(i32::MAX, &[12, 0, 0, 0, 1, 1, 0]), malformed(1, MalformedRecord::Truncated));
 }
 
-/// A batch with many errors is rejected for the one that Apache Kafka reports first. Each time that error is corrected, the next
-/// one is reported.
+/// A batch with many errors is rejected for the one that Apache Kafka reports first. Each time that error is corrected,
+/// the next one is reported.
 #[test]
 fn errors_are_reported_in_kafkas_order() {
     let wrong = with_header(&three_records(Compression::None), |header| {
@@ -381,8 +381,8 @@ proptest! {
         prop_assert!(is_checksum, "bit {} of byte {}", bit, at);
     }
 
-    /// A record batch with a correct checksum but damaged records is either rejected or completely readable, with offsets that
-    /// count from 0 and the timestamps that the header states.
+    /// A record batch with a correct checksum but damaged records is either rejected or completely readable, with
+    /// offsets that count from 0 and the timestamps that the header states.
     #[test]
     fn what_passes_the_walk_is_readable(
         records in any_records(),

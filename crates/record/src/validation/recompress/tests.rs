@@ -85,7 +85,8 @@ fn the_new_batch_must_meet_the_limits() {
     assert!(matches!(recompressed(&small, &least), Err(InvalidBatch::RecordListTooLarge { max: 9_999, .. })));
 }
 
-/// A batch that is larger than a segment is accepted if the batch that is stored, compressed with the topic's codec, fits.
+/// A batch that is larger than a segment is accepted if the batch that is stored, compressed with the topic's codec,
+/// fits.
 #[test]
 fn only_the_new_batch_must_fit_into_a_segment() {
     let mut builder = crate::BatchBuilder::new(Compression::None);

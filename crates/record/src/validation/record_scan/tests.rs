@@ -11,8 +11,9 @@ fn header(bytes: &[u8]) -> BatchHeader {
     BatchHeader::decode(bytes.first_chunk().unwrap())
 }
 
-/// Compresses `body` with `codec` and checks the records as a broker does. All violations of the record format give the same
-/// message, because a batch can have several, and the checks of compressed and of uncompressed records may report different ones.
+/// Compresses `body` with `codec` and checks the records as a broker does. All violations of the record format give the
+/// same message, because a batch can have several, and the checks of compressed and of uncompressed records may report
+/// different ones.
 fn walked(header: &BatchHeader, codec: Compression, body: &[u8], rules: &ProduceRules) -> Result<Timestamp, String> {
     let mut compressed = Vec::new();
     compress(codec, body, &mut compressed);
@@ -27,8 +28,8 @@ fn walked(header: &BatchHeader, codec: Compression, body: &[u8], rules: &Produce
     })
 }
 
-/// Records are read correctly although some keys, values and headers are larger than a decompressed piece, and some records span
-/// two pieces.
+/// Records are read correctly although some keys, values and headers are larger than a decompressed piece, and some
+/// records span two pieces.
 #[test(long)]
 fn records_of_any_size_are_read_across_pieces() {
     let lens = [0, 1, 70_000, 65_530, 40, 300_000, 20_000, 65_536, 5_000_000, 3];

@@ -1,4 +1,5 @@
-//! The controller of the model. It applies the rules of Apache Kafka for in-sync sets, eligible leader replicas and elections.
+//! The controller of the model. It applies the rules of Apache Kafka for in-sync sets, eligible leader replicas and
+//! elections.
 
 use record::{BrokerId, LeaderEpoch};
 
@@ -74,7 +75,8 @@ impl Controller {
         self.publish(next);
     }
 
-    /// Registers the new process of a broker, fenced. If the last one didn't stop in order, its replica may lack records.
+    /// Registers the new process of a broker, fenced. If the last one didn't stop in order, its replica may lack
+    /// records.
     pub(super) fn register(&mut self, id: BrokerId, is_clean: bool) {
         let mut next = self.newest().clone();
         next.brokers[id.0 as usize] = Registration { epoch: self.history.len() as i64, is_fenced: true };
@@ -90,7 +92,8 @@ impl Controller {
         let now = self.newest();
         let lacks = |rule| self.broken == Some(rule);
         let is_leader = now.leader == Some(from) && now.term.leader_epoch == alteration.leader_epoch;
-        // Each new leader epoch comes with a new partition epoch, so the second check alone would refuse earlier leaders, too.
+        // Each new leader epoch comes with a new partition epoch, so the second check alone would refuse earlier
+        // leaders, too.
         let is_current = match is_leader {
             true => {
                 now.term.partition_epoch == alteration.partition_epoch
@@ -118,7 +121,8 @@ impl Controller {
         IsrAlterationOutcome::Accepted { isr, partition_epoch: self.newest().term.partition_epoch }
     }
 
-    /// Removes a replica from the in-sync set. It remains eligible if the others were too few to commit anything without it.
+    /// Removes a replica from the in-sync set. It remains eligible if the others were too few to commit anything
+    /// without it.
     fn remove(&self, next: &mut Metadata, id: BrokerId) {
         let Some(index) = next.term.isr.iter().position(|member| *member == id) else { return };
         next.term.isr.remove(index);

@@ -23,7 +23,8 @@ pub(super) enum SafetyRule {
     GreaterPartitionEpochWins,
     /// A follower truncates where its epochs differ from the leader's, not at its high watermark (KIP-101).
     EpochsDecideTruncation,
-    /// A leader that lacks the epoch of a follower's last record names its own earlier one, which the follower compares again (KIP-279).
+    /// A leader that lacks the epoch of a follower's last record names its own earlier one, which the follower compares
+    /// again (KIP-279).
     EarlierEpochsAreCompared,
     /// The controller refuses a request from an earlier leader epoch, or from a broker that doesn't lead.
     OnlyThePresentLeaderAlters,

@@ -35,8 +35,8 @@ impl TestLog {
         self.log.reader().shared().segments.load().all().to_vec()
     }
 
-    /// Removes the bytes of a segment from `from` on from the page cache, `len` of them or all. Returns `false` if the filesystem
-    /// has no other storage.
+    /// Removes the bytes of a segment from `from` on from the page cache, `len` of them or all. Returns `false` if the
+    /// filesystem has no other storage.
     fn cool(&self, segment: &Segment, from: u64, len: Option<u64>) -> bool {
         let path = self.dir.path().join(NAME).join(format!("{:020}.log", segment.base_offset.0));
         let file = Disk::real().open(Path::new(&path), OpenMode::Read).unwrap();
@@ -68,7 +68,8 @@ fn evicted_pages_are_not_counted_as_cached() {
     assert_eq!(after.hot_from, segments[1].base_offset);
     assert_eq!(reader.cached_bytes().unwrap(), Some(after.cached_bytes));
 
-    // These pages lie in the middle of a later segment. The cached end of the log begins with the first batch behind them.
+    // These pages lie in the middle of a later segment. The cached end of the log begins with the first batch behind
+    // them.
     let evicted = 4 * u64::from(PAGE)..8 * u64::from(PAGE);
     if !fixture.cool(&segments[2], evicted.start, Some(evicted.end - evicted.start)) {
         testkit::cannot_run("the kernel evicts no single pages of a file");
@@ -105,7 +106,8 @@ fn a_cached_only_read_fails_instead_of_waiting() {
     assert_eq!(position(ReadMode::MayBlock).unwrap(), wanted);
     assert_eq!(position(ReadMode::CachedOnly).unwrap(), wanted, "it is open now");
 
-    // A fast disk sometimes has the bytes before the kernel would have to wait. Some filesystems can't tell that a read would wait.
+    // A fast disk sometimes has the bytes before the kernel would have to wait. Some filesystems can't tell that a read
+    // would wait.
     let in_any_round =
         |would_wait: &dyn Fn() -> bool| (0..100).any(|_| fixture.cool(&segment, 0, None) && would_wait());
     if !in_any_round(&|| !segment.log().unwrap().read_cached_at(&mut [0], wanted).unwrap()) {

@@ -1,5 +1,5 @@
-//! Tests that the first record that has not expired is found, and that lookups by timestamp succeed although a batch can't be
-//! decoded.
+//! Tests that the first record that has not expired is found, and that lookups by timestamp succeed although a batch
+//! can't be decoded.
 
 use std::path::PathBuf;
 
@@ -14,8 +14,8 @@ use crate::retention::RetentionCutoff;
 use crate::tests::support::*;
 use crate::{LastShutdown, Log, LogConfig, LogReader};
 
-/// Returns the offset of the first record from `from` on that stays if all records with a timestamp before `cutoff` expire.
-/// Returns `upper` if none stays.
+/// Returns the offset of the first record from `from` on that stays if all records with a timestamp before `cutoff`
+/// expire. Returns `upper` if none stays.
 fn unexpired(reader: &LogReader, cutoff: i64, from: i64, upper: i64) -> i64 {
     let end = reader.end();
     let list = reader.shared().segments.load();

@@ -61,8 +61,8 @@ fn a_batch_within_a_damaged_batch_is_not_taken_for_the_next_one() {
     assert_eq!(damaged_ranges(&extent(&bytes, any_offsets())), damage);
 }
 
-/// A batch in the value of a record is not taken for a batch of the log, even if it would fit there and the write of the record
-/// was torn.
+/// A batch in the value of a record is not taken for a batch of the log, even if it would fit there and the write of
+/// the record was torn.
 #[test]
 fn a_batch_within_a_torn_batch_is_no_batch_of_the_log() {
     let [first, inner, _] = <[Vec<u8>; 3]>::try_from(three()).unwrap();
@@ -87,8 +87,8 @@ fn a_wrong_length_hides_no_later_batch() {
     );
 }
 
-/// Garbage counts as damage as a whole if the search for batches in it takes too long. Here every byte begins something that
-/// looks like a batch as long as the rest of the file.
+/// Garbage counts as damage as a whole if the search for batches in it takes too long. Here every byte begins something
+/// that looks like a batch as long as the rest of the file.
 #[test]
 fn garbage_that_is_slow_to_search_counts_as_damage() {
     let len = 40_000_u32;

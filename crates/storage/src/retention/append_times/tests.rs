@@ -35,8 +35,8 @@ fn a_damaged_file_gives_no_samples() {
     }
 }
 
-/// The age of records is known to within 1/32 of `retention.ms`. The log of this test grows for 60 days, with a check every five
-/// minutes and `retention.ms` of seven days.
+/// The age of records is known to within 1/32 of `retention.ms`. The log of this test grows for 60 days, with a check
+/// every five minutes and `retention.ms` of seven days.
 #[test]
 fn times_are_exact_to_a_32nd_of_retention_ms() {
     let retention_ms = 7 * DAY_MS;
@@ -57,8 +57,8 @@ fn times_are_exact_to_a_32nd_of_retention_ms() {
 }
 
 proptest! {
-    /// A record never counts as written before its append, nor before the latest time that an earlier check saw, even if the
-    /// clock is set back or the log is truncated.
+    /// A record never counts as written before its append, nor before the latest time that an earlier check saw, even
+    /// if the clock is set back or the log is truncated.
     #[test]
     fn no_record_counts_as_older_than_it_is(steps in vec((0..400i64, 0..5i64, 0..40i64), 1..300)) {
         let mut written = AppendTimes::default();

@@ -6,8 +6,8 @@ use super::*;
 use crate::tests::support::*;
 use crate::{LastShutdown, Log};
 
-/// Appends batches with these timestamps and value sizes, each with a separate append. Returns the base offsets of the segments
-/// that hold them.
+/// Appends batches with these timestamps and value sizes, each with a separate append. Returns the base offsets of the
+/// segments that hold them.
 fn segments(config: &LogConfig, batches: impl IntoIterator<Item = (i64, usize)>) -> Vec<i64> {
     let sim = SimDisk::new();
     let mut log = create(&sim, config.clone());

@@ -1,5 +1,5 @@
-//! Finds an offset in a segment's offset index with few reads. The batches of a log are mostly alike, so an entry is mostly where
-//! interpolation between the first and last offset expects it.
+//! Finds an offset in a segment's offset index with few reads. The batches of a log are mostly alike, so an entry is
+//! mostly where interpolation between the first and last offset expects it.
 
 use std::io;
 use std::ops::Range;
@@ -7,14 +7,15 @@ use std::ops::Range;
 use super::{IndexEntry as _, OffsetEntry, PER_BLOCK, SparseIndex, unless_missing};
 use crate::files::open_files::ReadMode;
 
-/// The number of blocks of index entries that a search chooses by interpolation. After that it halves the remaining blocks,
-/// because the batches of this log are not alike.
+/// The number of blocks of index entries that a search chooses by interpolation. After that it halves the remaining
+/// blocks, because the batches of this log are not alike.
 const GUESSES: u32 = 3;
 
 /// The two entries of an offset index on either side of the offset that is looked up.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct NeighbourEntries {
-    /// The last entry below the offset that is looked up. In a damaged file this may be another entry below it, or `None`.
+    /// The last entry below the offset that is looked up. In a damaged file this may be another entry below it, or
+    /// `None`.
     pub(crate) below: Option<OffsetEntry>,
     /// The index entry after `below`, or `None` if there is none or the search has not read it.
     pub(crate) above: Option<OffsetEntry>,
@@ -87,8 +88,8 @@ impl SparseIndex<OffsetEntry> {
     }
 }
 
-/// The blocks of index entries that a search must still consider, at least one, and the relative offsets between which their
-/// entries lie.
+/// The blocks of index entries that a search must still consider, at least one, and the relative offsets between which
+/// their entries lie.
 struct BlockSpan {
     blocks: Range<u32>,
     offsets: Range<i64>,

@@ -8,8 +8,8 @@ fn is_past_segment_ms(config: &LogConfig, first: i64, batch: i64, clock_ms: i64)
     birth.is_past_segment_ms(config, SEED, Timestamp(batch), Timestamp(1_000 + clock_ms))
 }
 
-/// The age of a segment is the difference between the timestamps of the new batch and the first one. The clock decides only if
-/// the first one has no timestamp, as in Kafka's `LogSegment.timeWaitedForRoll`.
+/// The age of a segment is the difference between the timestamps of the new batch and the first one. The clock decides
+/// only if the first one has no timestamp, as in Kafka's `LogSegment.timeWaitedForRoll`.
 #[test]
 fn the_age_of_a_segment_follows_from_timestamps_or_else_the_clock() {
     let config = LogConfig { segment_ms: 100, ..LogConfig::default() };

@@ -1,5 +1,5 @@
-//! Random scripts with compactions, and a crash after every operation of the disk, followed by a second one. Whatever is left of the log
-//! then, the last record of each key is there, no deleted key is back, and each producer is known.
+//! Random scripts with compactions, and a crash after every operation of the disk, followed by a second one. Whatever
+//! is left of the log then, the last record of each key is there, no deleted key is back, and each producer is known.
 //!
 //! `OTTLA_COMPACTION_STATES` sets how many states of the disk are recovered.
 
@@ -268,8 +268,8 @@ fn visit(disk: &SimDisk, before: &ExpectedState, after: &ExpectedState, power: b
     check(&mut found, before, after, power)
 }
 
-/// Executes a random script, and checks the log after a crash at each operation of the disk. Returns the number of disk states that were
-/// checked.
+/// Executes a random script, and checks the log after a crash at each operation of the disk. Returns the number of disk
+/// states that were checked.
 fn campaign(seed: u64) -> Result<usize, String> {
     let (mut run, script) = (ScriptRun::new(seed), script(seed, 16));
     script.iter().for_each(|step| run.step(step));

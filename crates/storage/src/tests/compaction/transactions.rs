@@ -1,5 +1,6 @@
-//! Tests that consumers of committed records get the last committed record of each key, whatever a compaction has removed. Markers of
-//! transactions went too early once, and then the records of later transactions counted as aborted (KAFKA-13727).
+//! Tests that consumers of committed records get the last committed record of each key, whatever a compaction has
+//! removed. Markers of transactions went too early once, and then the records of later transactions counted as aborted
+//! (KAFKA-13727).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
@@ -168,8 +169,8 @@ proptest! {
     }
 }
 
-/// Recovers the log after a crash at each operation of a compaction, and after a second crash at each operation of some of those
-/// recoveries. All records were on disk before, so each state must have them.
+/// Recovers the log after a crash at each operation of a compaction, and after a second crash at each operation of some
+/// of those recoveries. All records were on disk before, so each state must have them.
 fn check_crashes(sim: &SimDisk, model: &TransactionModel) -> Result<(), TestCaseError> {
     let recovered = |disk: &SimDisk, stop| model.check(&open(disk, small(), stop).reader());
     for (ops, crashed) in sim.crash_points().enumerate() {
@@ -204,8 +205,8 @@ proptest! {
     }
 }
 
-/// Without its entry in the index, an aborted record would count as the last one of its key, and take the committed one away for good.
-/// Earlier versions left no note by which a start notices the loss.
+/// Without its entry in the index, an aborted record would count as the last one of its key, and take the committed one
+/// away for good. Earlier versions left no note by which a start notices the loss.
 #[test]
 fn a_lost_index_of_aborted_transactions_costs_no_committed_record() {
     for (has_note, ends_in_next_segment) in [(true, false), (false, false), (true, true), (false, true)] {
@@ -264,7 +265,8 @@ fn a_read_of_a_compacted_segment_lists_only_the_aborted_transactions_nearby() {
     }
 }
 
-/// A coordinator writes the offsets of a transaction without sequence numbers. Before KIP-890 all its markers have the same epoch.
+/// A coordinator writes the offsets of a transaction without sequence numbers. Before KIP-890 all its markers have the
+/// same epoch.
 #[test]
 fn only_the_last_marker_of_a_producer_without_sequence_numbers_stays() {
     let sim = SimDisk::new();

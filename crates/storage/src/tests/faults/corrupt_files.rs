@@ -1,5 +1,5 @@
-//! Tests of directories with faults that no crash explains: flipped bits, truncated and zeroed files, repeated blocks, invented
-//! names and headers. Opening them must not panic, and only records that were written may be served.
+//! Tests of directories with faults that no crash explains: flipped bits, truncated and zeroed files, repeated blocks,
+//! invented names and headers. Opening them must not panic, and only records that were written may be served.
 
 use std::path::{Path, PathBuf};
 
@@ -16,8 +16,8 @@ struct WrittenLog {
     log_start: Offset,
 }
 
-/// Returns a log of several segments with idempotent and compressed batches, a log start offset and a recovery point. The log is
-/// closed cleanly if `closed` is `true`.
+/// Returns a log of several segments with idempotent and compressed batches, a log start offset and a recovery point.
+/// The log is closed cleanly if `closed` is `true`.
 fn written(closed: bool) -> WrittenLog {
     let sim = SimDisk::new();
     let dir = log_dir(&sim);
@@ -74,7 +74,8 @@ fn served_from(log: &Log, mut from: Offset) -> Result<Vec<Option<ExpectedBatch>>
                 }
                 // A damaged header doesn't tell where the next batch begins.
                 let is_right = Batch::parse(&bytes).is_ok_and(|batch| batch.crc_ok()) && header.base_offset <= from;
-                // It may claim millions of offsets. The first ones are enough, because the log has no more records than that.
+                // It may claim millions of offsets. The first ones are enough, because the log has no more records than
+                // that.
                 let is_exhausted = from.0.saturating_sub(header.base_offset.0) > 100;
                 from = if is_right || is_exhausted { header.next_offset() } else { from + 1 };
                 found.push(Some(ExpectedBatch { base: header.base_offset.0, next: header.next_offset().0, bytes }));
@@ -106,8 +107,8 @@ fn has_no_batch_behind(reader: &LogReader, from: Offset) -> bool {
 
 /// Checks that every served batch was written at its offset, or has a wrong checksum, so that its consumer notices.
 ///
-/// No checksum covers the base offset and the epoch. If one of them changes in a segment that recovery doesn't verify, nobody can
-/// notice. So they are not compared if `is_stamp_whole` is `false`.
+/// No checksum covers the base offset and the epoch. If one of them changes in a segment that recovery doesn't verify,
+/// nobody can notice. So they are not compared if `is_stamp_whole` is `false`.
 fn is_as_written(written: &WrittenLog, served: &[Option<ExpectedBatch>], is_stamp_whole: bool) -> Result<(), String> {
     for batch in served.iter().flatten() {
         let is_crc_wrong = !Batch::parse(&batch.bytes).is_ok_and(|batch| batch.crc_ok());
@@ -190,8 +191,8 @@ fn seed() -> u64 {
     std::env::var("OTTLA_SEED").ok().and_then(|text| text.parse().ok()).unwrap_or(4)
 }
 
-/// After a flipped bit in any file but those of batches, a log serves the same records as before. After one in a file of batches,
-/// it serves no wrong record.
+/// After a flipped bit in any file but those of batches, a log serves the same records as before. After one in a file
+/// of batches, it serves no wrong record.
 #[test]
 fn no_flipped_bit_serves_a_wrong_record() {
     let rng = Rng::seeded(seed());
@@ -232,8 +233,8 @@ fn wanted(written: &WrittenLog) -> impl Iterator<Item = ExpectedBatch> {
     written.batches.iter().filter(|batch| Offset(batch.next) > written.log_start).cloned()
 }
 
-/// Checks that the log recognises the last five batches of its producer when they are sent again. `context` names the case in the
-/// messages of failed checks.
+/// Checks that the log recognises the last five batches of its producer when they are sent again. `context` names the
+/// case in the messages of failed checks.
 fn assert_window(log: &mut Log, context: &str) {
     let again: Vec<_> = (11..16).map(|index| sequenced(7, 1, index * 3, 3)).collect();
     let outcomes = try_append(log, &again).unwrap();
@@ -281,7 +282,8 @@ fn check_usable(written: &WrittenLog, sim: &SimDisk, context: &str) {
     assert_eq!(bases, [Some(end.0)], "{context}");
 }
 
-/// Opening, reading and writing a log doesn't panic if its directory has names and contents that no process has written.
+/// Opening, reading and writing a log doesn't panic if its directory has names and contents that no process has
+/// written.
 #[test(long)]
 fn invented_directories_cause_no_panic() {
     let rng = Rng::seeded(seed() ^ 0x22);

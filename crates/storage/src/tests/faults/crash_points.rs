@@ -1,6 +1,6 @@
-//! Tests with a crash after every operation of the disk. A broker once lost acknowledged records in a power failure. The records
-//! that it served after the next start were not durable either, and a second power failure took some of them (KAFKA-10101). So
-//! the tests recover every state, cut the power again, and recover once more.
+//! Tests with a crash after every operation of the disk. A broker once lost acknowledged records in a power failure.
+//! The records that it served after the next start were not durable either, and a second power failure took some of
+//! them (KAFKA-10101). So the tests recover every state, cut the power again, and recover once more.
 //!
 //! The checks return what is wrong, and must find something with each planted bug.
 
@@ -29,8 +29,9 @@ struct CrashScenario {
     durable: Vec<Acknowledgement>,
 }
 
-/// Appends nine batches over several segments to a log on a disk with the guarantees `promises`, with a flush after every
-/// `flush_every` batches. Returns the disk and the batches, with the number of those that must survive a crash at each moment.
+/// Appends nine batches over several segments to a log on a disk with the guarantees `promises`, with a flush after
+/// every `flush_every` batches. Returns the disk and the batches, with the number of those that must survive a crash at
+/// each moment.
 fn story(promises: CrashModel, flush_every: usize) -> CrashScenario {
     let sim = SimDisk::with_crash_model(promises);
     let mut log = create(&sim, small());
@@ -52,8 +53,8 @@ fn promised(promises: &[Acknowledgement], ops: usize) -> Option<usize> {
     promises.iter().rev().find(|promise| promise.ops <= ops).map(|promise| promise.batches)
 }
 
-/// Opens the log on the disk `sim` as after a power failure, and returns all batches that it serves, or `None` if there is no
-/// log.
+/// Opens the log on the disk `sim` as after a power failure, and returns all batches that it serves, or `None` if there
+/// is no log.
 fn recovered(sim: &SimDisk) -> Result<Option<Vec<ExpectedBatch>>, String> {
     recovered_after(sim, LastShutdown::PowerFailure)
 }
@@ -115,8 +116,8 @@ fn check_process_crash() -> CheckResult {
     Ok(())
 }
 
-/// Checks, on a disk with the guarantees `promises`, that a power failure takes no flushed record, and that a second one takes
-/// nothing that was served after the first.
+/// Checks, on a disk with the guarantees `promises`, that a power failure takes no flushed record, and that a second
+/// one takes nothing that was served after the first.
 fn check_power_failure(promises: CrashModel) -> CheckResult {
     let story = story(promises, 2);
     let wanted = expected(&story.batches, 0);

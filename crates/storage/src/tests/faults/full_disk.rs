@@ -1,4 +1,5 @@
-//! Tests of a full disk: appends are refused as a whole, everything else goes on, and appends succeed again once there is room.
+//! Tests of a full disk: appends are refused as a whole, everything else goes on, and appends succeed again once there
+//! is room.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -32,8 +33,8 @@ fn turns() -> Vec<Vec<Vec<u8>>> {
         .to_vec()
 }
 
-/// Appends groups of batches. If a full disk refuses one, calls `make_room` and appends the group again. The log must end up as
-/// if nothing had been refused. Returns the number of refusals.
+/// Appends groups of batches. If a full disk refuses one, calls `make_room` and appends the group again. The log must
+/// end up as if nothing had been refused. Returns the number of refusals.
 fn appends_come_back(sim: &SimDisk, log: &mut Log, mut make_room: impl FnMut()) -> usize {
     let (mut model, mut done, mut refusals) = (create(&SimDisk::new(), small()), Vec::new(), 0);
     for turn in turns() {

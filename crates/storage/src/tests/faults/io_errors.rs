@@ -1,4 +1,5 @@
-//! Tests that a log loses no acknowledged record when calls of the disk fail, and acknowledges nothing after a failed write.
+//! Tests that a log loses no acknowledged record when calls of the disk fail, and acknowledges nothing after a failed
+//! write.
 
 use host::SimDisk;
 use host::sim::{Fault, InjectedFailure, OpKind};

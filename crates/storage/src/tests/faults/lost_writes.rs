@@ -1,5 +1,5 @@
-//! Tests of gaps: a power failure takes a write and leaves later ones. Consumers that reached such a gap once got the error of a
-//! damaged log forever, although the batches behind the gap had never been acknowledged as durable.
+//! Tests of gaps: a power failure takes a write and leaves later ones. Consumers that reached such a gap once got the
+//! error of a damaged log forever, although the batches behind the gap had never been acknowledged as durable.
 
 use std::path::{Path, PathBuf};
 
@@ -16,8 +16,8 @@ fn batches(count: usize) -> Vec<Vec<u8>> {
     (0..count).map(|index| batch(Compression::None, &[1], 100 + index)).collect()
 }
 
-/// Returns a disk with a log of `count` batches, at least three in each segment. Only the first two batches were flushed, and the
-/// checkpoint says so.
+/// Returns a disk with a log of `count` batches, at least three in each segment. Only the first two batches were
+/// flushed, and the checkpoint says so.
 fn written(config: LogConfig, count: usize) -> SimDisk {
     let sim = SimDisk::new();
     let dir = log_dir(&sim);
@@ -34,8 +34,8 @@ fn log_file(sim: &SimDisk, segment: usize) -> host::File {
     Disk::sim(sim.clone()).open(&files(sim, ".log")[segment], OpenMode::ReadWrite).unwrap()
 }
 
-/// Checks that the log consists of the first `kept` batches without damage, also after more starts and a power failure, and that
-/// it accepts appends. `what` names the case in the messages of failed checks.
+/// Checks that the log consists of the first `kept` batches without damage, also after more starts and a power failure,
+/// and that it accepts appends. `what` names the case in the messages of failed checks.
 fn assert_ends_after(sim: &SimDisk, config: &LogConfig, kept: usize, what: &str) {
     let wanted = expected(&batches(kept), 0);
     let mut sim = sim.clone();
@@ -50,8 +50,8 @@ fn assert_ends_after(sim: &SimDisk, config: &LogConfig, kept: usize, what: &str)
     assert_eq!(append(&mut log, &batches(1)), Offset(kept as i64), "{what}");
 }
 
-/// Takes the last batch of the first segment, as a power failure might. `how` is what remains in its place: "nothing", "zeros" or
-/// "a header before zeros".
+/// Takes the last batch of the first segment, as a power failure might. `how` is what remains in its place: "nothing",
+/// "zeros" or "a header before zeros".
 fn shorten(sim: &SimDisk, how: &str) {
     let (file, last) = (log_file(sim, 0), batches(3)[2].len() as u64);
     let len = file.len().unwrap();
@@ -122,8 +122,8 @@ fn ending_a_log_at_a_gap_survives_any_crash() {
     }
 }
 
-/// Returns the names and contents of all files in the directory `quarantine`, to which recovery moves bytes that readers no
-/// longer get.
+/// Returns the names and contents of all files in the directory `quarantine`, to which recovery moves bytes that
+/// readers no longer get.
 fn quarantined(sim: &SimDisk) -> Vec<(String, Vec<u8>)> {
     let (disk, dir) = (Disk::sim(sim.clone()), Path::new("/data/quarantine").join(NAME));
     let entries = disk.read_dir(&dir).unwrap_or_default();
@@ -158,8 +158,8 @@ fn batches_behind_a_gap_are_kept_in_quarantine() {
             "{:?}",
             quarantined(&sim).iter().map(|(name, _)| name).collect::<Vec<_>>()
         );
-        // These batches differ from the first ones and get the same names in quarantine. The checkpoint doesn't know yet what the
-        // start has synced.
+        // These batches differ from the first ones and get the same names in quarantine. The checkpoint doesn't know
+        // yet what the start has synced.
         (2..12).for_each(|index| _ = append(&mut log, &[batch(Compression::None, &[1 + time], 100 + index)]));
     }
 }
@@ -194,8 +194,8 @@ fn dense_of_total(total: usize) -> Vec<u8> {
     (total - 100..total).map(dense).find(|batch| batch.len() == total).unwrap()
 }
 
-/// Returns a log of three segments with `in_segment` batches of `total` bytes each. The checkpoint says that the first batch was
-/// flushed.
+/// Returns a log of three segments with `in_segment` batches of `total` bytes each. The checkpoint says that the first
+/// batch was flushed.
 fn written_dense(total: usize, in_segment: usize) -> (SimDisk, LogConfig) {
     let config = LogConfig { segment_bytes: (in_segment * total) as u32, ..LogConfig::default() };
     let sim = SimDisk::new();
@@ -211,8 +211,8 @@ fn written_dense(total: usize, in_segment: usize) -> (SimDisk, LogConfig) {
 
 #[test]
 fn a_missing_sector_is_a_gap_wherever_it_begins_in_a_batch() {
-    // The columns are the size of a batch, the batches per segment, the position and number of lost bytes, and the number of
-    // remaining batches. The comments tell where the lost bytes begin.
+    // The columns are the size of a batch, the batches per segment, the position and number of lost bytes, and the
+    // number of remaining batches. The comments tell where the lost bytes begin.
     for (total, in_segment, from, lost, kept) in [
         (3080, 4, 8192, 512, 2),  // in the records
         (3080, 4, 8192, 4096, 2), // in the records, and the last batch of the segment went, too
@@ -251,8 +251,8 @@ fn changes_that_no_missing_sector_explains_are_damage() {
     }
 }
 
-/// After a stop of unknown kind, missing batches in the middle of a log count as damage, and the batches behind them stay,
-/// because the log cleaner of Apache Kafka also shortens segments.
+/// After a stop of unknown kind, missing batches in the middle of a log count as damage, and the batches behind them
+/// stay, because the log cleaner of Apache Kafka also shortens segments.
 #[test]
 fn a_gap_that_another_program_may_have_left_is_damage() {
     for how in ["nothing", "zeros"] {
@@ -329,8 +329,8 @@ fn a_log_missing_in_the_checkpoint_has_recovery_point_0() {
     }
 }
 
-/// Readers pass a gap in batches that were synced, and all batches behind it stay. No power failure explains such a gap, so
-/// somebody removed or shortened a file.
+/// Readers pass a gap in batches that were synced, and all batches behind it stay. No power failure explains such a
+/// gap, so somebody removed or shortened a file.
 #[test]
 fn readers_pass_a_gap_in_synced_batches() {
     let synced = |dir: &crate::LogDir, log: &mut Log| {
@@ -373,8 +373,8 @@ fn flush_messages_1_syncs_a_segment_before_the_next_one_begins() {
     }
 }
 
-/// With `flush.messages=1` the batches of several producers wait for one sync. A power failure before it may take the first one only, and
-/// consumers must get past the place where it was.
+/// With `flush.messages=1` the batches of several producers wait for one sync. A power failure before it may take the
+/// first one only, and consumers must get past the place where it was.
 #[test]
 fn a_gap_in_the_last_segment_ends_the_log_although_every_acknowledged_batch_is_synced() {
     let config = LogConfig { flush_messages: 1, ..small() };

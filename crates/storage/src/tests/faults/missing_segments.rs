@@ -42,7 +42,8 @@ fn the_remaining_segments_are_served_and_expire() {
     assert_eq!(reader.retained_from(&retention, Timestamp(1_000), end, end).unwrap(), end);
 }
 
-/// Somebody removes the last full segment, and no record follows it yet. Readers wait at the gap, and get the next record.
+/// Somebody removes the last full segment, and no record follows it yet. Readers wait at the gap, and get the next
+/// record.
 #[test]
 fn readers_at_a_gap_without_records_behind_go_on_with_the_next_one() {
     let (sim, config) = (SimDisk::new(), LogConfig { segment_bytes: 100, ..small() });

@@ -1,5 +1,5 @@
-//! Random scripts of everything that a log does, with a crash after every operation of the disk and with every possible failure.
-//! Everything promised before must be there, and nothing else is served.
+//! Random scripts of everything that a log does, with a crash after every operation of the disk and with every possible
+//! failure. Everything promised before must be there, and nothing else is served.
 //!
 //! `OTTLA_CRASH_STATES` sets how many states of the disk are recovered.
 
@@ -231,8 +231,9 @@ fn recovered(sim: &SimDisk) -> Result<Option<LogAfterCrash>, String> {
     Ok(Some(LogAfterCrash { start: start.0, batches, log }))
 }
 
-/// Checks the content of a log after a crash between two states. Everything that both states promise must be there, and nothing
-/// that neither state has. If `power` is `true`, the crash was a power failure, which may take all records that were not durable.
+/// Checks the content of a log after a crash between two states. Everything that both states promise must be there, and
+/// nothing that neither state has. If `power` is `true`, the crash was a power failure, which may take all records that
+/// were not durable.
 fn check(found: &LogAfterCrash, before: &ExpectedState, after: &ExpectedState, power: bool) -> Result<(), String> {
     let LogAfterCrash { start, batches, .. } = found;
     let known = |batch: &ExpectedBatch| before.batches.contains(batch) || after.batches.contains(batch);
@@ -254,7 +255,8 @@ fn check(found: &LogAfterCrash, before: &ExpectedState, after: &ExpectedState, p
     }
 }
 
-/// Checks that a log recognises the last batches of its producer when they are sent again, and accepts the producer's next one.
+/// Checks that a log recognises the last batches of its producer when they are sent again, and accepts the producer's
+/// next one.
 fn check_window(found: &mut LogAfterCrash) -> Result<(), String> {
     let sequence = |batch: &ExpectedBatch| record::Batch::parse(&batch.bytes).unwrap().header().base_sequence;
     let last: Vec<i32> = found.batches.iter().rev().take(5).map(sequence).collect();
@@ -270,8 +272,8 @@ fn check_window(found: &mut LogAfterCrash) -> Result<(), String> {
     }
 }
 
-/// Recovers the log on a disk after a crash, and checks its content against the states before and after the interrupted step.
-/// `power` tells whether the crash was a power failure.
+/// Recovers the log on a disk after a crash, and checks its content against the states before and after the interrupted
+/// step. `power` tells whether the crash was a power failure.
 fn visit(disk: &SimDisk, before: &ExpectedState, after: &ExpectedState, power: bool) -> Result<(), String> {
     match recovered(disk)? {
         None if after.exists => Err("the log is gone".into()),
@@ -298,8 +300,8 @@ fn states_wanted(default: usize) -> usize {
     std::env::var("OTTLA_CRASH_STATES").ok().and_then(|count| count.parse().ok()).unwrap_or(default)
 }
 
-/// Executes a script of random operations on a log, and checks the log after a crash at each operation of the disk. Returns the
-/// number of disk states that were checked.
+/// Executes a script of random operations on a log, and checks the log after a crash at each operation of the disk.
+/// Returns the number of disk states that were checked.
 fn campaign(seed: u64) -> Result<usize, String> {
     let promises = if seed.is_multiple_of(2) { CrashModel::Ext4 } else { CrashModel::Posix };
     let mut run = ScriptRun::new(promises);
@@ -346,8 +348,8 @@ fn failing_script() -> Vec<ScriptStep> {
     appends.into_iter().chain(rest).collect()
 }
 
-/// Executes a script with every operation until the fault makes a step fail. Checks what the log has if the process is killed
-/// then, and after a power failure.
+/// Executes a script with every operation until the fault makes a step fail. Checks what the log has if the process is
+/// killed then, and after a power failure.
 fn fail(fault: Fault, label: &str) {
     let mut run = ScriptRun::new(CrashModel::Posix);
     run.sim.inject(fault);

@@ -1,5 +1,6 @@
-//! Reads from every offset of a log, with several end offsets, byte limits and position hints, and compares the returned bytes
-//! with those of a plain list of the batches. Also tests how many writes an append needs, and when a segment ends.
+//! Reads from every offset of a log, with several end offsets, byte limits and position hints, and compares the
+//! returned bytes with those of a plain list of the batches. Also tests how many writes an append needs, and when a
+//! segment ends.
 
 use host::SimDisk;
 use proptest::collection::vec;
@@ -9,9 +10,9 @@ use record::{Compression, Offset};
 use crate::tests::support::*;
 use crate::{LastShutdown, LogPosition, LogReader, ReadError};
 
-/// Returns the bytes that a read from the offset `from` should return: those of the batches in `log` up to the offset `upper` or
-/// the end of the segment, at most `max` bytes, but with `at_least_one` the whole first batch. `None` means that the read returns
-/// nothing.
+/// Returns the bytes that a read from the offset `from` should return: those of the batches in `log` up to the offset
+/// `upper` or the end of the segment, at most `max` bytes, but with `at_least_one` the whole first batch. `None` means
+/// that the read returns nothing.
 fn model_read(
     log: &[ExpectedBatch],
     segments: &[i64],

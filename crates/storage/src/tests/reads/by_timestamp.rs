@@ -1,7 +1,7 @@
 //! Compares lookups by offset and by timestamp with a search through all records, whatever happened to the indexes.
 //!
-//! Kafka had a wrong result for years (KAFKA-16310: the largest timestamp was found by batch, not by record), and so had others
-//! (KoP #334, Redpanda #6604). The random cases include all of these, and each has a test of its own.
+//! Kafka had a wrong result for years (KAFKA-16310: the largest timestamp was found by batch, not by record), and so
+//! had others (KoP #334, Redpanda #6604). The random cases include all of these, and each has a test of its own.
 
 use std::path::Path;
 
@@ -126,8 +126,8 @@ fn run(case: &Case) -> Result<u64, TestCaseError> {
     check(&log.reader(), &expected, &case.ranges)
 }
 
-/// Compares the result of each lookup by offset or timestamp with a search through all records of `log`, for each of `ranges`.
-/// Returns the number of lookups.
+/// Compares the result of each lookup by offset or timestamp with a search through all records of `log`, for each of
+/// `ranges`. Returns the number of lookups.
 fn check(reader: &LogReader, log: &[ExpectedBatch], ranges: &[(f64, f64)]) -> Result<u64, TestCaseError> {
     let times = record_times(log);
     let end = times.len() as f64;
@@ -185,7 +185,8 @@ fn the_largest_timestamp_is_that_of_a_record_within_a_batch() {
     }
 }
 
-/// A lookup by a time between two records finds the later one, and one by a time after the last record finds none (KoP #334).
+/// A lookup by a time between two records finds the later one, and one by a time after the last record finds none
+/// (KoP #334).
 #[test]
 fn a_lookup_by_time_finds_the_first_record_that_is_not_older() {
     let sim = SimDisk::new();
@@ -212,8 +213,8 @@ fn a_lookup_never_returns_a_record_outside_of_its_bounds() {
     assert_eq!(reader.max_timestamp(Offset(5)).unwrap(), Some((Offset(4), Timestamp(55))));
 }
 
-/// A lookup by timestamp finds the right record although a damaged entry of the time index names a later batch, whose largest
-/// timestamp is that of the entry.
+/// A lookup by timestamp finds the right record although a damaged entry of the time index names a later batch, whose
+/// largest timestamp is that of the entry.
 #[test]
 fn no_time_entry_is_trusted_alone() {
     let times = [0, 1, 5, 90, 2, 1, 5, 95, 96];

@@ -10,8 +10,8 @@ fn config() -> LogConfig {
     LogConfig { segment_bytes: 1500, ..small() }
 }
 
-/// Returns a disk with a log of three segments whose timestamps are out of order, and the log's batches. The log was closed if
-/// `stop` is [`LastShutdown::Clean`].
+/// Returns a disk with a log of three segments whose timestamps are out of order, and the log's batches. The log was
+/// closed if `stop` is [`LastShutdown::Clean`].
 fn written(stop: LastShutdown) -> (SimDisk, Vec<ExpectedBatch>) {
     let sim = SimDisk::new();
     let mut log = create(&sim, config());
@@ -47,7 +47,8 @@ fn check(reader: &LogReader, log: &[ExpectedBatch], what: &str) {
     assert_eq!(reader.max_timestamp(reader.end().offset).unwrap().unwrap().1, Timestamp(130), "{what}");
 }
 
-/// Applies `change` to each index file on a copy of the disk, and checks that the log then opens and returns the right results.
+/// Applies `change` to each index file on a copy of the disk, and checks that the log then opens and returns the right
+/// results.
 fn with_each_index(change: impl Fn(&Disk, &std::path::Path) -> Vec<SimDisk>) {
     for stop in [LastShutdown::Clean, LastShutdown::PowerFailure] {
         let (sim, log) = written(stop);

@@ -1,5 +1,5 @@
-//! Tests that a follower's log takes the batches of a leader as they are: with gaps of any size, which readers pass, and with a
-//! start in the middle of a batch.
+//! Tests that a follower's log takes the batches of a leader as they are: with gaps of any size, which readers pass,
+//! and with a start in the middle of a batch.
 
 use std::sync::Arc;
 
@@ -88,8 +88,8 @@ fn an_empty_log_has_one_position() {
     assert_eq!(log.reader().end(), start);
 }
 
-/// Compaction leaves gaps that are larger than the range of a segment, for example before the first record of an old partition of
-/// `__consumer_offsets`.
+/// Compaction leaves gaps that are larger than the range of a segment, for example before the first record of an old
+/// partition of `__consumer_offsets`.
 #[test]
 fn gaps_beyond_the_range_of_a_segment_are_kept() {
     for (first, second) in
@@ -145,8 +145,8 @@ fn the_batches_of_a_leader_need_one_write_per_segment() {
     assert_eq!(sim.op_count(), ops + 1);
 }
 
-/// DeleteRecords may have raised the start of the leader's log to the middle of a batch, and the leader sends that batch as a
-/// whole.
+/// DeleteRecords may have raised the start of the leader's log to the middle of a batch, and the leader sends that
+/// batch as a whole.
 #[test]
 fn a_log_that_restarts_where_its_leader_begins_may_begin_within_a_batch() {
     for start in 100..=103 {

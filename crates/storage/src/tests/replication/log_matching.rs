@@ -1,5 +1,5 @@
-//! Tests that a follower's log becomes equal to its leader's: in pieces of any size, with gaps, after truncations, and with a crash
-//! after every operation of the disk.
+//! Tests that a follower's log becomes equal to its leader's: in pieces of any size, with gaps, after truncations, and
+//! with a crash after every operation of the disk.
 
 use std::sync::Arc;
 
@@ -67,7 +67,8 @@ fn compacted(rng: &Rng, mut end: i64, epoch: i32, count: u64) -> Vec<ExpectedBat
     (0..count).map(next).collect()
 }
 
-/// The content of a follower's log after the first `ops` operations of the disk, and how much of it survives a power failure.
+/// The content of a follower's log after the first `ops` operations of the disk, and how much of it survives a power
+/// failure.
 #[derive(Clone)]
 struct ReplicaState {
     ops: usize,
@@ -75,7 +76,8 @@ struct ReplicaState {
     durable: usize,
 }
 
-/// Lets a follower copy batches, flush them and truncate its log for a new leader. Returns the disk and the state after each step.
+/// Lets a follower copy batches, flush them and truncate its log for a new leader. Returns the disk and the state after
+/// each step.
 fn story(seed: u64) -> (SimDisk, Vec<ReplicaState>) {
     let rng = Rng::seeded(seed);
     let model = if seed.is_multiple_of(2) { CrashModel::Ext4 } else { CrashModel::Posix };
@@ -109,8 +111,8 @@ fn story(seed: u64) -> (SimDisk, Vec<ReplicaState>) {
     (node.sim, states)
 }
 
-/// Starts on the disk `sim` after a crash and checks the log: it has at least the first `promised` batches of `wanted` and at most
-/// all of them, with their producers and leader epochs, and it takes further batches.
+/// Starts on the disk `sim` after a crash and checks the log: it has at least the first `promised` batches of `wanted`
+/// and at most all of them, with their producers and leader epochs, and it takes further batches.
 fn check_recovered(sim: &SimDisk, wanted: &[ExpectedBatch], promised: usize, what: &str) -> usize {
     let mut node = TestReplica::start(sim.clone());
     let found = node.batches();
@@ -216,8 +218,8 @@ struct LeaderAndFollower {
     epoch: i32,
     /// The number of batches that the leader has appended.
     produced: i32,
-    /// `true` if records of the leader were deleted. Both logs may then have begun other segments, and a follower that restarted
-    /// above its end knows only what came after.
+    /// `true` if records of the leader were deleted. Both logs may then have begun other segments, and a follower that
+    /// restarted above its end knows only what came after.
     has_deleted: bool,
 }
 
@@ -342,8 +344,8 @@ fn diverges_at(leader: &Log, follower: &Log) -> Option<Offset> {
     Some(own_end.min(leaders_end)).filter(|to| *to < end)
 }
 
-/// Returns the name and the content of each segment of a log that has batches. A truncation may leave an empty one in front of a
-/// large gap.
+/// Returns the name and the content of each segment of a log that has batches. A truncation may leave an empty one in
+/// front of a large gap.
 fn segments(node: &TestReplica) -> Vec<(std::path::PathBuf, Vec<u8>)> {
     let disk = Disk::sim(node.sim.clone());
     let end = node.log.reader().end();

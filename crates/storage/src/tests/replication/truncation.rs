@@ -1,5 +1,5 @@
-//! Tests that truncating the end of a log, as a follower does, removes exactly the records from an offset on, with their
-//! producers and leader epochs.
+//! Tests that truncating the end of a log, as a follower does, removes exactly the records from an offset on, with
+//! their producers and leader epochs.
 
 use host::SimDisk;
 use host::sim::SurvivingChanges;
@@ -169,8 +169,8 @@ fn readers_see_no_bytes_behind_a_truncation() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(60))]
 
-    /// After a truncation, and after a restart, the state of the producers is that of a log that never had the removed batches.
-    /// Kafka lost producers in truncations (KAFKA-5435, KAFKA-12520).
+    /// After a truncation, and after a restart, the state of the producers is that of a log that never had the removed
+    /// batches. Kafka lost producers in truncations (KAFKA-5435, KAFKA-12520).
     #[test]
     fn producers_are_restored_to_their_state_at_the_new_end(
         turns in vec(0..3i64, 4..40), to in 0..80i64, flush in any::<bool>(),

@@ -14,14 +14,15 @@ use crate::{AppendOutcomes, FutureLog, LastShutdown, Log, LogConfig, LogDir};
 enum Step {
     /// Appends one batch with one record for each timestamp; -1 means no timestamp.
     Write(&'static [i64]),
-    /// Appends this many records, each with the time of the append as timestamp (`message.timestamp.type=LogAppendTime`).
+    /// Appends this many records, each with the time of the append as timestamp
+    /// (`message.timestamp.type=LogAppendTime`).
     WriteStamped(usize),
     /// Gives each batch of the next step a segment of its own.
     Roll,
     /// Applies retention, and expects that the log then starts at this offset.
     Check(i64),
-    /// Sets the clock ahead by the first value in milliseconds, then applies retention and expects the second value as log start
-    /// offset.
+    /// Sets the clock ahead by the first value in milliseconds, then applies retention and expects the second value as
+    /// log start offset.
     SetAhead(i64, i64),
     /// Closes and opens the log.
     Restart,
@@ -80,8 +81,8 @@ fn run(name: &str, steps: &[(i64, Step)]) {
 
 const HISTORY: &[i64] = &[700, 800, 900, 1000];
 
-/// Cases in which `retention.ms` is 70, each with steps and their times in milliseconds. If Apache Kafka would keep a segment for
-/// longer, a comment tells until when.
+/// Cases in which `retention.ms` is 70, each with steps and their times in milliseconds. If Apache Kafka would keep a
+/// segment for longer, a comment tells until when.
 const CASES: &[(&str, &[(i64, Step)])] = &[
     (
         "old records in a new topic expire as in Kafka",
@@ -231,8 +232,9 @@ fn records_after_a_truncation_get_no_older_append_times() {
     }
 }
 
-/// Records that get the offsets of lost ones count as written at their own append, not at that of the lost ones. The first power
-/// failure takes records whose times are in `append-times`, and the second one takes everything that was not synced.
+/// Records that get the offsets of lost ones count as written at their own append, not at that of the lost ones. The
+/// first power failure takes records whose times are in `append-times`, and the second one takes everything that was
+/// not synced.
 #[test]
 fn records_lost_in_a_power_failure_leave_no_append_times() {
     let sim = SimDisk::new();

@@ -1,5 +1,5 @@
-//! Tests repairs of compacted logs, whose replicas are compacted at different times: the last committed record of each key is there
-//! afterwards, and no deleted key is back.
+//! Tests repairs of compacted logs, whose replicas are compacted at different times: the last committed record of each
+//! key is there afterwards, and no deleted key is back.
 
 use std::collections::BTreeMap;
 
@@ -157,13 +157,15 @@ proptest! {
     }
 }
 
-/// The damaged replica has forgotten that the key was deleted. The other one still has the value, and the tombstone behind it.
+/// The damaged replica has forgotten that the key was deleted. The other one still has the value, and the tombstone
+/// behind it.
 #[test]
 fn a_deleted_key_does_not_come_back_from_a_replica_that_was_never_compacted() {
     let mut replicas = Replicas::new();
     for log in &mut replicas.logs {
         append(log, &[keyed(Compression::None, &[("deleted", Some("1")), ("kept", Some("1"))])]);
-        // Without this batch, the tombstone would lie between the first batch and the next one, and so among the lost records.
+        // Without this batch, the tombstone would lie between the first batch and the next one, and so among the lost
+        // records.
         append(log, &[keyed(Compression::None, &[("between", Some("1"))])]);
         begin_segment(log);
         append(log, &[keyed(Compression::None, &[("deleted", None)])]);
@@ -183,8 +185,8 @@ fn a_deleted_key_does_not_come_back_from_a_replica_that_was_never_compacted() {
     assert_eq!(table(&replicas.logs[0].reader()), BTreeMap::from(kept));
 }
 
-/// The marker of an aborted transaction is damaged, and the other replica has removed its own, because it has no records of the transaction.
-/// Consumers would skip all later records of the producer.
+/// The marker of an aborted transaction is damaged, and the other replica has removed its own, because it has no
+/// records of the transaction. Consumers would skip all later records of the producer.
 #[test]
 fn a_repaired_segment_has_the_abort_marker_that_the_other_replica_has_removed() {
     let mut replicas = Replicas::new();

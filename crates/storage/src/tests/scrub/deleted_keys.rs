@@ -1,4 +1,5 @@
-//! Tests repairs of lost tombstones that the other replica has removed after `delete.retention.ms`. Their keys must stay deleted.
+//! Tests repairs of lost tombstones that the other replica has removed after `delete.retention.ms`. Their keys must
+//! stay deleted.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;

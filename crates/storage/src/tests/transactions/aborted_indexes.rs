@@ -1,5 +1,5 @@
-//! Tests that consumers of committed records get no others if an index of aborted transactions is missing, cut or damaged, and that the
-//! next start rebuilds the file. Nothing but the batches is irreplaceable.
+//! Tests that consumers of committed records get no others if an index of aborted transactions is missing, cut or
+//! damaged, and that the next start rebuilds the file. Nothing but the batches is irreplaceable.
 
 use std::path::Path;
 
@@ -91,7 +91,8 @@ fn a_start_rebuilds_each_lost_index() {
     }
 }
 
-/// The indexes of Apache Kafka and of earlier versions have no notes beside them. The first start that looks at them adds these.
+/// The indexes of Apache Kafka and of earlier versions have no notes beside them. The first start that looks at them
+/// adds these.
 #[test]
 fn an_index_without_a_note_is_used_as_it_is_and_protected_from_then_on() {
     let (sim, model) = written(true);

@@ -23,7 +23,8 @@ pub const MANY_GROUPS_FROM: i16 = 8;
 /// The first version of OffsetFetch that names topics by id.
 pub const TOPIC_IDS_FROM: i16 = 10;
 
-/// The partitions that an OffsetFetch request has named for one group so far: the name or the id of the topic, and the index.
+/// The partitions that an OffsetFetch request has named for one group so far: the name or the id of the topic, and the
+/// index.
 pub type SeenPartitions<'r> = HashSet<(&'r str, Uuid, i32)>;
 
 /// The committed offsets of one group, or the error code of its coordinator.
@@ -42,14 +43,14 @@ pub struct RequestedTopic {
     name: Box<str>,
     id: Uuid,
     partitions: Vec<i32>,
-    /// The error if no topic has the requested id, or the client may not describe the topic. The coordinator isn't asked for the offsets
-    /// of such a topic.
+    /// The error if no topic has the requested id, or the client may not describe the topic. The coordinator isn't
+    /// asked for the offsets of such a topic.
     error: Option<ErrorCode>,
 }
 
 impl RequestedTopic {
-    /// Converts a topic of an OffsetFetch request that names topics by name, and leaves out partitions in `seen`. The coordinator
-    /// may have offsets of the topic even if it doesn't exist.
+    /// Converts a topic of an OffsetFetch request that names topics by name, and leaves out partitions in `seen`. The
+    /// coordinator may have offsets of the topic even if it doesn't exist.
     pub fn named<'r>(topic: &OffsetFetchRequestTopic<'r>, seen: &mut SeenPartitions<'r>) -> RequestedTopic {
         let is_new = |index: &i32| seen.insert((topic.name, Uuid::ZERO, *index));
         let partitions = topic.partition_indexes.iter().filter(is_new).collect();
@@ -83,7 +84,8 @@ impl RequestedTopic {
 }
 
 impl RequestedGroup {
-    /// Returns the partitions whose offsets the coordinator must return, as topic name and index; `None` for all with offsets.
+    /// Returns the partitions whose offsets the coordinator must return, as topic name and index; `None` for all with
+    /// offsets.
     pub fn known_partitions(&self) -> Option<Vec<(&str, i32)>> {
         let known = self.topics.as_ref()?.iter().filter(|topic| topic.error.is_none());
         Some(known.flat_map(|topic| topic.partitions.iter().map(|index| (&*topic.name, *index))).collect())
@@ -143,8 +145,8 @@ fn topic_of_only_group<'r>(topic: TopicOffsets<'r>) -> OffsetFetchResponseTopic<
     OffsetFetchResponseTopic { name: topic.name, partitions: partitions.collect::<Array<'_, _>>() }
 }
 
-/// Returns the topics of one group for the OffsetFetch response. A group with an error has none, except in version 1, which
-/// reports the error for each partition.
+/// Returns the topics of one group for the OffsetFetch response. A group with an error has none, except in version 1,
+/// which reports the error for each partition.
 fn topics<'r>(
     group: &'r RequestedGroup,
     result: &'r Result<CommittedOffsets, ErrorCode>,
@@ -160,7 +162,8 @@ fn topics<'r>(
     }
 }
 
-/// Returns the requested topics with their committed `offsets`, which are in the order of [`RequestedGroup::known_partitions`].
+/// Returns the requested topics with their committed `offsets`, which are in the order of
+/// [`RequestedGroup::known_partitions`].
 fn requested_topics<'r>(topics: &'r [RequestedTopic], offsets: &'r [CommittedPartition]) -> Vec<TopicOffsets<'r>> {
     let mut offsets = offsets.iter();
     let mut with_offsets = |topic: &'r RequestedTopic| match topic.error {

@@ -24,8 +24,8 @@ use crate::call::{Call, Responder};
 use crate::listener_view::ListenerView;
 use crate::node::Node;
 
-/// A full fetch with its partitions looked up, so that several read attempts can use them. Reading a single partition, as most
-/// consumers do that keep up, allocates no memory.
+/// A full fetch with its partitions looked up, so that several read attempts can use them. Reading a single partition,
+/// as most consumers do that keep up, allocates no memory.
 pub struct FullFetch {
     responder: Responder,
     sender: FetchRequester,
@@ -38,8 +38,8 @@ pub struct FullFetch {
     registrations: WaiterRegistrations,
 }
 
-/// The registrations of a parked fetch with its partitions, whose changes wake it, each with the end that the fetch waits for. Dropping
-/// them withdraws them.
+/// The registrations of a parked fetch with its partitions, whose changes wake it, each with the end that the fetch
+/// waits for. Dropping them withdraws them.
 #[derive(Default)]
 struct WaiterRegistrations(Vec<(Arc<Partition>, ReadUpperBound, WaiterId)>);
 
@@ -52,8 +52,8 @@ struct PartitionFetch {
     request: PartitionRequest,
     /// The partition to read, or the error code that the client gets instead.
     partition: Result<Arc<Partition>, ErrorCode>,
-    /// The file position at which the partition's next record will be written, if an earlier read attempt reached the end of the
-    /// partition. It saves a lookup in the offset index. With `None`, the next read makes that lookup.
+    /// The file position at which the partition's next record will be written, if an earlier read attempt reached the
+    /// end of the partition. It saves a lookup in the offset index. With `None`, the next read makes that lookup.
     next_position: Cell<Option<LogPosition>>,
     /// `true` until a read attempt has succeeded.
     is_first: Cell<bool>,
@@ -66,8 +66,8 @@ pub struct FullRead {
 }
 
 impl FullFetch {
-    /// Looks up the topics and partitions of `request`, which comes from `sender`, in the view of the cluster that belongs to `call`.
-    /// With `opens_session`, the fetch also opens a fetch session.
+    /// Looks up the topics and partitions of `request`, which comes from `sender`, in the view of the cluster that
+    /// belongs to `call`. With `opens_session`, the fetch also opens a fetch session.
     pub fn new(call: &Call<'_>, request: &FetchRequest<'_>, sender: FetchRequester, opens_session: bool) -> FullFetch {
         let topics = request.topics.iter().map(|topic| TopicFetch::new(call, &topic, &sender)).collect();
         let responder = call.responder();
@@ -82,11 +82,11 @@ impl FullFetch {
         }
     }
 
-    /// Reads all partitions of the fetch: finds the ranges of segment files with the records to return. Returns `None` when a
-    /// read would have blocked on the disk.
+    /// Reads all partitions of the fetch: finds the ranges of segment files with the records to return. Returns `None`
+    /// when a read would have blocked on the disk.
     ///
-    /// The first partition with records returns at least one batch, so that consumers get past a batch that is larger than
-    /// every limit (KIP-74).
+    /// The first partition with records returns at least one batch, so that consumers get past a batch that is larger
+    /// than every limit (KIP-74).
     fn read(&self, mode: ReadMode) -> Option<FullRead> {
         let parts = SmallVec::with_capacity(self.partitions().count());
         let mut result = FullRead { parts, totals: ReadTotals::default() };
@@ -227,8 +227,8 @@ impl TopicFetch {
         TopicFetch { topic: fetched, partitions }
     }
 
-    /// Builds the topic's part of the fetch response. Takes from `parts` the read results of the topic's partitions, one for
-    /// each, and leaves those of later topics.
+    /// Builds the topic's part of the fetch response. Takes from `parts` the read results of the topic's partitions,
+    /// one for each, and leaves those of later topics.
     fn responses<'p>(
         &self,
         parts: &mut impl Iterator<Item = &'p PartitionRead>,

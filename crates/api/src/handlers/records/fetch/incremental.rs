@@ -1,4 +1,5 @@
-//! Makes an incremental fetch: it reads the partitions of a fetch session, and its response contains only what has changed.
+//! Makes an incremental fetch: it reads the partitions of a fetch session, and its response contains only what has
+//! changed.
 
 use std::sync::Arc;
 use std::task::Context;
@@ -22,7 +23,8 @@ pub struct IncrementalFetch {
     node: Arc<Node>,
     session: Arc<FetchSession>,
     sender: FetchRequester,
-    /// The session epoch that the fetch session expects as long as no later fetch of the session has overtaken this one.
+    /// The session epoch that the fetch session expects as long as no later fetch of the session has overtaken this
+    /// one.
     next_epoch: i32,
     responder: Responder,
     limits: FetchLimits,
@@ -48,8 +50,8 @@ pub enum IncrementalResponse {
     InDebt,
 }
 
-/// Applies the changes of a fetch request to its session, and returns the fetch to make. Returns the error code for the client if
-/// the session doesn't exist or expects another request. `sender` is the client that has sent the request.
+/// Applies the changes of a fetch request to its session, and returns the fetch to make. Returns the error code for the
+/// client if the session doesn't exist or expects another request. `sender` is the client that has sent the request.
 pub fn resume(
     call: &Call<'_>,
     request: &FetchRequest<'_>,
@@ -101,8 +103,8 @@ impl ParkableFetch for IncrementalFetch {
     type Data = IncrementalResponse;
     type Context = ();
 
-    /// Makes one attempt to read the session's partitions: under the lock of the session, or with the partitions checked out if
-    /// the read may block on the disk.
+    /// Makes one attempt to read the session's partitions: under the lock of the session, or with the partitions
+    /// checked out if the read may block on the disk.
     fn attempt(&self, is_expired: bool, mode: ReadMode) -> ReadAttempt<IncrementalResponse> {
         // Before the read, so that the session keeps its changes for a later fetch.
         if self.responder.is_in_debt() {

@@ -1,5 +1,5 @@
-//! Tells the client of a fetch who leads the partitions that this node doesn't lead (KIP-951), so that it need not ask for the
-//! metadata of the cluster first.
+//! Tells the client of a fetch who leads the partitions that this node doesn't lead (KIP-951), so that it need not ask
+//! for the metadata of the cluster first.
 
 use partitions::fetch::FetchedTopic;
 use record::PartitionIndex;
@@ -17,8 +17,8 @@ pub fn is_named_beside(version: i16, error_code: ErrorCode) -> bool {
     version >= FROM && matches!(error_code, ErrorCode::NOT_LEADER_OR_FOLLOWER | ErrorCode::FENCED_LEADER_EPOCH)
 }
 
-/// Adds the present leader to each of `partitions` whose error says that the client asked the wrong broker, or knows an old leader.
-/// Each partition comes with its topic. Returns the addresses of these leaders for the response.
+/// Adds the present leader to each of `partitions` whose error says that the client asked the wrong broker, or knows an
+/// old leader. Each partition comes with its topic. Returns the addresses of these leaders for the response.
 pub fn add<'v, 'p, 'r: 'p>(
     cluster: ListenerView<'v>,
     partitions: impl Iterator<Item = (&'p FetchedTopic, &'p mut PartitionData<'r>)>,

@@ -1,7 +1,8 @@
 //! Lets a fetch wait for records, for its deadline, or for the disk.
 //!
-//! An event loop reads only from the page cache. A read attempt that needs the disk runs on a lookup thread, so that no fetch
-//! blocks a loop. A fetch whose first attempt on the loop doesn't complete it goes through these states ([`WaitState`]):
+//! An event loop reads only from the page cache. A read attempt that needs the disk runs on a lookup thread, so that no
+//! fetch blocks a loop. A fetch whose first attempt on the loop doesn't complete it goes through these states
+//! ([`WaitState`]):
 //!
 //! | state | the fetch waits for | next state |
 //! |---|---|---|
@@ -24,8 +25,8 @@ use wire::ApiKey;
 
 use crate::call::HandlerResult;
 
-/// The longest time that a follower waits for records once there are new offsets for it, above all a higher high watermark. Under load
-/// the next records come sooner, and bring the offsets without a response of their own.
+/// The longest time that a follower waits for records once there are new offsets for it, above all a higher high
+/// watermark. Under load the next records come sooner, and bring the offsets without a response of their own.
 const OFFSETS_MAX_WAIT: Duration = Duration::from_millis(5);
 
 /// A fetch that makes attempts to read its partitions until one completes it.
@@ -35,12 +36,12 @@ pub trait ParkableFetch: Send + 'static {
     /// The part of the node that the fetch needs for its response. A fetch that parks gets a clone.
     type Context: Clone + 'static;
 
-    /// Makes one attempt to read the partitions. When `is_expired`, the fetch's deadline has passed, and whatever was found
-    /// completes the fetch.
+    /// Makes one attempt to read the partitions. When `is_expired`, the fetch's deadline has passed, and whatever was
+    /// found completes the fetch.
     fn attempt(&self, is_expired: bool, mode: ReadMode) -> ReadAttempt<Self::Data>;
 
-    /// Registers the task of `cx`, which the next change of any partition of the fetch wakes. The caller must make another
-    /// attempt afterwards, because a partition may have changed before.
+    /// Registers the task of `cx`, which the next change of any partition of the fetch wakes. The caller must make
+    /// another attempt afterwards, because a partition may have changed before.
     fn register(&mut self, cx: &Context<'_>);
 
     /// Writes the response with the content `data` to the outbox.
@@ -53,22 +54,23 @@ pub enum ReadAttempt<D> {
     Complete(D),
     /// The partitions have fewer bytes than the fetch waits for.
     Incomplete,
-    /// The partitions have new offsets for a follower, and no records. An attempt after [`OFFSETS_MAX_WAIT`] completes the fetch.
+    /// The partitions have new offsets for a follower, and no records. An attempt after [`OFFSETS_MAX_WAIT`] completes
+    /// the fetch.
     OnlyOffsets,
     /// The attempt would have blocked on the disk, which it may not do on an event loop.
     NeedsDisk,
 }
 
-/// The event that an incomplete fetch waits for, such as a change of its partitions. The module's documentation lists the
-/// transitions.
+/// The event that an incomplete fetch waits for, such as a change of its partitions. The module's documentation lists
+/// the transitions.
 enum WaitState {
     Parked,
     NeedsDisk,
     ReadFromDisk(Arc<WakeFlag>),
 }
 
-/// Reads the partitions of a fetch and responds: at once, or when a later read attempt completes the fetch, after at most
-/// `max_wait` and the time that the disk takes.
+/// Reads the partitions of a fetch and responds: at once, or when a later read attempt completes the fetch, after at
+/// most `max_wait` and the time that the disk takes.
 pub fn serve<F: ParkableFetch>(
     fetch: F,
     max_wait: Duration,
@@ -98,8 +100,8 @@ pub fn serve<F: ParkableFetch>(
     }))
 }
 
-/// Makes read attempts until one completes the fetch, which waits in between. Returns the fetch itself, too, with the content of
-/// its response, because the caller needs it to respond.
+/// Makes read attempts until one completes the fetch, which waits in between. Returns the fetch itself, too, with the
+/// content of its response, because the caller needs it to respond.
 async fn complete<F: ParkableFetch>(
     mut fetch: F,
     mut state: WaitState,
@@ -137,8 +139,8 @@ async fn complete<F: ParkableFetch>(
                 WaitState::ReadFromDisk(changed)
             }
             WaitState::ReadFromDisk(changed) => {
-                // What the attempt read may have left the page cache again. Without this wait, a fetch could alternate between
-                // loop and disk for ever.
+                // What the attempt read may have left the page cache again. Without this wait, a fetch could alternate
+                // between loop and disk for ever.
                 poll_fn(|cx| match deadline.is_expired(cx) || changed.is_woken() {
                     true => Poll::Ready(()),
                     false => Poll::Pending,
@@ -150,8 +152,8 @@ async fn complete<F: ParkableFetch>(
     }
 }
 
-/// Makes one attempt to read the fetch's partitions from the page cache. Returns the content of the response when the attempt
-/// completes the fetch, or `None` when the attempt needs the disk.
+/// Makes one attempt to read the fetch's partitions from the page cache. Returns the content of the response when the
+/// attempt completes the fetch, or `None` when the attempt needs the disk.
 fn poll_cached<F: ParkableFetch>(
     fetch: &mut F,
     deadline: &mut Deadline,
@@ -211,8 +213,8 @@ impl Deadline {
     }
 }
 
-/// A flag that is set when a partition of a fetch changes, which also wakes the task of the fetch. The task checks the flag,
-/// because something else may have woken it.
+/// A flag that is set when a partition of a fetch changes, which also wakes the task of the fetch. The task checks the
+/// flag, because something else may have woken it.
 struct WakeFlag {
     is_woken: AtomicBool,
     waker: Waker,

@@ -1,5 +1,4 @@
-//! Appends the batches from the Produce requests of a turn, partition by partition: the fourth step
-//! of Produce.
+//! Appends the batches from the Produce requests of a turn, partition by partition: the fourth step of Produce.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -24,8 +23,8 @@ const LINEAR_SEARCH_MAX: usize = 8;
 #[derive(Default)]
 pub struct TurnAppends<'f> {
     partitions: SmallVec<[PartitionBatches<'f>; 1]>,
-    /// The index in `partitions` of each partition, by the partition's address in memory; empty up to [`LINEAR_SEARCH_MAX`]
-    /// partitions.
+    /// The index in `partitions` of each partition, by the partition's address in memory; empty up to
+    /// [`LINEAR_SEARCH_MAX`] partitions.
     indexes: HashMap<usize, usize>,
     /// The limit on the work for finding the invalid records in rejected batches.
     pub faults: RecordErrorBudget,
@@ -54,7 +53,8 @@ struct PartitionBatches<'f> {
 pub struct StoredBatch {
     /// The offset of the first record in the batch.
     pub base_offset: Offset,
-    /// The time of the append in milliseconds since 1970 if the topic has `message.timestamp.type=LogAppendTime`, otherwise -1.
+    /// The time of the append in milliseconds since 1970 if the topic has `message.timestamp.type=LogAppendTime`,
+    /// otherwise -1.
     pub append_time: Timestamp,
 }
 
@@ -68,14 +68,16 @@ pub struct PartitionAppend {
     refused: Vec<(usize, BatchError)>,
     /// The time at which a thread of the pool appended the batches; `None` if the event loop did.
     pool_append_time: Option<Timestamp>,
-    /// The state that the partition must reach before any batch is acknowledged, or the reason why no batch is in the log.
+    /// The state that the partition must reach before any batch is acknowledged, or the reason why no batch is in the
+    /// log.
     ack_point: Result<AckPoint, PartitionAppendError>,
 }
 
 impl<'f> TurnAppends<'f> {
-    /// Adds a batch that has passed [`record::validate`] to those that [`TurnAppends::append_all`] will append together. If the
-    /// `rules` of the topic demand that the batch is decompressed and checked, does so now and returns the error if a check
-    /// fails, or leaves it to [`TurnAppends::decompress_all`] if it would keep the event loop busy for too long.
+    /// Adds a batch that has passed [`record::validate`] to those that [`TurnAppends::append_all`] will append
+    /// together. If the `rules` of the topic demand that the batch is decompressed and checked, does so now and returns
+    /// the error if a check fails, or leaves it to [`TurnAppends::decompress_all`] if it would keep the event loop busy
+    /// for too long.
     pub fn add(
         &mut self,
         partition: &Arc<Partition>,
@@ -250,7 +252,8 @@ impl PartitionAppend {
                 let append_time = pool_append_time.unwrap_or(position.append_time);
                 Ok(StoredBatch { base_offset: *base_offset, append_time })
             }
-            // For a duplicate, Apache Kafka returns the timestamp of the batch in the log, whatever `message.timestamp.type` is.
+            // For a duplicate, Apache Kafka returns the timestamp of the batch in the log, whatever
+            // `message.timestamp.type` is.
             AppendOutcome::Duplicate { base_offset, timestamp } => {
                 Ok(StoredBatch { base_offset: *base_offset, append_time: *timestamp })
             }
@@ -259,7 +262,8 @@ impl PartitionAppend {
     }
 
     /// Returns `Ok` when the batches may be acknowledged to a producer that needs this `required_acks`, an error when
-    /// they never will be, and `None` while neither is known. A failed append counts as `Ok`, because each batch reports it.
+    /// they never will be, and `None` while neither is known. A failed append counts as `Ok`, because each batch
+    /// reports it.
     pub fn acknowledgement(&self, required_acks: RequiredAcks) -> Option<Result<(), PartitionAppendError>> {
         let Some(point) = self.ack_point(required_acks) else { return Some(Ok(())) };
         let reached = self.partition.acknowledgement(&point)?;

@@ -7,17 +7,19 @@ use storage::SequenceError;
 use wire::messages::produce::{BatchIndexAndErrorMessage, PartitionProduceResponse};
 use wire::{ErrorCode, KafkaError};
 
-/// The reason why a produced batch isn't in the log, or isn't safe there, with the fields of the response that report it.
+/// The reason why a produced batch isn't in the log, or isn't safe there, with the fields of the response that report
+/// it.
 #[derive(Clone, Debug)]
 pub struct BatchError {
     /// The error code, and a message for the client or the broker's log, that says why the batch was refused.
     pub error: KafkaError,
     /// `true` when the Produce response contains the message of `error`.
     sends_message: bool,
-    /// The invalid records of the refused batch, with a message for each; empty when the error is about the whole batch.
+    /// The invalid records of the refused batch, with a message for each; empty when the error is about the whole
+    /// batch.
     record_faults: Vec<InvalidRecordReport>,
-    /// `true` when the response contains the partition's log start offset, as Apache Kafka's does once a batch has reached the
-    /// log.
+    /// `true` when the response contains the partition's log start offset, as Apache Kafka's does once a batch has
+    /// reached the log.
     sends_log_start: bool,
     /// The log start offset of the partition that the Produce response reports; -1 for none.
     log_start_offset: Offset,
@@ -42,8 +44,8 @@ impl From<KafkaError> for BatchError {
 }
 
 impl BatchError {
-    /// Refuses the batch in `records` because it breaks the `rules` of `partition`. Finds the invalid records as far as `budget`
-    /// allows.
+    /// Refuses the batch in `records` because it breaks the `rules` of `partition`. Finds the invalid records as far as
+    /// `budget` allows.
     pub fn invalid(
         invalid: &InvalidBatch,
         records: &[u8],
@@ -52,7 +54,8 @@ impl BatchError {
         partition: &Partition,
     ) -> BatchError {
         let record_faults = record::record_faults(records, rules, invalid, budget, &partition.reader().log_name());
-        // Apache Kafka makes these checks before it opens the log, although their error code is that of checks in the log.
+        // Apache Kafka makes these checks before it opens the log, although their error code is that of checks in the
+        // log.
         let precedes_log =
             matches!(invalid, InvalidBatch::NoBatch | InvalidBatch::MoreThanOneBatch | InvalidBatch::OldMagic { .. });
         let is_of_records =
@@ -73,8 +76,9 @@ impl BatchError {
         BatchError { sends_message: false, sends_log_start: true, ..error.into() }.by_log_of(partition)
     }
 
-    /// Returns the error for a batch that is in the log, but didn't become as safe as its producer wants. `base_offset` and `append_time`
-    /// are those that an acknowledgement would have reported. Apache Kafka's response has them, too, and no message.
+    /// Returns the error for a batch that is in the log, but didn't become as safe as its producer wants. `base_offset`
+    /// and `append_time` are those that an acknowledgement would have reported. Apache Kafka's response has them, too,
+    /// and no message.
     pub fn unsafe_batch(
         failure: &PartitionAppendError,
         partition: &Partition,

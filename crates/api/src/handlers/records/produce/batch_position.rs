@@ -2,8 +2,7 @@
 
 use record::Timestamp;
 
-/// The position of a produced batch among all batches of its turn: the partition, and the batch's
-/// index in it.
+/// The position of a produced batch among all batches of its turn: the partition, and the batch's index in it.
 #[derive(Debug, Clone, Copy)]
 pub struct BatchPosition {
     /// The index of the batch's partition among the partitions to which the turn appends.

@@ -36,8 +36,8 @@ pub struct BatchContext<'t> {
     pub listener: usize,
     /// The time at which the turn began, in milliseconds since 1970.
     pub now: Timestamp,
-    /// `true` when the client's software is known to write the correct largest timestamp to the header of each batch, so that the
-    /// broker need not read the records to find it.
+    /// `true` when the client's software is known to write the correct largest timestamp to the header of each batch,
+    /// so that the broker need not read the records to find it.
     pub has_right_headers: bool,
     /// The authorization of the client that has sent the request.
     pub authorization: ClientAuthorization,
@@ -45,7 +45,8 @@ pub struct BatchContext<'t> {
     pub limits: Option<Arc<ClientLimits>>,
 }
 
-/// Decodes a Produce request and adds its valid batches to `appends`. The result has the reason for each batch that was refused.
+/// Decodes a Produce request and adds its valid batches to `appends`. The result has the reason for each batch that was
+/// refused.
 pub fn request<'f>(
     context: &BatchContext<'_>,
     header: &RequestHeader<'f>,
@@ -142,8 +143,8 @@ fn check_acks(acks: i16) -> Result<(), KafkaError> {
     }
 }
 
-/// Returns the topic if the client may write to it: only clients with the id `__admin_client` may write to internal topics, as in
-/// Apache Kafka. Everybody can choose that id, so the client must also be allowed to alter the cluster.
+/// Returns the topic if the client may write to it: only clients with the id `__admin_client` may write to internal
+/// topics, as in Apache Kafka. Everybody can choose that id, so the client must also be allowed to alter the cluster.
 fn check_writable<'v>(
     topic: &'v HostedTopic,
     client_id: Option<Text<'_>>,

@@ -1,20 +1,21 @@
 //! Decompresses batches and checks their records before the append: the third step of Produce.
 //!
-//! A batch is decompressed when its header doesn't say enough (see [`ProduceRules::must_decompress`]), and recompressed when the topic's
-//! `compression.type` is neither `producer` nor the codec of the batch. An event loop decompresses small batches itself;
-//! [`offload`](super::offload) has the rest.
+//! A batch is decompressed when its header doesn't say enough (see [`ProduceRules::must_decompress`]), and recompressed
+//! when the topic's `compression.type` is neither `producer` nor the codec of the batch. An event loop decompresses
+//! small batches itself; [`offload`](super::offload) has the rest.
 
 use partitions::partition::Partition;
 use record::{CodecError, Compression, InvalidBatch, ProduceRules, ProducedBatch, RecordErrorBudget};
 
 use super::batch_error::BatchError;
 
-/// The largest number of bytes of uncompressed records that the event loop recompresses for one turn. The slowest codec takes a few milliseconds for them.
+/// The largest number of bytes of uncompressed records that the event loop recompresses for one turn. The slowest codec
+/// takes a few milliseconds for them.
 const LOOP_BYTES_MAX: usize = 128 << 10;
 /// The factor by which reading compressed records is faster than recompressing them, each with its slowest codec.
 const READS_PER_RECOMPRESSION: usize = 8;
-/// The highest level of zstd with which the event loop recompresses batches. The highest levels of all are a hundred times
-/// slower.
+/// The highest level of zstd with which the event loop recompresses batches. The highest levels of all are a hundred
+/// times slower.
 const LOOP_ZSTD_LEVEL_MAX: i32 = 9;
 
 /// The work that an event loop has spent on decompressing batches for one turn: the bytes that it
@@ -22,8 +23,8 @@ const LOOP_ZSTD_LEVEL_MAX: i32 = 9;
 #[derive(Default)]
 pub struct DecompressionWork(usize);
 
-/// Decompresses and checks `batch` if `rules` demand that. Returns `false` and leaves the batch as it is when that would keep the
-/// event loop busy for too long, together with the `work` that it has done for the same turn already.
+/// Decompresses and checks `batch` if `rules` demand that. Returns `false` and leaves the batch as it is when that
+/// would keep the event loop busy for too long, together with the `work` that it has done for the same turn already.
 pub fn decompress_on_loop(
     batch: &mut ProducedBatch<'_>,
     rules: &ProduceRules,
@@ -58,8 +59,8 @@ fn has_slow_codec(rules: &ProduceRules) -> bool {
     level.is_some_and(|level| level > LOOP_ZSTD_LEVEL_MAX)
 }
 
-/// Decompresses and checks `batch`, however long it takes. Subtracts its uncompressed records from `bytes_left`, and refuses the
-/// batch if they exceed it.
+/// Decompresses and checks `batch`, however long it takes. Subtracts its uncompressed records from `bytes_left`, and
+/// refuses the batch if they exceed it.
 pub fn decompress_fully(
     batch: &mut ProducedBatch<'_>,
     rules: &ProduceRules,

@@ -1,9 +1,9 @@
-//! Moves the batches of a turn to the pool when decompressing them takes too long for the event
-//! loop. The pool then appends them, too.
+//! Moves the batches of a turn to the pool when decompressing them takes too long for the event loop. The pool then
+//! appends them, too.
 //!
 //! All batches of the turn go to the pool, so that those of a connection stay in order, while the loop serves other
-//! connections. The batches of requests with `acks=0` are appended even if the connection closes meanwhile, because their
-//! producer doesn't send them again.
+//! connections. The batches of requests with `acks=0` are appended even if the connection closes meanwhile, because
+//! their producer doesn't send them again.
 
 use std::sync::Arc;
 
@@ -16,11 +16,12 @@ use super::requests::{ProduceRequests, TurnRequest, settle};
 use super::wait_for_acks;
 use crate::node::Node;
 
-/// Reserves memory for the turn's batches on the pool. When other turns hold too much of it, decompresses the batches on the
-/// event loop and returns `None`: their producer waits, but need not send them again.
+/// Reserves memory for the turn's batches on the pool. When other turns hold too much of it, decompresses the batches
+/// on the event loop and returns `None`: their producer waits, but need not send them again.
 ///
 /// # Errors
-/// There is no memory, and recompressing the batches on the event loop would take too long. The connection has to close.
+/// There is no memory, and recompressing the batches on the event loop would take too long. The connection has to
+/// close.
 pub fn reserve_or_decompress(
     node: &Node,
     appends: &mut TurnAppends<'_>,
@@ -35,8 +36,8 @@ pub fn reserve_or_decompress(
     Ok(reserved)
 }
 
-/// Decompresses and appends the batches on a thread of the pool, then responds to the Produce requests. `reserved` is the memory
-/// for the batches.
+/// Decompresses and appends the batches on a thread of the pool, then responds to the Produce requests. `reserved` is
+/// the memory for the batches.
 pub fn append_on_pool(
     node: &Arc<Node>,
     requests: ProduceRequests<'_>,

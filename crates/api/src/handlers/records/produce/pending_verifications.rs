@@ -17,7 +17,8 @@ const ADDS_FROM: i16 = 12;
 #[derive(Default)]
 pub struct TurnVerifications(pub Vec<RequestVerifications>);
 
-/// The batches of a Produce request that wait until the transaction coordinator has added their partitions to the transaction.
+/// The batches of a Produce request that wait until the transaction coordinator has added their partitions to the
+/// transaction.
 pub struct RequestVerifications {
     /// The request to the producer's coordinator.
     pub verification: TransactionVerification,
@@ -37,8 +38,8 @@ pub struct TransactionalProducer<'r> {
 }
 
 impl TransactionalProducer<'_> {
-    /// Returns the largest sequence number with which the transaction may begin in a partition. If each transaction has an epoch of its
-    /// own, it begins at 0.
+    /// Returns the largest sequence number with which the transaction may begin in a partition. If each transaction has
+    /// an epoch of its own, it begins at 0.
     pub fn first_sequence(&self, header: &BatchHeader) -> i32 {
         if self.version >= ADDS_FROM { 0 } else { header.base_sequence }
     }
@@ -74,7 +75,8 @@ impl TurnVerifications {
                 request.batches.push(batch);
             }
             None => {
-                // Older producers have sent AddPartitionsToTxn themselves, so their partitions are only verified (KIP-890).
+                // Older producers have sent AddPartitionsToTxn themselves, so their partitions are only verified
+                // (KIP-890).
                 let (transactional_id, adds) = (transactional_id.into(), version >= ADDS_FROM);
                 let verification =
                     TransactionVerification { transactional_id, producer: identity, adds, partitions: vec![partition] };

@@ -18,19 +18,19 @@ use crate::call::Responder;
 use crate::listener_view::{CurrentLeaders, ListenerView};
 use crate::node::Node;
 
-/// The Produce requests of a turn, in order. In the usual case, a few requests with one partition
-/// each, this type and all that it contains allocate no memory.
+/// The Produce requests of a turn, in order. In the usual case, a few requests with one partition each, this type and
+/// all that it contains allocate no memory.
 pub type ProduceRequests<'f> = SmallVec<[TurnRequest<'f>; 4]>;
 
-/// One Produce request of a turn, without its records. It borrows names from the received request
-/// until it has to outlive the turn.
+/// One Produce request of a turn, without its records. It borrows names from the received request until it has to
+/// outlive the turn.
 pub struct TurnRequest<'n> {
     /// The responder, which writes the response to this Produce request.
     pub responder: Responder,
     /// The index of the listener at which this Produce request arrived.
     pub listener: usize,
-    /// The acknowledgement that the producer wants (`acks`): none for 0, one when the leader has the batches for 1, and one when all
-    /// replicas in sync have them for -1.
+    /// The acknowledgement that the producer wants (`acks`): none for 0, one when the leader has the batches for 1, and
+    /// one when all replicas in sync have them for -1.
     pub acks: i16,
     /// The replicas that must have the batches before the acknowledgement.
     pub required_acks: RequiredAcks,
@@ -81,8 +81,8 @@ pub struct StateAfterAppend {
     pub close_reason: Option<CloseReason>,
 }
 
-/// Stores the results of the appends, one for each partition, in the state of each batch of `requests`. Returns whether the
-/// responses can be sent now, and whether the connection must close.
+/// Stores the results of the appends, one for each partition, in the state of each batch of `requests`. Returns whether
+/// the responses can be sent now, and whether the connection must close.
 pub fn settle(requests: &mut [TurnRequest<'_>], appended: &[PartitionAppend]) -> StateAfterAppend {
     for request in requests.iter_mut() {
         request.settle(appended);
@@ -94,8 +94,9 @@ pub fn settle(requests: &mut [TurnRequest<'_>], appended: &[PartitionAppend]) ->
     StateAfterAppend { all_decided, close_reason }
 }
 
-/// Marks batches as refused that are in the log but will not become as safe as their producers want. With `is_over`, the wait for
-/// that has ended, and batches that may still become safe are refused, too. Returns whether no batch has to wait any longer.
+/// Marks batches as refused that are in the log but will not become as safe as their producers want. With `is_over`,
+/// the wait for that has ended, and batches that may still become safe are refused, too. Returns whether no batch has
+/// to wait any longer.
 pub fn refuse_unsafe(requests: &mut [TurnRequest<'_>], appended: &[PartitionAppend], is_over: bool) -> bool {
     let mut all_decided = true;
     for request in requests {
@@ -137,7 +138,8 @@ impl TurnRequest<'_> {
         all_decided
     }
 
-    /// Returns the first error of a Produce request with `acks=0`, which has no response to report it; `None` for other requests.
+    /// Returns the first error of a Produce request with `acks=0`, which has no response to report it; `None` for other
+    /// requests.
     fn unanswerable_error(&self) -> Option<&KafkaError> {
         let mut errors = self.batches().filter_map(|state| match state {
             BatchState::Refused(refusal) => Some(&refusal.error),
@@ -151,7 +153,8 @@ impl TurnRequest<'_> {
         self.appends().any(|append| appended[append].acknowledgement(self.required_acks).is_none())
     }
 
-    /// Returns the partitions whose records the response to this Produce request depends on, by their index among those of the turn. There are none if the request has `acks=0`, and so no response.
+    /// Returns the partitions whose records the response to this Produce request depends on, by their index among those
+    /// of the turn. There are none if the request has `acks=0`, and so no response.
     pub fn appends(&self) -> impl Iterator<Item = usize> {
         let stored = self.batches().filter_map(|state| match state {
             BatchState::Stored { append, .. } => Some(*append),
@@ -160,8 +163,8 @@ impl TurnRequest<'_> {
         stored.filter(|_| self.acks != 0)
     }
 
-    /// Writes the response to this Produce request to the outbox, unless the request has `acks=0`. The response names the present
-    /// leaders of partitions that `node` doesn't lead (KIP-951).
+    /// Writes the response to this Produce request to the outbox, unless the request has `acks=0`. The response names
+    /// the present leaders of partitions that `node` doesn't lead (KIP-951).
     pub fn respond(&self, appended: &[PartitionAppend], node: &Node, outbox: &mut Outbox) {
         if self.acks == 0 {
             return self.responder.leave_unanswered(ApiKey::PRODUCE, outbox);

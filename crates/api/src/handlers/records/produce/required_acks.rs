@@ -42,8 +42,8 @@ impl RequiredAcks {
         if self == RequiredAcks::Followers { wanted.min(FOLLOWERS_TIMEOUT) } else { wanted }
     }
 
-    /// Returns the state that `partition` must reach for this requirement. `committed` is the state in which all replicas in
-    /// sync have the records.
+    /// Returns the state that `partition` must reach for this requirement. `committed` is the state in which all
+    /// replicas in sync have the records.
     pub fn ack_point(self, committed: AckPoint, partition: &Partition) -> AckPoint {
         match self {
             RequiredAcks::Leader => committed.of_leader(),

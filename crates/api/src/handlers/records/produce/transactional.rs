@@ -1,4 +1,5 @@
-//! Checks the transactional batches of a Produce request as a whole: Apache Kafka refuses all batches of the request or none.
+//! Checks the transactional batches of a Produce request as a whole: Apache Kafka refuses all batches of the request or
+//! none.
 
 use access::{Operation, Resource};
 use record::{BatchHeader, ProducerEpoch, ProducerId};
@@ -6,8 +7,8 @@ use security::authorization::ClientAuthorization;
 use wire::messages::produce::{PartitionProduceData, ProduceRequest};
 use wire::{ErrorCode, KafkaError};
 
-/// Checks that the client may write as the transactional id of the request, and that all transactional batches have the same producer.
-/// Batches without a transactional id are refused one by one, when their attributes are checked.
+/// Checks that the client may write as the transactional id of the request, and that all transactional batches have the
+/// same producer. Batches without a transactional id are refused one by one, when their attributes are checked.
 pub fn check(request: &ProduceRequest<'_>, authorization: &ClientAuthorization) -> Result<(), KafkaError> {
     let Some(id) = request.transactional_id else { return Ok(()) };
     let mut first = None;

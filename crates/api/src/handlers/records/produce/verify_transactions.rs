@@ -1,5 +1,5 @@
-//! Verifies transactions (KIP-890), the second step of Produce: before the first batch of a transaction enters a partition, the producer's coordinator must know
-//! that the partition belongs to the transaction.
+//! Verifies transactions (KIP-890), the second step of Produce: before the first batch of a transaction enters a
+//! partition, the producer's coordinator must know that the partition belongs to the transaction.
 
 use std::sync::Arc;
 

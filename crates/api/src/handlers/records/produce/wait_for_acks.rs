@@ -1,5 +1,5 @@
-//! Delays Produce responses until the records are safe, where an acknowledgement guarantees that: on the disk of this node, or on all
-//! replicas in sync. This is the last step of Produce.
+//! Delays Produce responses until the records are safe, where an acknowledgement guarantees that: on the disk of this
+//! node, or on all replicas in sync. This is the last step of Produce.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -18,9 +18,9 @@ use super::requests::{ProduceRequests, refuse_unsafe};
 use super::required_acks::RequiredAcks;
 use crate::node::Node;
 
-/// Responds to `requests` in order, when all appended batches are as safe as their producers want, or have failed. After the longest
-/// timeout of the requests, the other batches get REQUEST_TIMED_OUT, although they may become safe later. Closes the connection after
-/// the responses if there is a `close_reason`.
+/// Responds to `requests` in order, when all appended batches are as safe as their producers want, or have failed.
+/// After the longest timeout of the requests, the other batches get REQUEST_TIMED_OUT, although they may become safe
+/// later. Closes the connection after the responses if there is a `close_reason`.
 pub fn respond_when_safe(
     node: Arc<Node>,
     mut requests: ProduceRequests<'static>,

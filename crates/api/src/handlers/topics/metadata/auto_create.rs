@@ -11,7 +11,8 @@ use crate::call::{Call, HandlerResult};
 use crate::node::Node;
 use crate::topic_creation::{self, create_internal_topic};
 
-/// Returns the topic names in the request that are valid and belong to no topic; none if the broker creates no topics by itself.
+/// Returns the topic names in the request that are valid and belong to no topic; none if the broker creates no topics
+/// by itself.
 pub fn missing_topics(call: &Call<'_>, query: &MetadataQuery) -> Vec<String> {
     if !call.node.config.auto_create_topics {
         return Vec::new();
@@ -45,8 +46,9 @@ async fn create(node: &Node, missing: Vec<String>) -> Vec<CreationFailure> {
     let mut failures = Vec::new();
     for name in internal {
         if !create_internal_topic(node, &name).await {
-            // The other internal topics belong to features that are not served yet. Apache Kafka creates them, and rejects
-            // writes of clients with this error. The error for a missing topic would make clients retry until they give up.
+            // The other internal topics belong to features that are not served yet. Apache Kafka creates them, and
+            // rejects writes of clients with this error. The error for a missing topic would make clients retry until
+            // they give up.
             failures.push(CreationFailure { name, error: ErrorCode::INVALID_TOPIC_EXCEPTION.into() });
         }
     }
@@ -64,13 +66,13 @@ async fn create_client_topics(node: &Node, missing: Vec<String>) -> Vec<Creation
         .collect()
 }
 
-/// Returns the error for a client whose Metadata request names a missing topic that could not be created; `None` when another
-/// request has created the topic meanwhile.
+/// Returns the error for a client whose Metadata request names a missing topic that could not be created; `None` when
+/// another request has created the topic meanwhile.
 fn client_error(error: KafkaError) -> Option<KafkaError> {
     match error.code {
         ErrorCode::TOPIC_ALREADY_EXISTS => None,
-        // The name is valid, so it must collide with that of another topic, as `a_b` and `a.b` do. The error is that of Apache
-        // Kafka.
+        // The name is valid, so it must collide with that of another topic, as `a_b` and `a.b` do. The error is that of
+        // Apache Kafka.
         ErrorCode::INVALID_TOPIC_EXCEPTION => Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION.into()),
         _ => Some(error),
     }

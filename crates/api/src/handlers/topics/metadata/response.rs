@@ -32,8 +32,8 @@ pub struct CreationFailure {
     pub error: KafkaError,
 }
 
-/// The parts of a Metadata request that its response depends on. They are copies, because the request is gone when missing topics
-/// have been created.
+/// The parts of a Metadata request that its response depends on. They are copies, because the request is gone when
+/// missing topics have been created.
 pub struct MetadataQuery {
     responder: Responder,
     /// The index of the listener at which the request arrived. The response contains the addresses of that listener.
@@ -68,8 +68,8 @@ impl MetadataQuery {
         })
     }
 
-    /// Splits the names of `missing` topics into those that the client may create, and failures for the others. Names that the client may
-    /// not describe are in neither, because the response doesn't tell that the topics are missing.
+    /// Splits the names of `missing` topics into those that the client may create, and failures for the others. Names
+    /// that the client may not describe are in neither, because the response doesn't tell that the topics are missing.
     pub fn creatable(&self, mut missing: Vec<String>) -> (Vec<String>, Vec<CreationFailure>) {
         missing.retain(|name| self.authorization.may(Operation::Describe, Resource::topic(name)));
         if self.authorization.may(Operation::Create, Resource::CLUSTER) {
@@ -85,7 +85,8 @@ impl MetadataQuery {
         (creatable, refused)
     }
 
-    /// Responds with the brokers and the requested topics in `view`. `failures` are the topics that could not be created.
+    /// Responds with the brokers and the requested topics in `view`. `failures` are the topics that could not be
+    /// created.
     pub fn respond(&self, node: &Node, view: &View, failures: &[CreationFailure], outbox: &mut Outbox) {
         let cluster = ListenerView::new(view, node, self.listener);
         let cluster_id = view.image().cluster_id().to_string();
@@ -116,7 +117,8 @@ impl MetadataQuery {
         }
     }
 
-    /// Describes a topic that the request names. A client without permission to describe it doesn't learn from the error that it exists.
+    /// Describes a topic that the request names. A client without permission to describe it doesn't learn from the
+    /// error that it exists.
     fn requested_topic<'v>(
         &'v self,
         cluster: ListenerView<'v>,
@@ -163,8 +165,8 @@ impl MetadataQuery {
         }
     }
 
-    /// Returns the error code for a partition without a leader that the client can reach. As in Apache Kafka, versions before 6 don't
-    /// know LISTENER_NOT_FOUND.
+    /// Returns the error code for a partition without a leader that the client can reach. As in Apache Kafka, versions
+    /// before 6 don't know LISTENER_NOT_FOUND.
     fn leader_error(&self, error: ErrorCode) -> ErrorCode {
         if self.responder.version() < 6 { ErrorCode::LEADER_NOT_AVAILABLE } else { error }
     }

@@ -1,4 +1,5 @@
-//! Tests that the arguments of `ottla produce` are parsed, and that lines are split into keys and values as the arguments demand.
+//! Tests that the arguments of `ottla produce` are parsed, and that lines are split into keys and values as the
+//! arguments demand.
 
 use clap::Parser;
 

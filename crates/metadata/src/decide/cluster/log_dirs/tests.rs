@@ -4,7 +4,8 @@ use super::*;
 use crate::records::BrokerRegistrationChangeRecord;
 use crate::testing::{DEFAULTS, add_topic, after, brokers, committed, ids, uuid};
 
-/// Returns a cluster with the brokers 0 and 1, each with two log directories, and a topic with two partitions that 0 leads.
+/// Returns a cluster with the brokers 0 and 1, each with two log directories, and a topic with two partitions that 0
+/// leads.
 fn cluster() -> Image {
     let dirs = |id: i32, log_dirs: Vec<Uuid>| {
         let (broker_id, broker_epoch) = (BrokerId(id), i64::from(id) + 100);

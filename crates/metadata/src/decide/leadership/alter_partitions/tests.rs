@@ -3,7 +3,8 @@
 use super::*;
 use crate::testing::{DEFAULTS, add_described, brokers, committed, described, uuid};
 
-/// Returns a proposal for partition 0 of topic `t` that is accepted if its members are eligible. Their broker epochs are right.
+/// Returns a proposal for partition 0 of topic `t` that is accepted if its members are eligible. Their broker epochs
+/// are right.
 fn proposal(isr: &[i32]) -> PartitionAlteration {
     PartitionAlteration {
         topic_id: uuid(50),

@@ -20,8 +20,8 @@ fn cluster(fenced: &[i32], replicas: &[i32], isr: &[i32], leader: Option<i32>) -
 
 #[test]
 fn a_broker_goes() {
-    // Columns: replicas, in-sync replicas, leader, and brokers fenced before; the fenced broker; the partition afterwards
-    // (before: @4/9).
+    // Columns: replicas, in-sync replicas, leader, and brokers fenced before; the fenced broker; the partition
+    // afterwards (before: @4/9).
     type Case = (&'static [i32], &'static [i32], Option<i32>, &'static [i32], i32, &'static str);
     let table: [Case; 8] = [
         (&[0, 1, 2], &[0, 1, 2], Some(0), &[], 0, "[1, 2] 1 @5/10"),
@@ -68,8 +68,8 @@ fn asked(image: &Image, election_type: ElectionType) -> (String, String) {
 #[test]
 fn somebody_asks_for_an_election() {
     use ElectionType::{Preferred, Unclean};
-    // Columns: type, replicas, in-sync replicas, leader, and fenced brokers; the result and the partition afterwards (before:
-    // @4/9).
+    // Columns: type, replicas, in-sync replicas, leader, and fenced brokers; the result and the partition afterwards
+    // (before: @4/9).
     type Case = (ElectionType, &'static [i32], &'static [i32], Option<i32>, &'static [i32], &'static str, &'static str);
     let table: [Case; 8] = [
         (Preferred, &[0, 1], &[0, 1], Some(0), &[], "ElectionNotNeeded", "[0, 1] 0 @4/9"),
@@ -133,7 +133,8 @@ fn a_refusal_repeats_no_more_of_a_name_than_a_topic_could_have() {
 
 #[test]
 fn a_broker_that_crashed_is_no_eligible_leader_any_more() {
-    // Columns: the partition before, and after broker 0 has registered again without an orderly stop, where two replicas must be in sync.
+    // Columns: the partition before, and after broker 0 has registered again without an orderly stop, where two
+    // replicas must be in sync.
     let table = [
         ("on 0,1,2 isr 0,1,2 leader 0", "on 0,1,2 isr 1,2 leader 1 @5/10"),
         ("on 0,1,2 isr 0,1 leader 1", "on 0,1,2 isr 1 leader 1 @4/10"),

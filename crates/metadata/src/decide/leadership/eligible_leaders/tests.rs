@@ -1,4 +1,5 @@
-//! `min.insync.replicas` is the same for all brokers while there are eligible leaders, which a change of it makes doubtful.
+//! `min.insync.replicas` is the same for all brokers while there are eligible leaders, which a change of it makes
+//! doubtful.
 
 use record::BrokerId;
 

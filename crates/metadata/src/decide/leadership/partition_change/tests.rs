@@ -3,8 +3,8 @@
 use super::*;
 use crate::testing::{DEFAULTS, add_described, after, brokers, described, ids, with_elr};
 
-/// Changes the partition that `before` describes, in a cluster whose brokers 0 to 4 are active except those in `fenced`. Returns the new
-/// state as text.
+/// Changes the partition that `before` describes, in a cluster whose brokers 0 to 4 are active except those in
+/// `fenced`. Returns the new state as text.
 fn changed(
     before: &str,
     fenced: &[i32],

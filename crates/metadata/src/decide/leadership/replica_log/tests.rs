@@ -2,8 +2,8 @@
 
 use super::*;
 
-/// Returns the log of `broker` from a text such as `e1@0 e3@40 end 50 hw 45 start 10 intact`: the leader epochs with their first
-/// offsets, and the other fields. The epochs of broker and partition are those of [`crate::testing`].
+/// Returns the log of `broker` from a text such as `e1@0 e3@40 end 50 hw 45 start 10 intact`: the leader epochs with
+/// their first offsets, and the other fields. The epochs of broker and partition are those of [`crate::testing`].
 pub(in crate::decide) fn log(broker: i32, text: &str) -> ReplicaLog {
     let offset = |name: &str| {
         let value = text.split_whitespace().skip_while(|word| *word != name).nth(1);

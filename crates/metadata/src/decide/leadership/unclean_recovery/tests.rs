@@ -1,4 +1,5 @@
-//! A partition without a replica in sync gets the leader with the best log, and waits only for replicas that may have a better one.
+//! A partition without a replica in sync gets the leader with the best log, and waits only for replicas that may have a
+//! better one.
 
 use super::*;
 use crate::decide::leadership::replica_log::tests::log;
@@ -157,7 +158,8 @@ fn without_eligible_leaders_the_last_replica_in_sync_is_compared_too() {
     assert_eq!(recovered(&image, &TWO_IN_SYNC, [SHORT, NEW_DISK, LONG], &[]), "isr 2 leader 2 recovers");
 }
 
-/// Registers a new process of a broker. The epochs are those of its clean stop and of its notes, and `dir` is its log directory.
+/// Registers a new process of a broker. The epochs are those of its clean stop and of its notes, and `dir` is its log
+/// directory.
 fn restarted(image: &Image, id: i32, (previous_epoch, continued_epoch): (i64, i64), dir: u8) -> Image {
     let endpoint =
         Endpoint { listener: "L".into(), host: "h".into(), port: 1, security_protocol: SecurityProtocol::Plaintext };

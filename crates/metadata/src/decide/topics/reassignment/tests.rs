@@ -3,8 +3,8 @@
 use super::*;
 use crate::testing::{DEFAULTS, add_described, after, brokers, described, ids};
 
-/// Requests other replicas for the partition that `before` describes; none cancel the reassignment. Returns the new state, or the
-/// refusal.
+/// Requests other replicas for the partition that `before` describes; none cancel the reassignment. Returns the new
+/// state, or the refusal.
 fn reassigned(before: &str, replicas: Option<&[i32]>, may_change_factor: bool, defaults: &ReplicaDefaults) -> String {
     let mut image = brokers(&[0, 1, 2, 3, 4], &[]);
     add_described(&mut image, &[before]);

@@ -28,7 +28,8 @@ struct TestCertificates {
 }
 
 impl TestCertificates {
-    /// Makes an authority and a certificate for a server called `name`, both as of `made_ms`, in milliseconds since 1970.
+    /// Makes an authority and a certificate for a server called `name`, both as of `made_ms`, in milliseconds
+    /// since 1970.
     fn for_name(name: &str, made_ms: i64) -> TestCertificates {
         let dir = tempfile::tempdir().unwrap();
         let authority = Authority::open(&Disk::real(), dir.path(), made_ms).unwrap();
@@ -36,8 +37,8 @@ impl TestCertificates {
         TestCertificates { dir, authority }
     }
 
-    /// Returns the TLS settings of a client that trusts the authority. If `name` is given, the client also presents a certificate
-    /// for that name.
+    /// Returns the TLS settings of a client that trusts the authority. If `name` is given, the client also presents a
+    /// certificate for that name.
     fn client(&self, name: Option<&str>) -> Tls {
         let keystore = name.map(|name| {
             let file = self.dir.path().join(name);
@@ -53,8 +54,8 @@ impl TestCertificates {
         read.unwrap()
     }
 
-    /// Connects `client` to a server that demands certificates as `client_auth` says, and calls it once. Returns the id of the
-    /// broker in the response, which has more than a megabyte.
+    /// Connects `client` to a server that demands certificates as `client_auth` says, and calls it once. Returns the id
+    /// of the broker in the response, which has more than a megabyte.
     async fn call(&self, client_auth: ClientAuth, client: Option<&Tls>) -> Result<i32, ConnectError> {
         let settings = Settings { client_auth, ..self.authority.server_settings() };
         let (server, _) = Server::new(&settings, &Disk::real(), now_ms()).unwrap();

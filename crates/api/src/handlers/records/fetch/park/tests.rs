@@ -1,5 +1,5 @@
-//! Tests that no read attempt of a fetch blocks an event loop, and that no wake-up is lost. The attempts return what a script
-//! says.
+//! Tests that no read attempt of a fetch blocks an event loop, and that no wake-up is lost. The attempts return what a
+//! script says.
 
 use std::future::Future;
 use std::pin::pin;
