@@ -41,12 +41,12 @@ fn throttled_seconds(address: &str) -> f64 {
 /// Sends requests by `call`, which returns the throttle time in milliseconds, until the client must pause. Asserts that the connection
 /// serves nothing in this time.
 fn assert_pauses(connection: &mut Connection, mut call: impl FnMut(&mut Connection) -> i32) {
-    let pause = std::iter::repeat_with(|| call(connection)).take(20).find(|pause| *pause > 0);
-    let pause = Duration::from_millis(pause.expect("the client never pauses").try_into().unwrap());
-    let answered = Instant::now();
+    let calls = std::iter::repeat_with(|| (Instant::now(), call(connection)));
+    let (sent, pause) = calls.take(20).find(|(_, pause)| *pause > 0).expect("the client never pauses");
+    let pause = Duration::from_millis(pause.try_into().unwrap());
     metadata(connection);
-    // The broker counts from the moment at which it has sent the response.
-    assert!(answered.elapsed() + Duration::from_millis(20) >= pause, "{:?} of {pause:?}", answered.elapsed());
+    // The pause begins when the broker responds. A stalled test sees the response later, so it counts from the request.
+    assert!(sent.elapsed() + Duration::from_millis(20) >= pause, "{:?} of {pause:?}", sent.elapsed());
 }
 
 #[test]
@@ -61,7 +61,8 @@ fn clients_pause_after_too_many_bytes() {
         response.throttle_time_ms
     };
     assert!((0..10).all(|_| produce(&mut connection) == 0), "there is no quota");
-    set(&broker, &["--user", "*", "producer_byte_rate=3000000"]);
+    // One batch exceeds this quota, so the test doesn't depend on how fast the machine writes.
+    set(&broker, &["--user", "*", "producer_byte_rate=400000"]);
     assert_pauses(&mut connection, produce);
     set(&broker, &["--client-id", "e2e", "consumer_byte_rate=3000000"]);
     assert_pauses(&mut connection, |connection| {
@@ -70,7 +71,6 @@ fn clients_pause_after_too_many_bytes() {
     assert!(throttled_seconds(&http) > 0.0);
 }
 
-/// Returns the number of bytes of records in the response to a fetch.
 fn fetched_bytes(response: &FetchResponse) -> usize {
     let partitions = response.responses.iter().flat_map(|topic| &topic.partitions);
     partitions.filter_map(|partition| partition.records.as_ref()).map(|records| records.len()).sum()

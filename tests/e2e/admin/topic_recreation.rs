@@ -17,12 +17,12 @@ const WRITERS: usize = 2;
 /// The errors that a producer may get while the topic is deleted and created again.
 const RETRIABLE: [&str; 2] = ["UnknownTopicOrPartition", "NotLeaderOrFollower"];
 
-#[test]
+#[test(long)]
 fn a_topic_comes_and_goes_two_hundred_times_under_load() {
     storm(&[]);
 }
 
-#[test]
+#[test(long)]
 fn a_topic_comes_and_goes_two_hundred_times_while_every_batch_is_flushed() {
     storm(&["--durable"]);
 }

@@ -102,7 +102,7 @@ fn a_count_beyond_the_frame_closes_the_connection() {
 
 /// A request with millions of elements that are small on the wire and large in memory gets a response, and costs little more
 /// memory than its frame (CVE-2026-111108).
-#[test]
+#[test(long)]
 fn many_tiny_elements_cost_little_more_memory_than_their_frame() {
     const COUNT: u64 = 4 << 20;
     let scene = BadInputFixture::start();
@@ -129,7 +129,7 @@ fn fetch_without_forgotten_topics(topic: &str) -> Vec<u8> {
 }
 
 /// The broker skips millions of unknown tagged fields in a request without keeping them in memory (CVE-2026-111115).
-#[test]
+#[test(long)]
 fn ten_million_unknown_tagged_fields_are_skipped() {
     const COUNT: u64 = 10_000_000;
     let scene = BadInputFixture::start();

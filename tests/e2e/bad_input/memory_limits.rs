@@ -18,7 +18,7 @@ const BUDGET: &str = "queued.max.request.bytes=67108864";
 
 /// The broker serves others in 256 MiB of memory while a thousand clients announce huge requests and a thousand are idle. The
 /// limit is `RLIMIT_DATA`: the kernel refuses more private writable memory, and the broker would abort.
-#[test]
+#[test(long)]
 fn a_thousand_huge_frames_and_a_thousand_idle_connections_fit_in_256_mib() {
     // Two thousand connections need two thousand sockets in each of the two processes.
     let files = getrlimit(Resource::Nofile);
@@ -46,7 +46,7 @@ fn a_thousand_huge_frames_and_a_thousand_idle_connections_fit_in_256_mib() {
 
 /// The broker's memory stays limited while ten clients each request a response of half a megabyte two hundred times, and read
 /// none of them.
-#[test]
+#[test(long)]
 fn unread_responses_do_not_fill_the_memory() {
     let mut broker = limited();
     let topic = unique("many");

@@ -81,7 +81,7 @@ fn assert_others_are_served(peers: usize, declared: usize, patience: Duration) {
 
 /// A thousand clients that announce requests of 100 MiB and stall do not delay others, because large requests have their own
 /// share of the memory.
-#[test]
+#[test(long)]
 fn a_thousand_stalled_requests_of_100_mib_do_not_delay_others() {
     // A thousand connections need a thousand sockets in each of the two processes.
     let files = getrlimit(Resource::Nofile);
@@ -91,7 +91,7 @@ fn a_thousand_stalled_requests_of_100_mib_do_not_delay_others() {
 
 /// The broker closes the connections of stalled requests of an ordinary size when others need their memory. Unlike large
 /// requests, such requests use the same part of the memory as those of other clients.
-#[test]
+#[test(long)]
 fn stalled_requests_of_an_ordinary_size_are_closed_when_others_need_their_memory() {
     assert_others_are_served(400, BATCH_BYTES, Duration::from_secs(20));
 }

@@ -107,7 +107,7 @@ fn a_pattern_selects_the_matching_topics() {
     block_on(scenarios::a_pattern_selects_the_matching_topics(broker.bootstrap(), &unique("pattern")));
 }
 
-#[test]
+#[test(long)]
 fn random_membership_changes_never_give_a_partition_two_owners() {
     let broker = broker();
     let kinds: [(GroupProtocol, &[Assignor]); 3] = [

@@ -34,7 +34,7 @@ const ROUNDS: i64 = 40;
 /// The errors of a broker whose group coordinator is not ready yet. A client then repeats its request, so the test allows them.
 const NOT_READY: [&str; 3] = ["CoordinatorLoadInProgress", "NotCoordinator", "CoordinatorNotAvailable"];
 
-#[test]
+#[test(long)]
 fn no_response_after_a_kill_denies_a_record_or_a_commit() {
     let mut broker = Broker::own(&[]);
     let shared = &SharedState::new(&unique("restarts"), broker.bootstrap());

@@ -20,7 +20,7 @@ const KILLS: usize = 20;
 const MAX_ANSWERS_BEFORE_KILL: u64 = 400;
 const MAX_MICROS_BEFORE_KILL: u64 = 2_000;
 
-#[test]
+#[test(long)]
 fn every_record_is_there_once_after_twenty_kills_under_load() {
     let mut broker = Broker::own(&[]);
     let seed = seed();

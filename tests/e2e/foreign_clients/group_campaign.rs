@@ -36,7 +36,7 @@ const MOST_MEMBERS: usize = 4;
 /// members expire.
 const SESSION_MS: u32 = 2000;
 
-#[test(needs_tools)]
+#[test(long, needs_tools)]
 fn no_partition_has_two_owners_while_members_and_broker_crash() {
     let number = |name: &str| std::env::var(name).ok().map(|text| text.parse::<u64>().expect("a number"));
     let now = || SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();

@@ -2,12 +2,15 @@
 //! `tests/foreign/README.md` describes the events.
 
 use std::collections::BTreeSet;
-use std::sync::{Condvar, Mutex, PoisonError};
-use std::time::{Instant, SystemTime, UNIX_EPOCH};
+use std::sync::{Condvar, LazyLock, Mutex, PoisonError};
+use std::time::Instant;
 
 use serde_json::Value;
 
 use crate::harness::PATIENCE;
+
+/// The beginning of the test's own monotonic clock.
+static EPOCH: LazyLock<Instant> = LazyLock::new(Instant::now);
 
 /// A partition, given by the topic's name and the partition's index.
 pub type TopicPartition = (String, i32);
@@ -47,6 +50,7 @@ pub enum EventKind {
 /// The events of all members of a group, in the order of their arrival.
 #[derive(Default)]
 pub struct EventLog {
+    /// The events, and the time of the members' clock at [`EPOCH`] as far as it is known, in nanoseconds.
     said: Mutex<(Vec<MemberEvent>, i64)>,
     added: Condvar,
 }
@@ -56,19 +60,18 @@ impl EventLog {
     pub fn line(&self, member: &str, line: &str) {
         let event: Value = serde_json::from_str(line).unwrap_or_else(|error| panic!("{member}: {line:.200}: {error}"));
         let at = event["at"].as_i64().expect("all events have a time");
-        let wall = event["wall"].as_i64().expect("all events have a time") * 1_000_000;
         let mut said = self.said.lock().unwrap_or_else(PoisonError::into_inner);
         said.0.push(MemberEvent { member: member.to_owned(), at, what: what(&event) });
-        said.1 = at - wall;
+        // An event happens before it arrives, so each one gives a lower bound, however long its member was stalled.
+        said.1 = said.1.max(at - nanos_since_epoch());
         self.added.notify_all();
     }
 
     /// Adds an event that the test itself caused, such as the kill of `member`, to the log.
     pub fn note(&self, member: &str, what: EventKind) {
-        let wall = i64::try_from(SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_nanos()).unwrap();
         let mut said = self.said.lock().unwrap_or_else(PoisonError::into_inner);
-        // The difference between the members' monotonic clock and the wall clock is known to a millisecond.
-        let at = wall + said.1;
+        // This time is never before an event that is in the log, and never after one that is yet to happen.
+        let at = said.1 + nanos_since_epoch();
         said.0.push(MemberEvent { member: member.to_owned(), at, what });
         self.added.notify_all();
     }
@@ -129,6 +132,10 @@ pub fn committed(said: &[MemberEvent], place: &TopicPartition) -> i64 {
         _ => None,
     };
     said.iter().filter_map(positions).max().unwrap_or(0)
+}
+
+fn nanos_since_epoch() -> i64 {
+    i64::try_from(EPOCH.elapsed().as_nanos()).unwrap()
 }
 
 fn what(event: &Value) -> EventKind {

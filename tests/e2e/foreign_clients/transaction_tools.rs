@@ -35,7 +35,6 @@ fn transactions(shop: &mut KafkaToolsFixture, args: &[&str]) -> Vec<Vec<String>>
     rows
 }
 
-/// Returns some columns of a table.
 fn columns<const N: usize>(rows: &[Vec<String>], columns: [usize; N]) -> Vec<[&str; N]> {
     rows.iter().map(|row| columns.map(|column| row[column].as_str())).collect()
 }

@@ -29,7 +29,7 @@ const TOPICS: [Topic; 7] = [
     ("zstd", &[("compression.type", "zstd")], Some(codecs::ZSTD)),
 ];
 
-#[test]
+#[test(long)]
 fn accepted_damaged_batches_can_be_read() {
     let run = Run::new("batches", 8_000);
     let (mut taken, mut cases) = (0, run.each());

@@ -19,7 +19,7 @@ use crate::raw::Connection;
 
 const TOPICS: [&str; 2] = ["fuzz-a", "fuzz-b"];
 
-#[test]
+#[test(long)]
 fn mutated_requests_are_answered_or_the_connection_is_closed() {
     let run = Run::new("requests", 8_000);
     let (mut answers, mut closes, mut answered) = (0, 0, BTreeSet::new());

@@ -9,7 +9,7 @@ use crate::harness::Broker;
 use crate::raw::error_name;
 use crate::tools::output_of;
 
-/// Options that let access rules decide, and that give each new member its partitions at once.
+/// Options that let ACLs decide, and that give each new member its partitions at once.
 const OPTIONS: [&str; 6] = [
     "--set",
     "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",

@@ -42,8 +42,8 @@ pub fn leaderships_go_to_and_fro(nodes: &mut Nodes, (kafka, id): (&mut KafkaNode
     move_replicas(nodes, &[load.topic()], |partition| partition.replicas[1..].to_vec());
     load.await_progress();
     move_replicas(nodes, &[load.topic()], |PartitionState { replicas, .. }| {
-        let newcomer = ids.iter().find(|id| !replicas.contains(id)).expect("a node has no replica");
-        [&[*newcomer], &replicas[..]].concat()
+        let new_node = ids.iter().find(|id| !replicas.contains(id)).expect("a node has no replica");
+        [&[*new_node], &replicas[..]].concat()
     });
     load.await_progress();
     give_back(nodes, &load);

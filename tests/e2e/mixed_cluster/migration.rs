@@ -28,7 +28,7 @@ use crate::tools::run;
 const CONTROLLER: i64 = 100;
 /// The ids of Apache Kafka's brokers, which Ottla replaces. The next id is that of the broker of Ottla that joins first.
 const KAFKAS: [i32; 3] = [1, 2, 3];
-const NEWCOMER: i32 = 4;
+const NEW_NODE: i32 = 4;
 /// The settings of all nodes besides [`SETTINGS`]. The internal topics survive the loss of a node, and compactions come soon. Sessions
 /// last longer, because Kafka's controller drops all heartbeats for seconds after its start on a busy machine.
 const MORE_SETTINGS: [&str; 5] = [
@@ -41,7 +41,6 @@ const MORE_SETTINGS: [&str; 5] = [
 /// The topics in which the coordinators store groups and transactions.
 const INTERNAL: [&str; 2] = ["__consumer_offsets", "__transaction_state"];
 
-/// The nodes of the cluster.
 struct Cluster {
     controller: KafkaNode,
     kafkas: Vec<KafkaNode>,
@@ -66,9 +65,9 @@ impl Cluster {
         let start = |id: i32| KafkaNode::broker(super::kafka_node::CLUSTER, id.into(), &quorum, &settings);
         let kafkas: Vec<KafkaNode> = KAFKAS.into_iter().map(start).collect();
         kafkas.iter().for_each(KafkaNode::await_port);
-        lower_features(&joining(NEWCOMER.into(), &quorum, &[]));
-        let newcomer = join(&joining(NEWCOMER.into(), &quorum, &settings));
-        let nodes = Nodes::of(kafkas.iter().map(KafkaNode::as_broker).chain([newcomer]).collect());
+        lower_features(&joining(NEW_NODE.into(), &quorum, &[]));
+        let new_node = join(&joining(NEW_NODE.into(), &quorum, &settings));
+        let nodes = Nodes::of(kafkas.iter().map(KafkaNode::as_broker).chain([new_node]).collect());
         Cluster { controller, kafkas, nodes }
     }
 
@@ -155,7 +154,7 @@ fn apache_kafkas_brokers_and_controllers_are_replaced_one_by_one() {
     });
 
     // The new broker leads every partition and coordinates all groups and transactions, and gives them back.
-    move_replicas(&cluster.nodes, &clients.topics(), |_| vec![NEWCOMER, KAFKAS[0]]);
+    move_replicas(&cluster.nodes, &clients.topics(), |_| vec![NEW_NODE, KAFKAS[0]]);
     elect_preferred(&cluster.nodes, &clients.topics());
     clients.go_on(&cluster.nodes);
     let back =

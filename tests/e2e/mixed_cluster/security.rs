@@ -1,4 +1,4 @@
-//! A broker of Ottla enforces the users, access rules and quotas that a controller of Apache Kafka has stored. They still hold when Ottla
+//! A broker of Ottla enforces the users, ACLs and quotas that a controller of Apache Kafka has stored. They still hold when Ottla
 //! replaces that node, which is broker and controller in one, and when Kafka takes it back.
 
 use std::fs;
@@ -63,7 +63,7 @@ impl SecuredBroker {
 }
 
 #[test(needs_tools)]
-fn users_rules_and_quotas_of_apache_kafka_hold_while_its_node_is_replaced() {
+fn users_acls_and_quotas_of_apache_kafka_hold_while_its_node_is_replaced() {
     let controller = unused_address();
     let quorum = format!("controller.quorum.bootstrap.servers={controller}");
     let mut kafka = KafkaNode::founder(&controller, &quorum, &[]);

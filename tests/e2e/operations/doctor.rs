@@ -85,7 +85,7 @@ fn an_unresolvable_advertised_address_is_reported() {
 }
 
 #[test]
-fn open_doors_are_reported_with_the_settings_that_close_them() {
+fn insecure_listeners_are_reported_with_the_settings_that_secure_them() {
     let home = tempfile::tempdir().unwrap();
     let password = home.path().join("password");
     std::fs::write(&password, "s3cret\n").unwrap();

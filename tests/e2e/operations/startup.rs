@@ -75,26 +75,26 @@ fn a_port_alone_listens_on_loopback_and_the_ready_line_has_the_absolute_path() {
 
 /// Programs parse the ready line, so it says at its end how open the broker is.
 #[test]
-fn a_broker_warns_of_open_doors() {
-    let doors = |options: &[&str]| {
+fn a_broker_warns_of_insecure_listeners() {
+    let started_with = |options: &[&str]| {
         let broker = Broker::own(options);
         let warnings: Vec<String> =
             broker.stderr().lines().filter(|line| line.contains("WARN")).map(str::to_owned).collect();
         (broker.ready_line().to_owned(), warnings)
     };
-    let (ready, warnings) = doors(&[]);
+    let (ready, warnings) = started_with(&[]);
     assert!(warnings.is_empty(), "{warnings:?}");
     assert!(ready.ends_with(", access: no encryption, no login"), "{ready}");
     let begin = ready.split(", ").next().unwrap();
     assert!(begin.rsplit(' ').next().unwrap().starts_with("127.0.0.1:"), "{ready}");
 
-    let (_, warnings) = doors(&["--set", "listeners=PLAINTEXT://0.0.0.0:0"]);
+    let (_, warnings) = started_with(&["--set", "listeners=PLAINTEXT://0.0.0.0:0"]);
     assert!(warnings.len() == 1 && warnings[0].contains("add --tls and --login"), "{warnings:?}");
 
     let home = tempfile::tempdir().unwrap();
     let file = home.path().join("password");
     fs::write(&file, "s3cret\n").unwrap();
-    let (ready, warnings) = doors(&["--login", "--as", "admin", "--password-file", file.to_str().unwrap()]);
+    let (ready, warnings) = started_with(&["--login", "--as", "admin", "--password-file", file.to_str().unwrap()]);
     assert!(warnings.len() == 1 && warnings[0].contains("set authorizer.class.name="), "{warnings:?}");
     assert!(ready.ends_with(", access: every user may do everything"), "{ready}");
 }

@@ -94,7 +94,7 @@ fn large_and_small_batches_of_an_unknown_client_stay_in_order() {
 
 /// The broker accepts large batches also if the memory limit for decompression is reached: the event loop then decompresses the
 /// batches itself.
-#[test]
+#[test(long)]
 fn many_large_batches_of_unknown_clients_are_accepted() {
     let broker = Broker::own(&["--set", "queued.max.request.bytes=4000000"]);
     let topic = topic(&mut Connection::open(&broker), &[("max.message.bytes", "4000000")]);

@@ -52,7 +52,7 @@ fn topics_get_more_replicas_and_a_node_is_emptied_and_removed() {
 fn the_overview_tells_what_a_dead_node_lacks_and_when_too_few_are_in_sync() {
     let mut nodes = Nodes::start(3);
     let topic = nodes.create("watched", &["--partitions", "3", "--config", "min.insync.replicas=3"]);
-    assert_eq!(shown(nodes.node(1), &["cluster"])["problems"], json!([]));
+    until(nodes.node(1), &["cluster"], |cluster| cluster["problems"] == json!([]));
     // A leader knows how far a follower is after its first fetch.
     until(nodes.node(1), &["topic", "describe", &topic], |described| {
         let mut followers = described["partitions"].as_array().unwrap().iter().map(|partition| &partition["followers"]);

@@ -2,6 +2,7 @@
 //! with open listeners, and with `--tls --login`.
 
 /// Makes two tests of each function that takes a [`ListenerSecurity`]. The marks of extended tests follow its name.
+/// The test with TLS and logins repeats the scenario at a higher cost, so it is always an extended one.
 macro_rules! open_and_secure {
     ($($name:ident $(($($mark:ident),*))?)*) => {
         $(mod $name {
@@ -10,7 +11,7 @@ macro_rules! open_and_secure {
                 super::$name(super::ListenerSecurity::Open);
             }
 
-            #[test$(($($mark),*))?]
+            #[test(long $($(, $mark)*)?)]
             fn secure() {
                 super::$name(super::ListenerSecurity::Secure);
             }
@@ -75,7 +76,6 @@ impl Cluster {
         cluster.with_records()
     }
 
-    /// Returns a cluster without nodes.
     fn empty(access: ListenerSecurity) -> Cluster {
         let secrets = tempfile::tempdir().unwrap();
         password_file(secrets.path(), "password", ADMIN_PASSWORD);

@@ -9,7 +9,7 @@ use crate::foreign_clients::members::MemberKind;
 
 /// Each kill takes the leader of some partitions, and in turn the active controller and the coordinators of all groups.
 /// `OTTLA_CRASH_CYCLES` sets the number of kills.
-#[test(needs_tools)]
+#[test(long, needs_tools)]
 fn nodes_are_killed_in_turn_and_no_record_or_topic_is_lost() {
     let mut nodes = Nodes::start(3);
     let load = Load::start(&nodes, &[Client::Java], MemberKind::consumer(Client::FranzGo, "sticky"));

@@ -40,7 +40,6 @@ const GROUPS: [MemberKind; 3] = [
     MemberKind::consumer(Client::Java, "uniform"),
 ];
 
-/// The results of a campaign.
 #[derive(Default)]
 struct Report {
     acknowledged: u64,
@@ -48,7 +47,7 @@ struct Report {
     waits: BTreeMap<Fault, Vec<u64>>,
 }
 
-#[test(needs_root, needs_tools)]
+#[test(long, needs_root, needs_tools)]
 fn no_record_is_lost_whatever_fails() {
     let count = std::env::var("OTTLA_NODES").map_or(NODES, |count| count.parse().expect("OTTLA_NODES is a number"));
     let software = match std::env::var("OTTLA_RIVAL").as_deref() {

@@ -38,7 +38,6 @@ const PACE: Duration = Duration::from_millis(10);
 /// The session time-out of the group's members in milliseconds, long enough for a busy machine.
 const SESSION_MS: u32 = 6000;
 
-/// The state that all clients of a load share.
 struct LoadState {
     addresses: String,
     topic: String,

@@ -2,7 +2,6 @@
 //!
 //! The process of the test gets a network namespace of its own, which ends with it. So nothing outside of the test changes.
 
-use std::io::BufRead as _;
 use std::os::unix::process::CommandExt as _;
 use std::process::{Child, Command, Stdio};
 

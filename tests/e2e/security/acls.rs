@@ -1,4 +1,4 @@
-//! Tests of access rules (ACLs): they are changed with `ottla acl` and with Apache Kafka's tool, and decide what clients may do.
+//! Tests of ACLs: they are changed with `ottla acl` and with Apache Kafka's tool, and decide what clients may do.
 
 use std::process::Output;
 
@@ -29,7 +29,7 @@ fn acl(broker: &Broker, args: &[&str]) -> String {
 }
 
 #[test]
-fn a_rule_decides_until_it_is_removed() {
+fn an_acl_decides_until_it_is_removed() {
     let mut broker = Broker::own(&["--set", AUTHORIZER, "--set", OPEN]);
     Connection::open(&broker).create_topic("orders", 1);
     let elsewhere = ["--user", "*", "--deny", "--do", "write", "--topic", "orders", "--host", "10.0.0.0/8"];
@@ -62,7 +62,7 @@ fn a_rule_decides_until_it_is_removed() {
     a_node_without_the_setting_does_not_start(&mut broker);
 }
 
-/// A broker that ignored the rules would open a door, unless the operator wants that.
+/// A broker that ignored the ACLs would allow everything, unless the operator wants that.
 fn a_node_without_the_setting_does_not_start(broker: &mut Broker) {
     broker.stop();
     broker.set_options(Vec::new());
@@ -76,7 +76,7 @@ fn a_node_without_the_setting_does_not_start(broker: &mut Broker) {
 }
 
 #[test]
-fn the_rights_to_a_topic_include_neither_its_transactions_nor_its_replicas() {
+fn access_to_a_topic_includes_neither_its_transactions_nor_its_replicas() {
     let broker = Broker::own(&["--set", AUTHORIZER, "--set", OPEN]);
     let mut connection = Connection::open(&broker);
     connection.create_topic("orders", 1);
@@ -100,7 +100,7 @@ fn the_rights_to_a_topic_include_neither_its_transactions_nor_its_replicas() {
 
 /// Apache Kafka's clients don't send such rules, but filters may have these values.
 #[test]
-fn a_rule_for_anything_or_nothing_is_invalid() {
+fn an_acl_for_anything_or_nothing_is_invalid() {
     let broker = Broker::own(&["--set", AUTHORIZER, "--set", OPEN]);
     let good = AclCreation::default()
         .with_resource_type(2)
@@ -128,7 +128,7 @@ fn a_rule_for_anything_or_nothing_is_invalid() {
 }
 
 #[test(needs_tools)]
-fn kafkas_tool_changes_the_rules() {
+fn kafkas_tool_changes_the_acls() {
     let listeners = "listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0";
     let settings = [AUTHORIZER, OPEN, listeners, "controller.listener.names=CONTROLLER"];
     let broker = Broker::own(&settings.map(|setting| ["--set", setting]).concat());

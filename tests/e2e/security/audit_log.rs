@@ -75,7 +75,7 @@ fn logins_refusals_and_changes_are_written_down_without_secrets() {
 }
 
 #[test]
-fn a_change_names_the_user_rule_quota_or_topic() {
+fn a_change_names_the_user_acl_quota_or_topic() {
     let home = tempfile::tempdir().unwrap();
     let log = home.path().join("audit.log");
     let settings = ["--set", &setting(&log), "--set", AUTHORIZER, "--set", "super.users=User:ANONYMOUS"];
@@ -129,7 +129,7 @@ fn lines_go_to_a_new_file_after_the_old_one_was_moved() {
 
 /// Few files are kept, so many lines for one request would push out those of others.
 #[test]
-fn a_client_without_rights_leaves_one_line_for_a_request_with_many_names() {
+fn an_unauthorized_client_leaves_one_line_for_a_request_with_many_names() {
     let home = tempfile::tempdir().unwrap();
     let log = home.path().join("audit.log");
     let mut broker = Broker::own(&["--set", &setting(&log), "--set", AUTHORIZER]);

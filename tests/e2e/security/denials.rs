@@ -1,4 +1,4 @@
-//! Tests of clients without rights, on a broker whose authorizer allows nothing (`authorizer.class.name`).
+//! Tests of unauthorized clients, on a broker whose authorizer allows nothing (`authorizer.class.name`).
 
 use std::collections::BTreeSet;
 
@@ -40,7 +40,6 @@ const FREE: [ApiKey; 6] = [
     m::node_certificate::NodeCertificateRequest::API_KEY,
 ];
 
-/// A request of a client without rights.
 struct DeniedRequest {
     api: ApiKey,
     /// The function that sends the request, and returns the response as text.
@@ -247,7 +246,7 @@ fn options(all: &[[&str; 2]]) -> Vec<String> {
 
 /// Every API that the broker serves is called, so a new one needs a line here, or in [`FREE`].
 #[test]
-fn a_client_without_rights_sees_nothing_and_changes_nothing() {
+fn an_unauthorized_client_sees_nothing_and_changes_nothing() {
     let mut broker = Broker::own(&[AUTHORIZER, SUPER_USER].concat());
     let mut connection = Connection::open(&broker);
     connection.create_topic(SECRET, 1);

@@ -121,7 +121,7 @@ impl Connection {
         }
     }
 
-    /// Returns the end offset of a partition that consumers see (its high watermark), or Kafka's name of the error.
+    /// Returns the high watermark of a partition, or Kafka's name of the error.
     pub fn latest_offset(&mut self, topic: &str, partition: i32) -> Result<i64, String> {
         self.listed_offset(topic, partition, -1)
     }
@@ -131,7 +131,7 @@ impl Connection {
         self.listed_offset(topic, partition, -2)
     }
 
-    /// Returns the end offset of a partition for consumers that read only committed records (its last stable offset).
+    /// Returns the last stable offset of a partition.
     pub fn last_stable_offset(&mut self, topic: &str, partition: i32) -> i64 {
         self.listed_as(1, topic, partition, -1).unwrap().0
     }

@@ -21,14 +21,14 @@ const SESSION_MS: u32 = 3000;
 const HOLD: &str = "hold";
 
 /// A process that copies records from the topic `numbers` to the topic `copies`.
-struct Copier {
+struct TransactProcess {
     name: &'static str,
     child: Child,
     events: Receiver<String>,
 }
 
-impl Copier {
-    fn start(broker: &Broker, name: &'static str, timeout_ms: u32, hold_at: &str) -> Copier {
+impl TransactProcess {
+    fn start(broker: &Broker, name: &'static str, timeout_ms: u32, hold_at: &str) -> TransactProcess {
         let asked = json!({
             "bootstrap": broker.bootstrap(), "group": "copiers", "from": "numbers", "to": "copies",
             "transactional_id": name, "timeout_ms": timeout_ms, "session_ms": SESSION_MS, "hold_at": hold_at,
@@ -38,7 +38,7 @@ impl Copier {
         command.stderr(File::create(broker.home().join(format!("{name}.stderr"))).unwrap());
         let mut child = command.spawn().unwrap();
         let events = lines_of(child.stdout.take().unwrap());
-        Copier { name, child, events }
+        TransactProcess { name, child, events }
     }
 
     /// Waits until the process has printed the event `name`.
@@ -59,7 +59,7 @@ impl Copier {
     }
 }
 
-impl Drop for Copier {
+impl Drop for TransactProcess {
     fn drop(&mut self) {
         let _ = self.child.kill();
         let _ = self.child.wait();
@@ -110,9 +110,9 @@ fn franz_go_copies_each_record_once_although_a_member_is_killed_in_a_transaction
     connection.create_topic("copies", 1);
     let mut written = numbers(0..100);
     write(&mut connection, &written);
-    let mut first = Copier::start(&broker, "first", SESSION_MS, HOLD);
+    let mut first = TransactProcess::start(&broker, "first", SESSION_MS, HOLD);
     first.until("ended");
-    let second = Copier::start(&broker, "second", 60_000, "");
+    let second = TransactProcess::start(&broker, "second", 60_000, "");
     second.until("assigned");
     written.extend(numbers(100..200));
     write(&mut connection, &written[100..]);

@@ -11,7 +11,7 @@ use crate::replication::Nodes;
 const ON_ONE_NODE: usize = 30;
 const ON_THREE_NODES: usize = 20;
 
-#[test(needs_tools)]
+#[test(long, needs_tools)]
 fn records_are_processed_once_while_one_node_and_its_clients_are_killed() {
     let settings = ["--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=3"];
     let more = ["--set", "transaction.state.log.num.partitions=3"];
@@ -19,7 +19,7 @@ fn records_are_processed_once_while_one_node_and_its_clients_are_killed() {
     kill(Nodes::of(vec![broker]), "transactions-one", ON_ONE_NODE);
 }
 
-#[test(needs_tools)]
+#[test(long, needs_tools)]
 fn records_are_processed_once_while_leaders_coordinators_and_clients_are_killed() {
     let nodes = Nodes::start(3);
     kill(nodes, "transactions-three", ON_THREE_NODES);

@@ -51,7 +51,6 @@ pub const LIBRARY: &str = "library";
 pub const LIBRDKAFKA: &str = "librdkafka";
 const PROCESSORS: [(&str, u16); 2] = [(LIBRARY, 10), (LIBRDKAFKA, 11)];
 
-/// The state that all clients share.
 struct LoadState {
     addresses: String,
     inputs: String,

@@ -54,7 +54,6 @@ enum Failure {
     Refused(String),
 }
 
-/// The work of a transaction.
 #[derive(Clone, Debug)]
 pub struct Work {
     /// The number of records for the partitions 0 and 1 of the client's topic.

@@ -50,7 +50,6 @@ struct WorkerTopic {
 /// The faults that have struck, by the client's version, the key of the request's API, and the name of the fault.
 type InjectedFaults = BTreeMap<(Version, i16, &'static str), u64>;
 
-/// The counts of all schedules.
 #[derive(Default)]
 struct Counts {
     struck: InjectedFaults,
@@ -59,7 +58,7 @@ struct Counts {
     taken_for_new: BTreeMap<i16, u64>,
 }
 
-#[test]
+#[test(long)]
 fn transactions_are_whole_whatever_the_network_does_to_their_requests() {
     let number = |name: &str| std::env::var(name).ok().map(|number| number.parse::<u64>().expect("a number"));
     let (first, schedules) = match number("OTTLA_SEED") {

@@ -32,7 +32,7 @@ pub struct Writer {
     coordinator: Connection,
     leader: Connection,
     /// The partitions of the present transaction.
-    enrolled: BTreeSet<(String, i32)>,
+    added_partitions: BTreeSet<(String, i32)>,
     /// The next sequence number in each partition.
     sequences: BTreeMap<(String, i32), i32>,
 }
@@ -79,7 +79,7 @@ impl Writer {
             identity: Identity { producer_id: -1, epoch: -1, sequence: 0 },
             coordinator,
             leader,
-            enrolled: BTreeSet::new(),
+            added_partitions: BTreeSet::new(),
             sequences: BTreeMap::new(),
         };
         writer.init(timeout_ms);
@@ -100,7 +100,7 @@ impl Writer {
             response.error_code
         });
         assert_eq!(error, "None");
-        self.enrolled.clear();
+        self.added_partitions.clear();
         self.sequences.clear();
     }
 
@@ -122,7 +122,7 @@ impl Writer {
     /// Writes a batch like [`Writer::write`] whose records have the given timestamp, in milliseconds since 1970.
     pub fn write_at(&mut self, timestamp: Option<i64>, topic: &str, partition: i32, records: &[Record]) -> i64 {
         let place = (topic.to_owned(), partition);
-        if self.enrolled.insert(place.clone()) {
+        if self.added_partitions.insert(place.clone()) {
             self.add(topic, partition);
         }
         let sequence = self.sequences.entry(place).or_default();
@@ -180,7 +180,7 @@ impl Writer {
             .with_producer_id(ProducerId(self.identity.producer_id))
             .with_producer_epoch(self.identity.epoch)
             .with_committed(is_committed);
-        self.enrolled.clear();
+        self.added_partitions.clear();
         settled(|| self.coordinator.call(3, &request).error_code)
     }
 

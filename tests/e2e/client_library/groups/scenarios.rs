@@ -197,7 +197,7 @@ pub async fn a_static_member_comes_back(bootstrap: &str, name: &str, protocol: G
     had.sort();
     assert_eq!(has, had);
     assert_eq!(first.membership(), Some(keeps), "the group must not rebalance");
-    // In the classic protocol, the newcomer takes over and the old member is fenced. In the consumer protocol, the newcomer is
+    // In the classic protocol, the new member takes over and the old member is fenced. In the consumer protocol, the new member is
     // refused.
     let mut namesake = client.group_consumer(named("b"));
     namesake.subscribe(&[name]);

@@ -88,7 +88,7 @@ fn a_leader_knows_its_idle_follower_after_its_log_has_moved() {
     until_known();
 }
 
-#[test]
+#[test(long)]
 fn a_follower_gets_a_large_fetch_session_where_consumers_get_none() {
     let nodes = Nodes::start_with(2, &["--set", "max.incremental.fetch.session.cache.slots=0"]);
     let session_of = |broker: i32, partitions: i32| {

@@ -19,7 +19,6 @@ fn copy(from: &Path, to: &Path) {
     output_of(Command::new("cp").arg("-a").args([from, to]), b"");
 }
 
-/// Returns the options of all nodes, followed by `more`.
 fn options_with(more: &[&str]) -> Vec<String> {
     options().iter().chain(more).map(|&option| option.to_owned()).collect()
 }

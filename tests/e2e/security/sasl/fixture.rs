@@ -91,7 +91,6 @@ impl SaslFixture {
     }
 }
 
-/// Returns the password of a user.
 fn password(user: &str) -> String {
     format!("s3cret-of-{user}")
 }

@@ -25,7 +25,7 @@ const GROWTH_BYTES_MAX: u64 = 64 << 20;
 /// The correlation id of the request by which a client learns who it is.
 const WHO: i32 = 77_777;
 
-#[test]
+#[test(long)]
 fn damaged_logins_let_nobody_in_and_disturb_nobody() {
     let run = Run::new("logins", 6_000);
     let mut scene = SaslFixture::start(&[], &[]);
@@ -55,7 +55,6 @@ fn next(cases: &Mutex<impl Iterator<Item = Case>>) -> Option<Case> {
     cases.lock().expect("no client panics while it takes a case").next()
 }
 
-/// The credentials of the clients.
 struct Credentials<'s> {
     address: &'s str,
     /// The secrets of `alice`, for each mechanism.

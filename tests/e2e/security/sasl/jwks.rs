@@ -21,7 +21,7 @@ use crate::security::tls::certificates::{Certificates, now_ms};
 /// The setting with which a broker asks for the keys again and again.
 const OFTEN: &str = "sasl.oauthbearer.jwks.endpoint.refresh.ms=50";
 
-/// The settings with which a broker takes the tokens of a [`IdentityProvider`].
+/// The settings with which a broker takes the tokens of an [`IdentityProvider`].
 const TOKENS: [&str; 3] = [
     "sasl.enabled.mechanisms=OAUTHBEARER",
     "sasl.oauthbearer.expected.issuer=https://id.example",

@@ -28,7 +28,7 @@ fn no_record_is_lost_while_certificates_are_replaced() {
     output_of(&mut access.ottla(broker.bootstrap(), &["topic", "create", &topic, "--partitions", "1"]), b"");
 
     let mut steady = TlsClient::start(Client::Confluent, broker.bootstrap(), &access);
-    let mut newcomer = TlsClient::start(Client::Kcat, broker.bootstrap(), &access);
+    let mut new_client = TlsClient::start(Client::Kcat, broker.bootstrap(), &access);
     // The steady producer ends when `replacing` is dropped, also by a panic.
     let (replacing, is_replacing) = mpsc::channel::<()>();
     let mut expected: Vec<String> = thread::scope(|scope| {
@@ -37,7 +37,7 @@ fn no_record_is_lost_while_certificates_are_replaced() {
         for number in 0..REPLACEMENTS {
             certificates.replace(&format!("name-{number}.example"));
             await_certificate(&broker, &certificates, &access);
-            newcomer.write(&topic, &format!("new-{number}"));
+            new_client.write(&topic, &format!("new-{number}"));
         }
         drop(replacing);
         written.join().unwrap()
