@@ -1,8 +1,8 @@
 //! The main function of a test program: selects the tests, runs each in a process of its own, and reports the results.
 
-use std::env;
 use std::process::ExitCode;
 use std::sync::{Mutex, PoisonError};
+use std::{env, thread};
 
 use libtest_mimic::{Arguments, Completion, Failed, Trial};
 
@@ -18,10 +18,12 @@ pub fn main() -> ExitCode {
         return code;
     }
     let mut arguments = Arguments::from_args();
-    let threads = || env::var("RUST_TEST_THREADS").ok()?.parse().ok();
-    arguments.test_threads = arguments.test_threads.or_else(threads);
-    let tests = Test::all();
+    arguments.test_threads.get_or_insert_with(default_threads);
+    let mut tests = Test::all();
     assert!(!tests.is_empty(), "no test is registered: the root file lacks `#[macro_use] extern crate testkit;`");
+    // The library compares only the names. This lets `--skip CRATE::` leave out a whole program.
+    tests
+        .retain(|test| !arguments.skip.iter().any(|skipped| test.path.starts_with(skipped) && skipped.ends_with("::")));
     let suite = Suite::selected_by(&arguments);
     // With this flag the library would drop all tests, because none is ignored before it begins.
     arguments.ignored = false;
@@ -32,6 +34,13 @@ pub fn main() -> ExitCode {
         println!("not run, because they can't run here:\n{}\n", unable.join("\n"));
     }
     conclusion.exit_code()
+}
+
+/// Returns the number of tests that run at the same time unless an argument gives it.
+fn default_threads() -> usize {
+    let given = env::var("RUST_TEST_THREADS").ok().and_then(|threads| threads.parse().ok());
+    // Most tests wait for other processes, so two more than there are cores keep the cores busy.
+    given.unwrap_or_else(|| thread::available_parallelism().map_or(1, usize::from) + 2)
 }
 
 /// The kinds of tests that run.
