@@ -90,7 +90,7 @@ fn transactions_are_whole_whatever_the_network_does_to_their_requests() {
                 has_failed.store(true, Relaxed);
                 panic!(
                     "seed {seed}: {violation}\nrepeat it with\n  \
-                     OTTLA_SEED={seed} cargo test --release -p ottla --test e2e whatever_the_network_does"
+                     OTTLA_SEED={seed} OTTLA_SUITE=all cargo test -p ottla --test e2e whatever_the_network_does"
                 );
             }
         }

@@ -20,6 +20,7 @@
 //! - `OTTLA_SUITE` selects the tests that run: `quick`, which is the default, `extended` or `all`. A test whose whole
 //!   name is given as the filter runs in any case. The flags `--ignored` and `--include-ignored` stand for `extended`
 //!   and `all`.
+//! - `--skip crate=NAME` leaves out all tests of the program with that crate name.
 //! - `CI=true` makes a test fail if it can't run.
 #![allow(
     clippy::disallowed_methods,

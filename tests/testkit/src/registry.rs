@@ -38,6 +38,10 @@ impl Test {
         self.path.split_once("::").map_or(self.path, |(_, name)| name)
     }
 
+    pub(crate) fn crate_name(&self) -> &'static str {
+        self.path.split_once("::").map_or(self.path, |(name, _)| name)
+    }
+
     pub(crate) fn is_extended(&self) -> bool {
         !self.marks.is_empty()
     }

@@ -21,9 +21,8 @@ pub fn main() -> ExitCode {
     arguments.test_threads.get_or_insert_with(default_threads);
     let mut tests = Test::all();
     assert!(!tests.is_empty(), "no test is registered: the root file lacks `#[macro_use] extern crate testkit;`");
-    // The library compares only the names. This lets `--skip CRATE::` leave out a whole program.
-    tests
-        .retain(|test| !arguments.skip.iter().any(|skipped| test.path.starts_with(skipped) && skipped.ends_with("::")));
+    // This lets `tests/extended` leave out the programs that it runs in an optimized build.
+    tests.retain(|test| !arguments.skip.contains(&format!("crate={}", test.crate_name())));
     let suite = Suite::selected_by(&arguments);
     // With this flag the library would drop all tests, because none is ignored before it begins.
     arguments.ignored = false;

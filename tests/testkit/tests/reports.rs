@@ -54,7 +54,7 @@ fn each_suite_runs_its_tests_and_reports_the_others_as_not_run() {
 
 #[test]
 fn a_whole_program_is_skipped_by_the_name_of_its_crate() {
-    check("samples:: --skip reports::", &[], true, &["running 0 tests"]);
+    check("samples:: --skip crate=reports", &[], true, &["running 0 tests"]);
 }
 
 #[test]
