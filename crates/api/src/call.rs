@@ -24,7 +24,7 @@ use wire::{
     Versions,
 };
 
-use crate::clients::software::ClientSoftware;
+use crate::clients::client_software::ClientSoftware;
 use crate::node::Node;
 
 /// An API that the broker serves: its number, its versions and its handler.

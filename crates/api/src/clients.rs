@@ -1,8 +1,8 @@
 //! The state and the limits that a node keeps for its clients, beside logins and quotas.
 
+pub mod client_software;
 pub mod connection_limits;
 pub mod recompression_budget;
-pub mod software;
 pub mod telemetry;
 
 use config::Config;

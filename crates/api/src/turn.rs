@@ -231,7 +231,11 @@ impl<'f> TurnState<'_, 'f> {
         // NodeState itself responds with the reason, for the operator of the other node.
         if api.is_some_and(|api| api.is_for_nodes && api.key != NodeStateRequest::API_KEY) {
             let Connection { listener, peer, .. } = self.connection;
-            self.node.cluster.peer_admission.check(*listener, peer.ip(), self.view.image()).map_err(|refusal| refusal.to_string())?;
+            self.node
+                .cluster
+                .peer_admission
+                .check(*listener, peer.ip(), self.view.image())
+                .map_err(|refusal| refusal.to_string())?;
         }
         let client_id = header.client_id.unwrap_or_default().to_str();
         let call = Call {

@@ -15,7 +15,7 @@ mod start;
 mod threads;
 
 pub use api::log_levels::LogLevels;
-pub use cluster::membership::cluster_error::ClusterError;
+pub use cluster::membership::fatal_error::ClusterError;
 pub use net::notify;
 pub use running_node::RunningNode;
 pub use security::authentication::{NodeLogin, ScramUser};

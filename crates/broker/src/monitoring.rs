@@ -1,9 +1,9 @@
 //! Shows the state of a node to operators: health checks, and metrics for Prometheus.
 
 pub mod http_endpoints;
+mod metrics_page;
 mod quorum_metrics;
 mod replica_metrics;
-mod scrape;
 mod transaction_metrics;
 
 pub use http_endpoints::{MonitoredNode, MonitoredServices, ask};

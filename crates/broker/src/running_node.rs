@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering;
 
 use api::node::Node;
 use cluster::control::ControllerThread;
-use cluster::membership::cluster_error::ClusterError;
+use cluster::membership::fatal_error::ClusterError;
 use coordinator_runtime::groups::GroupCoordinatorThreads;
 use coordinator_runtime::transactions::TransactionCoordinatorThreads;
 use host::{DirLock, absolute};

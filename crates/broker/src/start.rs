@@ -2,8 +2,8 @@
 //! serves clients.
 
 pub mod bootstrap_decision;
+mod connection_security;
 mod coordinators;
-mod credentials;
 pub mod directories;
 pub mod discovery;
 pub mod error;
@@ -33,9 +33,9 @@ use cluster::Cluster;
 use cluster::control::ControllerThread;
 use cluster::features;
 use cluster::log_dir_moves::LogDirMoves;
+use cluster::membership::joining_node_ids::PendingNodes;
 use cluster::membership::own_addresses::endpoints;
 use cluster::membership::peer_admission::PeerAdmission;
-use cluster::membership::pending_nodes::PendingNodes;
 use cluster::peers::{BrokerLifecycle, LifecycleEnd, MetadataFetcher, ReplicaDirs};
 use cluster::producer_ids::ProducerIds;
 use config::{Authorization, Config, StartupSources};
@@ -58,10 +58,10 @@ use crate::running_node::{CoordinatorThreads, RunningNode};
 use crate::threads::audit::{AuditThreads, UnstartedAuditLog};
 use crate::threads::hosting::HostingThread;
 use crate::threads::log_maintenance::LogMaintenanceThreads;
-use credentials::{CredentialSources, Credentials};
+use connection_security::{CredentialSources, Credentials};
 use directories::DataDirectories;
+use discovery::certificate_request::{InvitationOptions, get_certificate};
 use discovery::cluster_search::{ClusterPlacement, ClusterSearch};
-use discovery::invitation::{InvitationOptions, get_certificate};
 use error::StartError;
 use kafka_replacement::KafkaRole;
 use replication::{BrokerRoutes, replication_parts};

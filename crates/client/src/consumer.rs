@@ -1,7 +1,7 @@
 //! The [`Consumer`] reads partitions that the caller assigns, without a group.
 //!
-//! `partition_reader` and `fetch_session` decide what to request, without I/O. `fetch`, `positions` and `truncation`
-//! send requests, each in a background task, so that a cancelled call cancels no request.
+//! `partition_reader` and `fetch_session` decide what to request, without I/O. `fetch`, `offset_lookup` and
+//! `truncation_detection` send requests, each in a background task, so that a cancelled call cancels no request.
 
 mod aborted_transactions;
 mod background_tasks;
@@ -9,11 +9,11 @@ mod config;
 mod decode;
 mod fetch;
 mod fetch_session;
+mod offset_lookup;
 mod partition_reader;
-mod positions;
 mod record;
 mod task_result;
-mod truncation;
+mod truncation_detection;
 
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::sync::Arc;

@@ -1,14 +1,13 @@
 //! The [`Producer`] collects records into batches and sends them in the background.
 //!
 //! With `acks=all` the producer is idempotent (KIP-98), unless that is switched off: a batch that is sent again because
-//! its response was lost is stored once, and in its order. `accumulator`, `partition_queue` and `partition_choice`
+//! its response was lost is stored once, and in its order. `accumulator`, `partition_queue` and `sticky_partitioner`
 //! decide what to send, without I/O; `sender` sends it.
 
 mod accumulator;
 mod batch;
 mod config;
 mod delivery;
-mod partition_choice;
 mod partition_queue;
 mod partitioner;
 mod produce_request;
@@ -16,6 +15,7 @@ mod record;
 mod request_order;
 mod sender;
 mod shared_state;
+mod sticky_partitioner;
 mod transaction;
 
 use std::sync::{Arc, Mutex};

@@ -1,7 +1,7 @@
 //! The replicas of new topics where the operator has chosen nothing: as many as there are brokers, up to three, of
 //! which two must be in sync. Any one node may then fail without the loss of an acknowledged record (ADR 16).
 
-use config::{Config, in_force};
+use config::{Config, effective_settings};
 use metadata::Image;
 use metadata::decide::{AlterConfigs, CreateTopics, NewTopic};
 
@@ -57,7 +57,7 @@ fn has_open_min_in_sync(config: &Config, image: &Image) -> bool {
 /// Returns whether the settings of this node let the cluster choose `min.insync.replicas`.
 pub fn chooses_min_in_sync(config: &Config, image: &Image) -> bool {
     let wants_one = config.originals.contains_key(MIN_IN_SYNC) && config.topic_defaults.min_insync_replicas == 1;
-    !wants_one && in_force::flag(config, image, AlterConfigs::AUTO_MIN_IN_SYNC).unwrap_or(true)
+    !wants_one && effective_settings::flag(config, image, AlterConfigs::AUTO_MIN_IN_SYNC).unwrap_or(true)
 }
 
 fn has_safe_replicas(topic: &NewTopic, default: i16) -> bool {

@@ -40,7 +40,7 @@ pub struct Cluster {
     /// The other nodes that may use each listener.
     pub peer_admission: membership::peer_admission::PeerAdmission,
     /// The nodes that this one, as the active controller, has taken into the cluster, and that aren't registered yet.
-    pub pending_nodes: membership::pending_nodes::PendingNodes,
+    pub pending_nodes: membership::joining_node_ids::PendingNodes,
     /// The unused ids for idempotent producers.
     pub producer_ids: producer_ids::ProducerIds,
     /// The moves of partitions between log directories that are under way.

@@ -4,10 +4,10 @@
 
 mod forwarded_configs;
 mod forwarding;
+mod last_quorum_contact;
 mod lifecycle;
 mod metadata_fetcher;
 mod probes;
-mod quorum_contact;
 mod quorum_health;
 mod raft_transport;
 pub mod reports;
@@ -28,15 +28,15 @@ use tokio::sync::{oneshot, watch};
 use wire::messages::api_versions::ApiVersion;
 
 use crate::control::{Control, QuorumState};
-use crate::membership::cluster_error::ClusterError;
+use crate::membership::fatal_error::ClusterError;
 use crate::membership::foreign_cluster::ForeignCalls;
 use crate::membership::roster_exchange::{NodeOrigin, RosterExchange};
 pub use forwarding::ForwardedClient;
+use last_quorum_contact::QuorumContact;
+pub use last_quorum_contact::QuorumHealth;
 use lifecycle::lease::Lease;
 pub use lifecycle::{BrokerLifecycle, LifecycleEnd, LogEnds};
 pub use metadata_fetcher::MetadataFetcher;
-use quorum_contact::QuorumContact;
-pub use quorum_contact::QuorumHealth;
 pub use raft_transport::PROTOCOL_VERSION;
 use raft_transport::RaftTransport;
 pub use reports::{IsrChange, IsrChangeResults, LedPartitions, ReplicaDirs};

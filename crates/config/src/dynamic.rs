@@ -1,7 +1,7 @@
 //! Dynamic configs, which clients change at run time (KIP-226): their validation, and the settings that result from
 //! them.
 
-pub mod in_force;
+pub mod effective_settings;
 pub(crate) mod overridden;
 mod validation;
 

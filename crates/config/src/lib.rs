@@ -2,7 +2,7 @@
 //! and from the command line.
 //!
 //! [`Config::load`] reads all [`StartupSources`] and returns one [`Config`]. While the node runs, [`dynamic`] checks
-//! changes of settings, [`in_force`] applies them, and [`describe`] lists each value with its source.
+//! changes of settings, [`effective_settings`] applies them, and [`describe`] lists each value with its source.
 //!
 //! | module | holds |
 //! |---|---|
@@ -36,7 +36,7 @@
 //! 2. For a key that is `obeyed`, add the field to [`Config`]. A value that depends on other keys goes to
 //!    `InterdependentKeys` instead; `load.rs` combines such values when all sources have been read.
 //! 3. A new `obeyed` key is read at startup only. To allow changes at run time, apply the stored value in
-//!    `dynamic/in_force.rs` and add the key to `OBEYED_AT_RUN_TIME` in `keys/broker.rs`.
+//!    `dynamic/effective_settings.rs` and add the key to `OBEYED_AT_RUN_TIME` in `keys/broker.rs`.
 //! 4. Run `ottla config-docs > docs/configs.md`; a test compares that page with the tables.
 //!
 //! The crate opens no files and no sockets. The broker passes in the text of `server.properties`.
@@ -61,7 +61,7 @@ mod settings;
 mod sources;
 
 pub use definition::validator as valid;
-pub use dynamic::in_force;
+pub use dynamic::effective_settings;
 pub use dynamic::overridden::{OverriddenValue, overridden};
 pub use error::{ConfigError, FileError, InvalidValue};
 pub use file_format::properties::{decode as read_text, read as read_properties};
@@ -73,7 +73,7 @@ pub use settings::authorization::{Authorization, STANDARD_AUTHORIZER};
 pub use settings::cluster::{ClusterConfig, ClusterTimeouts, ProcessRoles, SeedAddress};
 pub use settings::connection_limits::{ConnectionLimits, ListenerLimits};
 pub use settings::consumer_group_bounds::{ConsumerGroupBounds, ValueRange};
-pub use settings::cordon;
+pub use settings::cordoned_log_dirs;
 pub use settings::group_coordinator::GroupsConfig;
 pub use settings::initial_credentials::{InitialScramUser, JaasFile};
 pub use settings::listener::{Endpoint, Listener};

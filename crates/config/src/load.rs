@@ -17,7 +17,7 @@ use crate::keys;
 use crate::listeners::unused_security_keys;
 use crate::settings::Config;
 use crate::settings::cluster::joined;
-use crate::settings::{authorization, cordon};
+use crate::settings::{authorization, cordoned_log_dirs};
 use crate::sources::StartupSources;
 use crate::sources::merge::{MergedValues, merge};
 use crate::sources::{config_providers, environment};
@@ -142,8 +142,8 @@ impl Config {
     }
 
     fn check_cordoned(&self) -> Result<(), ConfigError> {
-        cordon::check(&self.cordoned_log_dirs, &self.log_dirs)
-            .map_err(|reason| ConfigError::invalid(cordon::KEY, &self.cordoned_log_dirs.join(","), reason))
+        cordoned_log_dirs::check(&self.cordoned_log_dirs, &self.log_dirs)
+            .map_err(|reason| ConfigError::invalid(cordoned_log_dirs::KEY, &self.cordoned_log_dirs.join(","), reason))
     }
 
     /// Limits the size of the record that stores a consumer group: it must fit into a batch and into a segment of

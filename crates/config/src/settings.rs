@@ -2,16 +2,16 @@
 
 pub mod authorization;
 pub mod cluster;
+pub mod config_provider_values;
 pub mod connection_limits;
 pub mod consumer_group_bounds;
-pub mod cordon;
+pub mod cordoned_log_dirs;
 pub mod group_coordinator;
 pub mod initial_credentials;
 pub mod interdependent_keys;
 pub mod listener;
 pub mod log_cleaner;
 pub mod original_values;
-pub mod provided_values;
 pub mod quotas;
 pub mod replication;
 pub mod topic;
@@ -24,6 +24,7 @@ use record::BrokerId;
 
 use authorization::Authorization;
 use cluster::ClusterConfig;
+use config_provider_values::ProvidedValues;
 use connection_limits::ConnectionLimits;
 use group_coordinator::GroupsConfig;
 use initial_credentials::{InitialScramUser, JaasFile};
@@ -31,7 +32,6 @@ use interdependent_keys::InterdependentKeys;
 use listener::Listener;
 use log_cleaner::CleanerConfig;
 use original_values::OriginalValues;
-use provided_values::ProvidedValues;
 use quotas::QuotaWindows;
 use replication::ReplicationConfig;
 use topic::TopicConfig;

@@ -21,7 +21,7 @@ use crate::failure_detection::broker_sessions::{BrokerSessions, BrokerTransition
 use crate::failure_detection::controller_failover::ControllerFailover;
 use crate::failure_detection::detector::FailureDetector;
 use crate::metadata_log::{MetadataLog, MetadataLogReader};
-use crate::partition_upkeep::{PartitionUpkeep, PartitionUpkeepOptions};
+use crate::partition_maintenance::{PartitionUpkeep, PartitionUpkeepOptions};
 use crate::quorum_members::QuorumMemberChanges;
 use crate::reported_replica_logs::ReportedReplicaLogs;
 use crate::request::{Answer, Request, RequestError, RequestTicket};

@@ -15,7 +15,7 @@
 //! | `failure_detection/` | sessions of brokers, probes, and the quick replacement of a dead active controller |
 //! | `quorum_members/` | changes of the voters: one becomes three |
 //! | `metadata_log/` | the readable log of committed batches, with its checkpoints |
-//! | `partition_upkeep/` | changes without a request: balanced leaders, more replicas of internal topics |
+//! | `partition_maintenance/` | changes without a request: balanced leaders, more replicas of internal topics |
 //! | `reported_replica_logs` | the logs by which partitions without a replica in sync get a leader |
 
 #![forbid(unsafe_code)]
@@ -24,7 +24,7 @@ mod controller;
 mod error;
 mod failure_detection;
 mod metadata_log;
-mod partition_upkeep;
+mod partition_maintenance;
 mod quorum_members;
 mod reported_replica_logs;
 mod request;
@@ -35,7 +35,7 @@ pub use error::ControllerError;
 pub use failure_detection::broker_sessions::{Heartbeat, HeartbeatReply};
 pub use failure_detection::probe::{PROBE_INTERVAL, ProbeResult, ProbeTarget, ProbedListeners};
 pub use metadata_log::{CheckpointFile, DIR as METADATA_LOG_DIR, FetchPositionCheck, MetadataLog, MetadataLogReader};
-pub use partition_upkeep::PartitionUpkeepOptions;
+pub use partition_maintenance::PartitionUpkeepOptions;
 pub use request::{Answer, Request, RequestError, RequestTicket};
 
 #[cfg(test)]

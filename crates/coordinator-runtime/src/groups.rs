@@ -12,7 +12,7 @@ use std::io;
 use std::sync::{Arc, Weak};
 
 use arc_swap::ArcSwap;
-use config::{GroupsConfig, in_force};
+use config::{GroupsConfig, effective_settings};
 use coordinator::{Record, Shard};
 use host::Pool;
 use metadata::Image;
@@ -203,7 +203,7 @@ impl GroupCoordinators {
 
     /// Applies the settings of groups in the metadata `image` to all shards.
     fn configure(&self, image: &Image) {
-        let mut settings = in_force::group_settings(&self.config.settings, image, self.broker);
+        let mut settings = effective_settings::group_settings(&self.config.settings, image, self.broker);
         // Operators raise `max.message.bytes` of the topic for large groups.
         if let Some(shard) = self.shards().first() {
             let rules = shard.partition().rules(Timestamp::NONE);

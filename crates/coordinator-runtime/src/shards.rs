@@ -5,21 +5,21 @@
 //! step before it unlocks the shard. The response leaves when the records that it depends on are committed.
 //!
 //! - `hosted_shards` has the shards of one topic, and `shard` one of them.
-//! - `handler_interface` is what request handlers call. They wait with `pending_commit` and `response_slot`.
+//! - `handler_interface` is what request handlers call. They wait with `durability_wait` and `response_slot`.
 //! - `append` writes the log, and `log_replay` reads it.
 //! - `timers` runs the work that is due without a request.
 
 pub(crate) mod append;
+mod durability_wait;
 mod handler_interface;
 mod hosted_shards;
 mod log_replay;
-mod pending_commit;
 mod response_slot;
 mod shard;
 mod timers;
 
+pub use durability_wait::PendingCommit;
 pub use handler_interface::{PendingResponse, StepOutcome};
 pub use hosted_shards::HostedShards;
-pub use pending_commit::PendingCommit;
 pub use shard::{DeletedTopic, HostedShard, ShardContext, ShardObserver};
 pub use timers::TimersThread;

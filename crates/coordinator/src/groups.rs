@@ -7,4 +7,4 @@ pub(crate) mod committed_offsets;
 pub(crate) mod consumer_group;
 pub(crate) mod consumer_group_error;
 pub(crate) mod consumer_member;
-pub(crate) mod pending_offsets;
+pub(crate) mod pending_transactional_offsets;

@@ -27,7 +27,7 @@ pub use leadership::elections::{
 };
 pub use leadership::lost_quorum::{after_lost_quorum, has_outlived_a_quorum};
 pub use leadership::partition_change::ReplicaDefaults;
-pub use leadership::replica_log::{EpochRange, ReplicaLog};
+pub use leadership::replica_log_comparison::{EpochRange, ReplicaLog};
 pub use leadership::suspected_brokers::ReplaceSuspectedBrokers;
 pub use leadership::unclean_recovery::{RecoverPartitions, ReplicaLogs};
 pub use security::acls::{CreateAcls, DeleteAcls, MAX_ACLS_PER_BATCH};
@@ -43,8 +43,8 @@ pub use topics::create_topics::{
     TopicDefaults,
 };
 pub use topics::delete_topics::{DeleteTopics, DeletedTopic, TopicDeletion, TopicSelector};
-pub use topics::raise_replication::RaiseReplication;
 pub use topics::reassignment::{ReassignReplicas, Reassignment, ReassignmentOutcome};
+pub use topics::replication_factor_increase::RaiseReplication;
 
 use std::sync::Arc;
 
@@ -53,7 +53,7 @@ use access::Acl;
 use self::cluster::{brokers, controllers, features, log_dirs, producer_ids};
 use self::leadership::{alter_partitions, elections, suspected_brokers, unclean_recovery};
 use self::security::{acls, delegation_tokens, quotas, scram};
-use self::topics::{create_partitions, create_topics, delete_topics, raise_replication, reassignment};
+use self::topics::{create_partitions, create_topics, delete_topics, reassignment, replication_factor_increase};
 use crate::records::RegisterControllerRecord;
 use crate::{Image, Refusal};
 
@@ -195,7 +195,9 @@ pub fn decide(image: &Image, defaults: &ReplicaDefaults, intent: &Intent) -> Res
             Ok(unclean_recovery::decide(image, defaults, i).map(|()| Reply::RecoverPartitions))
         }
         Intent::ReassignReplicas(i) => Ok(reassignment::decide(image, defaults, i).map(Reply::ReassignReplicas)),
-        Intent::RaiseReplication(i) => Ok(raise_replication::decide(image, defaults, i).map(Reply::RaiseReplication)),
+        Intent::RaiseReplication(i) => {
+            Ok(replication_factor_increase::decide(image, defaults, i).map(Reply::RaiseReplication))
+        }
         Intent::UpdateFeatures(i) => {
             features::decide(image, defaults, i).map(|decision| decision.map(|()| Reply::UpdateFeatures))
         }

@@ -18,7 +18,7 @@ use crate::records::{
     BrokerRegistrationChangeRecord, ConfigRecord, ConfigResource, Endpoint, FeatureLevelRecord, NoOpRecord,
     PartitionRecord, ProducerIdsRecord, RegisterBrokerRecord, RemoveTopicRecord, SecurityProtocol, TopicRecord,
 };
-use crate::{ApplyError, LogEnd, Record, directory};
+use crate::{ApplyError, LogEnd, Record, directory_ids};
 
 /// The cluster metadata of format 1 at one index of its log.
 #[derive(Debug, Clone, PartialEq)]
@@ -180,7 +180,7 @@ fn with_leader(r: &mut Reader<'_>, partition: PartitionRecord) -> Result<Partiti
         leader: r.option(Reader::broker)?.unwrap_or(BrokerId::NONE),
         leader_epoch: LeaderEpoch(r.i32()?),
         partition_epoch: r.i32()?,
-        directories: vec![directory::UNASSIGNED; partition.replicas.len()],
+        directories: vec![directory_ids::UNASSIGNED; partition.replicas.len()],
         ..partition
     })
 }

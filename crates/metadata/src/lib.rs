@@ -21,7 +21,7 @@ mod batch;
 pub mod checkpoint;
 pub mod codec;
 pub mod decide;
-pub mod directory;
+pub mod directory_ids;
 mod error;
 pub mod features;
 pub mod format1;

@@ -4,7 +4,7 @@
 #![expect(clippy::disallowed_types, reason = "crate `net` is the only user of sockets")]
 
 mod congestion_control;
-pub(crate) mod loop_placement;
+pub(crate) mod event_loop_choice;
 
 use std::cell::RefCell;
 use std::io::{self, ErrorKind};
@@ -22,7 +22,7 @@ use tokio::time::Instant;
 
 use crate::admission::connection_counts::{AcceptedConnection, ConnectionCounter};
 use crate::listener::congestion_control::CongestionControl;
-use crate::listener::loop_placement::LoopPlacement;
+use crate::listener::event_loop_choice::LoopPlacement;
 use crate::{ConnectionLimits, Service};
 
 /// The number of connections that the kernel keeps until they are accepted.

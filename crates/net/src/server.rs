@@ -8,7 +8,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use crate::connection::cold_reads::ColdReadPool;
-use crate::listener::loop_placement::LoopPlacement;
+use crate::listener::event_loop_choice::LoopPlacement;
 use crate::listener::{AdmissionRules, Listener, PreparedListener, accept_on};
 use crate::loop_inbox::ShutdownMode;
 use crate::memory::budget::MemoryBudget;

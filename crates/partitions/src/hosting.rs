@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use config::{ThrottledRates, TopicConfig, cordon, in_force};
+use config::{ThrottledRates, TopicConfig, cordoned_log_dirs, effective_settings};
 use host::Pool;
 use metadata::{Configs, Image, Topic};
 use record::{BrokerId, PartitionIndex, Uuid};
@@ -468,11 +468,11 @@ impl HostedLogs {
     /// Applies the topic settings and cordoned directories of the metadata `image` to the open partitions of `view`.
     /// Returns whether the settings of any partition changed.
     pub fn configure(&mut self, view: &View, image: &Image) -> bool {
-        let own = image.broker_configs(self.broker).and_then(|configs| configs.value(cordon::KEY));
-        let entries = own.map_or_else(|| self.static_cordoned.clone(), cordon::entries);
+        let own = image.broker_configs(self.broker).and_then(|configs| configs.value(cordoned_log_dirs::KEY));
+        let entries = own.map_or_else(|| self.static_cordoned.clone(), cordoned_log_dirs::entries);
         self.opener.dirs.cordon(&entries);
         let ReplicationContext { throttles, rates, .. } = &self.replication;
-        throttles.set_rates(in_force::throttled_rates(*rates, image, self.broker));
+        throttles.set_rates(effective_settings::throttled_rates(*rates, image, self.broker));
         let defaults = self.defaults_of(image);
         let defaults_changed = defaults != self.defaults;
         self.defaults = defaults;
@@ -508,8 +508,8 @@ impl HostedLogs {
     /// all brokers, overridden by those of this broker.
     fn defaults_of(&self, image: &Image) -> TopicConfig {
         let own = image.broker_configs(self.broker).map(|configs| &**configs);
-        let defaults = in_force::topic_defaults(&self.static_defaults, pairs(image.default_broker_configs()));
-        own.map_or(defaults.clone(), |own| in_force::topic_defaults(&defaults, pairs(own)))
+        let defaults = effective_settings::topic_defaults(&self.static_defaults, pairs(image.default_broker_configs()));
+        own.map_or(defaults.clone(), |own| effective_settings::topic_defaults(&defaults, pairs(own)))
     }
 
     /// Returns the settings of a topic: its own values, and the defaults for all other keys.

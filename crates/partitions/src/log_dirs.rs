@@ -12,7 +12,7 @@ use std::io;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use config::cordon;
+use config::cordoned_log_dirs;
 use host::absolute;
 use record::Uuid;
 use storage::{LeftoverDir, LeftoverKind, LogDir};
@@ -222,8 +222,9 @@ impl LogDirs {
 
     /// Applies a new value of `cordoned.log.dirs`: exactly the log directories that `entries` name get no new logs.
     pub fn cordon(&self, entries: &[String]) {
-        let is_named =
-            |dir: &LogDir| entries.iter().any(|entry| entry == cordon::ALL || dir.path().as_os_str() == entry.as_str());
+        let is_named = |dir: &LogDir| {
+            entries.iter().any(|entry| entry == cordoned_log_dirs::ALL || dir.path().as_os_str() == entry.as_str())
+        };
         let named = self.dirs.iter().enumerate().filter(|(_, dir)| is_named(dir)).map(|(index, _)| index);
         *self.lock_cordoned() = named.collect();
     }

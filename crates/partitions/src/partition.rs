@@ -13,9 +13,7 @@
 
 mod ack_point;
 mod acknowledgement;
-mod cleaner_access;
 mod cleaner_state;
-mod election_report;
 mod errors;
 mod fetch_session_changes;
 mod flush_queue;
@@ -24,12 +22,14 @@ mod isr_change_queue;
 mod leader;
 mod leadership;
 mod log_bounds;
+mod log_info_for_election;
 mod log_lock;
+mod maintenance_access;
+mod offset_waiters;
 mod replication;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
 mod transactions;
-mod waiters;
 
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
@@ -57,8 +57,8 @@ pub use leadership::LeadershipTenure;
 use leadership::{Leadership, SharedLeadership};
 pub use log_lock::RetiredLog;
 use log_lock::{LogLock, LogState};
+pub use offset_waiters::{WaiterId, Waiters};
 use replication::ReplicationState;
-pub use waiters::{WaiterId, Waiters};
 
 /// A partition of which this node has a replica, with its open log.
 pub struct Partition {

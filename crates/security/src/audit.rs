@@ -7,10 +7,11 @@
 //! ```
 //!
 //! Requests never wait for either. If lines come faster than they can be written, lines are missing, and a metric
-//! counts them. Lines are also missing when one client would fill more than its share of the log ([`client_limits`]).
+//! counts them. Lines are also missing when one client would fill more than its share of the log
+//! ([`client_rate_limits`]).
 
 mod change;
-mod client_limits;
+mod client_rate_limits;
 mod denials;
 mod file;
 
@@ -27,7 +28,7 @@ use tokio::sync::mpsc;
 use wire::ApiKey;
 
 pub use change::AuditedChange;
-use client_limits::ClientLineLimits;
+use client_rate_limits::ClientLineLimits;
 pub use denials::{DecidedOperation, RequestDenials};
 use file::AuditFileQueue;
 pub use file::AuditFileThread;

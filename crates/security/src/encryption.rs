@@ -5,24 +5,25 @@
 //! - `listener`: one [`EncryptedListener`] for each listener with TLS.
 //! - `certificates`: all of them together. Handlers check a change here before the controller stores it.
 //! - `renewal`: the thread that looks for new files and configs.
-//! - `private_authority`: the private CA in `tls/`; `signing_requests` reaches its key, here or on another node.
+//! - `node_certificate`: this node's certificate from the private CA, in `tls/`; `signing_requests` reaches the key of
+//!   the CA, here or on another node.
 
+mod certificate_owner_check;
 mod certificates;
 mod dynamic_configs;
 mod error;
 mod listener;
-mod member_check;
-mod private_authority;
+mod node_certificate;
 mod renewal;
 mod settings;
 mod signing_requests;
 
+pub use certificate_owner_check::{candidates, is_presented};
 pub use certificates::Certificates;
 pub use dynamic_configs::ListenerConfigs;
 pub use error::EncryptionError;
 pub use listener::{EncryptedListener, Encryption, EncryptionSources};
-pub use member_check::{candidates, is_presented};
-pub use private_authority::{DIR, certificate_names};
+pub use node_certificate::{DIR, certificate_names};
 pub use renewal::RenewalThread;
 pub use settings::{CertificateFiles, ServeCertificateOptions, configured, has_keystore};
 pub use signing_requests::{SignedCertificate, SigningError, ask_for_certificate, connect_options};

@@ -11,7 +11,7 @@
 //! reads no request in this time (KIP-219). A fetch gets no records meanwhile, on whichever connection it comes.
 
 mod allowance;
-mod client_limits;
+mod client_allowances;
 mod forwarded_throttle;
 mod mutations;
 
@@ -28,7 +28,7 @@ use metadata::decide::{
 use metadata::image::ClientQuotas;
 
 use allowance::QuotaAllowance;
-pub use client_limits::{CachedLimits, ClientLimits};
+pub use client_allowances::{CachedLimits, ClientLimits};
 pub use forwarded_throttle::throttle_time;
 pub use mutations::MutationQuota;
 

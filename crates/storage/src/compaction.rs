@@ -18,11 +18,11 @@
 //!
 //! Everything here runs without the lock on the log. Appends and readers don't wait for it ([`segment_swap`]).
 //!
-//! `dirty_part` decides what to compact, `key_map` holds the keys, and `record_filter` decides on each batch.
+//! `dirty_range` decides what to compact, `key_map` holds the keys, and `record_filter` decides on each batch.
 //! `segment_reader` and `segment_writer` copy what stays, and `segment_swap` puts the new segment in the place of the
 //! old ones.
 
-mod dirty_part;
+mod dirty_range;
 mod error;
 pub(crate) mod key_map;
 pub(crate) mod record_filter;
@@ -58,7 +58,7 @@ use segment_reader::{RECORD_LIMITS, SegmentBatchReader};
 use segment_writer::CleanedSegmentWriter;
 use transactions::TransactionTracker;
 
-pub use dirty_part::{CompactionSettings, DirtyPart};
+pub use dirty_range::{CompactionSettings, DirtyPart};
 pub use error::CompactionError;
 pub use segment_reader::IoThrottle;
 pub use uncleanable_segment::UncleanableSegment;

@@ -9,7 +9,7 @@ pub(crate) mod io_errors;
 pub(crate) mod offset_gaps;
 pub(crate) mod open_files;
 pub(crate) mod partition_metadata;
-pub(crate) mod read_at;
+pub(crate) mod segment_byte_source;
 
 use std::io;
 use std::path::{Path, PathBuf};

@@ -5,27 +5,27 @@
 //! does that for many logs with few syncs.
 //!
 //! A follower keeps the records that it removes: in `quarantine` if they may have been committed, and as
-//! `previous_segments` until it has copied the log again. `snapshot_schedule` decides on producer snapshots between two
-//! rolls, and `unflushed` knows which changes may not be durable yet.
+//! `set_aside_segments` until it has copied the log again. `snapshot_schedule` decides on producer snapshots between
+//! two rolls, and `flush_tracking` knows which changes may not be durable yet.
 
 mod append;
 mod append_as_follower;
 pub(crate) mod bulk_operations;
 mod close;
 mod flush;
+mod flush_tracking;
 mod open;
-mod previous_segments;
 mod quarantine;
+mod set_aside_segments;
 mod snapshot_schedule;
 mod start_offset;
 mod transactions;
 mod truncate;
-mod unflushed;
 mod writer;
 
 pub use append::{AppendError, AppendOutcome, AppendOutcomes};
 pub use append_as_follower::AppendAsFollowerError;
 pub use flush::{CloseError, Flush};
-pub use previous_segments::PreviousSegments;
+pub use set_aside_segments::PreviousSegments;
 pub use transactions::EndTransactionError;
 pub use writer::Log;

@@ -29,7 +29,7 @@ use record::{Offset, Uuid};
 use crate::files::io_errors::{is_out_of_descriptors, is_storage_full};
 use crate::files::open_files::{OPEN_FILES_MAX, OpenFiles};
 use crate::files::{self, checkpoint, partition_metadata};
-use crate::producers::id_limit::DirProducerIdCount;
+use crate::producers::producer_id_limit::DirProducerIdCount;
 use closed_logs::{ClosedLog, ClosedLogs};
 use free_space::FreeSpaceReserve;
 use last_shutdown::NO_EPOCH;

@@ -26,7 +26,7 @@ use crate::log_dir::{LastShutdown, LeftoverKind, LogDir, leftover_name};
 use crate::reader::LogReader;
 use crate::recovery::OpenError;
 use crate::segment::Segment;
-use crate::segment::retirement::{RetiredSegmentRange, retire};
+use crate::segment::rename_for_deletion::{RetiredSegmentRange, retire};
 use crate::shared_log::CompactionPause;
 
 /// The number of bytes that are copied with one read and one write while a log is moved.

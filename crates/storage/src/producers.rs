@@ -3,7 +3,7 @@
 //!
 //! Nothing here does I/O.
 
-pub(crate) mod id_limit;
+pub(crate) mod producer_id_limit;
 pub(crate) mod snapshot;
 
 use std::collections::BTreeMap;
@@ -233,12 +233,12 @@ impl ProducerStates {
     }
 
     /// Updates the state of the producer for its batch at `base_offset`, which was found in the log, like
-    /// [`ProducerStates::update`]. Keeps not many more than [`id_limit::LOG_IDS_MAX`] producers.
+    /// [`ProducerStates::update`]. Keeps not many more than [`producer_id_limit::LOG_IDS_MAX`] producers.
     pub(crate) fn replay(&mut self, header: &BatchHeader, base_offset: Offset) -> TransactionChange {
         let len_before = self.len();
         let change = self.update(header, base_offset);
-        if self.len() > len_before && self.len().is_multiple_of(id_limit::LOG_IDS_MAX / 8) {
-            self.forget_idle(id_limit::LOG_IDS_MAX);
+        if self.len() > len_before && self.len().is_multiple_of(producer_id_limit::LOG_IDS_MAX / 8) {
+            self.forget_idle(producer_id_limit::LOG_IDS_MAX);
         }
         change
     }

@@ -26,11 +26,10 @@
 //! The steps are `file_listing`, `unfinished_files`, `last_segment`, `sealed_segments` and `producers_and_epochs`.
 //! `closed_log` skips them for a log that a clean stop has described.
 
+mod batch_scan;
 mod closed_log;
 mod context;
-mod damage_file;
 mod file_listing;
-mod find_batches;
 mod last_segment;
 mod lost_writes;
 mod producers_and_epochs;
@@ -39,6 +38,7 @@ mod recovered_log;
 mod runtime_damage;
 mod sealed_segments;
 mod segment_verification;
+mod stored_damage;
 mod transaction_index;
 mod unfinished_files;
 mod verification_start;
@@ -68,8 +68,8 @@ use lost_writes::{CrashAssumptions, LostWriteGap};
 use producers_and_epochs::ProducersAndEpochs;
 use verification_start::TrustedPrefix;
 
+pub(crate) use batch_scan::find_batches;
 pub(crate) use context::RecoverySyncMode;
-pub(crate) use find_batches::find_batches;
 pub(crate) use producers_and_epochs::needs_none_to_close;
 pub(crate) use recovered_log::{Durability, RecoveredLog};
 pub(crate) use runtime_damage::{quarantine_path, set_aside, store_damage};

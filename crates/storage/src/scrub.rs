@@ -11,7 +11,7 @@
 //! - Nothing that can be read is given up, and no damaged file is deleted.
 //! - Replicas are compared by offsets, not by bytes, because each of them is compacted on its own
 //!   ([`restore_records`]).
-//! - No deleted key comes back, even if no replica has its tombstone any more ([`deleted_keys`]).
+//! - No deleted key comes back, even if no replica has its tombstone any more ([`lost_tombstones`]).
 //! - The files are replaced as by a compaction ([`crate::compaction::segment_swap`]), so a crash leaves the damaged
 //!   segment or the repaired one.
 //!
@@ -19,10 +19,10 @@
 
 mod abort_markers;
 mod bad_sectors;
-mod damage_survey;
-mod deleted_keys;
+mod damaged_ranges;
 mod error;
 mod intact_records;
+mod lost_tombstones;
 mod progress_checkpoint;
 mod repair;
 mod repair_options;
@@ -45,10 +45,10 @@ use crate::producers::LastProducerBatches;
 use crate::reader::LogReader;
 use crate::recovery;
 use crate::segment::{Damage, Segment};
-use damage_survey::DamageSurvey;
+use damaged_ranges::DamageSurvey;
 use repair::SegmentRepair;
 
-pub use damage_survey::LostRecords;
+pub use damaged_ranges::LostRecords;
 pub use error::RepairError;
 pub use repair_options::{ReadReplica, RepairOptions, ReplicaRecords};
 

@@ -4,8 +4,8 @@
 //!   full, and `indexer` which batches get entries in an `index`.
 //! - Reading: `offset_lookup` finds a position in the index, and `header_scan` reads the batch headers from there.
 //!   `header_replay` does that across segments.
-//! - Leaving the log: `retirement` renames the files, and `removed_batches` keeps the batches that a truncation must
-//!   not lose.
+//! - Leaving the log: `rename_for_deletion` renames the files, and `removed_batches` keeps the batches that a
+//!   truncation must not lose.
 
 pub(crate) mod active;
 pub(crate) mod header_replay;
@@ -15,7 +15,7 @@ pub(crate) mod indexer;
 mod offset_lookup;
 pub(crate) mod pending_batches;
 pub(crate) mod removed_batches;
-pub(crate) mod retirement;
+pub(crate) mod rename_for_deletion;
 pub(crate) mod roll;
 
 use std::io;

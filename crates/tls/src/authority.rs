@@ -12,7 +12,7 @@
 //! Only the owner can read the files with keys. Each file is replaced as a whole, so a crash leaves the old or the new
 //! one.
 
-pub(crate) mod node_certificate;
+pub(crate) mod signing_request;
 
 use std::collections::BTreeSet;
 use std::io;

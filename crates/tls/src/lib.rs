@@ -43,7 +43,7 @@ mod store_formats;
 mod test_keystores;
 mod trust;
 
-pub use authority::node_certificate::{
+pub use authority::signing_request::{
     CertificateRequest, CheckedCertificateRequest, IssuedNodeCertificate, inviting_authority,
 };
 pub use authority::{Authority, AuthorityError, ClientCertificate};

@@ -3,7 +3,7 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
-use config::{Config, ListenerLimits, in_force};
+use config::{Config, ListenerLimits, effective_settings};
 use metadata::Image;
 use metadata::image::Configs;
 
@@ -40,7 +40,7 @@ impl DynamicConnectionLimits {
 }
 
 fn limits(config: &Config, image: &Image) -> net::ConnectionLimits {
-    let common = in_force::connection_limits(&config.connections, image, config.node_id);
+    let common = effective_settings::connection_limits(&config.connections, image, config.node_id);
     let at_listener = |listener: &config::Listener| {
         let ListenerLimits { max, rate } = config.limits_at(&listener.name, image);
         let is_only_for_nodes = config.is_only_for_nodes(&listener.name);

@@ -21,7 +21,7 @@ use record::BrokerId;
 use security::authentication::SaslListener;
 use security::encryption::EncryptedListener;
 
-use super::scrape::{self, ScrapeSources};
+use super::metrics_page::{self, ScrapeSources};
 
 /// The time within which each event loop must answer a health check. After it the loop counts as stuck.
 const PATIENCE: Duration = Duration::from_secs(5);
@@ -132,7 +132,7 @@ impl MonitoredNode {
             view: &view,
             partitions_max: self.partitions_max,
         };
-        scrape::text(&self.metrics, &sources)
+        metrics_page::text(&self.metrics, &sources)
     }
 
     /// Responds to `/health`: reports event loops that are stuck, and threads that have ended after a panic.

@@ -4,7 +4,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use cluster::control::ControlError;
-use cluster::membership::cluster_error::ClusterError;
+use cluster::membership::fatal_error::ClusterError;
 use config::ConfigError;
 use partitions::log_dirs::DuplicateLogError;
 use security::authentication::AuthenticationError;

@@ -10,7 +10,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use cluster::features;
-use cluster::membership::cluster_error::ClusterError;
+use cluster::membership::fatal_error::ClusterError;
 use config::{Config, ProcessRoles};
 use controller::{METADATA_LOG_DIR, MetadataLogReader};
 use host::Disk;

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use cluster::default_replicas;
-use cluster::membership::cluster_error::ClusterError;
+use cluster::membership::fatal_error::ClusterError;
 use cluster::membership::own_addresses::{endpoints_for_nodes, voter_endpoints};
 use config::Config;
 use controller::{Controller, Now, PartitionUpkeepOptions};

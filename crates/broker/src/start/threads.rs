@@ -6,7 +6,7 @@ use std::sync::mpsc::{Receiver, SyncSender};
 
 use arc_swap::ArcSwap;
 use cluster::control::{Control, ControllerDriver, ControllerThread, HostingInbox, QuorumState};
-use cluster::membership::cluster_error::ClusterError;
+use cluster::membership::fatal_error::ClusterError;
 use cluster::membership::own_addresses::listener_for_nodes;
 use cluster::membership::roster_exchange::NodeOrigin;
 use cluster::peers::{BrokerLifecycle, LedPartitions, MetadataFetcher, PeerConnectOptions, Peers, ReplicaDirs};

@@ -11,8 +11,8 @@ use wire::ErrorCode;
 
 use super::batch::{ProducerBatch, ProducerIdentity, ReadyBatch};
 use super::delivery::{self, BatchOutcome, Delivery, StoredBatch};
-use super::partition_choice::{PartitionChoice, PartitionLoad};
 use super::partition_queue::{PartitionQueue, QueueSettings};
+use super::sticky_partitioner::{PartitionChoice, PartitionLoad};
 use super::{ProducerConfig, ProducerRecord, SendError};
 use crate::{Partitioner, Topic};
 

@@ -21,7 +21,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 use wire::messages::node_state::NodeStateResponse;
 
-use super::cluster_error::ClusterError;
+use super::fatal_error::ClusterError;
 use super::outdated_marker;
 use super::peer_addresses::addresses;
 use super::roster_request::{self, RosterAnswer};

@@ -2,12 +2,12 @@
 //! shutdown.
 
 pub mod address_update;
-pub mod broker_lifecycle;
 mod controlled_shutdown;
 mod controller_registration;
 pub mod heartbeats;
 pub mod lease;
+pub mod lifecycle_inputs;
 mod registration_fields;
 
-pub use broker_lifecycle::{BrokerLifecycle, LifecycleEnd};
 pub use lease::LogEnds;
+pub use lifecycle_inputs::{BrokerLifecycle, LifecycleEnd};

@@ -28,10 +28,10 @@ use wire::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchTo
 use wire::messages::fetch_snapshot::{FetchSnapshotRequest, FetchSnapshotResponse, request};
 use wire::{Array, ErrorCode};
 
-use super::lifecycle::broker_lifecycle::BrokerLifecycle;
+use super::lifecycle::lifecycle_inputs::BrokerLifecycle;
 use super::{ActiveController, Peers};
 use crate::control::{HostingInbox, QuorumState};
-use crate::membership::cluster_error::ClusterError;
+use crate::membership::fatal_error::ClusterError;
 
 /// The longest time that the controller waits for new records, in milliseconds, as in Apache Kafka.
 const MAX_WAIT_MS: i32 = 500;

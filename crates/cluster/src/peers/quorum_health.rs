@@ -6,7 +6,7 @@ use std::time::Duration;
 use record::BrokerId;
 
 use super::Peers;
-use super::quorum_contact::{QuorumContact, QuorumHealth};
+use super::last_quorum_contact::{QuorumContact, QuorumHealth};
 
 impl Peers {
     /// Takes note that a message of the controller on node `from` has arrived.

@@ -11,8 +11,8 @@ use tokio::sync::{oneshot, watch};
 use wire::messages::api_versions::ApiVersion;
 
 use super::lifecycle::address_update;
-use super::lifecycle::broker_lifecycle::{BrokerLifecycle, LifecycleEnd};
 use super::lifecycle::heartbeats::keep_alive;
+use super::lifecycle::lifecycle_inputs::{BrokerLifecycle, LifecycleEnd};
 use super::probes::probe_nodes;
 use super::raft_transport::{RaftTransport, SendingNode};
 use super::{ActiveController, PeerRuntime, Peers, PeersThread};

@@ -21,7 +21,7 @@ use crate::listeners::tls::CLIENT_AUTH;
 use crate::listeners::unused_security_keys::{self, UnusedKeyReason};
 use crate::settings::Config;
 use crate::settings::consumer_group_bounds::ConsumerGroupBounds;
-use crate::settings::{connection_limits, cordon};
+use crate::settings::{connection_limits, cordoned_log_dirs};
 
 /// The rules by which the controller accepts or refuses configs that clients set at run time.
 #[derive(Debug)]
@@ -41,8 +41,8 @@ impl ConfigRules for DynamicConfigValidator {
             ConfigResource::ClientMetrics(_) => client_metrics::check(configs)?,
             ConfigResource::Group(_) => group::check(configs, &self.bounds)?,
         }
-        match (resource, configs.get(cordon::KEY)) {
-            (ConfigResource::Broker(_), Some(value)) => cordon::check_change(value, &self.log_dirs)
+        match (resource, configs.get(cordoned_log_dirs::KEY)) {
+            (ConfigResource::Broker(_), Some(value)) => cordoned_log_dirs::check_change(value, &self.log_dirs)
                 .map_err(|reason| Refusal::InvalidRequest(reason.to_string())),
             _ => Ok(()),
         }

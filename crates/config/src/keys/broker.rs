@@ -38,7 +38,7 @@ use crate::definition::validator::ConfigType;
 use crate::settings::Config;
 use crate::settings::replication::{FOLLOWER_RATE, LEADER_RATE};
 use crate::settings::topic::TopicConfig;
-use crate::settings::{connection_limits, cordon, log_cleaner};
+use crate::settings::{connection_limits, cordoned_log_dirs, log_cleaner};
 
 const TABLES: &[&[ConfigKey<Config>]] = &[
     node::KEYS,
@@ -72,7 +72,7 @@ pub const GROUP_KEYS_OBEYED_AT_RUN_TIME: &[&str] = &["group.consumer.assignment.
 /// The keys that Ottla obeys not only at startup, but also at run time. Those of the group coordinator, of the log
 /// cleaner and of connections, and those that set defaults of topics, are not in this list.
 const OBEYED_AT_RUN_TIME: &[&str] =
-    &[cordon::KEY, LEADER_RATE, FOLLOWER_RATE, ottla_only::SCRUB_INTERVAL, AlterConfigs::AUTO_MIN_IN_SYNC];
+    &[cordoned_log_dirs::KEY, LEADER_RATE, FOLLOWER_RATE, ottla_only::SCRUB_INTERVAL, AlterConfigs::AUTO_MIN_IN_SYNC];
 
 /// The name of the configuration key for the time after which a log forgets an inactive idempotent producer. Topics
 /// have no key for it.

@@ -9,7 +9,7 @@ use coordinator::{CoordinatorStateMachine, CoordinatorStep, RequestTicket, Respo
 use record::Uuid;
 use wire::ErrorCode;
 
-use super::pending_commit::{PendingCommit, ShardCommitStatus};
+use super::durability_wait::{PendingCommit, ShardCommitStatus};
 use super::response_slot::{CommitPoint, ResponseSlot};
 use super::shard::HostedShard;
 

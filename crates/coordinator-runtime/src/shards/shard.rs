@@ -24,8 +24,8 @@ use storage::TransactionEnd;
 use wire::ErrorCode;
 
 use super::append::{self, StepAppendError};
+use super::durability_wait::ShardCommitStatus;
 use super::log_replay::{self, ReplayedEntry, ShardLoadError};
-use super::pending_commit::ShardCommitStatus;
 use super::response_slot::{CommitPoint, ResponseSlot};
 use super::timers::Timers;
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use record::TopicId;
 
-use super::pending_offsets::PendingOffsets;
+use super::pending_transactional_offsets::PendingOffsets;
 use crate::records::OffsetCommit;
 use crate::runtime::steady_clock::SteadyClock;
 use crate::runtime::step::Now;

@@ -12,7 +12,7 @@ use wire::messages::txn_offset_commit::{
 
 use super::commit::OffsetCommitContext;
 use crate::groups::consumer_group::ConsumerGroup;
-use crate::groups::pending_offsets::CommittedOffset;
+use crate::groups::pending_transactional_offsets::CommittedOffset;
 use crate::shard::Group;
 use crate::transactions::ProducerIdentity;
 use crate::{CoordinatorStep, Record, Shard};

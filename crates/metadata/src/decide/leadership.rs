@@ -6,6 +6,6 @@ pub(super) mod elections;
 pub(super) mod eligible_leaders;
 pub(super) mod lost_quorum;
 pub(super) mod partition_change;
-pub(super) mod replica_log;
+pub(super) mod replica_log_comparison;
 pub(super) mod suspected_brokers;
 pub(super) mod unclean_recovery;

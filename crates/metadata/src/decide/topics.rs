@@ -3,6 +3,6 @@
 pub(super) mod create_partitions;
 pub(super) mod create_topics;
 pub(super) mod delete_topics;
-pub(super) mod raise_replication;
 pub(super) mod reassignment;
 pub(super) mod replica_placement;
+pub(super) mod replication_factor_increase;

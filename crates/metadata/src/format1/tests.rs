@@ -105,7 +105,7 @@ fn a_cluster_keeps_everything() {
     let partition = &topic.partitions[0];
     assert_eq!((&*partition.replicas, &*partition.isr, partition.leader), (&*ids(&[1]), &*ids(&[1]), None));
     assert_eq!((partition.leader_epoch, partition.partition_epoch), (LeaderEpoch(6), 12));
-    assert_eq!(*partition.directories, [directory::UNASSIGNED]);
+    assert_eq!(*partition.directories, [directory_ids::UNASSIGNED]);
     assert_eq!((topic.id, topic.configs.value("retention.ms")), (TOPIC, Some("5")));
     assert_eq!(image.default_broker_configs().value("retention.ms"), Some("5"));
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use record::{BrokerId, Uuid};
 
-use crate::directory;
+use crate::directory_ids;
 use crate::records::{BrokerRegistrationChangeRecord, Endpoint, FeatureRange, RegisterBrokerRecord, SecurityProtocol};
 
 /// A registered broker, with its listeners, rack, log directories and epoch.
@@ -68,8 +68,8 @@ impl Broker {
     pub fn has_online_dir(&self, id: Uuid) -> bool {
         match id {
             // The directory isn't known yet, which must not keep the replica from leading (KIP-858).
-            directory::MIGRATING | directory::UNASSIGNED => true,
-            directory::LOST => false,
+            directory_ids::MIGRATING | directory_ids::UNASSIGNED => true,
+            directory_ids::LOST => false,
             _ => self.log_dirs.is_empty() || self.log_dirs.contains(&id),
         }
     }

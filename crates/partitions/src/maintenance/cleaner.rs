@@ -4,7 +4,7 @@
 //! its budget of I/O, and sets logs aside that can't be compacted, so that the others go on. It tries these again after
 //! a growing pause, or once they have changed. Each broker compacts its replicas on its own.
 
-mod next_log;
+mod log_selection;
 
 use std::io;
 use std::sync::atomic::Ordering::Relaxed;
@@ -13,7 +13,7 @@ use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
-use config::{CleanerConfig, in_force};
+use config::{CleanerConfig, effective_settings};
 use host::{Clock, Rng};
 use metrics::{Metrics, ThreadEndGuard};
 use record::{BrokerId, Timestamp};
@@ -23,7 +23,7 @@ use super::stop_signal::StopSignal;
 use crate::partition::Partition;
 use crate::replication_throttle::Throttle;
 use crate::view::View;
-use next_log::CompactionCandidate;
+use log_selection::CompactionCandidate;
 
 /// The running threads of the log cleaner.
 pub struct CleanerThreads(Arc<Cleaner>);
@@ -111,7 +111,8 @@ impl Cleaner {
         // The logs that could not be compacted just now, because they are copied for example. The others come first.
         let mut postponed = Vec::new();
         while !self.stop.wait(pause) {
-            let settings = in_force::cleaner_settings(&self.settings, self.published.load().image(), self.broker);
+            let settings =
+                effective_settings::cleaner_settings(&self.settings, self.published.load().image(), self.broker);
             self.throttle.set_rate(settings.bytes_per_second as u64);
             if index == 0
                 && let Err(error) = self.start_threads(settings.threads)

@@ -5,8 +5,8 @@
 //! No task changes the cluster metadata.
 
 mod clock_jumps;
+mod node_wide_task;
 mod schedule;
-mod shared_task;
 mod signal;
 
 use std::io;
@@ -26,8 +26,8 @@ use crate::log_dirs::Trash;
 use crate::partition::{Partition, RetentionError};
 use crate::view::{HostedTopic, View};
 use clock_jumps::ClockJumpDetector;
+pub use node_wide_task::SharedTaskDeadline;
 use schedule::{OPEN_OFFLINE_INTERVAL, PeriodicTaskKind, TaskSchedule};
-pub use shared_task::SharedTaskDeadline;
 pub use signal::{PeriodicTasksSignal, signal_channel};
 
 /// The running thread for the periodic work on one log directory.

@@ -23,7 +23,7 @@ use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
-use config::{CleanerConfig, in_force};
+use config::{CleanerConfig, effective_settings};
 use host::{Clock, Rng};
 use metrics::{Metrics, ThreadEndGuard};
 use record::{BrokerId, Offset, Timestamp};
@@ -117,7 +117,8 @@ impl Scrubber {
         let mut failures = FailedRepairs::default();
         self.repairs.set_rate(REPAIR_RATE);
         loop {
-            let interval = in_force::scrub_interval(self.interval, self.published.load().image(), self.broker);
+            let interval =
+                effective_settings::scrub_interval(self.interval, self.published.load().image(), self.broker);
             let pause = if interval.is_zero() { SEARCH_INTERVAL_MAX } else { interval / 100 };
             if self.stop.wait(pause.clamp(SEARCH_INTERVAL_MIN, SEARCH_INTERVAL_MAX)) {
                 return;
@@ -283,7 +284,7 @@ impl Scrubber {
         let scrub = partition.scrub().ok_or(RepairError::GivenUp)?;
         let replicas = RemoteReplicas::new(&self.route, &self.stop)?;
         let partition_key = (partition.topic_id(), partition.index());
-        let settings = in_force::cleaner_settings(&self.cleaner, self.published.load().image(), self.broker);
+        let settings = effective_settings::cleaner_settings(&self.cleaner, self.published.load().image(), self.broker);
         let mut secret = [0; 16];
         self.rng.fill(&mut secret);
         let memory = CompactionMemory {

@@ -9,7 +9,7 @@ use record::Offset;
 use super::Partition;
 use super::ack_point::AckPoint;
 use super::errors::PartitionAppendError;
-use super::waiters::WaiterId;
+use super::offset_waiters::WaiterId;
 
 /// The registrations of one request that waits until a partition reaches an [`AckPoint`].
 #[derive(Debug, Default)]

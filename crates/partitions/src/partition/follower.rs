@@ -21,8 +21,8 @@ use storage::{AppendAsFollowerError, AppendError, Log};
 use super::Partition;
 use super::errors::PartitionAppendError;
 use super::leadership::Leadership;
+use super::offset_waiters::WaiterId;
 use super::replication::FollowerState;
-use super::waiters::WaiterId;
 pub use truncated_records::RemovedFiles;
 
 /// The position at which a follower continues to copy its leader's log.

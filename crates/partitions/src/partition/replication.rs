@@ -13,7 +13,7 @@ use record::{BrokerId, Offset};
 use replica::{Leader, PartitionState};
 use storage::{LogPosition, LogReader, PositionCell, ReadError, ReadMode};
 
-use super::waiters::Waiters;
+use super::offset_waiters::Waiters;
 pub use follower_state::FollowerState;
 
 /// The state of a partition with several replicas: the followers' progress while this node leads, and the high

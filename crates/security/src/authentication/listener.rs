@@ -10,8 +10,8 @@ use config::Config;
 use host::{Disk, Rng};
 use metadata::Image;
 use sasl::{
-    AuthenticatedUser, CredentialError, CredentialSources, JwtError, JwtValidator, Mechanism, NONCE_LEN,
-    PlainUsers, ScramAccountLookup, Server, ServerStep,
+    AuthenticatedUser, CredentialError, CredentialSources, JwtError, JwtValidator, Mechanism, NONCE_LEN, PlainUsers,
+    ScramAccountLookup, Server, ServerStep,
 };
 
 use super::delegation_tokens::{self, TokenSecrets};

@@ -12,7 +12,7 @@ use record::BrokerId;
 
 use super::dynamic_configs::{ListenerConfigs, is_of_listener};
 use super::listener::{EncryptedListener, Encryption, EncryptionSources};
-use super::private_authority::DIR;
+use super::node_certificate::DIR;
 use super::signing_requests::{CertificateSigner, connect_options};
 use crate::authentication::login_to;
 

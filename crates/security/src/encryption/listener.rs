@@ -13,7 +13,7 @@ use tls::{ClientAuth, ReplaceError, Settings, Warning};
 
 use super::dynamic_configs::ListenerConfigs;
 use super::error::EncryptionError;
-use super::private_authority::PrivateAuthority;
+use super::node_certificate::PrivateAuthority;
 use super::settings::{self, CertificateFiles, CertificateSource, ServeCertificateOptions};
 use crate::authentication::NodeLogin;
 

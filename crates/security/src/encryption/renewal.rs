@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use super::certificates::Certificates;
 use super::dynamic_configs::ListenerConfigs;
-use super::private_authority::PrivateAuthority;
+use super::node_certificate::PrivateAuthority;
 
 /// The time between two checks whether the files of certificates and keys have changed, by their fingerprints.
 const INTERVAL: Duration = Duration::from_millis(250);

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use wire::{ErrorCode, KafkaError};
 
-use super::client_limits::ClientLimits;
+use super::client_allowances::ClientLimits;
 
 /// The changes of the cluster metadata by one request.
 #[derive(Debug, Clone)]

@@ -15,7 +15,7 @@ use crate::files::io_errors::is_storage_full;
 use crate::leader_epochs::LeaderEpochs;
 use crate::log_position::LogPosition;
 use crate::retention::append_times::AppendTimes;
-use crate::segment::retirement::{RetiredSegmentRange, retire, retired_before};
+use crate::segment::rename_for_deletion::{RetiredSegmentRange, retire, retired_before};
 use crate::shared_log::SegmentList;
 
 impl Log {

@@ -24,7 +24,7 @@ use crate::segment::header_scan::{HeaderScan, LocatedBatch};
 use crate::segment::index::TimeEntry;
 use crate::segment::indexer::Indexer;
 use crate::segment::removed_batches::RemovedBatchesDir;
-use crate::segment::retirement::{RetiredSegmentRange, retire_keeping};
+use crate::segment::rename_for_deletion::{RetiredSegmentRange, retire_keeping};
 use crate::segment::{Damage, Segment};
 use crate::shared_log::SegmentList;
 use crate::transactions::is_loss;

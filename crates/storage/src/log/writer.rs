@@ -5,14 +5,14 @@ use std::sync::Arc;
 
 use record::{LeaderEpoch, Offset, Timestamp};
 
+use super::flush_tracking::UnflushedState;
 use super::snapshot_schedule::LastSnapshot;
-use super::unflushed::UnflushedState;
 use crate::compaction::Compaction;
 use crate::config::LogConfig;
 use crate::files::open_files::LogFiles;
 use crate::leader_epochs::LeaderEpochs;
 use crate::log_dir::LogDir;
-use crate::producers::id_limit::LogProducerIdCount;
+use crate::producers::producer_id_limit::LogProducerIdCount;
 use crate::producers::{ActiveProducer, ProducerStates};
 use crate::reader::LogReader;
 use crate::recovery::{Durability, RecoveredLog};

@@ -135,8 +135,8 @@ fn the_producers_that_were_idle_the_longest_are_forgotten() {
 #[test(long)]
 fn a_replay_keeps_a_limited_number_of_producers() {
     let mut producers = ProducerStates::default();
-    let replayed = (id_limit::LOG_IDS_MAX * 5 / 4) as i64;
+    let replayed = (producer_id_limit::LOG_IDS_MAX * 5 / 4) as i64;
     (0..replayed).for_each(|id| _ = producers.replay(&header(id, 0, 0, 1), Offset(id)));
-    assert!(producers.len() <= id_limit::LOG_IDS_MAX, "{}", producers.len());
+    assert!(producers.len() <= producer_id_limit::LOG_IDS_MAX, "{}", producers.len());
     assert_eq!(producers.epoch(ProducerId(replayed - 1)), Some(ProducerEpoch(0)));
 }

@@ -8,7 +8,7 @@ use super::context::RecoveryContext;
 use super::file_listing::LogFileListing;
 use super::lost_writes::{self, CrashAssumptions, LostWriteGap};
 use super::verification_start::TrustedPrefix;
-use super::{damage_file, segment_verification};
+use super::{segment_verification, stored_damage};
 use crate::config::LogConfig;
 use crate::files;
 use crate::read_error::ScanError;
@@ -109,7 +109,7 @@ pub(super) fn resume(
 ) -> io::Result<Option<LastSegment>> {
     let segment = opening.segment(base_offset)?;
     let size = segment.file_len()?;
-    let Some(known) = damage_file::known(opening, listing, &segment, size)? else { return Ok(None) };
+    let Some(known) = stored_damage::known(opening, listing, &segment, size)? else { return Ok(None) };
     let segment = segment.with_damage(known);
     match find_end(&segment, size).and_then(|end| Ok((end, largest(&segment, size)?))) {
         Ok((Some((next_offset, unindexed_bytes)), Some(largest))) => {

@@ -29,9 +29,9 @@ use std::ops::{Range, RangeInclusive};
 use host::File;
 use record::{BatchHeader, HEADER_LEN, Offset};
 
+use super::batch_scan::DamagedBytes;
 use super::context::RecoveryContext;
 use super::file_listing::LogFileListing;
-use super::find_batches::DamagedBytes;
 use super::quarantine;
 use super::segment_verification::VerifiedSegment;
 use crate::segment::Segment;

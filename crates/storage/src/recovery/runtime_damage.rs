@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use record::Offset;
 
 use super::context::{RecoveryContext, RecoverySyncMode};
-use super::{damage_file, quarantine};
+use super::{quarantine, stored_damage};
 use crate::config::LogConfig;
 use crate::files;
 use crate::log_dir::LogDir;
@@ -15,7 +15,7 @@ use crate::segment::{Damage, Segment};
 /// Copies the damaged bytes of a sealed segment to the directory `quarantine`, and stores their positions durably for
 /// the next start.
 pub(crate) fn store_damage(dir: &LogDir, config: &LogConfig, segment: &Segment, found: &[Damage]) -> io::Result<()> {
-    damage_file::store(opened(dir, config, segment), segment, found)
+    stored_damage::store(opened(dir, config, segment), segment, found)
 }
 
 /// Returns a free path in the directory `quarantine` for the segment's file of batches. Creates that directory durably.

@@ -10,7 +10,7 @@ use super::last_segment::find_end;
 use super::lost_writes::{self, CrashAssumptions, LostWriteGap};
 use super::segment_verification::VerifiedSegment;
 use super::verification_start::TrustedPrefix;
-use super::{damage_file, segment_verification};
+use super::{segment_verification, stored_damage};
 use crate::read_error::ScanError;
 use crate::segment::{Damage, Segment};
 
@@ -27,7 +27,7 @@ pub(super) fn trust(
 ) -> io::Result<Segment> {
     let segment = opening.segment(base_offset)?;
     let size = segment.file_len()?;
-    let Some(known) = damage_file::known(opening, listing, &segment, size)? else {
+    let Some(known) = stored_damage::known(opening, listing, &segment, size)? else {
         return verify(opening, listing, base_offset, next, TrustedPrefix::Nothing);
     };
     let segment = segment.with_damage(known);

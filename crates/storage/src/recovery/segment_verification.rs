@@ -4,10 +4,10 @@ use std::io;
 
 use record::Offset;
 
+use super::batch_scan::{DamagedBytes, ValidBatchExtent, find_batches};
 use super::context::RecoveryContext;
-use super::damage_file;
 use super::file_listing::LogFileListing;
-use super::find_batches::{DamagedBytes, ValidBatchExtent, find_batches};
+use super::stored_damage;
 use super::verification_start::{TrustedPrefix, VerificationStart};
 use crate::segment::index::{IndexEntry, OffsetEntry, SparseIndex, TimeEntry};
 use crate::segment::indexer::Indexer;
@@ -37,7 +37,7 @@ pub(super) fn read(
 ) -> io::Result<VerifiedSegment> {
     let segment = opening.segment(base_offset)?;
     let len = segment.file_len()?;
-    let (known, trusted) = match damage_file::known(opening, listing, &segment, len)? {
+    let (known, trusted) = match stored_damage::known(opening, listing, &segment, len)? {
         Some(known) => (known, trusted),
         // A list of damage that contradicts the segment shows that its bytes have changed.
         None => (Vec::new(), TrustedPrefix::Nothing),
@@ -75,7 +75,7 @@ impl VerifiedSegment {
         listing: &LogFileListing,
     ) -> io::Result<(Segment, Indexer)> {
         // The damage is stored first. The new index entries lie behind it, and the next start trusts what they cover.
-        damage_file::remember(opening, listing, &self.segment, &self.found)?;
+        stored_damage::remember(opening, listing, &self.segment, &self.found)?;
         complete(&self.segment.offset_index, self.offsets_kept, &self.offsets)?;
         complete(&self.segment.time_index, self.times_kept, &self.times)?;
         Ok((self.segment.with_damage(self.found), self.indexer))

@@ -17,9 +17,9 @@ use std::io;
 use host::OpenMode;
 use record::Offset;
 
+use super::batch_scan::find_batches;
 use super::context::RecoveryContext;
 use super::file_listing::LogFileListing;
-use super::find_batches::find_batches;
 use crate::files;
 
 /// Finishes or removes the files of operations that a crash interrupted. Returns whether there were any.

@@ -4,7 +4,7 @@ use std::io;
 
 use crate::compaction::IoThrottle;
 use crate::files::io_errors::is_unreadable;
-use crate::files::read_at::ReadAt;
+use crate::files::segment_byte_source::ReadAt;
 
 /// A function that fills a buffer from a position of a file.
 type ReadFn<'a> = &'a dyn Fn(&mut [u8], u64) -> io::Result<()>;

@@ -7,10 +7,10 @@ use std::sync::Arc;
 use record::Offset;
 
 use super::abort_markers::AbortMarkers;
-use super::damage_survey::LostRecords;
-use super::deleted_keys::{DeletedKeySearch, LastOffsetsByKey, ReplacementCounts};
+use super::damaged_ranges::LostRecords;
 use super::error::RepairError;
 use super::intact_records::IntactRecords;
+use super::lost_tombstones::{DeletedKeySearch, LastOffsetsByKey, ReplacementCounts};
 use super::repair_options::RepairOptions;
 use super::replica_reader::unreadable;
 use super::restore_records::RecordRestorer;

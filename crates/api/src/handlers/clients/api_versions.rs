@@ -14,7 +14,7 @@ use wire::messages::push_telemetry::PushTelemetryRequest;
 use wire::{Api as _, ApiKey, ErrorCode, RequestHeader};
 
 use crate::call::{Api, Call, HandlerResult, Responder};
-use crate::clients::software::ClientSoftware;
+use crate::clients::client_software::ClientSoftware;
 use crate::login::refuse;
 
 /// Responds with the features of the broker and the APIs that it serves on this listener, without Ottla's own APIs.

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use cluster::membership::pending_nodes::is_displaced;
+use cluster::membership::joining_node_ids::is_displaced;
 use metadata::decide::{BrokerEpoch, RegisterBroker};
 use metadata::records::FeatureRange;
 use metadata::{Endpoint, Intent, Reply, SecurityProtocol};

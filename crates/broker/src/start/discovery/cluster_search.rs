@@ -2,8 +2,8 @@
 //! belongs to. If that cluster has gone on without the node, it joins again ([`rejoin`](super::rejoin)).
 //!
 //! [`find`] repeats the decision of [`bootstrap_decision`](crate::start::bootstrap_decision) until the node has a
-//! cluster. Meanwhile it answers other nodes ([`interim_service`](super::interim_service)). [`open_quorum`] then makes
-//! the result durable, before anything depends on it.
+//! cluster. Meanwhile it answers other nodes ([`pre_join_service`](super::pre_join_service)). [`open_quorum`] then
+//! makes the result durable, before anything depends on it.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -24,8 +24,8 @@ use security::encryption::{Encryption, EncryptionSources, ListenerConfigs, Serve
 use tokio::time::sleep;
 
 use super::controller_credentials::protection_to_named;
-use super::interim_service::{InterimServer, InterimService};
 use super::peer_requests::JoinResult;
+use super::pre_join_service::{InterimServer, InterimService};
 use super::rejoin::{PATIENCE_OF_MEMBER, ReturningNode};
 use super::seed_nodes::{JoinRefusals, PATIENCE, SeedQuery, address, ask_all, follow, join};
 use crate::start::bootstrap_decision::{

@@ -8,7 +8,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use cluster::membership::cluster_error::ClusterError;
+use cluster::membership::fatal_error::ClusterError;
 use cluster::membership::outdated_marker;
 use cluster::membership::roster_request::{self, RosterAnswer};
 use controller::MetadataLog;

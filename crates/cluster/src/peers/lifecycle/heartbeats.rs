@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 use wire::messages::broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
 use wire::messages::broker_registration::{BrokerRegistrationRequest, BrokerRegistrationResponse};
 
-use super::broker_lifecycle::{BrokerLifecycle, LifecycleEnd};
+use super::lifecycle_inputs::{BrokerLifecycle, LifecycleEnd};
 use super::registration_fields::{features, listeners};
 use crate::peers::Peers;
 

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use arc_swap::ArcSwap;
 use metadata::decide::DirAssignment;
-use metadata::directory;
+use metadata::directory_ids;
 use partitions::log_dirs::LogDirs;
 use partitions::view::View;
 use record::{BrokerId, Uuid};
@@ -64,10 +64,10 @@ impl ReplicaLocation {
     /// says that the controllers take the replica in `known` for a working one. With `is_choice_known`, they need no
     /// report of the broker's choice: there is only one directory, or no other broker that could lead.
     fn to_report(self, known: Uuid, is_online: bool, is_choice_known: bool) -> Option<Uuid> {
-        let is_unchosen = matches!(known, directory::UNASSIGNED | directory::MIGRATING);
+        let is_unchosen = matches!(known, directory_ids::UNASSIGNED | directory_ids::MIGRATING);
         match self {
             ReplicaLocation::In(id) if id != known && !(is_unchosen && is_choice_known) => Some(id),
-            ReplicaLocation::Nowhere if is_online => Some(directory::LOST),
+            ReplicaLocation::Nowhere if is_online => Some(directory_ids::LOST),
             ReplicaLocation::In(_) | ReplicaLocation::Nowhere | ReplicaLocation::Unknown => None,
         }
     }
@@ -83,14 +83,14 @@ mod tests {
         let (online, offline, needed, choice_known) = (true, false, false, true);
         for (place, known, is_online, is_choice_known, reported) in [
             (ReplicaLocation::In(one), one, online, needed, None),
-            (ReplicaLocation::In(one), directory::UNASSIGNED, online, needed, Some(one)),
-            (ReplicaLocation::In(one), directory::MIGRATING, online, needed, Some(one)),
-            (ReplicaLocation::In(one), directory::UNASSIGNED, online, choice_known, None),
+            (ReplicaLocation::In(one), directory_ids::UNASSIGNED, online, needed, Some(one)),
+            (ReplicaLocation::In(one), directory_ids::MIGRATING, online, needed, Some(one)),
+            (ReplicaLocation::In(one), directory_ids::UNASSIGNED, online, choice_known, None),
             // The partition was moved, or its directory got another id. Without the report nobody leads the partition.
             (ReplicaLocation::In(one), other, online, choice_known, Some(one)),
             (ReplicaLocation::In(one), other, offline, choice_known, Some(one)),
-            (ReplicaLocation::In(one), directory::LOST, offline, choice_known, Some(one)),
-            (ReplicaLocation::Nowhere, directory::UNASSIGNED, online, choice_known, Some(directory::LOST)),
+            (ReplicaLocation::In(one), directory_ids::LOST, offline, choice_known, Some(one)),
+            (ReplicaLocation::Nowhere, directory_ids::UNASSIGNED, online, choice_known, Some(directory_ids::LOST)),
             // The directory comes back one day, and the replica with it.
             (ReplicaLocation::Nowhere, other, offline, needed, None),
             (ReplicaLocation::Unknown, other, online, needed, None),

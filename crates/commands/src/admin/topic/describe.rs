@@ -177,7 +177,8 @@ impl PartitionDetails {
         }
         // Brokers of other kinds may lack this request.
         let moving = admin.list_reassignments().await.unwrap_or_default();
-        partitions.exempts_adding = !moving.is_empty() && crate::replicas::min_in_sync::exempts_adding(admin).await;
+        partitions.exempts_adding =
+            !moving.is_empty() && crate::replicas::min_insync_replicas::exempts_adding(admin).await;
         partitions.moving = moving.into_iter().map(|found| (found.partition.clone(), found)).collect();
         Ok(partitions)
     }

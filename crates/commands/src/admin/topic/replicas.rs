@@ -9,7 +9,7 @@ use crate::failure::CommandError;
 use crate::output::OutputFormat;
 use crate::output::formatting::plural;
 use crate::replicas::placement::ReplicaPlacer;
-use crate::replicas::{min_in_sync, reassignment};
+use crate::replicas::{min_insync_replicas, reassignment};
 
 /// Change the number of replicas of topics, while clients go on
 #[derive(Debug, clap::Args)]
@@ -54,7 +54,7 @@ pub async fn run(args: &TopicReplicasArgs, admin: &Admin, output: OutputFormat) 
         }
     }
     // Before the moves begin, so that the user has the warning when producers get the errors.
-    if let Some(warning) = min_in_sync::warning(&topics, &targets, admin).await {
+    if let Some(warning) = min_insync_replicas::warning(&topics, &targets, admin).await {
         let _ = writeln!(io::stderr(), "warning: {warning}");
     }
     reassignment::begin(admin, &targets).await?;

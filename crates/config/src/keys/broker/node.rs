@@ -8,7 +8,7 @@ use crate::definition::unsupported_reasons::{LOOPS, NO_STAGES, NO_UNSTABLE, ONE_
 use crate::definition::value_parsers::{number, put};
 use crate::settings::Config;
 use crate::settings::cluster::{period, roles};
-use crate::settings::cordon::entries;
+use crate::settings::cordoned_log_dirs::entries;
 
 /// All configuration keys of the node itself, such as its id and directories, with Kafka's defaults.
 pub const KEYS: &[ConfigKey<Config>] = &[

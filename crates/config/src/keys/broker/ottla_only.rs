@@ -38,7 +38,7 @@ pub const KEYS: &[ConfigKey<Config>] = &[
             "The topic with the audit log, to which all nodes write. If it doesn't exist, they create it with the \
              defaults for new topics. Empty: there is none.",
         ),
-    // `in_force::flag` reads the value.
+    // `effective_settings::flag` reads the value.
     flag(AlterConfigs::AUTO_MIN_IN_SYNC).default("true").scope(UpdateMode::ClusterWide).internal().obeyed(|_, _| Ok(())).doc(
         "Gives a new topic with three or more replicas min.insync.replicas=2 as its own config, unless somebody has set \
          that key for the topic or for the brokers. Setting min.insync.replicas=1 for all brokers at run time turns this off.",

@@ -21,7 +21,7 @@ use record::{BrokerId, Offset, PartitionIndex, TopicId};
 use super::partition_change::{
     ElectedLeader, PartitionChangeRules, PartitionRef, ReplicaDefaults, TargetPartitionState,
 };
-use super::replica_log::ReplicaLog;
+use super::replica_log_comparison::ReplicaLog;
 use crate::decide::decision::Decision;
 use crate::records::PartitionChangeRecord;
 use crate::{Image, Record};

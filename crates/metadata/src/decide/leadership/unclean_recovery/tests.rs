@@ -2,7 +2,7 @@
 //! better one.
 
 use super::*;
-use crate::decide::leadership::replica_log::tests::log;
+use crate::decide::leadership::replica_log_comparison::tests::log;
 use crate::decide::{
     ElectLeaders, ElectionType, FenceBroker, Intent, RegisterBroker, UnfenceBroker, after_lost_quorum, decide,
     unclean_elections,

@@ -8,7 +8,7 @@ use record::Offset;
 
 use super::bad_sectors::BadSectorReader;
 use crate::compaction::IoThrottle;
-use crate::files::read_at::ReadAt;
+use crate::files::segment_byte_source::ReadAt;
 use crate::recovery::find_batches;
 use crate::segment::Segment;
 

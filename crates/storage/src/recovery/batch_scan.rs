@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use record::{Batch, BatchHeader, HEADER_LEN, MAGIC, Offset};
 
-use crate::files::read_at::ReadAt;
+use crate::files::segment_byte_source::ReadAt;
 use crate::segment::header_scan::is_plausible;
 
 /// The batches and the damage that were found in a range of a segment.

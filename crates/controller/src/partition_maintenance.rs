@@ -11,7 +11,7 @@ use metadata::decide::{BalanceLeaders, ElectLeaders, ElectionReason, ElectionTar
 use metadata::{Image, Intent, LogEnd, Reply};
 use record::BrokerId;
 
-use crate::partition_upkeep::leader_failback::LeaderFailback;
+use crate::partition_maintenance::leader_failback::LeaderFailback;
 
 /// The time between two looks at the cluster metadata. A look without changes in between costs nothing.
 const PAUSE: Duration = Duration::from_secs(1);
