@@ -130,8 +130,8 @@ impl SortedAcls {
 
     /// Returns the ACLs that have a beginning of the name of `resource`, in one slice for each of these beginnings, the
     /// longest first.
-    fn prefixes<'r, 'n>(&'r self, Resource { kind, name }: Resource<'n>) -> PrefixMatches<'r, 'n> {
-        PrefixMatches { entries: &self.0, kind, name: name.as_bytes() }
+    fn prefixes<'r, 'n>(&'r self, Resource { kind, name }: Resource<'n>) -> PrefixedAclIter<'r, 'n> {
+        PrefixedAclIter { entries: &self.0, kind, name: name.as_bytes() }
     }
 
     fn of_type(&self, kind: ResourceType) -> &[IndexedAcl] {
@@ -141,7 +141,7 @@ impl SortedAcls {
 }
 
 /// An iterator over the ACLs with a beginning of a name.
-struct PrefixMatches<'r, 'n> {
+struct PrefixedAclIter<'r, 'n> {
     /// The ACLs that may still follow, sorted by [`IndexedAcl::key`].
     entries: &'r [IndexedAcl],
     kind: ResourceType,
@@ -149,7 +149,7 @@ struct PrefixMatches<'r, 'n> {
     name: &'n [u8],
 }
 
-impl<'r> Iterator for PrefixMatches<'r, '_> {
+impl<'r> Iterator for PrefixedAclIter<'r, '_> {
     type Item = &'r [IndexedAcl];
 
     fn next(&mut self) -> Option<&'r [IndexedAcl]> {

@@ -79,15 +79,15 @@ pub struct Call<'c> {
     /// `true` if quotas don't limit the request, because nodes send it to each other.
     pub is_exempt: Cell<bool>,
     /// The authorization of the client, which [`Call::authorization`] returns.
-    pub authorization: CallAuthorization,
+    pub authorization: LazyClientAuthorization,
 }
 
 /// The authorization of the client that has sent a request; empty until a handler asks for it. The audit log gets all
 /// denials together when the handler returns, even if the response follows later.
 #[derive(Default)]
-pub struct CallAuthorization(OnceCell<ClientAuthorization>);
+pub struct LazyClientAuthorization(OnceCell<ClientAuthorization>);
 
-impl Drop for CallAuthorization {
+impl Drop for LazyClientAuthorization {
     fn drop(&mut self) {
         // A pending response may hold a clone for long, and the audit log must not wait for it.
         self.0.get().into_iter().for_each(ClientAuthorization::write_denials);

@@ -8,7 +8,7 @@ use metrics::requests;
 use net::{CloseReason, LateResponse, Outbox, PendingResponse};
 use partitions::view::View;
 use security::audit::AuditedClient;
-use security::authentication::{LoginContext, LoginFailure, LoginGate, LoginState, SaslAnswer};
+use security::authentication::{LoginContext, LoginFailure, LoginGateDecision, LoginState, SaslAnswer};
 use security::listeners::audience::ListenerAudience;
 use tokio::time::sleep;
 use wire::messages::sasl_authenticate::SaslAuthenticateRequest;
@@ -21,10 +21,10 @@ use crate::node::Node;
 ///
 /// # Errors
 /// The client has to log in first. The connection must close.
-pub fn admit(connection: &Connection, frame: &[u8]) -> Result<LoginGate, CloseReason> {
+pub fn admit(connection: &Connection, frame: &[u8]) -> Result<LoginGateDecision, CloseReason> {
     let state = connection.login.borrow();
     if state.is_open() {
-        return Ok(LoginGate::Serve);
+        return Ok(LoginGateDecision::Serve);
     }
     state.admit(|| wire::decode_request_header(frame).ok().map(|(header, _)| header.api_key), requests::arrival())
 }

@@ -14,7 +14,7 @@ use metrics::requests;
 use net::{CloseReason, ConnectionLimits, Frames, LateResponse, Outbox, Peer, PendingResponse, Service, TurnResult};
 use partitions::view::View;
 use record::Timestamp;
-use security::authentication::{LoginGate, LoginState};
+use security::authentication::{LoginGateDecision, LoginState};
 use security::authorization::ClientAuthorization;
 use security::listeners::audience::ListenerAudience;
 use security::quotas::ClientLimits;
@@ -22,10 +22,10 @@ use wire::messages::describe_cluster::DescribeClusterRequest;
 use wire::messages::node_state::NodeStateRequest;
 use wire::{Api as _, ApiKey, Reader, RequestHeader};
 
-use crate::call::{Api, Call, CallAuthorization, Connection, Handler, HandlerResult};
+use crate::call::{Api, Call, Connection, Handler, HandlerResult, LazyClientAuthorization};
 use crate::handlers::clients::api_versions;
 use crate::handlers::records::fetch;
-use crate::handlers::records::produce::{BatchContext, ProduceTurn};
+use crate::handlers::records::produce::{ProduceTurn, ProduceValidationContext};
 use crate::node::Node;
 use crate::refused_request::{invalid_body, invalid_header, not_served};
 use crate::{cluster_authorization, login, table};
@@ -156,7 +156,7 @@ impl<'f> TurnState<'_, 'f> {
                 return Ok(TurnResult::Parked(wait));
             }
             // After SaslHandshake v0, SASL messages have no request header (KIP-43), so they can't be decoded below.
-            if admission == LoginGate::Message {
+            if admission == LoginGateDecision::Message {
                 frames.next();
                 match login::take_message(self.node, self.connection, self.view, frame, outbox) {
                     HandlerResult::Done => continue,
@@ -205,7 +205,7 @@ impl<'f> TurnState<'_, 'f> {
             // As in Apache Kafka, the whole request counts for the quota, even if its batches are rejected.
             limits.iter().for_each(|limits| limits.produced(SIZE_FIELD_LEN + frame.len()));
             self.charge(limits.clone());
-            let context = BatchContext {
+            let context = ProduceValidationContext {
                 node: self.node,
                 view,
                 listener: *listener,
@@ -248,7 +248,7 @@ impl<'f> TurnState<'_, 'f> {
             is_forwarded: false,
             // Until the login has ended, nobody knows whose quotas apply.
             is_exempt: Cell::new(is_login(ApiKey(header.api_key)) || !self.connection.login.borrow().is_trusted()),
-            authorization: CallAuthorization::default(),
+            authorization: LazyClientAuthorization::default(),
         };
         if api.is_some_and(Api::is_sent_by_nodes) {
             call.exempt_node();

@@ -21,10 +21,10 @@ mod startup;
 
 pub use crate::start::bootstrap_decision::{BootstrapStep, Membership, NO_ANSWER, NodeState};
 pub use cluster::membership::join_decision::JoinError;
-pub use leader::{LeaderAnswer, ParkedFetch};
+pub use leader::{FollowerFetchResponse, ParkedFetch};
 pub use log_writes::UnacknowledgedBatch;
 pub use partitions::partition::Partition;
 pub use partitions::replica_fetcher::PartitionKey;
-pub use rejoin::{RejoinOutcome, SimulatedOrigin, worth_asking};
+pub use rejoin::{RejoinOutcome, SimulatedRosterContext, worth_asking};
 pub use replicas::SimulatedReplicas;
 pub use startup::{JoinRequest, NodeAdmissions, StartedNode, StartingNode};

@@ -36,9 +36,9 @@ use cluster::log_dir_moves::LogDirMoves;
 use cluster::membership::joining_node_ids::PendingNodes;
 use cluster::membership::own_addresses::endpoints;
 use cluster::membership::peer_admission::PeerAdmission;
-use cluster::peers::{BrokerLifecycle, LifecycleEnd, MetadataFetcher, ReplicaDirs};
+use cluster::peers::{BrokerLifecycleContext, LifecycleEnd, MetadataFetcher, ReplicaDirs};
 use cluster::producer_ids::ProducerIds;
-use config::{Authorization, Config, StartupSources};
+use config::{Authorization, Config, StartupConfigSources};
 use coordinator_runtime::Coordinators;
 use host::{Clock, Disk, Rng};
 use metadata::Image;
@@ -60,12 +60,12 @@ use crate::threads::hosting::HostingThread;
 use crate::threads::log_maintenance::LogMaintenanceThreads;
 use connection_security::{CredentialSources, Credentials};
 use directories::DataDirectories;
-use discovery::certificate_request::{InvitationOptions, get_certificate};
-use discovery::cluster_search::{ClusterPlacement, ClusterSearch};
+use discovery::certificate_request::{CertificateRequestOptions, get_certificate};
+use discovery::cluster_search::{ClusterDiscoveryContext, ClusterPlacement};
 use error::StartError;
-use kafka_replacement::KafkaRole;
+use kafka_replacement::ReplacedKafkaNodeRole;
 use replication::{BrokerRoutes, replication_parts};
-use security::authentication::{JwksThread, NodeLogin, ScramUser, TokenSecrets};
+use security::authentication::{DelegationTokenSecrets, JwksThread, NodeLogin, ScramUser};
 use security::encryption::{EncryptedListener, Encryption, RenewalThread, ServeCertificateOptions};
 use security::listeners::insecure::{self, ListenerProtection};
 use security::quotas::Quotas;
@@ -152,14 +152,14 @@ pub fn start(options: &Options) -> Result<RunningNode, StartError> {
     let endpoint = options.metrics.as_ref().map(|address| metrics_server(address, &observed)).transpose()?;
     // Before the node joins, because the cluster connects to it at once.
     get_certificate(&disk, &config, &addresses, &invited(options))?;
-    let placement = discovery::cluster_search::find(ClusterSearch {
+    let placement = discovery::cluster_search::find(ClusterDiscoveryContext {
         disk: &disk,
         config: &config,
         addresses: &addresses,
         listeners: handles,
         authority: options.join_authority.as_deref(),
         serve: options.tls.as_ref(),
-        continues_kafka: directories.replaced == Some(KafkaRole::Controller),
+        continues_kafka: directories.replaced == Some(ReplacedKafkaNodeRole::Controller),
         login: options.login.as_ref(),
     })?;
     // Only now is the id certain: it may come from the data directory, or from the cluster.
@@ -224,8 +224,8 @@ fn serving(node: &Node, server: &net::Server, protected: &[Option<Arc<EncryptedL
     }
 }
 
-fn invited(options: &Options) -> InvitationOptions<'_> {
-    InvitationOptions {
+fn invited(options: &Options) -> CertificateRequestOptions<'_> {
+    CertificateRequestOptions {
         serve: options.tls.as_ref(),
         invitation: options.invitation.as_deref(),
         login: options.login.as_ref(),
@@ -257,14 +257,14 @@ fn metrics_server(address: &str, observed: &Arc<MonitoredNode>) -> Result<HttpSe
 }
 
 /// Reads the configuration file, and collects the settings from all options.
-pub fn sources(disk: &Disk, options: &Options) -> Result<StartupSources, StartError> {
+pub fn sources(disk: &Disk, options: &Options) -> Result<StartupConfigSources, StartError> {
     let read = |path: &PathBuf| {
         let bytes = disk.read(path).map_err(|source| StartError::ConfigFile { path: path.clone(), source })?;
         let name = path.display().to_string();
         let text = config::read_text(&name, &bytes)?;
         Ok::<_, StartError>((name, text))
     };
-    Ok(StartupSources {
+    Ok(StartupConfigSources {
         file: options.config_file.as_ref().map(read).transpose()?,
         environment: options.environment.clone(),
         reads_environment: options.reads_environment,
@@ -286,7 +286,7 @@ pub fn sources(disk: &Disk, options: &Options) -> Result<StartupSources, StartEr
 fn begin_lifecycle(
     node: &Node,
     follower: Option<MetadataFetcher>,
-    lifecycle: BrokerLifecycle,
+    lifecycle: BrokerLifecycleContext,
     names_others: bool,
 ) -> io::Result<()> {
     // The fetcher registers the broker itself, once the first image shows that the node can serve in the cluster.
@@ -438,7 +438,7 @@ fn prepare(bound: BoundNode<'_>, observed: &MonitoredNode, options: &Options) ->
 /// Returns the view of a node whose logs aren't open yet. Other nodes are served already, with the ACLs in the `stored`
 /// metadata.
 fn first_view(config: &Config, stored: &Image) -> View {
-    let delegation = TokenSecrets::of(config).map(|delegation| delegation.with_tokens(stored.tokens()));
+    let delegation = DelegationTokenSecrets::of(config).map(|delegation| delegation.with_tokens(stored.tokens()));
     let view = match &config.authorization {
         Authorization::On(settings) => {
             let acls = stored.acls().iter().map(|(_, acl)| Arc::clone(acl));
@@ -518,7 +518,7 @@ struct PreparedNode {
     /// The fetcher of the metadata log; `None` if this node has a controller.
     follower: Option<MetadataFetcher>,
     /// The lifecycle that keeps the broker registered once there are other nodes.
-    lifecycle: BrokerLifecycle,
+    lifecycle: BrokerLifecycleContext,
 }
 
 /// Returns the users of SCRAM that a new cluster begins with. A cluster that exists keeps its users.

@@ -22,7 +22,7 @@ use tokio::sync::{Semaphore, oneshot, watch};
 use wire::ErrorCode;
 
 use controller_inbox::ControllerOrder;
-pub use controller_inbox::DeliveryReport;
+pub use controller_inbox::RaftDeliveryReport;
 pub use controller_thread::{ControllerDriver, ControllerThread, QuorumState};
 pub use error::ControlError;
 use error::ControllerReply;
@@ -57,7 +57,7 @@ impl Control {
     pub async fn create_topics(
         &self,
         wanted: CreateTopics,
-    ) -> Result<Vec<metadata::decide::TopicCreation>, ControlError> {
+    ) -> Result<Vec<metadata::decide::TopicCreationResult>, ControlError> {
         match self.ask(Intent::CreateTopics(wanted)).await? {
             Reply::CreateTopics(results) => Ok(results),
             other => unreachable!("the reply does not match the request: {other:?}"),
@@ -68,7 +68,7 @@ impl Control {
     pub async fn create_partitions(
         &self,
         wanted: CreatePartitions,
-    ) -> Result<Vec<metadata::decide::PartitionCreation>, ControlError> {
+    ) -> Result<Vec<metadata::decide::PartitionCreationResult>, ControlError> {
         match self.ask(Intent::CreatePartitions(wanted)).await? {
             Reply::CreatePartitions(results) => Ok(results),
             other => unreachable!("the reply does not match the request: {other:?}"),
@@ -168,7 +168,7 @@ impl Control {
 
     /// Reports to this node's controller that a message to the controller of another node was not delivered, or that
     /// one with a snapshot was.
-    pub fn report(&self, report: DeliveryReport) {
+    pub fn report(&self, report: RaftDeliveryReport) {
         self.tell(ControllerOrder::Delivery(report));
     }
 

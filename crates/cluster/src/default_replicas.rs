@@ -70,7 +70,7 @@ fn has_safe_replicas(topic: &NewTopic, default: i16) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use config::StartupSources;
+    use config::StartupConfigSources;
     use metadata::decide::TopicDefaults;
     use metadata::records::{ConfigRecord, RegisterBrokerRecord};
     use metadata::{ConfigResource, LogEnd, Record};
@@ -82,7 +82,7 @@ mod tests {
     /// replicas. The node has the settings in `file`; the cluster has `brokers` fenced ones and the configs `stored`.
     fn chosen(brokers: i32, file: &str, stored: &[(&str, &str)], factor: i16) -> (i16, Option<String>) {
         let file = Some(("server.properties".to_owned(), file.to_owned()));
-        let config = Config::load(&StartupSources { file, ..StartupSources::default() }).unwrap().config;
+        let config = Config::load(&StartupConfigSources { file, ..StartupConfigSources::default() }).unwrap().config;
         let broker = |id| RegisterBrokerRecord { broker_id: BrokerId(id), fenced: true, ..Default::default() }.into();
         let set = |&(key, value): &(&str, &str)| {
             ConfigRecord::new(&ConfigResource::DefaultBroker, key, Some(value.into())).into()

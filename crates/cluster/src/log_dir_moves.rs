@@ -26,9 +26,9 @@ const LAST_PART_BYTES: u64 = 1 << 20;
 /// The moves of partitions between log directories, and the thread that carries them out. A clone is another handle to
 /// the same moves.
 #[derive(Clone)]
-pub struct LogDirMoves(Arc<Shared>);
+pub struct LogDirMoves(Arc<SharedLogDirMoves>);
 
-struct Shared {
+struct SharedLogDirMoves {
     dirs: Arc<LogDirs>,
     control: Control,
     /// The pool with the one thread that copies logs. `None` when there is only one log directory, and once the node is
@@ -47,7 +47,7 @@ impl LogDirMoves {
     pub fn new(dirs: &Arc<LogDirs>, control: Control) -> io::Result<LogDirMoves> {
         let pool = (dirs.all().len() > 1).then(|| Pool::new("move", 1)).transpose()?;
         let (dirs, pool) = (Arc::clone(dirs), Mutex::new(pool));
-        Ok(LogDirMoves(Arc::new(Shared { dirs, control, pool, moves: Mutex::default() })))
+        Ok(LogDirMoves(Arc::new(SharedLogDirMoves { dirs, control, pool, moves: Mutex::default() })))
     }
 
     /// Starts to move `partition`, a partition of `topic`, to the log directory with the index `target`. Cancels a move
@@ -159,7 +159,7 @@ impl LogDirMoves {
     }
 }
 
-impl Shared {
+impl SharedLogDirMoves {
     fn lock(&self) -> MutexGuard<'_, BTreeMap<(Uuid, i32), Arc<LogDirMove>>> {
         self.moves.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -29,13 +29,13 @@ use wire::messages::api_versions::ApiVersion;
 
 use crate::control::{Control, QuorumState};
 use crate::membership::fatal_error::ClusterError;
-use crate::membership::foreign_cluster::ForeignCalls;
-use crate::membership::roster_exchange::{NodeOrigin, RosterExchange};
+use crate::membership::foreign_cluster::ForeignClusterCalls;
+use crate::membership::roster_exchange::{RosterExchange, RosterExchangeContext};
 pub use forwarding::ForwardedClient;
 use last_quorum_contact::QuorumContact;
 pub use last_quorum_contact::QuorumHealth;
 use lifecycle::lease::Lease;
-pub use lifecycle::{BrokerLifecycle, LifecycleEnd, LogEnds};
+pub use lifecycle::{BrokerLifecycleContext, LeaderLogEnds, LifecycleEnd};
 pub use metadata_fetcher::MetadataFetcher;
 pub use raft_transport::PROTOCOL_VERSION;
 use raft_transport::RaftTransport;
@@ -55,9 +55,9 @@ pub fn is_client_id(client_id: &str) -> bool {
 
 /// The other nodes of the cluster. Clones are handles to the same connections.
 #[derive(Clone)]
-pub struct Peers(Arc<Shared>);
+pub struct Peers(Arc<SharedPeerState>);
 
-struct Shared {
+struct SharedPeerState {
     node: BrokerId,
     cluster: Uuid,
     /// The settings of connections to other nodes. Their time-outs are short, so that a frozen controller is noticed
@@ -76,11 +76,11 @@ struct Shared {
     /// The part of this node in the quorum, with its present addresses.
     own: OnceLock<Voter>,
     roster_exchange: OnceLock<Arc<RosterExchange>>,
-    foreign_calls: ForeignCalls,
+    foreign_calls: ForeignClusterCalls,
     /// The registration of this node's controller; empty if the node has none.
     controller: OnceLock<RegisterControllerRecord>,
     /// The lifecycle that keeps the broker registered, until the thread `peers` takes them.
-    lifecycle: Mutex<Option<BrokerLifecycle>>,
+    lifecycle: Mutex<Option<BrokerLifecycleContext>>,
     /// The end of the broker's lifecycle; `None` while it lives.
     end: watch::Sender<Option<LifecycleEnd>>,
     /// The reason why this node can't serve in its cluster any longer; `None` while it can.
@@ -152,7 +152,7 @@ impl Peers {
             max_response_bytes: RESPONSE_BYTES_MAX,
             protection: connecting.protection,
         };
-        Peers(Arc::new(Shared {
+        Peers(Arc::new(SharedPeerState {
             node,
             cluster,
             connect,
@@ -164,7 +164,7 @@ impl Peers {
             control: Arc::default(),
             own: OnceLock::new(),
             roster_exchange: OnceLock::new(),
-            foreign_calls: ForeignCalls::default(),
+            foreign_calls: ForeignClusterCalls::default(),
             controller: OnceLock::new(),
             lifecycle: Mutex::default(),
             end: watch::Sender::new(None),
@@ -199,8 +199,8 @@ impl Peers {
     }
 
     /// Sets the part of this node in the quorum. Must be called before [`Peers::start`].
-    pub fn set_own(&self, own: Voter, origin: NodeOrigin) {
-        let Shared { cluster, listener, quorum, control, cluster_error, .. } = &*self.0;
+    pub fn set_own(&self, own: Voter, origin: RosterExchangeContext) {
+        let SharedPeerState { cluster, listener, quorum, control, cluster_error, .. } = &*self.0;
         let _ = self.0.own.set(own.clone());
         let _ = self.0.roster_exchange.set(Arc::new(RosterExchange {
             origin,
@@ -220,7 +220,7 @@ impl Peers {
     }
 
     /// Returns the calls of nodes that belong to another cluster.
-    pub fn foreign_calls(&self) -> &ForeignCalls {
+    pub fn foreign_calls(&self) -> &ForeignClusterCalls {
         &self.0.foreign_calls
     }
 
@@ -231,7 +231,7 @@ impl Peers {
 
     /// Sets the lifecycle that keeps the broker registered, from [`Peers::start`] on. The thread `peers` may run
     /// already, because a controller that starts again answers the others at once.
-    pub fn set_lifecycle(&self, lifecycle: BrokerLifecycle) {
+    pub fn set_lifecycle(&self, lifecycle: BrokerLifecycleContext) {
         // Locked so that a start at the same time either finds the lifecycle or has ended.
         let _thread = self.0.thread.lock().unwrap_or_else(PoisonError::into_inner);
         match self.0.running.get() {

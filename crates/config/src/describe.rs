@@ -17,7 +17,7 @@ use crate::definition::key::{ConfigKey, ConfigKeyInfo, UpdateMode};
 use crate::definition::synonyms::{self, KeySynonym};
 use crate::definition::validator::ConfigType;
 use crate::keys;
-use crate::keys::BrokerKey;
+use crate::keys::BrokerConfigKey;
 use crate::keys::{client_metrics, group, topic};
 use crate::settings::Config;
 
@@ -233,7 +233,7 @@ impl<'a> ConfigLayers<'a> {
         }
     }
 
-    fn broker_key(&self, key: BrokerKey) -> DescribedConfig<'a> {
+    fn broker_key(&self, key: BrokerConfigKey) -> DescribedConfig<'a> {
         let info = key.info();
         let set = self.set(info.name).next().map(|(value, _)| info.kind.normalize(value));
         let value = set.or_else(|| key.default_in_force());
@@ -242,7 +242,7 @@ impl<'a> ConfigLayers<'a> {
 
     /// Returns the config `name`, which sets `key` for a single listener (`listener.name.LISTENER.KEY`). As in Kafka,
     /// clients see it as a config that can't be changed at run time, even where it can.
-    fn listener_key(&self, name: &'a str, key: BrokerKey) -> DescribedConfig<'a> {
+    fn listener_key(&self, name: &'a str, key: BrokerConfigKey) -> DescribedConfig<'a> {
         let info = key.info();
         let value = self.set(name).next().map(|(value, _)| info.kind.normalize(value));
         let own = self.set(name).map(|(value, source)| sourced(name, value, source));

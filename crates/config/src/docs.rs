@@ -38,7 +38,7 @@ pub fn markdown() -> String {
     section(&mut out, "Topics", topic::KEYS.iter().map(row));
     let mut brokers: Vec<_> = keys::all().collect();
     brokers.sort_by_key(|key| key.info().name);
-    let broker = |key: &keys::BrokerKey| {
+    let broker = |key: &keys::BrokerConfigKey| {
         let at_startup = if key.is_read_at_start() && key.info().is_dynamic() { "; read at startup only" } else { "" };
         line(&key.info(), &format!("{}{at_startup}", key.support_text()), &key.doc())
     };

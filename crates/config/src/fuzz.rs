@@ -15,7 +15,7 @@ use crate::keys;
 use crate::keys::topic;
 use crate::settings::Config;
 use crate::settings::topic::TopicConfig;
-use crate::sources::StartupSources;
+use crate::sources::StartupConfigSources;
 use mutate::{Run, mutate};
 use random::Random;
 
@@ -98,8 +98,10 @@ fn load_damaged_files(cases: usize) {
             bytes = mutate(&mut random, &bytes);
         }
         case.note("server.properties", &bytes);
-        let file =
-            |text| StartupSources { file: Some(("server.properties".to_owned(), text)), ..StartupSources::default() };
+        let file = |text| StartupConfigSources {
+            file: Some(("server.properties".to_owned(), text)),
+            ..StartupConfigSources::default()
+        };
         match properties::decode("server.properties", &bytes).and_then(|text| Config::load(&file(text))) {
             Ok(_) => used += 1,
             Err(error) => assert!(!error.to_string().is_empty()),

@@ -6,7 +6,7 @@ pub mod group;
 pub mod topic;
 
 pub use broker::{
-    BrokerKey, GROUP_KEYS_OBEYED_AT_RUN_TIME, all, common_reason, find, find_for_listener, is_password, is_secret,
-    is_store, key_for_listener, limits_listener, refusal, sets_topic_default, split_listener, split_mechanism,
-    without_listener,
+    BrokerConfigKey, GROUP_KEYS_OBEYED_AT_RUN_TIME, all, common_reason, find, find_for_listener, is_password,
+    is_secret, is_store, key_for_listener, limits_listener, refusal, sets_topic_default, split_listener,
+    split_mechanism, without_listener,
 };

@@ -1,8 +1,8 @@
 //! The settings of a node: Apache Kafka's configuration keys, read from `server.properties`, from environment variables
 //! and from the command line.
 //!
-//! [`Config::load`] reads all [`StartupSources`] and returns one [`Config`]. While the node runs, [`dynamic`] checks
-//! changes of settings, [`effective_settings`] applies them, and [`describe`] lists each value with its source.
+//! [`Config::load`] reads all [`StartupConfigSources`] and returns one [`Config`]. While the node runs, [`dynamic`]
+//! checks changes of settings, [`effective_settings`] applies them, and [`describe`] lists each value with its source.
 //!
 //! | module | holds |
 //! |---|---|
@@ -34,7 +34,7 @@
 //!    ```
 //!
 //! 2. For a key that is `obeyed`, add the field to [`Config`]. A value that depends on other keys goes to
-//!    `InterdependentKeys` instead; `load.rs` combines such values when all sources have been read.
+//!    `RawInterdependentSettings` instead; `load.rs` combines such values when all sources have been read.
 //! 3. A new `obeyed` key is read at startup only. To allow changes at run time, apply the stored value in
 //!    `dynamic/effective_settings.rs` and add the key to `OBEYED_AT_RUN_TIME` in `keys/broker.rs`.
 //! 4. Run `ottla config-docs > docs/configs.md`; a test compares that page with the tables.
@@ -74,17 +74,17 @@ pub use settings::cluster::{ClusterConfig, ClusterTimeouts, ProcessRoles, SeedAd
 pub use settings::connection_limits::{ConnectionLimits, ListenerLimits};
 pub use settings::consumer_group_bounds::{ConsumerGroupBounds, ValueRange};
 pub use settings::cordoned_log_dirs;
-pub use settings::group_coordinator::GroupsConfig;
+pub use settings::group_coordinator::GroupCoordinatorConfig;
 pub use settings::initial_credentials::{InitialScramUser, JaasFile};
 pub use settings::listener::{Endpoint, Listener};
 pub use settings::log_cleaner::CleanerConfig;
-pub use settings::original_values::OriginalValues;
+pub use settings::original_values::OriginalConfigValues;
 pub use settings::quotas::{QuotaWindow, QuotaWindows};
 pub use settings::replication::{ReplicationConfig, ThrottledRates, ThrottledReplicas};
 pub use settings::topic::TopicConfig;
-pub use settings::transaction_coordinator::TransactionsConfig;
+pub use settings::transaction_coordinator::TransactionCoordinatorConfig;
 pub use settings::{Config, LogTaskIntervals};
-pub use sources::StartupSources;
+pub use sources::StartupConfigSources;
 pub use sources::file_reader::FileReader;
 
 #[cfg(test)]

@@ -18,8 +18,8 @@ use crate::listeners::unused_security_keys;
 use crate::settings::Config;
 use crate::settings::cluster::joined;
 use crate::settings::{authorization, cordoned_log_dirs};
-use crate::sources::StartupSources;
-use crate::sources::merge::{MergedValues, merge};
+use crate::sources::StartupConfigSources;
+use crate::sources::merge::{MergedConfigValues, merge};
 use crate::sources::{config_providers, environment};
 
 /// The settings of a node from all sources, with warnings for the operator.
@@ -36,7 +36,7 @@ impl Config {
     ///
     /// # Errors
     /// A value is invalid, contradicts another one, or asks for something that Ottla lacks.
-    pub fn load(sources: &StartupSources) -> Result<LoadedConfig, ConfigError> {
+    pub fn load(sources: &StartupConfigSources) -> Result<LoadedConfig, ConfigError> {
         let merged = merge(sources)?;
         // Values of config providers may be secrets, so they are removed from every error and warning.
         let provided = merged.provided.clone();
@@ -47,8 +47,9 @@ impl Config {
     }
 
     /// Applies the merged values of all keys and the options in `sources`, and checks that they fit each other.
-    fn combine(sources: &StartupSources, merged: MergedValues) -> Result<LoadedConfig, ConfigError> {
-        let MergedValues { values, mut unreadable, warnings, has_own_listeners, login_file, first_users, .. } = merged;
+    fn combine(sources: &StartupConfigSources, merged: MergedConfigValues) -> Result<LoadedConfig, ConfigError> {
+        let MergedConfigValues { values, mut unreadable, warnings, has_own_listeners, login_file, first_users, .. } =
+            merged;
         let config = Config { login_file, first_users, ..Config::default() };
         let mut loaded = LoadedConfig { config, warnings };
         // A key of TLS or SASL is wrong only if a listener uses it, which is known later.
@@ -163,7 +164,7 @@ impl Config {
 
 impl LoadedConfig {
     /// Combines the settings that concern other nodes: their addresses, and the listeners for them.
-    fn resolve_cluster(&mut self, sources: &StartupSources) -> Result<(), ConfigError> {
+    fn resolve_cluster(&mut self, sources: &StartupConfigSources) -> Result<(), ConfigError> {
         let Config { unresolved, listeners, cluster, .. } = &mut self.config;
         let naming = &unresolved.naming;
         cluster.takes_nodes = sources.takes_nodes;

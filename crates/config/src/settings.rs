@@ -24,18 +24,18 @@ use record::BrokerId;
 
 use authorization::Authorization;
 use cluster::ClusterConfig;
-use config_provider_values::ProvidedValues;
+use config_provider_values::ConfigProviderValues;
 use connection_limits::ConnectionLimits;
-use group_coordinator::GroupsConfig;
+use group_coordinator::GroupCoordinatorConfig;
 use initial_credentials::{InitialScramUser, JaasFile};
-use interdependent_keys::InterdependentKeys;
+use interdependent_keys::RawInterdependentSettings;
 use listener::Listener;
 use log_cleaner::CleanerConfig;
-use original_values::OriginalValues;
+use original_values::OriginalConfigValues;
 use quotas::QuotaWindows;
 use replication::ReplicationConfig;
 use topic::TopicConfig;
-use transaction_coordinator::TransactionsConfig;
+use transaction_coordinator::TransactionCoordinatorConfig;
 
 /// The settings of a node, as read at startup from the configuration file, the environment and the command line.
 #[derive(Debug, Clone)]
@@ -96,9 +96,9 @@ pub struct Config {
     /// The settings of replication between brokers.
     pub replication: ReplicationConfig,
     /// The settings of the group coordinator and of its topic `__consumer_offsets`.
-    pub groups: GroupsConfig,
+    pub groups: GroupCoordinatorConfig,
     /// The settings of the transaction coordinator, and of `__transaction_state`.
-    pub transactions: TransactionsConfig,
+    pub transactions: TransactionCoordinatorConfig,
     /// The lifetimes of delegation tokens.
     pub tokens: DelegationTokenConfig,
     /// The settings of the audit log.
@@ -115,11 +115,11 @@ pub struct Config {
     /// node.
     pub expects_brokers: bool,
     /// The values that were set at startup, by configuration key, with those of config providers filled in.
-    pub originals: OriginalValues,
+    pub originals: OriginalConfigValues,
     /// The keys in [`Config::originals`] with values of config providers, which must not be shown.
-    pub(crate) provided: ProvidedValues,
+    pub(crate) provided: ConfigProviderValues,
     /// The values of keys that are combined when all sources of settings are read.
-    pub(crate) unresolved: InterdependentKeys,
+    pub(crate) unresolved: RawInterdependentSettings,
 }
 
 impl Config {
@@ -158,8 +158,8 @@ impl Default for Config {
             cleaner: CleanerConfig::default(),
             scrub_interval: Duration::from_secs(14 * 24 * 60 * 60),
             replication: ReplicationConfig::default(),
-            groups: GroupsConfig::default(),
-            transactions: TransactionsConfig::default(),
+            groups: GroupCoordinatorConfig::default(),
+            transactions: TransactionCoordinatorConfig::default(),
             tokens: DelegationTokenConfig::default(),
             audit: AuditLogConfig::default(),
             quotas: QuotaWindows::default(),
@@ -167,9 +167,9 @@ impl Default for Config {
             login_file: None,
             first_users: Vec::new(),
             expects_brokers: false,
-            originals: OriginalValues::default(),
-            provided: ProvidedValues::default(),
-            unresolved: InterdependentKeys::default(),
+            originals: OriginalConfigValues::default(),
+            provided: ConfigProviderValues::default(),
+            unresolved: RawInterdependentSettings::default(),
         }
     }
 }

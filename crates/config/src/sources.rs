@@ -1,5 +1,5 @@
-//! [`StartupSources`]: everything from which the settings of a node are read: the file, variables, options and config
-//! providers.
+//! [`StartupConfigSources`]: everything from which the settings of a node are read: the file, variables, options and
+//! config providers.
 
 pub mod config_providers;
 pub mod environment;
@@ -13,7 +13,7 @@ use file_reader::FileReader;
 /// The sources from which the node's settings are read. A later field takes precedence over an earlier one, and all of
 /// them over the defaults. Without `Debug`, because they may have passwords.
 #[derive(Clone, Default)]
-pub struct StartupSources {
+pub struct StartupConfigSources {
     /// The name and the text of `server.properties`; `None` without a file. Errors contain the name.
     pub file: Option<(String, String)>,
     /// The names and values of all environment variables. Config providers read them also without `--env`.
@@ -44,7 +44,7 @@ pub struct StartupSources {
     pub durable: bool,
 }
 
-impl StartupSources {
+impl StartupConfigSources {
     /// Returns the value of the environment variable `name`; `None` if it is empty or not set.
     pub(crate) fn variable(&self, name: &str) -> Option<&str> {
         let found = self.environment.iter().find(|(other, _)| other == name);

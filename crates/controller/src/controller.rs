@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use host::Disk;
 use metadata::decide::{
-    FenceBroker, RegisterBroker, ReplicaDefaults, ShutDownBroker, UnfenceBroker, unclean_elections,
+    FenceBroker, RegisterBroker, ShutDownBroker, TopicReplicationDefaults, UnfenceBroker, unclean_elections,
 };
 use metadata::records::{RegisterControllerRecord, VotersRecord};
 use metadata::{Broker, Image, Intent, LogEnd, Refusal, Reply, Voter, VoterEndpoint, checkpoint};
@@ -45,14 +45,14 @@ pub struct Options {
     /// The time without a heartbeat after which a broker is fenced (`broker.session.timeout.ms`).
     pub session_timeout: Duration,
     /// The settings for topics that have no values of their own.
-    pub replicas: ReplicaDefaults,
+    pub replicas: TopicReplicationDefaults,
     /// The settings of the changes that the controller makes without a request.
     pub upkeep: PartitionUpkeepOptions,
 }
 
 /// The results of [`Controller::work`], which its owner carries out.
 #[derive(Debug, Default)]
-pub struct Effects {
+pub struct ControllerEffects {
     /// The answers to requests, in the order of their decisions.
     pub answers: Vec<(RequestTicket, Result<Answer, RequestError>)>,
     /// The messages to controllers on other nodes.
@@ -71,7 +71,7 @@ pub struct Controller {
     log: MetadataLog,
     sessions: BrokerSessions,
     members: QuorumMemberChanges,
-    replicas: ReplicaDefaults,
+    replicas: TopicReplicationDefaults,
     upkeep: PartitionUpkeep,
     detector: FailureDetector,
     /// The suspects whose partitions were looked at last, and the end of the log with the resulting changes.
@@ -201,14 +201,14 @@ impl Controller {
 
     /// Does everything that is possible now: commits and applies, decides on waiting requests, and fences silent
     /// brokers. After an error the controller must not be used any more.
-    pub fn work(&mut self, now: Now) -> Result<Effects, ControllerError> {
+    pub fn work(&mut self, now: Now) -> Result<ControllerEffects, ControllerError> {
         self.work_briefly(now, usize::MAX)
     }
 
     /// Works like [`Controller::work`], but makes at most `decisions_max` decisions that can wait: those for clients,
     /// and the upkeep. Between two calls the owner can send messages and take heartbeats.
-    pub fn work_briefly(&mut self, now: Now, mut decisions_max: usize) -> Result<Effects, ControllerError> {
-        let mut effects = Effects::default();
+    pub fn work_briefly(&mut self, now: Now, mut decisions_max: usize) -> Result<ControllerEffects, ControllerError> {
+        let mut effects = ControllerEffects::default();
         self.failover.advance(&mut self.quorum, &self.detector, now.monotonic);
         loop {
             // First, so that all steps below see the result of the previous decision.
@@ -251,7 +251,7 @@ impl Controller {
     }
 
     /// Lets the quorum make one turn, and answers the request whose decision was committed or lost.
-    fn commit(&mut self, effects: &mut Effects) -> Result<(), ControllerError> {
+    fn commit(&mut self, effects: &mut ControllerEffects) -> Result<(), ControllerError> {
         let progress = self.quorum.ready()?;
         effects.messages.extend(progress.messages);
         let Some(in_flight) = &self.in_flight else { return Ok(()) };
@@ -283,7 +283,7 @@ impl Controller {
     }
 
     /// Begins new sessions when this controller has become the active one, and refuses waiting requests while it isn't.
-    fn follow_leadership(&mut self, effects: &mut Effects, now: Now) {
+    fn follow_leadership(&mut self, effects: &mut ControllerEffects, now: Now) {
         let epoch = self.quorum.epoch();
         match self.quorum.is_leader() {
             // The epoch is compared, because this node may have lost and won the leadership between two calls.
@@ -314,7 +314,7 @@ impl Controller {
 
     /// Makes the next decision on which the availability of partitions depends. Returns `false` if there is nothing to
     /// decide.
-    fn decide_urgent(&mut self, effects: &mut Effects, now: Now) -> bool {
+    fn decide_urgent(&mut self, effects: &mut ControllerEffects, now: Now) -> bool {
         // Failed brokers go first, so that no later decision elects one of them.
         if let Some((id, epoch)) = self.sessions.expired(&self.quorum.image(), now.monotonic) {
             tracing::warn!(broker = id.0, "the broker sent no heartbeat within its session and is fenced");
@@ -339,7 +339,7 @@ impl Controller {
     }
 
     /// Makes the next change of the upkeep, or decides on the next request of a client.
-    fn decide_next(&mut self, effects: &mut Effects, now: Now) {
+    fn decide_next(&mut self, effects: &mut ControllerEffects, now: Now) {
         if let Some(intent) = self.upkeep.next(&self.quorum.image(), now.monotonic) {
             // After a failure, such as a full disk, a later look finds the change again.
             if let Ok((reply, end)) = self.change(&intent, now) {
@@ -351,7 +351,7 @@ impl Controller {
         }
     }
 
-    fn decide_on(&mut self, ticket: RequestTicket, request: Request, effects: &mut Effects, now: Now) {
+    fn decide_on(&mut self, ticket: RequestTicket, request: Request, effects: &mut ControllerEffects, now: Now) {
         match self.handle(request, now) {
             Ok((outcome, Some(end))) => {
                 self.in_flight = Some(InFlightDecision { end, asked: Some(PendingRequest { ticket, outcome }) });

@@ -2,8 +2,8 @@
 //! the log of all decisions for other nodes to read.
 //!
 //! A [`Controller`] is synchronous and has no threads, timers or sockets. Its owner passes it requests, messages from
-//! other controllers and the time, then calls [`Controller::work`] and carries out the returned [`Effects`]. The broker
-//! does that on a thread of its own, and the simulator in a loop.
+//! other controllers and the time, then calls [`Controller::work`] and carries out the returned [`ControllerEffects`].
+//! The broker does that on a thread of its own, and the simulator in a loop.
 //!
 //! Every voter of the quorum has a controller. One of them is active: it leads the quorum, has applied all earlier
 //! decisions, and alone decides. A single node is its own active controller, and commits a decision with one sync.
@@ -30,7 +30,7 @@ mod reported_replica_logs;
 mod request;
 mod request_queue;
 
-pub use controller::{Controller, Effects, Now, Options};
+pub use controller::{Controller, ControllerEffects, Now, Options};
 pub use error::ControllerError;
 pub use failure_detection::broker_sessions::{Heartbeat, HeartbeatReply};
 pub use failure_detection::probe::{PROBE_INTERVAL, ProbeResult, ProbeTarget, ProbedListeners};

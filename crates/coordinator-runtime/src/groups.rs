@@ -12,7 +12,7 @@ use std::io;
 use std::sync::{Arc, Weak};
 
 use arc_swap::ArcSwap;
-use config::{GroupsConfig, effective_settings};
+use config::{GroupCoordinatorConfig, effective_settings};
 use coordinator::{Record, Shard};
 use host::Pool;
 use metadata::Image;
@@ -32,7 +32,7 @@ pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
 pub struct GroupCoordinators {
     shards: HostedShards,
     departures: Arc<MemberDepartures>,
-    config: GroupsConfig,
+    config: GroupCoordinatorConfig,
     broker: BrokerId,
 }
 
@@ -73,7 +73,7 @@ pub struct CoordinatorDependencies {
     /// The metrics of the node, with its clock.
     pub metrics: Arc<Metrics>,
     /// The settings of groups, and of the topic `__consumer_offsets` that stores them.
-    pub config: GroupsConfig,
+    pub config: GroupCoordinatorConfig,
     /// The id of this node.
     pub broker: BrokerId,
 }
@@ -223,7 +223,7 @@ impl GroupCoordinators {
     }
 
     /// Returns the settings of groups, and those with which `__consumer_offsets` is created.
-    pub fn config(&self) -> &GroupsConfig {
+    pub fn config(&self) -> &GroupCoordinatorConfig {
         &self.config
     }
 }

@@ -19,7 +19,7 @@ mod shard;
 mod timers;
 
 pub use durability_wait::PendingCommit;
-pub use handler_interface::{PendingResponse, StepOutcome};
+pub use handler_interface::{CoordinatorStepResult, PendingResponse};
 pub use hosted_shards::HostedShards;
 pub use shard::{DeletedTopic, HostedShard, ShardContext, ShardObserver};
 pub use timers::TimersThread;

@@ -20,9 +20,9 @@ mod verification;
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
-use config::TransactionsConfig;
+use config::TransactionCoordinatorConfig;
 use coordinator::transactions::TransactionalIdStates;
-use partitions::broker_connections::ProducerConnections;
+use partitions::broker_connections::PerProducerConnections;
 use partitions::view::View;
 use record::{BrokerId, PartitionIndex};
 use tokio::sync::Notify;
@@ -30,7 +30,7 @@ use wire::ErrorCode;
 
 use crate::groups::GroupCoordinators;
 use crate::shards::{HostedShard, HostedShards};
-use completion_queue::CompletionQueue;
+use completion_queue::TxnCompletionQueue;
 pub use markers::mark;
 pub use thread::{CoordinatorDependencies, TransactionCoordinatorThreads};
 pub use verification::{PartitionToVerify, TransactionVerification};
@@ -47,15 +47,15 @@ pub struct TransactionCoordinators {
     /// The coordinators of groups, whose offsets may belong to a transaction.
     groups: Arc<GroupCoordinators>,
     /// The connections for verifications at the coordinators on other brokers.
-    verification_connections: ProducerConnections,
+    verification_connections: PerProducerConnections,
     /// The connections for markers. A verification waits for the markers of the previous transaction, and a broker
     /// handles the requests of a connection in order. So no marker may follow a verification on its connection.
-    marker_connections: ProducerConnections,
+    marker_connections: PerProducerConnections,
     published: Arc<ArcSwap<View>>,
-    config: TransactionsConfig,
+    config: TransactionCoordinatorConfig,
     broker: BrokerId,
     /// Tells the thread `transactions` which shards have transactions to end.
-    completion_queue: Arc<CompletionQueue>,
+    completion_queue: Arc<TxnCompletionQueue>,
     /// Wakes the requests that wait for the end of a transaction.
     ended: Notify,
 }
@@ -81,7 +81,7 @@ impl TransactionCoordinators {
     }
 
     /// Returns the settings of transactions, and those with which `__transaction_state` is created.
-    pub fn config(&self) -> &TransactionsConfig {
+    pub fn config(&self) -> &TransactionCoordinatorConfig {
         &self.config
     }
 

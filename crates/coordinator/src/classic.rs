@@ -18,14 +18,14 @@ use wire::messages::leave_group::LeaveGroupRequest;
 use wire::messages::sync_group::SyncGroupRequest;
 use wire::{ErrorCode, Text};
 
-use self::join::JoinAttempt;
+use self::join::JoinGroupAttempt;
 use self::session::LeavingMember;
 use crate::groups::classic_group::{ClassicGroup, names_protocols};
 use crate::records::GroupMetadata;
 use crate::shard::Group;
 use crate::{
-    ClientIdentity, CoordinatorStep, JoinResponse, LeaveResponse, LeftMember, RebalanceCause, Record, RequestTicket,
-    Response, Shard, SyncResponse,
+    ClientIdentity, CoordinatorStep, JoinResponse, LeaveGroupMemberResult, LeaveResponse, RebalanceCause, Record,
+    RequestTicket, Response, Shard, SyncResponse,
 };
 
 pub use self::describe::{DescribedGroup, DescribedMember};
@@ -54,7 +54,7 @@ impl Shard {
             Err(error) => return step.respond(ticket, Response::Join(JoinResponse::refused(request.member_id, error))),
         };
         let Some(mut context) = self.classic_context(step, request.group_id) else { return };
-        context.join(JoinAttempt { ticket, client, version, request });
+        context.join(JoinGroupAttempt { ticket, client, version, request });
         // The new group gets a record at once, so that a replay finds it before its first generation.
         if is_new {
             let beginning = first_record(context.name, context.step.now.wall.0);
@@ -165,7 +165,7 @@ impl Shard {
         step: &mut CoordinatorStep<'_>,
         version: i16,
         request: &LeaveGroupRequest<'_>,
-    ) -> Vec<LeftMember> {
+    ) -> Vec<LeaveGroupMemberResult> {
         let single = LeavingMember { member_id: request.member_id, instance_id: None, reason: Text::default() };
         let single = (version <= SINGLE_LEAVE_UNTIL).then_some(single);
         let members = request.members.iter().map(|member| LeavingMember {

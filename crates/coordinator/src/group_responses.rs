@@ -70,12 +70,12 @@ pub struct LeaveResponse {
     /// The error of the whole request, until version 2 that of its only member; `NONE` for success.
     pub error: ErrorCode,
     /// The results of removing members, one for each member in the request.
-    pub members: Vec<LeftMember>,
+    pub members: Vec<LeaveGroupMemberResult>,
 }
 
 /// The result of removing one member from its group.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct LeftMember {
+pub struct LeaveGroupMemberResult {
     /// The id of the member to remove, as in the request.
     pub member_id: Arc<str>,
     /// The `group.instance.id` of the member to remove, as in the request; `None` if the request has none.

@@ -51,13 +51,13 @@ pub use client_identity::ClientIdentity;
 pub use consumer::{ConsumerHeartbeatResponse, DescribedConsumerGroup, DescribedConsumerMember};
 pub use group_history::{DepartureReason, GroupEvent, GroupHistories, HistoryEntry, RebalanceCause};
 pub use group_responses::{
-    JoinResponse, JoinedMember, LeaveResponse, LeftMember, RequestTicket, Response, SyncResponse,
+    JoinResponse, JoinedMember, LeaveGroupMemberResult, LeaveResponse, RequestTicket, Response, SyncResponse,
 };
 pub use offsets::{CommittedPartition, ListedGroup};
 pub use records::{Record, StoredRecord};
 pub use runtime::state_machine::{CoordinatorStateMachine, StateMachineStep};
 pub use runtime::step::{CoordinatorStep, Now};
-pub use settings::{ConsumerSettings, MigrationPolicy, Settings};
+pub use settings::{ConsumerGroupSettings, MigrationPolicy, Settings};
 pub use shard::{Shard, shard_of};
 
 #[cfg(test)]

@@ -29,12 +29,12 @@ pub struct Settings {
     /// `consumer`.
     pub serves_consumer_protocol: bool,
     /// The settings for consumer groups: `group.consumer.*`.
-    pub consumer: ConsumerSettings,
+    pub consumer: ConsumerGroupSettings,
 }
 
 /// The settings for consumer groups (KIP-848).
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ConsumerSettings {
+pub struct ConsumerGroupSettings {
     /// The time without a heartbeat after which a member is removed, for groups that do not set another time:
     /// `group.consumer.session.timeout.ms`.
     pub session_timeout: Duration,
@@ -96,14 +96,14 @@ impl Default for Settings {
             offsets_retention: minutes(7 * 24 * 60),
             offsets_retention_check: minutes(10),
             serves_consumer_protocol: true,
-            consumer: ConsumerSettings::default(),
+            consumer: ConsumerGroupSettings::default(),
         }
     }
 }
 
-impl Default for ConsumerSettings {
-    fn default() -> ConsumerSettings {
-        ConsumerSettings {
+impl Default for ConsumerGroupSettings {
+    fn default() -> ConsumerGroupSettings {
+        ConsumerGroupSettings {
             session_timeout: Duration::from_secs(45),
             heartbeat_interval: Duration::from_secs(5),
             assignment_interval: Duration::from_secs(1),

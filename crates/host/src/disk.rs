@@ -300,15 +300,15 @@ impl Filesystem {
 #[derive(Debug)]
 pub struct File {
     kind: FileKind,
-    misses: Option<CacheMisses>,
+    misses: Option<PageCacheMissCounter>,
 }
 
 /// A counter of the bytes that were not in the page cache when they were to be sent. Several files may add to it.
 /// Clones share the count.
 #[derive(Clone, Debug, Default)]
-pub struct CacheMisses(Arc<AtomicU64>);
+pub struct PageCacheMissCounter(Arc<AtomicU64>);
 
-impl CacheMisses {
+impl PageCacheMissCounter {
     /// Returns the number of bytes so far that were not in the page cache when they were to be sent.
     pub fn bytes(&self) -> u64 {
         self.0.load(Relaxed)
@@ -328,7 +328,7 @@ impl File {
 
     /// Returns the file with `misses` as the counter to which [`File::count_cache_miss`] adds.
     #[must_use]
-    pub fn counting_misses(self, misses: &CacheMisses) -> File {
+    pub fn counting_misses(self, misses: &PageCacheMissCounter) -> File {
         File { misses: Some(misses.clone()), ..self }
     }
 

@@ -33,7 +33,7 @@ mod thread_pool;
 
 pub use clock::{Clock, SimClock};
 pub use direct_io::DirectFile;
-pub use disk::{CacheMisses, DirLock, Disk, File, Filesystem};
+pub use disk::{DirLock, Disk, File, Filesystem, PageCacheMissCounter};
 pub use file_slice::FileSlice;
 pub use filesystem_types::{DirEntry, OpenMode};
 pub use malloc_trim::release_unused_memory;

@@ -38,7 +38,7 @@ mod operations;
 mod page_cache;
 mod surviving_changes;
 
-pub use fault_injection::{Fault, InjectedFailure, OpKind};
+pub use fault_injection::{DiskOperationKind, Fault, InjectedFailure};
 pub use page_cache::CrashModel;
 pub use surviving_changes::SurvivingChanges;
 
@@ -48,10 +48,10 @@ use page_cache::PageCache;
 
 /// A simulated filesystem for [`crate::Disk::sim`]. Clones use the same one.
 #[derive(Clone, Debug)]
-pub struct SimDisk(Arc<Mutex<SimState>>);
+pub struct SimDisk(Arc<Mutex<SimDiskState>>);
 
 #[derive(Debug)]
-struct SimState {
+struct SimDiskState {
     cache: PageCache,
     /// The state of the disk before the first recorded operation.
     base: PageCache,
@@ -84,7 +84,7 @@ impl SimDisk {
     fn from_cache(cache: PageCache) -> SimDisk {
         let base = cache.clone();
         let (history, faults, locked) = (Vec::new(), PlannedFaults::default(), BTreeSet::new());
-        let state = SimState {
+        let state = SimDiskState {
             cache,
             base,
             history,
@@ -156,7 +156,7 @@ impl SimDisk {
 
     /// Returns how often calls of this kind were made on this disk, failed ones included. Calls on the disk that it was
     /// copied from don't count.
-    pub fn call_count(&self, kind: OpKind) -> u64 {
+    pub fn call_count(&self, kind: DiskOperationKind) -> u64 {
         self.state().faults.calls(kind)
     }
 
@@ -172,9 +172,9 @@ impl SimDisk {
         self.state().faults.plan(fault);
     }
 
-    /// Locks the state of the disk, even a poisoned one: whatever can fail comes before [`SimState::perform`], so a
+    /// Locks the state of the disk, even a poisoned one: whatever can fail comes before [`SimDiskState::perform`], so a
     /// panic never leaves a change half done.
-    fn state(&self) -> MutexGuard<'_, SimState> {
+    fn state(&self) -> MutexGuard<'_, SimDiskState> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -187,7 +187,7 @@ impl SimDisk {
 impl SimDisk {
     pub(crate) fn open(&self, path: &Path, how: OpenMode) -> io::Result<SimFile> {
         let mut state = self.state();
-        state.faults.check(OpKind::Open)?;
+        state.faults.check(DiskOperationKind::Open)?;
         let place = state.cache.visible().locate(path)?;
         match state.cache.visible().entry(&place) {
             Some(_) if matches!(how, OpenMode::CreateNew | OpenMode::CreatePrivate) => Err(Errno::EXIST.into()),
@@ -203,7 +203,7 @@ impl SimDisk {
 
     pub(crate) fn create_dir_all(&self, path: &Path) -> io::Result<()> {
         let mut state = self.state();
-        state.faults.check(OpKind::CreateDir)?;
+        state.faults.check(DiskOperationKind::CreateDir)?;
         let mut ancestors: Vec<&Path> = path.ancestors().collect();
         while let Some(ancestor) = ancestors.pop() {
             match state.cache.visible().lookup(ancestor) {
@@ -229,7 +229,7 @@ impl SimDisk {
 
     pub(crate) fn read_dir(&self, path: &Path) -> io::Result<Vec<DirEntry>> {
         let mut state = self.state();
-        state.faults.check(OpKind::Read)?;
+        state.faults.check(DiskOperationKind::Read)?;
         let dir = state.cache.visible().lookup_dir(path)?;
         let entries = state.cache.visible().entries(dir);
         Ok(entries.map(|(name, entry)| DirEntry { name: name.to_string(), is_dir: entry.is_dir }).collect())
@@ -237,7 +237,7 @@ impl SimDisk {
 
     pub(crate) fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
         let mut state = self.state();
-        state.faults.check(OpKind::Rename)?;
+        state.faults.check(DiskOperationKind::Rename)?;
         if let Some(change) = state.cache.visible().check_rename(from, to)? {
             state.perform(DiskOperation::Change(change));
         }
@@ -246,7 +246,7 @@ impl SimDisk {
 
     pub(crate) fn remove_file(&self, path: &Path) -> io::Result<()> {
         let mut state = self.state();
-        state.faults.check(OpKind::Remove)?;
+        state.faults.check(DiskOperationKind::Remove)?;
         let place = state.cache.visible().locate(path)?;
         match state.cache.visible().entry(&place) {
             None => Err(Errno::NOENT.into()),
@@ -266,7 +266,7 @@ impl SimDisk {
         let mut names = state.cache.visible().below(dir);
         names.push((state.cache.visible().locate(path)?, dir));
         for (place, inode) in names {
-            state.faults.check(OpKind::Remove)?;
+            state.faults.check(DiskOperationKind::Remove)?;
             state.perform(DiskOperation::Change(FilesystemChange::Unlink { place, inode }));
         }
         Ok(())
@@ -275,13 +275,13 @@ impl SimDisk {
     pub(crate) fn sync_dir(&self, path: &Path) -> io::Result<()> {
         let mut state = self.state();
         let dir = state.cache.visible().lookup_dir(path)?;
-        state.sync(dir, OpKind::SyncDir)
+        state.sync(dir, DiskOperationKind::SyncDir)
     }
 
     pub(crate) fn sync_filesystem(&self, path: &Path) -> io::Result<()> {
         let mut state = self.state();
         state.cache.visible().lookup_dir(path)?;
-        let verdict = state.faults.check(OpKind::SyncFilesystem);
+        let verdict = state.faults.check(DiskOperationKind::SyncFilesystem);
         state.perform(if verdict.is_ok() { DiskOperation::SyncAll } else { DiskOperation::FailedSyncAll });
         verdict
     }
@@ -341,7 +341,7 @@ const CAPACITY_BYTES: u64 = 1 << 40;
 /// The largest length of a file in bytes. It is limited because simulated files are in memory.
 const FILE_BYTES_MAX: u64 = 1 << 32;
 
-impl SimState {
+impl SimDiskState {
     fn perform(&mut self, op: DiskOperation) {
         self.cache.apply(&op);
         self.history.push(op);
@@ -385,7 +385,7 @@ impl SimState {
 
     /// Syncs the file or directory `inode`, unless a fault was planned for calls of this `kind`. Then the changes since
     /// the last sync are lost at the next power failure, because the kernel marks the pages as clean all the same.
-    fn sync(&mut self, inode: Inode, kind: OpKind) -> io::Result<()> {
+    fn sync(&mut self, inode: Inode, kind: DiskOperationKind) -> io::Result<()> {
         let verdict = self.faults.check(kind);
         // A failed sync is recorded, too, because it changes what a power failure leaves.
         self.perform(if verdict.is_ok() { DiskOperation::Sync(inode) } else { DiskOperation::FailedSync(inode) });
@@ -404,7 +404,7 @@ pub(crate) struct SimFile {
 impl SimFile {
     pub(crate) fn write_vectored_at(&self, slices: &[IoSlice<'_>], position: u64) -> io::Result<usize> {
         let state = &mut *self.writable()?;
-        let limit = state.faults.check_transfer(OpKind::Write)?;
+        let limit = state.faults.check_transfer(DiskOperationKind::Write)?;
         let mut bytes: Vec<u8> = slices.iter().flat_map(|slice| slice.iter().copied()).collect();
         bytes.truncate(limit.min(state.room_for_write(self.inode, position, bytes.len() as u64)?));
         if position.saturating_add(bytes.len() as u64) > FILE_BYTES_MAX {
@@ -423,7 +423,7 @@ impl SimFile {
 
     pub(crate) fn read_at(&self, buffer: &mut [u8], position: u64) -> io::Result<usize> {
         let mut state = self.disk.state();
-        let limit = state.faults.check_transfer(OpKind::Read)?;
+        let limit = state.faults.check_transfer(DiskOperationKind::Read)?;
         let content = state.cache.visible().content(self.inode);
         let start = usize::try_from(position).unwrap_or(usize::MAX).min(content.len());
         let count = buffer.len().min(content.len() - start).min(limit);
@@ -438,7 +438,7 @@ impl SimFile {
     pub(crate) fn set_len(&self, len: u64) -> io::Result<()> {
         // The kernel's error for a descriptor that isn't open for writing differs from that of a write.
         let mut state = self.writable().map_err(|_| Errno::INVAL)?;
-        state.faults.check(OpKind::SetLen)?;
+        state.faults.check(DiskOperationKind::SetLen)?;
         if len > FILE_BYTES_MAX {
             return Err(Errno::FBIG.into());
         }
@@ -449,19 +449,19 @@ impl SimFile {
     }
 
     pub(crate) fn sync(&self) -> io::Result<()> {
-        self.disk.state().sync(self.inode, OpKind::Sync)
+        self.disk.state().sync(self.inode, DiskOperationKind::Sync)
     }
 
     pub(crate) fn allocate_ahead(&self, offset: u64, len: u64) -> io::Result<bool> {
         let mut state = self.writable()?;
-        state.faults.check(OpKind::Allocate)?;
+        state.faults.check(DiskOperationKind::Allocate)?;
         let (present, wanted) = (state.room_of(self.inode), offset.saturating_add(len));
         state.check_room_for(wanted.saturating_sub(present))?;
         state.reserved.insert(self.inode, wanted.max(present));
         Ok(true)
     }
 
-    fn writable(&self) -> Result<MutexGuard<'_, SimState>, Errno> {
+    fn writable(&self) -> Result<MutexGuard<'_, SimDiskState>, Errno> {
         if self.writable { Ok(self.disk.state()) } else { Err(Errno::BADF) }
     }
 }

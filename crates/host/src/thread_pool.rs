@@ -14,7 +14,7 @@ pub struct Pool(PoolKind);
 enum PoolKind {
     /// The usual version of a pool, which runs tasks on its own threads. [`Pool::stop`] waits for them.
     Threads {
-        shared: Arc<SharedQueue>,
+        shared: Arc<SharedTaskQueue>,
         threads: Mutex<Vec<JoinHandle<()>>>,
     },
     Inline,
@@ -33,7 +33,7 @@ impl Pool {
     /// The system can't start a thread.
     pub fn new(name: &str, threads: usize) -> io::Result<Pool> {
         assert!(threads > 0, "a pool needs a thread");
-        let (shared, count) = (Arc::new(SharedQueue::default()), threads);
+        let (shared, count) = (Arc::new(SharedTaskQueue::default()), threads);
         // The pool exists before its threads, so that dropping it stops them if a later one can't start.
         let mut pool = Pool(PoolKind::Threads { shared: shared.clone(), threads: Mutex::default() });
         for index in 0..count {
@@ -95,7 +95,7 @@ impl Drop for Pool {
 }
 
 #[derive(Default)]
-struct SharedQueue {
+struct SharedTaskQueue {
     queue: Mutex<TaskQueue>,
     /// Wakes the pool's threads when a task is queued or the pool stops.
     filled: Condvar,
@@ -109,7 +109,7 @@ struct TaskQueue {
     closed: bool,
 }
 
-impl SharedQueue {
+impl SharedTaskQueue {
     fn push(&self, task: Task) {
         let full = |queue: &mut TaskQueue| queue.tasks.len() >= Pool::QUEUED_MAX && !queue.closed;
         let mut queue = self.taken.wait_while(self.lock(), full).unwrap_or_else(PoisonError::into_inner);
@@ -161,7 +161,7 @@ impl SharedQueue {
     }
 }
 
-impl std::fmt::Debug for SharedQueue {
+impl std::fmt::Debug for SharedTaskQueue {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Shared").finish_non_exhaustive()
     }

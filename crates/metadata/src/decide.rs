@@ -14,33 +14,33 @@ mod topics;
 
 pub use alter_configs::{
     AlterConfigs, CONFIG_BYTES_MAX, ConfigAlteration, ConfigChange, ConfigOperation, ConfigRules,
-    MAX_CONFIGS_PER_BATCH, MAX_SUBSCRIPTIONS, ResourceChanges,
+    MAX_CONFIGS_PER_BATCH, MAX_SUBSCRIPTIONS, ResourceConfigChanges,
 };
 pub use cluster::brokers::{BrokerEpoch, FenceBroker, RegisterBroker, ShutDownBroker, UnfenceBroker, UnregisterBroker};
 pub use cluster::features::{FeatureUpdate, SupportedFeature, UpdateFeatures, UpgradeType};
 pub use cluster::log_dirs::{AssignReplicasToDirs, DirAssignment, ReportLogDirs};
 pub use cluster::producer_ids::{AllocateProducerIds, PRODUCER_ID_BLOCK_LEN, ProducerIdBlock};
 pub use decision::Decision;
-pub use leadership::alter_partitions::{AlterPartitions, AlteredPartition, PartitionAlteration};
+pub use leadership::alter_partitions::{AlterPartitions, AlteredPartition, ProposedIsrChange};
 pub use leadership::elections::{
     BalanceLeaders, ElectLeaders, ElectionOutcome, ElectionReason, ElectionTarget, ElectionType, unclean_elections,
 };
 pub use leadership::lost_quorum::{after_lost_quorum, has_outlived_a_quorum};
-pub use leadership::partition_change::ReplicaDefaults;
+pub use leadership::partition_change::TopicReplicationDefaults;
 pub use leadership::replica_log_comparison::{EpochRange, ReplicaLog};
 pub use leadership::suspected_brokers::ReplaceSuspectedBrokers;
 pub use leadership::unclean_recovery::{RecoverPartitions, ReplicaLogs};
 pub use security::acls::{CreateAcls, DeleteAcls, MAX_ACLS_PER_BATCH};
-pub use security::delegation_tokens::{AlterDelegationToken, TokenChange};
+pub use security::delegation_tokens::{AlterDelegationToken, DelegationTokenChange};
 pub use security::quotas::{
     AlterClientQuotas, CONNECTION_CREATION_RATE, CONSUMER_BYTE_RATE, CONTROLLER_MUTATION_RATE, PRODUCER_BYTE_RATE,
     QuotaChange, REQUEST_PERCENTAGE,
 };
 pub use security::scram::{AlterScramCredentials, ScramAlteration};
-pub use topics::create_partitions::{CreatePartitions, PartitionCreation, PartitionIncrease};
+pub use topics::create_partitions::{CreatePartitions, PartitionCreationResult, PartitionIncrease};
 pub use topics::create_topics::{
-    ConfigCheck, CreateTopics, CreatedTopic, MAX_PARTITIONS_PER_BATCH, NewTopic, ReplicaAssignment, TopicCreation,
-    TopicDefaults,
+    ConfigCheck, CreateTopics, CreatedTopic, MAX_PARTITIONS_PER_BATCH, NewTopic, ReplicaAssignment,
+    TopicCreationResult, TopicDefaults,
 };
 pub use topics::delete_topics::{DeleteTopics, DeletedTopic, TopicDeletion, TopicSelector};
 pub use topics::reassignment::{ReassignReplicas, Reassignment, ReassignmentOutcome};
@@ -122,9 +122,9 @@ pub enum Intent {
 #[derive(Debug, Clone, PartialEq)]
 pub enum Reply {
     /// For each topic name, the created topic or the reason why it was refused, in the order of the request.
-    CreateTopics(Vec<TopicCreation>),
+    CreateTopics(Vec<TopicCreationResult>),
     /// For each topic name, success or the reason why no partitions were added, in the order of the request.
-    CreatePartitions(Vec<PartitionCreation>),
+    CreatePartitions(Vec<PartitionCreationResult>),
     /// For each topic, the deleted topic or the reason why it was refused, in the order of the request.
     DeleteTopics(Vec<TopicDeletion>),
     /// For each resource, success or the reason why its configs were not changed, in the order of the request.
@@ -178,7 +178,7 @@ pub enum Reply {
 
 /// Returns the records and the reply that result from `intent` for the cluster metadata in `image`. `defaults` are the
 /// settings of the controller's node for topics without own values. Equal arguments always give equal results.
-pub fn decide(image: &Image, defaults: &ReplicaDefaults, intent: &Intent) -> Result<Decision<Reply>, Refusal> {
+pub fn decide(image: &Image, defaults: &TopicReplicationDefaults, intent: &Intent) -> Result<Decision<Reply>, Refusal> {
     match intent {
         Intent::CreateTopics(i) => create_topics::decide(image, i).map(|decision| decision.map(Reply::CreateTopics)),
         Intent::CreatePartitions(i) => {

@@ -20,7 +20,7 @@ use record::{BrokerId, PartitionIndex, ProducerId, TopicId, Uuid};
 
 pub use acls::Acls;
 pub use broker::Broker;
-pub use config::{Configs, NamedConfigs};
+pub use config::{Configs, ConfigsByResourceName};
 pub use delegation_tokens::DelegationTokens;
 pub use quotas::{AppliedQuota, CLIENT_ID, ClientQuotas, IP, QuotaOwner, USER, owner as quota_owner};
 pub use scram::{ScramCredentialShape, ScramUsers};
@@ -41,8 +41,8 @@ pub struct Image {
     topics: Arc<Topics>,
     broker_configs: Arc<BTreeMap<BrokerId, Arc<Configs>>>,
     default_broker_configs: Arc<Configs>,
-    client_metrics: Arc<NamedConfigs>,
-    groups: Arc<NamedConfigs>,
+    client_metrics: Arc<ConfigsByResourceName>,
+    groups: Arc<ConfigsByResourceName>,
     next_producer_id: ProducerId,
     features: Arc<BTreeMap<Arc<str>, i16>>,
     scram: Arc<ScramUsers>,
@@ -179,12 +179,12 @@ impl Image {
     }
 
     /// Returns the client metrics subscriptions (KIP-714) with their configs, by name. Each has at least one config.
-    pub fn client_metrics(&self) -> &Arc<NamedConfigs> {
+    pub fn client_metrics(&self) -> &Arc<ConfigsByResourceName> {
         &self.client_metrics
     }
 
     /// Returns the configs of groups by group name. Each group in it has at least one config.
-    pub fn group_configs(&self) -> &NamedConfigs {
+    pub fn group_configs(&self) -> &ConfigsByResourceName {
         &self.groups
     }
 

@@ -33,7 +33,9 @@ mod topic_name;
 pub use batch::{Batch, Batches, LogEnd, batches};
 pub use decide::{Decision, Intent, Reply, decide};
 pub use error::DecodeError;
-pub use image::{ApplyError, Broker, Configs, DelegationTokens, Image, NamedConfigs, Partition, Topic, Topics};
+pub use image::{
+    ApplyError, Broker, Configs, ConfigsByResourceName, DelegationTokens, Image, Partition, Topic, Topics,
+};
 pub use records::{ConfigResource, Endpoint, Record, SecurityProtocol, Voter, VoterEndpoint};
 pub use refusal::Refusal;
 pub use topic_name::{MAX_TOPIC_NAME_LEN, NameError, check_topic_name};

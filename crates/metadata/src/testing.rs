@@ -2,14 +2,14 @@
 
 use record::{BrokerId, LeaderEpoch, Offset, PartitionIndex, TopicId, Uuid};
 
-use crate::decide::ReplicaDefaults;
+use crate::decide::TopicReplicationDefaults;
 use crate::features::founding_records;
 use crate::records::{PartitionRecord, RegisterBrokerRecord, TopicRecord};
 use crate::{Batch, Decision, Image, LogEnd, Partition, Record};
 
 /// The settings of a controller without own values: one replica in sync is enough, and elections are clean.
-pub(crate) const DEFAULTS: ReplicaDefaults =
-    ReplicaDefaults { node: BrokerId(0), unclean_leader_election: false, min_insync_replicas: 1 };
+pub(crate) const DEFAULTS: TopicReplicationDefaults =
+    TopicReplicationDefaults { node: BrokerId(0), unclean_leader_election: false, min_insync_replicas: 1 };
 
 /// The end of the log in the images that [`image`] returns.
 pub(crate) const END: LogEnd = LogEnd { offset: Offset(1_000), epoch: LeaderEpoch(3) };

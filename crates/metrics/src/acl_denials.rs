@@ -12,7 +12,7 @@ const INTERVAL: Duration = Duration::from_secs(10);
 
 /// The operations that ACLs have denied on one event loop.
 #[derive(Debug, Default)]
-pub struct DenialCounters {
+pub struct AclDenialCounters {
     /// The number of denials by API and type of the resource.
     pub counts: BTreeMap<(ApiKey, &'static str), u64>,
     /// The time at which the present interval ends, on the monotonic clock.
@@ -22,7 +22,7 @@ pub struct DenialCounters {
     unlogged: u64,
 }
 
-impl DenialCounters {
+impl AclDenialCounters {
     /// Counts a denial at the time `now` on the monotonic clock. Returns `None` if the log has had enough of them.
     /// Otherwise the denial belongs into the log, and the number says how many before it are missing there.
     pub fn count(&mut self, api: ApiKey, resource_type: &'static str, now: Duration) -> Option<u64> {
@@ -45,7 +45,7 @@ mod tests {
 
     #[test]
     fn a_flood_of_denials_leaves_few_lines() {
-        let mut denials = DenialCounters::default();
+        let mut denials = AclDenialCounters::default();
         let mut count = |seconds| denials.count(ApiKey::FETCH, "topic", Duration::from_secs(seconds));
         let logged = (0..1_000).filter_map(|_| count(5)).count();
         assert_eq!((logged, count(14), count(15), count(15)), (10, None, Some(991), Some(0)));

@@ -15,7 +15,7 @@ use host::Clock;
 use net::Counter;
 use wire::{ApiKey, ErrorCode};
 
-use crate::acl_denials::DenialCounters;
+use crate::acl_denials::AclDenialCounters;
 use crate::histogram::Histogram;
 
 /// The number of APIs whose requests are counted. It lies above Kafka's highest API key and leaves room for Ottla's own
@@ -42,7 +42,7 @@ pub struct EventLoopCounters {
     /// The time for which clients had to pause because they had used up a quota, in milliseconds.
     pub throttled_ms: Counter,
     /// The operations that ACLs have denied.
-    pub denials: Mutex<DenialCounters>,
+    pub denials: Mutex<AclDenialCounters>,
 }
 
 /// The counters of the requests of one API on one event loop.

@@ -25,7 +25,7 @@ use tokio::task::yield_now;
 
 use crate::admission::connection_counts::AcceptedConnection;
 use crate::connection::cold_reads::ColdRead;
-use crate::connection::deadlines::{CloseCause, ConnectionMonitor, ConnectionPhase};
+use crate::connection::deadlines::{ConnectionMonitor, ConnectionPhase, EventLoopCloseCause};
 use crate::connection::loop_context::LoopContext;
 use crate::connection::send_responses::poll_send_outbox;
 use crate::frames::{BadFrameSize, Frames, split};
@@ -48,7 +48,7 @@ const LINGER: Duration = Duration::from_millis(100);
 /// Serves one accepted connection until it ends, and logs the reason.
 pub(crate) async fn serve<S: Service>(context: Rc<LoopContext>, service: Arc<S>, accepted: AcceptedConnection) {
     let AcceptedConnection { stream, peer, listener, tls, permit } = accepted;
-    let registration = RegistryEntry { monitor: context.registry.add(), context };
+    let registration = ConnectionRegistryEntry { monitor: context.registry.add(), context };
     // Pinned here: a future that is passed by value would take its memory twice, in each idle connection.
     let serving = pin!(async {
         let mut connection = match registration.open(stream, tls).await {
@@ -88,11 +88,11 @@ enum ConnectionEnd {
     Closed(CloseReason),
 }
 
-impl From<CloseCause> for ConnectionEnd {
-    fn from(cause: CloseCause) -> ConnectionEnd {
+impl From<EventLoopCloseCause> for ConnectionEnd {
+    fn from(cause: EventLoopCloseCause) -> ConnectionEnd {
         match cause {
-            CloseCause::Deadline(reason) => ConnectionEnd::Closed(reason.into()),
-            CloseCause::TooSlow(slow) => ConnectionEnd::TooSlow(slow),
+            EventLoopCloseCause::Deadline(reason) => ConnectionEnd::Closed(reason.into()),
+            EventLoopCloseCause::TooSlow(slow) => ConnectionEnd::TooSlow(slow),
         }
     }
 }
@@ -122,12 +122,12 @@ impl From<CloseReason> for ConnectionEnd {
 }
 
 /// The entry of a connection in the registry of its event loop, which checks deadlines. Dropping it removes the entry.
-struct RegistryEntry {
+struct ConnectionRegistryEntry {
     context: Rc<LoopContext>,
     monitor: Rc<ConnectionMonitor>,
 }
 
-impl RegistryEntry {
+impl ConnectionRegistryEntry {
     /// Creates the socket of a connection, and completes the TLS handshake if the listener is encrypted. Returns the
     /// user in the client's certificate, too.
     async fn open(
@@ -238,7 +238,7 @@ impl RegistryEntry {
     }
 }
 
-impl Drop for RegistryEntry {
+impl Drop for ConnectionRegistryEntry {
     fn drop(&mut self) {
         self.context.stats.connections_closed.add(1);
         self.context.registry.remove();
@@ -246,7 +246,7 @@ impl Drop for RegistryEntry {
 }
 
 struct Connection<'r, S: Service> {
-    registration: &'r RegistryEntry,
+    registration: &'r ConnectionRegistryEntry,
     service: &'r S,
     session: S::Session,
     socket: Socket,
@@ -268,7 +268,7 @@ struct Connection<'r, S: Service> {
 }
 
 impl<'r, S: Service> Connection<'r, S> {
-    fn new(registration: &'r RegistryEntry, service: &'r S, socket: Socket, peer: Peer) -> Self {
+    fn new(registration: &'r ConnectionRegistryEntry, service: &'r S, socket: Socket, peer: Peer) -> Self {
         let context = &registration.context;
         let session = service.connect(peer);
         let is_trusted = service.is_trusted(&session);
@@ -564,7 +564,7 @@ impl<'r, S: Service> Connection<'r, S> {
 fn poll_cold_read(
     cold_read: &mut Option<ColdRead>,
     outbox: &mut Outbox,
-    registration: &RegistryEntry,
+    registration: &ConnectionRegistryEntry,
     cx: &mut Context<'_>,
 ) -> Poll<Result<(), ConnectionEnd>> {
     let Some(reading) = cold_read else { return Poll::Ready(Ok(())) };

@@ -22,7 +22,7 @@ use tokio::time::Instant;
 
 use crate::admission::connection_counts::{AcceptedConnection, ConnectionCounter};
 use crate::listener::congestion_control::CongestionControl;
-use crate::listener::event_loop_choice::LoopPlacement;
+use crate::listener::event_loop_choice::EventLoopBalancer;
 use crate::{ConnectionLimits, Service};
 
 /// The number of connections that the kernel keeps until they are accepted.
@@ -113,17 +113,17 @@ impl PreparedListener {
 }
 
 /// The rules of the service for new connections, which may change at any time.
-pub(crate) struct AdmissionRules {
+pub(crate) struct ConnectionAdmissionRules {
     /// The function [`Service::connection_limits`].
     limits: Box<dyn Fn() -> Arc<ConnectionLimits> + Send>,
     /// The function [`Service::excess_connection`].
     excess: Box<dyn Fn(IpAddr) -> Option<Duration> + Send>,
 }
 
-impl AdmissionRules {
-    pub fn of<S: Service>(service: Arc<S>) -> AdmissionRules {
+impl ConnectionAdmissionRules {
+    pub fn of<S: Service>(service: Arc<S>) -> ConnectionAdmissionRules {
         let limits = Arc::clone(&service);
-        AdmissionRules {
+        ConnectionAdmissionRules {
             limits: Box::new(move || limits.connection_limits()),
             excess: Box::new(move |address| service.excess_connection(address)),
         }
@@ -133,8 +133,8 @@ impl AdmissionRules {
 /// Starts to accept connections on the event loop of this thread. Aborting the returned tasks closes the listeners.
 pub(crate) fn accept_on(
     listeners: Vec<PreparedListener>,
-    placement: LoopPlacement,
-    rules: AdmissionRules,
+    placement: EventLoopBalancer,
+    rules: ConnectionAdmissionRules,
 ) -> Vec<AbortHandle> {
     let (rules, connections) = (Rc::new(rules), Arc::default());
     let placement = Rc::new(RefCell::new(placement));
@@ -148,7 +148,7 @@ pub(crate) fn accept_on(
 }
 
 /// Measures the load of the event loops once a second, so that the load is known when the next connection comes.
-async fn sample_forever(placement: Rc<RefCell<LoopPlacement>>) {
+async fn sample_forever(placement: Rc<RefCell<EventLoopBalancer>>) {
     let mut ticks = tokio::time::interval(Duration::from_secs(1));
     loop {
         let now = ticks.tick().await;
@@ -168,9 +168,9 @@ struct Acceptor {
     index: usize,
     tls: Option<Arc<tls::Listener>>,
     congestion: CongestionControl,
-    placement: Rc<RefCell<LoopPlacement>>,
+    placement: Rc<RefCell<EventLoopBalancer>>,
     connections: Arc<ConnectionCounter>,
-    rules: Rc<AdmissionRules>,
+    rules: Rc<ConnectionAdmissionRules>,
 }
 
 impl Acceptor {

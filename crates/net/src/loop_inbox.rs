@@ -18,10 +18,10 @@ thread_local! {
 /// A queue of messages from other threads to one event loop, which takes all of them at once. Only the first message
 /// after that wakes the event loop.
 #[derive(Debug, Default)]
-pub(crate) struct LoopInbox(Mutex<InboxState>);
+pub(crate) struct LoopInbox(Mutex<EventLoopInboxState>);
 
 #[derive(Debug, Default)]
-struct InboxState {
+struct EventLoopInboxState {
     messages: InboxMessages,
     /// `true` if a message has woken the event loop and the loop has not taken the messages yet. Further messages need
     /// not wake it.

@@ -7,9 +7,9 @@ use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use crate::connection::cold_reads::ColdReadPool;
-use crate::listener::event_loop_choice::LoopPlacement;
-use crate::listener::{AdmissionRules, Listener, PreparedListener, accept_on};
+use crate::connection::cold_reads::PageCachePrefetchPool;
+use crate::listener::event_loop_choice::EventLoopBalancer;
+use crate::listener::{ConnectionAdmissionRules, Listener, PreparedListener, accept_on};
 use crate::loop_inbox::ShutdownMode;
 use crate::memory::budget::MemoryBudget;
 use crate::server::event_loop::LoopHandle;
@@ -34,7 +34,7 @@ impl Server {
         let local_addrs = listeners.iter().map(|listener| listener.socket.local_addr()).collect::<io::Result<_>>()?;
         let listeners = listeners.into_iter().map(PreparedListener::new).collect::<io::Result<Vec<_>>>()?;
         let budget = Arc::new(MemoryBudget::new(config.budget_bytes));
-        let cold_reads = Arc::new(ColdReadPool::new()?);
+        let cold_reads = Arc::new(PageCachePrefetchPool::new()?);
         let config = Arc::new(config);
         // Made before the loops, so that its `Drop` ends those that run if a later one fails to start.
         let mut server = Server { loops: Vec::new(), local_addrs };
@@ -44,8 +44,8 @@ impl Server {
         }
         // Accepting starts last, when every loop can take connections.
         let placement =
-            LoopPlacement::new(server.loops.iter().map(|one| (Arc::clone(&one.inbox), one.metrics.clone())));
-        let start_accepting = Box::new(move || accept_on(listeners, placement, AdmissionRules::of(service)));
+            EventLoopBalancer::new(server.loops.iter().map(|one| (Arc::clone(&one.inbox), one.metrics.clone())));
+        let start_accepting = Box::new(move || accept_on(listeners, placement, ConnectionAdmissionRules::of(service)));
         server.loops[0].inbox.post(|messages| messages.start_accepting = Some(start_accepting));
         Ok(server)
     }

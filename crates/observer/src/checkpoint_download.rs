@@ -3,7 +3,7 @@
 use metadata::LogEnd;
 
 use crate::error::RetriableError;
-use crate::fetch_messages::SnapshotAnswer;
+use crate::fetch_messages::SnapshotChunkResponse;
 
 /// The largest checkpoint that a controller can send, in bytes: Apache Kafka counts positions with 31 bits.
 const MAX_BYTES: u64 = i32::MAX as u64;
@@ -36,7 +36,7 @@ impl CheckpointDownload {
     }
 
     /// Appends the next part. Returns whether the checkpoint is complete.
-    pub(crate) fn append(&mut self, part: &SnapshotAnswer<'_>) -> Result<bool, RetriableError> {
+    pub(crate) fn append(&mut self, part: &SnapshotChunkResponse<'_>) -> Result<bool, RetriableError> {
         let end = self.position() + part.bytes.len() as u64;
         // An empty part would be requested again for ever. The declared size is only a limit, and allocates nothing.
         if (part.id, part.position) != (self.id, self.position())

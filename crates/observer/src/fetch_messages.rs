@@ -35,12 +35,12 @@ pub struct NextMetadataFetch {
     /// The newest epoch of the controllers that the observer knows; 0 at first (`current_leader_epoch`).
     pub leader_epoch: LeaderEpoch,
     /// The part of the metadata log that the observer needs next, which decides the kind of request.
-    pub wanted: FetchTarget,
+    pub wanted: MetadataFetchTarget,
 }
 
 /// The part of the metadata log that an observer needs next.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum FetchTarget {
+pub enum MetadataFetchTarget {
     /// Records from `end` on, by a Fetch request.
     Log {
         /// The end of the records that the observer has (`fetch_offset` and `last_fetched_epoch`).
@@ -62,9 +62,9 @@ pub enum FetchTarget {
 #[derive(Debug, Clone)]
 pub enum FetchResult<'a> {
     /// The response to a Fetch request.
-    Fetch(FetchAnswer<'a>),
+    Fetch(ObserverFetchResponse<'a>),
     /// The response to a FetchSnapshot request.
-    Snapshot(SnapshotAnswer<'a>),
+    Snapshot(SnapshotChunkResponse<'a>),
     /// No response: the controller could not be reached, closed the connection, or didn't respond in time.
     Nothing,
 }
@@ -83,7 +83,7 @@ pub struct ReportedLeader {
 
 /// The fields of a Fetch response that an observer uses.
 #[derive(Debug, Clone)]
-pub struct FetchAnswer<'a> {
+pub struct ObserverFetchResponse<'a> {
     /// Kafka's error code: that of the response, or, if that is 0, that of the partition.
     pub error_code: i16,
     /// The active controller that the response names.
@@ -101,7 +101,7 @@ pub struct FetchAnswer<'a> {
 
 /// The fields of a FetchSnapshot response that an observer uses.
 #[derive(Debug, Clone)]
-pub struct SnapshotAnswer<'a> {
+pub struct SnapshotChunkResponse<'a> {
     /// Kafka's error code: that of the response, or, if that is 0, that of the partition.
     pub error_code: i16,
     /// The active controller that the response names.

@@ -34,7 +34,8 @@ pub use broker_lifecycle::{
 };
 pub use error::{FatalFetchError, RetriableError};
 pub use fetch_messages::{
-    ControllerAddress, FetchAnswer, FetchResult, FetchTarget, NextMetadataFetch, ReportedLeader, SnapshotAnswer,
+    ControllerAddress, FetchResult, MetadataFetchTarget, NextMetadataFetch, ObserverFetchResponse, ReportedLeader,
+    SnapshotChunkResponse,
 };
 pub use observer::{ImageUpdate, Observer};
 pub use offline_replay::{ReplayError, replay};

@@ -20,7 +20,8 @@ use crate::controller_discovery::ControllerDiscovery;
 use crate::error::{FatalFetchError, FetchFailure, RetriableError};
 use crate::error_codes::{POSITION_OUT_OF_RANGE, SNAPSHOT_NOT_FOUND};
 use crate::fetch_messages::{
-    ControllerAddress, FetchAnswer, FetchResult, FetchTarget, NextMetadataFetch, SnapshotAnswer,
+    ControllerAddress, FetchResult, MetadataFetchTarget, NextMetadataFetch, ObserverFetchResponse,
+    SnapshotChunkResponse,
 };
 use crate::transaction_buffer::TransactionBuffer;
 use crate::uncommitted_batches::UncommittedBatches;
@@ -77,8 +78,8 @@ impl Observer {
     /// Returns the request to send next.
     pub fn next_request(&self) -> NextMetadataFetch {
         let wanted = match &self.download {
-            Some(download) => FetchTarget::Snapshot { id: download.id(), position: download.position() },
-            None => FetchTarget::Log { end: self.tail.end(), high_watermark: self.high_watermark },
+            Some(download) => MetadataFetchTarget::Snapshot { id: download.id(), position: download.position() },
+            None => MetadataFetchTarget::Log { end: self.tail.end(), high_watermark: self.high_watermark },
         };
         NextMetadataFetch {
             controller: self.discovery.address().clone(),
@@ -117,7 +118,7 @@ impl Observer {
         Ok(ImageUpdate { image, removed_topics, setback })
     }
 
-    fn fetched(&mut self, answer: &FetchAnswer<'_>, now: Duration) -> Result<(), FetchFailure> {
+    fn fetched(&mut self, answer: &ObserverFetchResponse<'_>, now: Duration) -> Result<(), FetchFailure> {
         if !self.discovery.answered(answer.error_code, &answer.leader, now)? {
             return Ok(());
         }
@@ -178,7 +179,7 @@ impl Observer {
         Ok(())
     }
 
-    fn downloaded(&mut self, answer: &SnapshotAnswer<'_>, now: Duration) -> Result<(), FetchFailure> {
+    fn downloaded(&mut self, answer: &SnapshotChunkResponse<'_>, now: Duration) -> Result<(), FetchFailure> {
         let is_gone = matches!(answer.error_code, SNAPSHOT_NOT_FOUND | POSITION_OUT_OF_RANGE);
         // The controller of another epoch can have other bytes under the same id.
         if is_gone || answer.leader.epoch > self.discovery.epoch() {

@@ -7,7 +7,8 @@ use record::{BrokerId, LeaderEpoch, Offset, Uuid};
 
 use crate::error_codes::{FENCED_LEADER_EPOCH, NONE, NOT_LEADER_OR_FOLLOWER, SNAPSHOT_NOT_FOUND, UNKNOWN_LEADER_EPOCH};
 use crate::fetch_messages::{
-    ControllerAddress, FetchAnswer, FetchResult, FetchTarget, NextMetadataFetch, ReportedLeader, SnapshotAnswer,
+    ControllerAddress, FetchResult, MetadataFetchTarget, NextMetadataFetch, ObserverFetchResponse, ReportedLeader,
+    SnapshotChunkResponse,
 };
 use crate::{FatalFetchError, ImageUpdate, Observer};
 
@@ -85,7 +86,7 @@ impl FakeQuorum {
             _ => NONE,
         };
         let records = self.records(&request);
-        let mut fetched = FetchAnswer {
+        let mut fetched = ObserverFetchResponse {
             error_code,
             leader: leader.clone(),
             high_watermark: self.high_watermark,
@@ -94,7 +95,7 @@ impl FakeQuorum {
             records: &[],
         };
         let answer = match request.wanted {
-            FetchTarget::Log { end, .. } if error_code == NONE => {
+            MetadataFetchTarget::Log { end, .. } if error_code == NONE => {
                 let known = self.end_of_epoch(end.epoch);
                 match &self.checkpoint {
                     Some((id, _)) if end.offset == Offset(0) => fetched.snapshot_id = Some(*id),
@@ -103,14 +104,14 @@ impl FakeQuorum {
                 }
                 FetchResult::Fetch(fetched)
             }
-            FetchTarget::Log { .. } => FetchResult::Fetch(fetched),
-            FetchTarget::Snapshot { id, position } => {
+            MetadataFetchTarget::Log { .. } => FetchResult::Fetch(fetched),
+            MetadataFetchTarget::Snapshot { id, position } => {
                 let checkpoint = self.checkpoint.as_ref().filter(|(newest, _)| *newest == id && error_code == NONE);
                 let all = checkpoint.map_or(&[][..], |(_, bytes)| bytes);
                 let error_code = if error_code == NONE && all.is_empty() { SNAPSHOT_NOT_FOUND } else { error_code };
                 let rest = all.get(position as usize..).unwrap_or_default();
                 let bytes = &rest[..rest.len().min(self.max_bytes)];
-                FetchResult::Snapshot(SnapshotAnswer {
+                FetchResult::Snapshot(SnapshotChunkResponse {
                     error_code,
                     leader,
                     id,
@@ -132,7 +133,7 @@ impl FakeQuorum {
         for step in 0..10_000 {
             image = self.exchange(observer, Duration::from_secs(step))?.image.or(image);
             if observer.next_request().wanted
-                == (FetchTarget::Log { end: self.end(), high_watermark: self.high_watermark })
+                == (MetadataFetchTarget::Log { end: self.end(), high_watermark: self.high_watermark })
             {
                 return Ok(image);
             }
@@ -148,7 +149,7 @@ impl FakeQuorum {
 
     /// Returns the batches after the end of the request, the last one cut at `max_bytes`, but at least one.
     fn records(&self, request: &NextMetadataFetch) -> Vec<u8> {
-        let FetchTarget::Log { end: from, .. } = request.wanted else { return Vec::new() };
+        let MetadataFetchTarget::Log { end: from, .. } = request.wanted else { return Vec::new() };
         let mut batches = self.log.iter().filter(|(end, _)| end.offset > from.offset).map(|(_, bytes)| bytes);
         let mut records = batches.next().cloned().unwrap_or_default();
         let limit = self.max_bytes.max(records.len());

@@ -71,17 +71,17 @@ impl BrokerConnections {
     }
 }
 
-/// The largest number of connections in [`ProducerConnections`] to one broker.
+/// The largest number of connections in [`PerProducerConnections`] to one broker.
 const CONNECTIONS_PER_BROKER: usize = 4;
 
 /// Several connections to each other broker, among which producers are divided. A request waits for the replicas of a
 /// partition, and delays only those behind it on its connection. The requests for one producer stay in order.
-pub struct ProducerConnections([BrokerConnections; CONNECTIONS_PER_BROKER]);
+pub struct PerProducerConnections([BrokerConnections; CONNECTIONS_PER_BROKER]);
 
-impl ProducerConnections {
+impl PerProducerConnections {
     /// Creates the connections, which run on `runtime`. None is open yet.
-    pub fn new(runtime: &Handle, route: &BrokerConnectOptions) -> ProducerConnections {
-        ProducerConnections(std::array::from_fn(|_| BrokerConnections::new(runtime, route.clone())))
+    pub fn new(runtime: &Handle, route: &BrokerConnectOptions) -> PerProducerConnections {
+        PerProducerConnections(std::array::from_fn(|_| BrokerConnections::new(runtime, route.clone())))
     }
 
     /// Returns the connections for the requests that concern a producer.

@@ -13,9 +13,9 @@ mod session_partitions;
 
 pub use limits::{FetchLimits, READ_COMMITTED, READ_UNCOMMITTED};
 pub use partition_read::{
-    FetchedTopic, PartitionRead, PartitionRequest, ReadAttemptOptions, ReadTotals, TOPIC_IDS_FROM,
+    FetchReadTotals, FetchedTopic, PartitionFetchRequest, PartitionRead, ReadAttemptOptions, TOPIC_IDS_FROM,
 };
 pub use requester::{FetchRequester, FollowerBroker, LeaderFetchContext, is_from_follower};
 pub use session::{FINAL_EPOCH, FetchSession, INITIAL_EPOCH, UpdatedSession};
-pub use session_cache::{FetchSessions, SessionOwner};
+pub use session_cache::{FetchSessionOwner, FetchSessions};
 pub use session_partitions::{NewSessionPartition, SessionPartitionChange, SessionPartitions};

@@ -16,7 +16,7 @@ use config::{ThrottledRates, TopicConfig, cordoned_log_dirs, effective_settings}
 use host::Pool;
 use metadata::{Configs, Image, Topic};
 use record::{BrokerId, PartitionIndex, Uuid};
-use storage::{DirContents, LeftoverDir, LeftoverKind, Log, LogDir, MoveResult, SyncedTopics};
+use storage::{LeftoverDir, LeftoverKind, Log, LogDir, LogDirContents, LogDirMoveResult, SyncedTopics};
 
 use crate::internal_topics::is_internal;
 use crate::log_dirs::{DuplicateLogError, ListedLogs, LogDirs, Trash, in_parallel};
@@ -30,7 +30,7 @@ use log_opener::{LogToOpen, LogUnavailableError};
 pub use logs_open_flag::LogsOpenFlag;
 pub use replica_integrity::{DoubtfulReplicas, ReplicaIntegrity};
 pub use stray_logs::KnownTopics;
-use stray_logs::LogOwner;
+use stray_logs::LogOwnership;
 
 /// The parts of a node that replicate its partitions.
 pub struct ReplicationContext {
@@ -155,7 +155,7 @@ impl HostedLogs {
         known: &KnownTopics<'_>,
         leftovers: &mut Vec<LeftoverDir>,
     ) -> std::io::Result<Vec<(String, Uuid)>> {
-        let DirContents { logs, leftovers: found } = dir.contents()?;
+        let LogDirContents { logs, leftovers: found } = dir.contents()?;
         leftovers.extend(found);
         let ids = dir.settled_topic_ids(&logs, |id| known.contains(id), self.opener.threads);
         let (mut served, mut gone, mut strays) = (Vec::with_capacity(logs.len()), Vec::new(), Vec::new());
@@ -169,10 +169,10 @@ impl HostedLogs {
                 continue;
             };
             match known.owner(name, id) {
-                LogOwner::Partition => served.push((name.clone(), id)),
-                LogOwner::DeletedTopic | LogOwner::OtherBrokers => gone.push(name.as_str()),
+                LogOwnership::Partition => served.push((name.clone(), id)),
+                LogOwnership::DeletedTopic | LogOwnership::OtherBrokers => gone.push(name.as_str()),
                 // Never deleted: the metadata may be older than the log, for example after a restore from a backup.
-                LogOwner::Unknown => strays.push(name.as_str()),
+                LogOwnership::Unknown => strays.push(name.as_str()),
             }
         }
         if !gone.is_empty() {
@@ -215,13 +215,13 @@ impl HostedLogs {
             return None;
         };
         let settings = TopicSettings::new(self.topic_config(topic));
-        let MoveResult { log, error, set_aside } = if partition.truncations() == truncations {
+        let LogDirMoveResult { log, error, set_aside } = if partition.truncations() == truncations {
             copy.replace_log(log, settings.log())
         } else {
             // The copy has records that the leader doesn't have.
             copy.abandon();
             let error = io::Error::other("its leader has changed the end of its log in the last moment");
-            MoveResult { log: Ok(log), error: Some(error), set_aside: None }
+            LogDirMoveResult { log: Ok(log), error: Some(error), set_aside: None }
         };
         if let Some(path) = set_aside {
             // Delayed, because responses on their way may still read the old files.

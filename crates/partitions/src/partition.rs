@@ -51,7 +51,7 @@ pub use errors::{DeleteRecordsError, MarkerAppendError, PartitionAppendError, Re
 pub use fetch_session_changes::FetchSessionChanges;
 use flush_queue::FlushState;
 pub use flush_queue::{FLUSHES_MAX, FlushQueue};
-pub use follower::{FollowerAppendError, LeaderOffsets, NextMetadataFetch, RemovedFiles, Truncation};
+pub use follower::{FollowerAppendError, FollowerFetchPosition, LeaderOffsets, RemovedFiles, Truncation};
 pub use isr_change_queue::IsrChangeQueue;
 pub use leadership::LeadershipTenure;
 use leadership::{Leadership, SharedLeadership};

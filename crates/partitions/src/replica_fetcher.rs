@@ -49,7 +49,7 @@ use fetcher_task::FetcherTask;
 pub use followed_partition::{FollowedPartition, PartitionKey};
 use partition_inbox::PartitionInbox;
 pub use requests::{FetchSizeLimits, fetch_request};
-pub use session::FollowerSession;
+pub use session::FollowerFetchSession;
 
 /// The threads that copy partitions from other brokers. A clone is another handle to the same threads.
 #[derive(Clone)]

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use access::Authorizer;
 use metadata::Image;
 use record::{PartitionIndex, Uuid};
-use security::authentication::TokenSecrets;
+use security::authentication::DelegationTokenSecrets;
 use wire::{ErrorCode, KafkaError};
 
 use crate::partition::Partition;
@@ -26,7 +26,7 @@ pub struct View {
     /// The ACLs in force; `None` if all clients may do everything.
     authorizer: Option<Arc<Authorizer>>,
     /// The secrets of the delegation tokens; `None` if the node serves no tokens.
-    delegation: Option<Arc<TokenSecrets>>,
+    delegation: Option<Arc<DelegationTokenSecrets>>,
     by_name: HashMap<Arc<str>, Arc<HostedTopic>>,
     by_id: HashMap<Uuid, Arc<HostedTopic>>,
 }
@@ -67,12 +67,12 @@ impl View {
 
     /// Returns this view with the delegation tokens of `delegation`. The views that follow it have the tokens of their
     /// images.
-    pub fn with_delegation(self, delegation: Option<TokenSecrets>) -> View {
+    pub fn with_delegation(self, delegation: Option<DelegationTokenSecrets>) -> View {
         View { delegation: delegation.map(Arc::new), ..self }
     }
 
     /// Returns the secrets of the delegation tokens; `None` if the node serves no tokens.
-    pub fn delegation(&self) -> Option<&TokenSecrets> {
+    pub fn delegation(&self) -> Option<&DelegationTokenSecrets> {
         self.delegation.as_deref()
     }
 

@@ -35,7 +35,7 @@ mod message;
 mod startup;
 mod storage;
 
-pub use consensus::raft_node::{CommittedBatch, Quorum, ReadyOutput};
+pub use consensus::raft_node::{CommittedBatch, Quorum, RaftReadyOutput};
 pub use error::{ChangeError, OpenError, ProposeError, QuorumError, RaftMessageError, RecoverError, SnapshotError};
 pub use membership::change::MembershipChange;
 pub use membership::member::{MemberId, is_same_place};
@@ -43,7 +43,7 @@ pub use membership::quorum_status::{MemberSyncState, QuorumReplica, QuorumStatus
 pub use membership::roster::{Roster, RosterVerdict};
 pub use message::RaftMessage;
 pub use startup::lost_majority::{QuorumRecoveryResult, begin_anew, recover};
-pub use startup::open::{Options, StartMode, VOTERS_MAX, has_member};
+pub use startup::open::{Options, QuorumBootstrapMode, VOTERS_MAX, has_member};
 
 #[cfg(test)]
 mod tests;

@@ -17,7 +17,7 @@ use metadata::records::FeatureLevelRecord;
 use metadata::{LogEnd, Record};
 use record::{BrokerId, Uuid};
 
-use crate::{OpenError, Options, Quorum, StartMode};
+use crate::{OpenError, Options, Quorum, QuorumBootstrapMode};
 
 const DIR: &str = "/data/cluster-metadata";
 
@@ -41,13 +41,13 @@ fn open_with(sim: &SimDisk, options: &Options, seed: u64) -> Result<Quorum, Open
     Quorum::open(&Disk::sim(sim.clone()), Path::new(DIR), options, ids(seed))
 }
 
-fn options(node: i32, start: StartMode) -> Options {
+fn options(node: i32, start: QuorumBootstrapMode) -> Options {
     Options { start, ..Options::new(BrokerId(node), Vec::new()) }
 }
 
 /// Opens the quorum of a cluster with a single voter on a simulated disk.
 fn open(sim: &SimDisk) -> Quorum {
-    open_with(sim, &options(1, StartMode::Bootstrap), 100).unwrap()
+    open_with(sim, &options(1, QuorumBootstrapMode::Bootstrap), 100).unwrap()
 }
 
 fn disk() -> SimDisk {

@@ -20,7 +20,7 @@ pub(crate) const DELETIONS_WAIT: Duration = Duration::from_millis(2 * PAUSE_MAX_
 
 /// A copy of a leader's log that began with an empty log and is not in sync yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct CopyFromStart {
+pub struct InitialReplicaCopy {
     epoch: LeaderEpoch,
     began: Timestamp,
     advanced: Timestamp,
@@ -28,17 +28,17 @@ pub struct CopyFromStart {
     has_paused: bool,
 }
 
-impl CopyFromStart {
+impl InitialReplicaCopy {
     /// Begins a copy at `now`, from the leader of `epoch`.
-    pub fn new(epoch: LeaderEpoch, now: Timestamp) -> CopyFromStart {
-        CopyFromStart { epoch, began: now, advanced: now, has_paused: false }
+    pub fn new(epoch: LeaderEpoch, now: Timestamp) -> InitialReplicaCopy {
+        InitialReplicaCopy { epoch, began: now, advanced: now, has_paused: false }
     }
 
     /// Returns the copy after it has got more records at `now`.
     #[must_use]
-    pub fn advance(self, now: Timestamp) -> CopyFromStart {
+    pub fn advance(self, now: Timestamp) -> InitialReplicaCopy {
         let has_paused = self.has_paused || now.0.saturating_sub(self.advanced.0) > PAUSE_MAX_MS;
-        CopyFromStart { advanced: now, has_paused, ..self }
+        InitialReplicaCopy { advanced: now, has_paused, ..self }
     }
 
     /// Returns whether the leader of `epoch` still has all tombstones and markers that the copy needs. Another leader
@@ -72,7 +72,7 @@ mod tests {
             ("has paused, and is older than tombstones get", &[30, 34], 1, 32, false),
             ("has another leader", &[1], 2, 60, false),
         ] {
-            let begun = CopyFromStart::new(LeaderEpoch(1), Timestamp(0));
+            let begun = InitialReplicaCopy::new(LeaderEpoch(1), Timestamp(0));
             let copy = minutes.iter().fold(begun, |copy, minute| copy.advance(Timestamp(minute * MINUTE)));
             assert_eq!(copy.may_pass_gaps(LeaderEpoch(epoch), retention * MINUTE), passes, "{case}");
         }

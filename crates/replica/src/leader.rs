@@ -34,7 +34,7 @@ pub struct Leader {
     epoch_start: Offset,
     high_watermark: LogPosition,
     followers: Vec<Follower>,
-    request: Option<PendingAlteration>,
+    request: Option<PendingIsrAlteration>,
     resignation: Resignation,
 }
 
@@ -51,7 +51,7 @@ enum Resignation {
 
 /// A requested change of the in-sync set whose result is not known yet.
 #[derive(Debug)]
-struct PendingAlteration {
+struct PendingIsrAlteration {
     alteration: IsrAlteration,
     /// `false` if the request must be sent again.
     is_sent: bool,
@@ -225,7 +225,7 @@ impl Leader {
             partition_epoch: self.term.partition_epoch,
             isr: isr.into_iter().map(|id| (id, epoch_of(id))).collect(),
         };
-        self.request = Some(PendingAlteration { alteration: alteration.clone(), is_sent: true });
+        self.request = Some(PendingIsrAlteration { alteration: alteration.clone(), is_sent: true });
         Some(alteration)
     }
 

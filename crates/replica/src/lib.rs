@@ -13,7 +13,7 @@
 //! * A follower whose log differs from that of its leader removes the difference: see [`divergence`], [`truncation`]
 //!   and [`OutOfRangeAction`].
 //! * A follower that may have missed tombstones of a compacted log copies it anew: see [`has_gap`] and
-//!   [`CopyFromStart`].
+//!   [`InitialReplicaCopy`].
 //!
 //! The rules are those of Apache Kafka: KIP-101, KIP-279, KIP-497, KIP-841, KIP-903 and KIP-966. Together with the
 //! controller they guarantee that no acknowledged record is lost as long as fewer than `min.insync.replicas` replicas
@@ -34,7 +34,7 @@ mod follower;
 mod isr_alteration;
 mod leader;
 
-pub use compaction_gaps::{CopyFromStart, has_gap};
+pub use compaction_gaps::{InitialReplicaCopy, has_gap};
 pub use divergence::{EpochEnd, OutOfRangeAction, divergence, truncation};
 pub use follower::{FetchError, FollowerFetch, FollowerProgress};
 pub use isr_alteration::{IsrAlteration, IsrAlterationOutcome};

@@ -31,7 +31,7 @@ pub struct LoginModule {
 
 /// A JAAS file (`java.security.auth.login.config`), with sections such as `KafkaServer { MODULE; MODULE; };`.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct LoginSections(Vec<(String, Vec<LoginModule>)>);
+pub struct JaasLoginSections(Vec<(String, Vec<LoginModule>)>);
 
 /// The reason why a login configuration can't be read. The text names only options that a login has, because any other
 /// word may be a part of a password.
@@ -118,9 +118,9 @@ impl LoginModule {
     }
 }
 
-impl LoginSections {
+impl JaasLoginSections {
     /// Parses a JAAS file. As in Java, `${NAME}` in a value stands for the system property NAME in `properties`.
-    pub fn parse(text: &str, properties: &BTreeMap<String, String>) -> Result<LoginSections, JaasError> {
+    pub fn parse(text: &str, properties: &BTreeMap<String, String>) -> Result<JaasLoginSections, JaasError> {
         let (mut tokens, mut sections) = (tokens(text, ";={}")?.into_iter().peekable(), Vec::new());
         while let Some(first) = tokens.next() {
             let (Token::Text(name), Some(Token::Open)) = (first, tokens.next()) else { return Err(JaasError::Section) };
@@ -136,7 +136,7 @@ impl LoginSections {
             tokens.next_if_eq(&Token::Semicolon);
             sections.push((name, modules));
         }
-        Ok(LoginSections(sections))
+        Ok(JaasLoginSections(sections))
     }
 
     /// Returns the modules of a broker for `listener`: those of the section `LISTENER.KafkaServer`, or else those of
@@ -310,7 +310,7 @@ mod tests {
         let text = "// users\r\nKafkaServer{ a.Plain required user_a=\"}${secret}\"; a.Scram required; };\r\n\
                     in.KafkaServer { a.Scram required username=node; };\nClient { a.Zoo required password=\"z\"; };";
         let properties = BTreeMap::from([("secret".to_owned(), "s".to_owned())]);
-        let sections = LoginSections::parse(text, &properties).unwrap();
+        let sections = JaasLoginSections::parse(text, &properties).unwrap();
         let common = sections.of_listener("OUT");
         assert_eq!((common.len(), common[0].option("user_a")), (2, Some("}s")));
         assert_eq!(sections.of_listener("IN")[0].option("username"), Some("node"));
@@ -320,7 +320,7 @@ mod tests {
             ("KafkaServer { a.B required x=y };", JaasError::Semicolon),
             ("KafkaServer { a.B required user_a=\"${env:A}\"; };", JaasError::Property),
         ] {
-            assert_eq!(LoginSections::parse(text, &properties), Err(error), "{text}");
+            assert_eq!(JaasLoginSections::parse(text, &properties), Err(error), "{text}");
         }
     }
 
@@ -328,7 +328,7 @@ mod tests {
         #[test]
         fn no_text_causes_a_panic(text in "[a-z \"'=;{}$/*\\\\0-9\n]{0,60}") {
             let _ = LoginModule::parse(&text);
-            let _ = LoginSections::parse(&text, &BTreeMap::new());
+            let _ = JaasLoginSections::parse(&text, &BTreeMap::new());
         }
     }
 }

@@ -101,11 +101,7 @@ impl Server {
     ///
     /// # Errors
     /// The authentication failed. Further messages fail, too.
-    pub fn accept(
-        &mut self,
-        message: &[u8],
-        verifier: &CredentialSources<'_>,
-    ) -> Result<ServerStep, CredentialError> {
+    pub fn accept(&mut self, message: &[u8], verifier: &CredentialSources<'_>) -> Result<ServerStep, CredentialError> {
         self.step(message, verifier).inspect_err(|failure| {
             if let CredentialError::Credentials { user } | CredentialError::OtherIdentity { user } = failure {
                 self.claimed = Some(user.clone());
@@ -142,11 +138,7 @@ impl Server {
         }
     }
 
-    fn check_token(
-        &mut self,
-        message: &[u8],
-        verifier: &CredentialSources<'_>,
-    ) -> Result<ServerStep, CredentialError> {
+    fn check_token(&mut self, message: &[u8], verifier: &CredentialSources<'_>) -> Result<ServerStep, CredentialError> {
         let BearerMessage { acts_as, token } = BearerMessage::parse(message)?;
         let checked = match verifier.tokens {
             Some(rules) => rules.check(verifier.keys, token, verifier.now_ms),

@@ -62,9 +62,7 @@ impl CredentialError {
                 format!("Channel binding is not supported: use {mechanism} without it")
             }
             CredentialError::DelegationToken => "Delegation tokens are not enabled".to_owned(),
-            CredentialError::Malformed(_)
-            | CredentialError::Credentials { .. }
-            | CredentialError::Ended => {
+            CredentialError::Malformed(_) | CredentialError::Credentials { .. } | CredentialError::Ended => {
                 format!(
                     "Authentication failed during {during} due to invalid credentials with SASL mechanism {mechanism}"
                 )

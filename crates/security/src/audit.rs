@@ -28,8 +28,8 @@ use tokio::sync::mpsc;
 use wire::ApiKey;
 
 pub use change::AuditedChange;
-use client_rate_limits::ClientLineLimits;
-pub use denials::{DecidedOperation, RequestDenials};
+use client_rate_limits::AuditLineRateLimits;
+pub use denials::{AuditedAclDecision, RequestDenials};
 use file::AuditFileQueue;
 pub use file::AuditFileThread;
 
@@ -45,7 +45,7 @@ pub struct AuditLog {
     node: BrokerId,
     clock: Clock,
     targets: AuditDestinations,
-    shares: ClientLineLimits,
+    shares: AuditLineRateLimits,
     /// The number of lines that were left out since the last line, because their clients had filled their shares.
     left_out: AtomicU64,
     /// The number of all missing lines.
@@ -79,11 +79,18 @@ impl AuditLog {
         max_bytes: u64,
         lost: Arc<AtomicU64>,
     ) -> AuditLog {
-        AuditLog { node, clock, targets, shares: ClientLineLimits::new(max_bytes), left_out: AtomicU64::new(0), lost }
+        AuditLog {
+            node,
+            clock,
+            targets,
+            shares: AuditLineRateLimits::new(max_bytes),
+            left_out: AtomicU64::new(0),
+            lost,
+        }
     }
 
     /// Writes that the client has used or wanted to use an operation, with the reason of the decision.
-    pub fn decided(&self, who: AuditedClient<'_>, api: ApiKey, decided: &DecidedOperation) {
+    pub fn decided(&self, who: AuditedClient<'_>, api: ApiKey, decided: &AuditedAclDecision) {
         let (first, more) = decided.names.split_first().expect("a decision is about a resource");
         let mut details = json!({
             "api": api.to_string(),

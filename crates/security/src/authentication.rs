@@ -20,11 +20,11 @@ mod login_state;
 mod scram_accounts;
 mod settings;
 
-pub use delegation_tokens::TokenSecrets;
+pub use delegation_tokens::DelegationTokenSecrets;
 pub use error::AuthenticationError;
 pub use jwks::JwksThread;
 pub use listener::{Authentication, AuthenticationSources, LoginContext, SaslListener};
-pub use login_state::{LoginFailure, LoginGate, LoginState, SaslAnswer};
+pub use login_state::{LoginFailure, LoginGateDecision, LoginState, SaslAnswer};
 pub use settings::{NodeLogin, ScramUser, login_to};
 
 #[cfg(test)]

@@ -15,7 +15,7 @@ use access::{Authorizer, Client, Decision, Operation, Principal, Resource, Resou
 use metrics::requests;
 use wire::{ApiKey, ErrorCode, KafkaError};
 
-use crate::audit::{AuditLog, AuditedChange, AuditedClient, DecidedOperation, RequestDenials};
+use crate::audit::{AuditLog, AuditedAclDecision, AuditedChange, AuditedClient, RequestDenials};
 
 /// The longest name of a resource in the log, in bytes. Topics have shorter names.
 const LOGGED_NAME_BYTES_MAX: usize = 250;
@@ -27,12 +27,12 @@ const GROUP_CONFIGS: i8 = 32;
 
 /// The authorization of the client that has sent a request. A clone outlives the request, and decides by the same ACLs.
 #[derive(Clone, Debug, Default)]
-pub struct ClientAuthorization(Option<CheckedClient>);
+pub struct ClientAuthorization(Option<AuthorizationSubject>);
 
 /// A client for which ACLs decide, or whose changes are written down. Without an audit log it needs no memory of its
 /// own.
 #[derive(Clone, Debug)]
-struct CheckedClient {
+struct AuthorizationSubject {
     /// The authorizer; `None` if all clients may do everything.
     authorizer: Option<Arc<Authorizer>>,
     audit: Option<Arc<AuditedRequest>>,
@@ -74,7 +74,7 @@ impl ClientAuthorization {
             Arc::new(AuditedRequest { log, principal, host, api, denials })
         };
         let (authorizer, audit, principal) = (authorizer.cloned(), audit.map(audited), principal.clone());
-        ClientAuthorization(Some(CheckedClient { authorizer, audit, principal, host, api }))
+        ClientAuthorization(Some(AuthorizationSubject { authorizer, audit, principal, host, api }))
     }
 
     /// Checks that the client may use `operation` on `resource`. Counts a denial, and logs it if there aren't too many.
@@ -178,7 +178,7 @@ impl ClientAuthorization {
     }
 }
 
-impl CheckedClient {
+impl AuthorizationSubject {
     fn client(&self) -> Client<'_> {
         Client { principal: self.principal.as_str(), host: self.host }
     }
@@ -217,7 +217,7 @@ impl CheckedClient {
             return Ok(());
         }
         if let Some(unlogged) = requests::denied(self.api, resource.kind.name()) {
-            let CheckedClient { principal, host, api, .. } = self;
+            let AuthorizationSubject { principal, host, api, .. } = self;
             let name = &resource.name[..resource.name.floor_char_boundary(LOGGED_NAME_BYTES_MAX)];
             // The client chooses the name, and must not forge lines of the log with it.
             let (kind, name) = (resource.kind, name.escape_debug());
@@ -229,14 +229,14 @@ impl CheckedClient {
 
 impl AuditedRequest {
     fn note(&self, operation: Operation, resource: Resource<'_>, is_allowed: bool, reason: String) {
-        self.write(&DecidedOperation::new(operation, resource, is_allowed, reason));
+        self.write(&AuditedAclDecision::new(operation, resource, is_allowed, reason));
     }
 
     fn write_denials(&self) {
         self.denials.take().iter().for_each(|refused| self.write(refused));
     }
 
-    fn write(&self, decided: &DecidedOperation) {
+    fn write(&self, decided: &AuditedAclDecision) {
         self.log.decided(AuditedClient { principal: self.principal.as_str(), address: self.host }, self.api, decided);
     }
 }

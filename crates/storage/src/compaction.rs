@@ -52,13 +52,13 @@ use crate::segment::{ClosedSegment, Segment};
 use crate::shared_log::SegmentList;
 use crate::transactions::AbortedTransaction;
 use key_map::{KeyMap, KeyMapLimits};
-use record_filter::{BatchDecision, MappedKeys, RecordFilter};
+use record_filter::{BatchRetentionDecision, CompactionRecordFilter, MappedKeys};
 use segment_groups::SegmentSizes;
 use segment_reader::{RECORD_LIMITS, SegmentBatchReader};
 use segment_writer::CleanedSegmentWriter;
 use transactions::TransactionTracker;
 
-pub use dirty_range::{CompactionSettings, DirtyPart};
+pub use dirty_range::{CompactionSettings, DirtyLogRange};
 pub use error::CompactionError;
 pub use segment_reader::IoThrottle;
 pub use uncleanable_segment::UncleanableSegment;
@@ -88,7 +88,7 @@ pub struct Compaction {
 #[derive(Clone, Copy)]
 pub struct CompactionOptions<'a> {
     /// The part of the log that is to be read for its keys.
-    pub part: DirtyPart,
+    pub part: DirtyLogRange,
     /// The settings of the topic.
     pub rules: CompactionSettings,
     /// The memory that the compaction may use.
@@ -148,7 +148,7 @@ impl Compaction {
         let end = segments.partition_point(|segment| segment.base_offset < mapped.end);
         let mergeable: Vec<SegmentSizes> =
             segments.windows(2).take(end).map(|pair| mergeable(&pair[0], &pair[1])).collect();
-        let mut filter = RecordFilter {
+        let mut filter = CompactionRecordFilter {
             mapped: &mapped,
             now: run.now,
             delete_retention_ms: run.rules.delete_retention_ms,
@@ -301,7 +301,7 @@ impl Compaction {
         transactions: &mut TransactionTracker,
         run: &CompactionOptions<'_>,
     ) -> Result<MappedKeys, CompactionError> {
-        let DirtyPart { start, end, .. } = run.part;
+        let DirtyLogRange { start, end, .. } = run.part;
         let limits = KeyMapLimits { bytes: run.memory.map_bytes, load_factor: run.memory.load_factor };
         let records = u64::try_from(end - start).unwrap_or_default();
         let mut keys = KeyMap::new(limits, records, &run.secret);
@@ -347,7 +347,7 @@ impl Compaction {
     fn compact(
         &self,
         group: &[Arc<Segment>],
-        filter: &mut RecordFilter<'_>,
+        filter: &mut CompactionRecordFilter<'_>,
         run: &CompactionOptions<'_>,
         truncations: u64,
     ) -> Result<Option<u64>, CompactionError> {
@@ -362,7 +362,7 @@ impl Compaction {
     fn write(
         &self,
         group: &[Arc<Segment>],
-        filter: &mut RecordFilter<'_>,
+        filter: &mut CompactionRecordFilter<'_>,
         run: &CompactionOptions<'_>,
     ) -> Result<Option<ClosedSegment>, CompactionError> {
         let (buffer_bytes, interval) = (run.memory.buffer_bytes, self.config.index_interval_bytes);
@@ -377,9 +377,9 @@ impl Compaction {
             let mut source = SegmentBatchReader::open(segment, 0, buffer_bytes, run.pace)?;
             while let Some(batch) = source.next()? {
                 match filter.judge(&batch, &mut scratch)? {
-                    BatchDecision::Keep => output.keep(&batch)?,
-                    BatchDecision::Replace(bytes) => output.replace(&bytes)?,
-                    BatchDecision::Drop => output.differ()?,
+                    BatchRetentionDecision::Keep => output.keep(&batch)?,
+                    BatchRetentionDecision::Replace(bytes) => output.replace(&bytes)?,
+                    BatchRetentionDecision::Drop => output.differ()?,
                 }
             }
         }

@@ -74,8 +74,8 @@ mod planted_bugs;
 mod tests;
 
 pub use compaction::{
-    Compaction, CompactionError, CompactionMemory, CompactionOptions, CompactionOutcome, CompactionSettings, DirtyPart,
-    IoThrottle, UncleanableSegment,
+    Compaction, CompactionError, CompactionMemory, CompactionOptions, CompactionOutcome, CompactionSettings,
+    DirtyLogRange, IoThrottle, UncleanableSegment,
 };
 pub use config::LogConfig;
 pub use files::open_files::ReadMode;
@@ -85,11 +85,11 @@ pub use log::{
     PreviousSegments,
 };
 pub use log_dir::{
-    DirContents, LastDirUse, LastShutdown, LeftoverDir, LeftoverKind, LogDir, LogDirFailed, ReplicaDurabilityNote,
+    LastDirUse, LastShutdown, LeftoverDir, LeftoverKind, LogDir, LogDirContents, LogDirFailed, ReplicaDurabilityNote,
     SyncedTopics, find_old_format, last_use,
 };
-pub use log_dir_move::{FutureLog, MoveResult};
-pub use log_position::{LogPosition, PositionCell};
+pub use log_dir_move::{FutureLog, LogDirMoveResult};
+pub use log_position::{AtomicLogPosition, LogPosition};
 pub use producers::{ActiveProducer, SequenceError};
 pub use read_error::ReadError;
 pub use reader::page_cache_residency::PageCacheResidency;

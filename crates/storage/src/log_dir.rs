@@ -36,7 +36,7 @@ use last_shutdown::NO_EPOCH;
 use offset_checkpoints::OffsetCheckpointFile;
 
 pub use last_shutdown::{LastDirUse, LastShutdown, last_use};
-pub use leftover_dirs::{DirContents, LeftoverDir};
+pub use leftover_dirs::{LeftoverDir, LogDirContents};
 pub use leftover_names::LeftoverKind;
 pub(crate) use leftover_names::leftover as leftover_name;
 pub use old_message_format::find_old_format;

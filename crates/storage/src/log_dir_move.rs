@@ -54,7 +54,7 @@ pub struct FutureLog {
 
 /// The result of replacing a log by its copy.
 #[derive(Debug)]
-pub struct MoveResult {
+pub struct LogDirMoveResult {
     /// The log in its new directory, or in the old one if the move failed.
     pub log: Result<Log, OpenError>,
     /// The reason why the log is still in the old directory; `None` if it was moved.
@@ -149,14 +149,14 @@ impl FutureLog {
 
     /// Replaces `log` by its copy in the new log directory. No appends are possible meanwhile, so call this when
     /// [`FutureLog::catch_up`] has little left to copy. All of the copy is durable before it is used.
-    pub fn replace_log(mut self, mut log: Log, config: &Arc<LogConfig>) -> MoveResult {
+    pub fn replace_log(mut self, mut log: Log, config: &Arc<LogConfig>) -> LogDirMoveResult {
         let settled = log.settle().map_err(io::Error::other);
         // If the log could not be made durable and stays where it is, it must not count as durable.
         let stop = if settled.is_ok() { LastShutdown::Clean } else { LastShutdown::ProcessCrash };
         // The copy gets the name of the log only when all of it is durable, and the original keeps its name until then.
         let placed = settled.and_then(|()| self.complete()).and_then(|()| self.take_name());
         match placed.and_then(|()| self.open(&self.to, config, LastShutdown::Clean).map_err(io::Error::other)) {
-            Ok(moved) => MoveResult { log: Ok(moved), error: None, set_aside: self.set_aside(log) },
+            Ok(moved) => LogDirMoveResult { log: Ok(moved), error: None, set_aside: self.set_aside(log) },
             Err(error) => {
                 drop(log);
                 // The copy must lose the name before the original takes appends again, or a start could choose the
@@ -165,7 +165,7 @@ impl FutureLog {
                 let set_aside = given_back.as_ref().ok().cloned().flatten();
                 let log = given_back.and_then(|_| self.open(&self.from, config, stop));
                 self.abandon();
-                MoveResult { log, error: Some(error), set_aside }
+                LogDirMoveResult { log, error: Some(error), set_aside }
             }
         }
     }

@@ -21,7 +21,7 @@ pub struct LogPosition {
 /// A thread that loads a position also sees everything that the writer wrote to the files before it stored the
 /// position.
 #[derive(Debug)]
-pub struct PositionCell {
+pub struct AtomicLogPosition {
     /// The number of stores of a position, counted twice: odd while a store is in progress. With it, a load notices
     /// that it overlaps a store.
     version: AtomicU64,
@@ -30,10 +30,10 @@ pub struct PositionCell {
     position: AtomicU32,
 }
 
-impl PositionCell {
+impl AtomicLogPosition {
     /// Creates a cell that holds `end`.
-    pub fn new(end: LogPosition) -> PositionCell {
-        PositionCell {
+    pub fn new(end: LogPosition) -> AtomicLogPosition {
+        AtomicLogPosition {
             version: AtomicU64::new(0),
             offset: AtomicI64::new(end.offset.0),
             segment: AtomicI64::new(end.segment.0),

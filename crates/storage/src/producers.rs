@@ -18,7 +18,7 @@ pub(crate) struct ProducerStates(BTreeMap<ProducerId, ProducerState>);
 
 /// The result of checking a batch's sequence number.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum SequenceCheck {
+pub(crate) enum SequenceCheckResult {
     /// The batch is the next one of its producer, or its producer is not idempotent.
     Next,
     /// The batch was appended before, with this base offset and largest timestamp.
@@ -105,12 +105,12 @@ struct ProducerState {
     coordinator_epoch: i32,
     /// The first offset of the producer's open transaction, if there is one.
     transaction_start: Option<Offset>,
-    window: BatchWindow,
+    window: RecentProducerBatches,
 }
 
 /// The last batches of a producer's newest epoch, the oldest first.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-struct BatchWindow(Vec<AppendedBatch>);
+struct RecentProducerBatches(Vec<AppendedBatch>);
 
 /// A batch of an idempotent producer in the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -125,11 +125,11 @@ struct AppendedBatch {
 /// The last batch of each producer in a log. A compaction keeps it, because it tells the producer's epoch and sequence
 /// number.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct LastProducerBatches(BTreeMap<ProducerId, LastBatch>);
+pub(crate) struct LastProducerBatches(BTreeMap<ProducerId, LastProducerBatch>);
 
 /// The facts by which the last batch of a producer is recognised.
 #[derive(Clone, Copy, Debug)]
-enum LastBatch {
+enum LastProducerBatch {
     /// The batch with the producer's last sequence number, which ends at this offset.
     Sequenced(Offset),
     /// The last marker of a producer without sequence numbers in its newest epoch, such as one that commits only
@@ -142,8 +142,8 @@ impl LastProducerBatches {
     /// count as the last.
     pub(crate) fn has(&self, header: &BatchHeader) -> bool {
         match self.0.get(&header.producer_id) {
-            Some(&LastBatch::Sequenced(last_offset)) => header.last_offset() == last_offset,
-            Some(&LastBatch::Marker(epoch, time)) => {
+            Some(&LastProducerBatch::Sequenced(last_offset)) => header.last_offset() == last_offset,
+            Some(&LastProducerBatch::Marker(epoch, time)) => {
                 header.attributes.is_control() && header.producer_epoch == epoch && header.max_timestamp >= time
             }
             None => false,
@@ -165,12 +165,12 @@ impl ProducerStates {
     }
 
     /// Checks by the producer and sequence number in `header` whether the batch may be appended now.
-    pub(crate) fn check(&self, header: &BatchHeader) -> SequenceCheck {
+    pub(crate) fn check(&self, header: &BatchHeader) -> SequenceCheckResult {
         match self.0.get(&header.producer_id) {
             Some(producer) if !header.attributes.is_control() => producer.check(header),
             // Kafka accepts any sequence number from a producer that the log doesn't know (KIP-360), and markers have
             // none.
-            _ => SequenceCheck::Next,
+            _ => SequenceCheckResult::Next,
         }
     }
 
@@ -297,7 +297,7 @@ impl ProducerStates {
 
 impl ProducerState {
     fn new(epoch: ProducerEpoch) -> ProducerState {
-        let (timestamp, window) = (Timestamp::NONE, BatchWindow::default());
+        let (timestamp, window) = (Timestamp::NONE, RecentProducerBatches::default());
         ProducerState { epoch, timestamp, coordinator_epoch: -1, transaction_start: None, window }
     }
 
@@ -305,8 +305,8 @@ impl ProducerState {
         self.window.0.last().map(|batch| batch.last_offset)
     }
 
-    fn last_batch(&self) -> LastBatch {
-        self.last_offset().map_or(LastBatch::Marker(self.epoch, self.timestamp), LastBatch::Sequenced)
+    fn last_batch(&self) -> LastProducerBatch {
+        self.last_offset().map_or(LastProducerBatch::Marker(self.epoch, self.timestamp), LastProducerBatch::Sequenced)
     }
 
     /// Returns a value by which the producers of a log are ordered, the one that was idle the longest first. Timestamps
@@ -316,14 +316,18 @@ impl ProducerState {
         (self.last_offset().unwrap_or(Offset(i64::MAX)), id)
     }
 
-    fn check(&self, header: &BatchHeader) -> SequenceCheck {
+    fn check(&self, header: &BatchHeader) -> SequenceCheckResult {
         let BatchHeader { producer_id, producer_epoch: epoch, base_sequence, .. } = *header;
         if epoch < self.epoch {
-            return SequenceCheck::Rejected(SequenceError::StaleEpoch { producer_id, epoch, current: self.epoch });
+            return SequenceCheckResult::Rejected(SequenceError::StaleEpoch {
+                producer_id,
+                epoch,
+                current: self.epoch,
+            });
         }
         // The broker itself writes offsets of groups for a producer, without sequence numbers.
         if base_sequence < 0 {
-            return SequenceCheck::Next;
+            return SequenceCheckResult::Next;
         }
         // A producer begins each new epoch with sequence number 0.
         let expected = if epoch == self.epoch { self.window.next_sequence() } else { 0 };
@@ -331,13 +335,13 @@ impl ProducerState {
         match appended {
             // A retry gets the offset of its first attempt, although its sequence number isn't the next one.
             Some(appended) => {
-                SequenceCheck::Duplicate { base_offset: appended.base_offset(), timestamp: appended.timestamp }
+                SequenceCheckResult::Duplicate { base_offset: appended.base_offset(), timestamp: appended.timestamp }
             }
             None if self.transaction_start.is_some() && !header.attributes.is_transactional() => {
-                SequenceCheck::Rejected(SequenceError::OutsideTransaction { producer_id })
+                SequenceCheckResult::Rejected(SequenceError::OutsideTransaction { producer_id })
             }
-            None if base_sequence == expected => SequenceCheck::Next,
-            None => SequenceCheck::Rejected(SequenceError::OutOfOrder { producer_id, base_sequence, expected }),
+            None if base_sequence == expected => SequenceCheckResult::Next,
+            None => SequenceCheckResult::Rejected(SequenceError::OutOfOrder { producer_id, base_sequence, expected }),
         }
     }
 
@@ -362,7 +366,7 @@ impl ProducerState {
     }
 }
 
-impl BatchWindow {
+impl RecentProducerBatches {
     fn push(&mut self, batch: AppendedBatch) {
         if self.0.len() >= window_batches() {
             self.0.remove(0);
@@ -380,8 +384,9 @@ impl BatchWindow {
 
     /// Returns whether both lists of a producer's last batches end with the same batch, so that they describe the same
     /// state of the producer.
-    fn has_same_end(&self, other: &BatchWindow) -> bool {
-        let end = |window: &BatchWindow| window.0.last().map(|batch| (batch.last_sequence, batch.last_offset));
+    fn has_same_end(&self, other: &RecentProducerBatches) -> bool {
+        let end =
+            |window: &RecentProducerBatches| window.0.last().map(|batch| (batch.last_sequence, batch.last_offset));
         end(self) == end(other)
     }
 

@@ -29,7 +29,7 @@ use crate::files::open_files::{LazyFile, LogFiles, ReadMode};
 use crate::log_position::LogPosition;
 use crate::read_error::{ReadError, ScanError};
 use crate::transactions::TransactionIndex;
-use index::{OffsetEntry, SparseIndex, TimeEntry};
+use index::{OffsetIndexEntry, SparseIndex, TimeIndexEntry};
 
 /// A segment of a log, shared by the writer and all readers. It doesn't know its size while it is the active one:
 /// readers take that from the end of the log. Its files are opened on first use.
@@ -38,8 +38,8 @@ pub(crate) struct Segment {
     pub(crate) base_offset: Offset,
     files: Arc<LogFiles>,
     log: LazyFile,
-    pub(crate) offset_index: SparseIndex<OffsetEntry>,
-    pub(crate) time_index: SparseIndex<TimeEntry>,
+    pub(crate) offset_index: SparseIndex<OffsetIndexEntry>,
+    pub(crate) time_index: SparseIndex<TimeIndexEntry>,
     pub(crate) transactions: TransactionIndex,
     /// The damage that recovery or the scrubber found in this segment, in ascending order.
     damage: Box<[Damage]>,

@@ -8,7 +8,7 @@ use arc_swap::ArcSwap;
 use record::Offset;
 
 use crate::files::open_files::LogFiles;
-use crate::log_position::{LogPosition, PositionCell};
+use crate::log_position::{AtomicLogPosition, LogPosition};
 use crate::segment::Segment;
 use crate::transactions::UnstableTransactions;
 
@@ -17,9 +17,9 @@ use crate::transactions::UnstableTransactions;
 #[derive(Debug)]
 pub(crate) struct SharedLog {
     pub(crate) segments: ArcSwap<SegmentList>,
-    pub(crate) end: PositionCell,
+    pub(crate) end: AtomicLogPosition,
     /// The position below which all records of the log are on disk.
-    pub(crate) durable_end: PositionCell,
+    pub(crate) durable_end: AtomicLogPosition,
     log_start_offset: AtomicI64,
     /// The transactions that hold back the last stable offset.
     pub(crate) unstable: UnstableTransactions,
@@ -70,8 +70,8 @@ impl SharedLog {
         let log_start_offset = AtomicI64::new(log_start_offset.0);
         SharedLog {
             segments: ArcSwap::from_pointee(segments),
-            end: PositionCell::new(end),
-            durable_end: PositionCell::new(end),
+            end: AtomicLogPosition::new(end),
+            durable_end: AtomicLogPosition::new(end),
             log_start_offset,
             unstable: UnstableTransactions::default(),
             sealed: Mutex::default(),

@@ -30,7 +30,7 @@ use time::OffsetDateTime;
 use crate::certificate::{Certificate, SubjectAltName};
 use crate::secret::Secret;
 use crate::settings::Settings;
-use crate::store_formats::entries::StorePasswords;
+use crate::store_formats::entries::KeystorePasswords;
 use crate::store_formats::pem;
 use crate::store_formats::store_error::StoreError;
 
@@ -360,7 +360,7 @@ pub(crate) fn to_pem(key: &KeyPair, certificate: &Certificate) -> Secret {
 
 /// Reads the certificate and the private key from a file that [`to_pem`] wrote.
 pub(crate) fn read_identity(bytes: &[u8]) -> Result<(Certificate, KeyPair), StoreError> {
-    let contents = pem::read(bytes, StorePasswords::default())?;
+    let contents = pem::read(bytes, KeystorePasswords::default())?;
     let certificate = contents.certificates.first().ok_or(StoreError::NoCertificateForKey)?;
     let key = match contents.keys.first().map(|entry| &entry.key) {
         Some(PrivateKeyDer::Pkcs8(key)) => KeyPair::try_from(key).map_err(|_| StoreError::UnsupportedKey)?,

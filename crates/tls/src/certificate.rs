@@ -47,7 +47,7 @@ pub struct Certificate {
     /// `true` if the certificate is marked as that of an authority (`CA:TRUE`).
     pub is_authority: bool,
     pub(crate) der: CertificateDer<'static>,
-    pub(crate) usage: UsageLimits,
+    pub(crate) usage: CertificateUsageLimits,
     pub(crate) signed: IssuerSignature,
     /// The encoded distinguished name of the certificate's owner.
     pub(crate) subject_der: Vec<u8>,
@@ -60,7 +60,7 @@ pub struct Certificate {
 
 /// The limits that the extensions of a certificate set on its use.
 #[derive(Clone, PartialEq, Eq)]
-pub(crate) struct UsageLimits {
+pub(crate) struct CertificateUsageLimits {
     /// The purposes that the certificate names (`extendedKeyUsage`); `None` if it has no such limit.
     purposes: Option<Vec<PeerRole>>,
     /// `false` if the certificate has a `keyUsage` without `keyCertSign`.
@@ -121,7 +121,7 @@ impl Certificate {
             version,
             is_authority: version == 3 && parsed.basic_constraints()?.is_some_and(|found| found.value.ca),
             der: CertificateDer::from(der.to_vec()),
-            usage: UsageLimits::of(&parsed)?,
+            usage: CertificateUsageLimits::of(&parsed)?,
             signed: IssuerSignature::of(&parsed)?,
             subject_der: subject.to_vec(),
             issuer_der: issuer.to_vec(),
@@ -178,15 +178,15 @@ impl Certificate {
     }
 }
 
-impl UsageLimits {
-    fn of(certificate: &X509Certificate<'_>) -> Result<UsageLimits, Malformed> {
+impl CertificateUsageLimits {
+    fn of(certificate: &X509Certificate<'_>) -> Result<CertificateUsageLimits, Malformed> {
         let purposes = certificate.extended_key_usage()?.map(|found| {
             let named = [(PeerRole::Server, found.value.server_auth), (PeerRole::Client, found.value.client_auth)];
             let allowed = named.into_iter().filter(|(_, is_named)| *is_named || found.value.any);
             allowed.map(|(purpose, _)| purpose).collect()
         });
         let key_usage = certificate.get_extension_unique(&OID_X509_EXT_KEY_USAGE)?.map(first_bits);
-        Ok(UsageLimits {
+        Ok(CertificateUsageLimits {
             purposes,
             has_certificate_signing: key_usage.is_none_or(|bits| bits & KEY_CERT_SIGN != 0),
             may_sign_handshakes: key_usage.is_none_or(|bits| bits & DIGITAL_SIGNATURE != 0),

@@ -6,7 +6,7 @@ use host::Disk;
 use rustls::ClientConfig;
 
 use crate::keystore::cert_resolver::CertificateResolver;
-use crate::keystore::store_files::{StoreFiles, system_authorities};
+use crate::keystore::store_files::{KeystoreFiles, system_authorities};
 use crate::settings::Settings;
 use crate::settings::cipher_suites::VersionsAndCiphers;
 use crate::settings::config_error::ConfigError;
@@ -20,7 +20,7 @@ use crate::trust::verifiers::ServerVerifier;
 /// Without a truststore the client trusts the public authorities that the system trusts. Without a keystore it presents
 /// no certificate.
 pub fn client(settings: &Settings, disk: &Disk) -> Result<(Arc<ClientConfig>, Vec<Warning>), ConfigError> {
-    let files = StoreFiles::read(settings, disk)?;
+    let files = KeystoreFiles::read(settings, disk)?;
     let trusted = match files.trusted(settings)? {
         Some(trusted) => trusted,
         None => system_authorities(disk)?,
@@ -46,7 +46,7 @@ pub fn client(settings: &Settings, disk: &Disk) -> Result<(Arc<ClientConfig>, Ve
 /// one, and accepts servers that `trust` trusts.
 pub(crate) fn client_config(
     settings: &Settings,
-    files: &StoreFiles,
+    files: &KeystoreFiles,
     trust: &Truststore,
     is_host_checked: bool,
     warnings: &mut Vec<Warning>,

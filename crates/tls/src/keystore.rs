@@ -14,7 +14,7 @@ use rustls::sign::{CertifiedKey, SigningKey};
 
 use crate::certificate::Certificate;
 use crate::der::{Reader, SEQUENCE};
-use crate::store_formats::entries::{CertificateEntry, StoreEntries, StorePasswords};
+use crate::store_formats::entries::{CertificateEntry, KeystoreEntries, KeystorePasswords};
 use crate::store_formats::store_error::StoreError;
 use crate::store_formats::{jks, pem, pkcs12};
 
@@ -59,7 +59,7 @@ impl Keystore {
     ///
     /// # Errors
     /// The store cannot be read, has no private key, or has one without a certificate.
-    pub(crate) fn read_keystore(bytes: &[u8], passwords: StorePasswords<'_>) -> Result<Keystore, StoreError> {
+    pub(crate) fn read_keystore(bytes: &[u8], passwords: KeystorePasswords<'_>) -> Result<Keystore, StoreError> {
         let store = Keystore::from_contents(read_contents(bytes, passwords)?)?;
         if store.identities.is_empty() { Err(StoreError::NoKey) } else { Ok(store) }
     }
@@ -69,7 +69,10 @@ impl Keystore {
     ///
     /// # Errors
     /// The store cannot be read, or has no trusted certificate.
-    pub(crate) fn read_truststore(bytes: &[u8], passwords: StorePasswords<'_>) -> Result<Vec<Certificate>, StoreError> {
+    pub(crate) fn read_truststore(
+        bytes: &[u8],
+        passwords: KeystorePasswords<'_>,
+    ) -> Result<Vec<Certificate>, StoreError> {
         let mut contents = read_contents(bytes, passwords)?;
         // Only Java marks the certificates of a PKCS#12 store as trusted. In one that OpenSSL made, all are meant.
         if contents.keys.is_empty() && contents.certificates.iter().all(|entry| !entry.is_trusted) {
@@ -81,7 +84,7 @@ impl Keystore {
         if trusted.is_empty() { Err(StoreError::NoTrustedCertificate) } else { Ok(trusted) }
     }
 
-    fn from_contents(contents: StoreEntries) -> Result<Keystore, StoreError> {
+    fn from_contents(contents: KeystoreEntries) -> Result<Keystore, StoreError> {
         let mut certificates = Vec::with_capacity(contents.certificates.len());
         for CertificateEntry { der, is_trusted } in contents.certificates {
             certificates.push((Certificate::parse(&der)?, is_trusted));
@@ -99,7 +102,7 @@ impl Keystore {
     }
 }
 
-fn read_contents(bytes: &[u8], passwords: StorePasswords<'_>) -> Result<StoreEntries, StoreError> {
+fn read_contents(bytes: &[u8], passwords: KeystorePasswords<'_>) -> Result<KeystoreEntries, StoreError> {
     if bytes.starts_with(&jks::MAGIC) {
         jks::read(bytes, passwords)
     } else if bytes.starts_with(&JCEKS_MAGIC) {
@@ -109,7 +112,7 @@ fn read_contents(bytes: &[u8], passwords: StorePasswords<'_>) -> Result<StoreEnt
     // Before PKCS#12, because both begin with a sequence.
     } else if is_certificate(bytes) {
         let certificate = CertificateEntry { der: bytes.to_vec(), is_trusted: true };
-        Ok(StoreEntries { keys: Vec::new(), certificates: vec![certificate] })
+        Ok(KeystoreEntries { keys: Vec::new(), certificates: vec![certificate] })
     } else if bytes.first() == Some(&SEQUENCE) {
         pkcs12::read(bytes, passwords)
     } else {

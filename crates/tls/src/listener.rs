@@ -10,7 +10,7 @@ use rustls::ClientConfig;
 
 use crate::certificate::Certificate;
 use crate::client_config::client_config;
-use crate::keystore::store_files::StoreFiles;
+use crate::keystore::store_files::KeystoreFiles;
 use crate::listener::in_memory_handshake::handshake;
 use crate::server_config::Server;
 use crate::settings::Settings;
@@ -26,13 +26,13 @@ pub struct Listener {
     disk: Disk,
     current: ArcSwap<Server>,
     client: ArcSwapOption<ClientConfig>,
-    replacing: Mutex<ReloadState>,
+    replacing: Mutex<TlsReloadState>,
     is_own_client: bool,
 }
 
 /// The settings and files of the present configuration, which only its replacement needs.
 #[derive(Debug)]
-struct ReloadState {
+struct TlsReloadState {
     settings: Settings,
     /// The hash of the keystore and truststore at the last attempt to use them, successful or not.
     hash: [u8; 32],
@@ -42,7 +42,7 @@ struct ReloadState {
 }
 
 /// A TLS configuration that may replace the one in use.
-struct CheckedReplacement {
+struct ValidatedTlsConfig {
     server: Server,
     tester: Option<Arc<ClientConfig>>,
     warnings: Vec<Warning>,
@@ -99,14 +99,14 @@ impl Listener {
         is_own_client: bool,
         now_ms: i64,
     ) -> Result<(Listener, Vec<Warning>), ReplaceError> {
-        let files = StoreFiles::read(&settings, &disk)?;
+        let files = KeystoreFiles::read(&settings, &disk)?;
         let (server, warnings) = Server::from_files(&settings, &files, now_ms)?;
         let tester = if is_own_client { Some(own_client(&settings, &files, false)?) } else { None };
         if let Some(tester) = &tester {
             connect(&server, tester)?;
         }
         let client = ArcSwapOption::new(own_client(&settings, &files, true).ok());
-        let replacing = Mutex::new(ReloadState { settings, hash: files.hash(), tester });
+        let replacing = Mutex::new(TlsReloadState { settings, hash: files.hash(), tester });
         Ok((Listener { disk, current: ArcSwap::from_pointee(server), client, replacing, is_own_client }, warnings))
     }
 
@@ -128,7 +128,7 @@ impl Listener {
     /// Files that cannot be used are reported once, not at every call.
     pub fn reload(&self, now_ms: i64) -> Option<Result<Vec<Warning>, ReplaceError>> {
         let mut replacing = self.replacing.lock().unwrap_or_else(PoisonError::into_inner);
-        let files = match StoreFiles::read(&replacing.settings, &self.disk) {
+        let files = match KeystoreFiles::read(&replacing.settings, &self.disk) {
             Ok(files) => files,
             // A hash of zeros records that the files could not be read, which has been reported.
             Err(_) if replacing.hash == [0; 32] => return None,
@@ -149,7 +149,7 @@ impl Listener {
     /// Checks whether the listener could use `settings` now, as [`Listener::replace`] does, and changes nothing.
     pub fn check(&self, settings: &Settings, now_ms: i64) -> Result<(), ReplaceError> {
         let replacing = self.replacing.lock().unwrap_or_else(PoisonError::into_inner);
-        let files = StoreFiles::read(settings, &self.disk)?;
+        let files = KeystoreFiles::read(settings, &self.disk)?;
         self.prepare(&replacing, settings, &files, now_ms).map(drop)
     }
 
@@ -157,7 +157,7 @@ impl Listener {
     /// warnings to log.
     pub fn replace(&self, settings: Settings, now_ms: i64) -> Result<Vec<Warning>, ReplaceError> {
         let mut replacing = self.replacing.lock().unwrap_or_else(PoisonError::into_inner);
-        let files = StoreFiles::read(&settings, &self.disk)?;
+        let files = KeystoreFiles::read(&settings, &self.disk)?;
         let warnings = self.replace_with(&mut replacing, settings, &files, now_ms)?;
         replacing.hash = files.hash();
         Ok(warnings)
@@ -165,15 +165,15 @@ impl Listener {
 
     fn replace_with(
         &self,
-        replacing: &mut ReloadState,
+        replacing: &mut TlsReloadState,
         settings: Settings,
-        files: &StoreFiles,
+        files: &KeystoreFiles,
         now_ms: i64,
     ) -> Result<Vec<Warning>, ReplaceError> {
         // All checks come before the first store, so a refusal leaves the old configuration whole.
-        let CheckedReplacement { server, tester, warnings } = self.prepare(replacing, &settings, files, now_ms)?;
+        let ValidatedTlsConfig { server, tester, warnings } = self.prepare(replacing, &settings, files, now_ms)?;
         self.client.store(own_client(&settings, files, true).ok());
-        *replacing = ReloadState { settings, hash: replacing.hash, tester };
+        *replacing = TlsReloadState { settings, hash: replacing.hash, tester };
         self.current.store(Arc::new(server));
         Ok(warnings)
     }
@@ -181,11 +181,11 @@ impl Listener {
     /// Makes the TLS configuration for `settings`, if Kafka's rules allow it in the place of the present one.
     fn prepare(
         &self,
-        replacing: &ReloadState,
+        replacing: &TlsReloadState,
         settings: &Settings,
-        files: &StoreFiles,
+        files: &KeystoreFiles,
         now_ms: i64,
-    ) -> Result<CheckedReplacement, ReplaceError> {
+    ) -> Result<ValidatedTlsConfig, ReplaceError> {
         let old = self.current.load();
         let (new, warnings) = Server::from_files(settings, files, now_ms)?;
         check_names(&old.certificates, &new.certificates, settings)?;
@@ -198,7 +198,7 @@ impl Listener {
             connect(&old, new_tester)?;
             connect(&new, old_tester)?;
         }
-        Ok(CheckedReplacement { server: new, tester, warnings })
+        Ok(ValidatedTlsConfig { server: new, tester, warnings })
     }
 }
 
@@ -232,7 +232,7 @@ fn canonical(distinguished_name: &str) -> String {
 /// With `is_host_checked`, the settings decide whether the certificate of the other broker must have its host name.
 fn own_client(
     settings: &Settings,
-    files: &StoreFiles,
+    files: &KeystoreFiles,
     is_host_checked: bool,
 ) -> Result<Arc<ClientConfig>, ConfigError> {
     let is_host_checked = is_host_checked && !settings.endpoint_identification_algorithm.is_empty();

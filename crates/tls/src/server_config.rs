@@ -7,7 +7,7 @@ use rustls::ServerConfig;
 
 use crate::certificate::Certificate;
 use crate::keystore::cert_resolver::CertificateResolver;
-use crate::keystore::store_files::StoreFiles;
+use crate::keystore::store_files::KeystoreFiles;
 use crate::principal_mapper::PrincipalMapper;
 use crate::settings::cipher_suites::VersionsAndCiphers;
 use crate::settings::config_error::ConfigError;
@@ -35,12 +35,12 @@ impl Server {
     /// `now_ms` is the present time in milliseconds since 1970. A certificate that is not valid then gets a warning,
     /// not an error, as in Kafka.
     pub fn new(settings: &Settings, disk: &Disk, now_ms: i64) -> Result<(Server, Vec<Warning>), ConfigError> {
-        Server::from_files(settings, &StoreFiles::read(settings, disk)?, now_ms)
+        Server::from_files(settings, &KeystoreFiles::read(settings, disk)?, now_ms)
     }
 
     pub(crate) fn from_files(
         settings: &Settings,
-        files: &StoreFiles,
+        files: &KeystoreFiles,
         now_ms: i64,
     ) -> Result<(Server, Vec<Warning>), ConfigError> {
         let mut warnings = Vec::new();

@@ -32,7 +32,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::cli::json_lines;
-use crate::harness::{Broker, PATIENCE, BrokerPlacement, ottla_binary};
+use crate::harness::{Broker, BrokerPlacement, PATIENCE, ottla_binary};
 use crate::security::sasl::{ADMIN, ADMIN_PASSWORD, password_file};
 use crate::tools::{output_of, run};
 
@@ -61,7 +61,9 @@ struct Cluster {
 impl Cluster {
     /// Starts three nodes with more `options`.
     fn start(access: ListenerSecurity, options: &[&str]) -> Cluster {
-        Cluster::start_at(access, |_| (BrokerPlacement::default(), options.iter().map(|&option| option.to_owned()).collect()))
+        Cluster::start_at(access, |_| {
+            (BrokerPlacement::default(), options.iter().map(|&option| option.to_owned()).collect())
+        })
     }
 
     /// Starts three nodes and writes the first records. `place` returns the place of the node with an id, and more options for it.

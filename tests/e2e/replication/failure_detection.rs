@@ -14,7 +14,7 @@ use super::{LONGER_THAN_SESSION, Nodes, PartitionState, signal};
 use crate::batch::{self, Identity, Record};
 use crate::calls::{PRODUCE, base_offset, produce_request, topic_name};
 use crate::cluster::until;
-use crate::harness::{Broker, PATIENCE, BrokerPlacement, unique};
+use crate::harness::{Broker, BrokerPlacement, PATIENCE, unique};
 use crate::raw::{Connection, error_name, framed};
 
 /// A session that no test outlasts.
@@ -200,7 +200,10 @@ fn a_firewall_that_refuses_connections_loses_no_partition_and_leaves_one_leader(
     Network::run(3, |network| {
         let home = tempfile::tempdir().unwrap();
         let nodes = Nodes::start_at(3, |id| {
-            let place = BrokerPlacement { log_dirs: vec![home.path().join(id.to_string())], network: Some(network.process(id)) };
+            let place = BrokerPlacement {
+                log_dirs: vec![home.path().join(id.to_string())],
+                network: Some(network.process(id)),
+            };
             let listener = format!("listeners=PLAINTEXT://{}:9092", address(id as usize));
             let options = [&["--cluster", "--set", &listener][..], &ENDLESS_SESSION].concat();
             (place, options.into_iter().map(str::to_owned).collect())

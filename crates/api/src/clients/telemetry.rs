@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
-use metadata::NamedConfigs;
+use metadata::ConfigsByResourceName;
 use record::Uuid;
 use wire::ErrorCode;
 
@@ -30,14 +30,14 @@ const REMOVED_AT_ONCE: usize = INSTANCES_MAX / 8;
 /// The state of all clients that have requested a metrics subscription or pushed metrics (KIP-714).
 #[derive(Default)]
 pub struct Telemetry {
-    instances: Mutex<HashMap<Uuid, ClientInstance>>,
+    instances: Mutex<HashMap<Uuid, ClientMetricsInstance>>,
     subscriptions: ArcSwap<Subscriptions>,
     pushed_bytes: AtomicU64,
 }
 
 /// The fields of a PushTelemetry request, with which a client pushes its metrics, without the metrics themselves.
 #[derive(Debug, Clone, Copy)]
-pub struct PushedMetrics {
+pub struct PushTelemetryFields {
     /// The id of the metrics subscription that the client follows.
     pub subscription_id: i32,
     /// `true` when the client is terminating and pushes its metrics for the last time.
@@ -49,7 +49,7 @@ pub struct PushedMetrics {
 }
 
 /// The state of one client that pushes metrics. Times are those of the monotonic clock.
-struct ClientInstance {
+struct ClientMetricsInstance {
     /// The time of the client's latest accepted request for its metrics subscription; `None` before the first one.
     subscribed: Option<Duration>,
     /// The time of the client's latest push of metrics that did not come too early; `None` before the first one.
@@ -63,7 +63,7 @@ struct ClientInstance {
 impl Telemetry {
     /// Returns the metrics subscriptions that operators have stored in `configs`. Compiles their patterns only after a
     /// change.
-    pub fn subscriptions(&self, configs: &Arc<NamedConfigs>) -> Arc<Subscriptions> {
+    pub fn subscriptions(&self, configs: &Arc<ConfigsByResourceName>) -> Arc<Subscriptions> {
         let known = self.subscriptions.load_full();
         if known.are_from(configs) {
             return known;
@@ -99,7 +99,7 @@ impl Telemetry {
     pub fn push(
         &self,
         client: Uuid,
-        push: PushedMetrics,
+        push: PushTelemetryFields,
         subscription: &Subscription,
         now: Duration,
     ) -> Result<(), ErrorCode> {
@@ -116,21 +116,22 @@ impl Telemetry {
         Ok(())
     }
 
-    fn with_instance<T>(&self, client: Uuid, now: Duration, work: impl FnOnce(&mut ClientInstance) -> T) -> T {
+    fn with_instance<T>(&self, client: Uuid, now: Duration, work: impl FnOnce(&mut ClientMetricsInstance) -> T) -> T {
         let mut instances = self.instances.lock().unwrap_or_else(PoisonError::into_inner);
         // Clients can make up any number of ids, so the map needs a limit.
         if instances.len() >= INSTANCES_MAX && !instances.contains_key(&client) {
             remove_inactive(&mut instances, now);
         }
-        let new = || ClientInstance { subscribed: None, pushed: None, may_subscribe_early: false, terminating: false };
+        let new =
+            || ClientMetricsInstance { subscribed: None, pushed: None, may_subscribe_early: false, terminating: false };
         work(instances.entry(client).or_insert_with(new))
     }
 }
 
 /// Removes the state of clients that push metrics if they have been inactive for three default push intervals. If there
 /// are still too many, removes the [`REMOVED_AT_ONCE`] that have been inactive for longest.
-fn remove_inactive(instances: &mut HashMap<Uuid, ClientInstance>, now: Duration) {
-    let last = |instance: &ClientInstance| instance.subscribed.max(instance.pushed).unwrap_or_default();
+fn remove_inactive(instances: &mut HashMap<Uuid, ClientMetricsInstance>, now: Duration) {
+    let last = |instance: &ClientMetricsInstance| instance.subscribed.max(instance.pushed).unwrap_or_default();
     instances.retain(|_, instance| now.saturating_sub(last(instance)) < 3 * PUSH_INTERVAL);
     if instances.len() >= INSTANCES_MAX {
         let mut by_time: Vec<(Duration, Uuid)> =
@@ -146,11 +147,11 @@ fn is_early(last: Option<Duration>, subscription: &Subscription, now: Duration) 
     last.is_some_and(|last| now.saturating_sub(last) < subscription.push_interval)
 }
 
-impl ClientInstance {
+impl ClientMetricsInstance {
     fn check_push(
         &mut self,
         client: Uuid,
-        push: PushedMetrics,
+        push: PushTelemetryFields,
         subscription: &Subscription,
         now: Duration,
     ) -> Result<(), ErrorCode> {

@@ -24,7 +24,7 @@ use std::time::Duration;
 
 use access::{Operation, Resource};
 use coordinator::{ClientIdentity, Response};
-use coordinator_runtime::shards::{HostedShard, PendingCommit, PendingResponse, StepOutcome};
+use coordinator_runtime::shards::{CoordinatorStepResult, HostedShard, PendingCommit, PendingResponse};
 use metrics::requests;
 use net::Outbox;
 use record::Uuid;
@@ -69,7 +69,7 @@ pub struct GroupResults<T> {
     /// The names of the groups in the request, each once.
     pub names: Vec<Box<str>>,
     /// The value that the coordinator returned for each group, or an error code, in the order of `names`.
-    pub results: Vec<Result<StepOutcome<T>, ErrorCode>>,
+    pub results: Vec<Result<CoordinatorStepResult<T>, ErrorCode>>,
 }
 
 /// Returns the result of `query` for each group in `names`, and calls `query` only once for a repeated name, because
@@ -77,7 +77,7 @@ pub struct GroupResults<T> {
 /// coordinators.
 pub fn query_each<'n, T>(
     names: impl Iterator<Item = &'n str>,
-    mut query: impl FnMut(&str) -> Result<StepOutcome<T>, ErrorCode>,
+    mut query: impl FnMut(&str) -> Result<CoordinatorStepResult<T>, ErrorCode>,
 ) -> GroupResults<T> {
     let mut seen = HashSet::new();
     let results = names.filter(|name| seen.insert(*name)).map(|name| (name.into(), query(name)));
@@ -106,12 +106,12 @@ pub fn new_member_id(call: &Call<'_>, member_id: &str) -> Uuid {
 pub fn respond<T: 'static>(
     call: &Call<'_>,
     outbox: &mut Outbox,
-    ran: Result<StepOutcome<T>, ErrorCode>,
+    ran: Result<CoordinatorStepResult<T>, ErrorCode>,
     write: impl FnOnce(&Responder, Result<T, ErrorCode>, &mut Outbox) + 'static,
 ) -> HandlerResult {
     let responder = call.responder();
     let (value, commit) = match ran {
-        Ok(StepOutcome { value, commit: None }) => {
+        Ok(CoordinatorStepResult { value, commit: None }) => {
             write(&responder, Ok(value), outbox);
             return HandlerResult::Done;
         }
@@ -119,7 +119,7 @@ pub fn respond<T: 'static>(
             write(&responder, Err(error), outbox);
             return HandlerResult::Done;
         }
-        Ok(StepOutcome { value, commit: Some(commit) }) => (value, commit),
+        Ok(CoordinatorStepResult { value, commit: Some(commit) }) => (value, commit),
     };
     let waiting = requests::WaitingRequest::begin(ApiKey(call.header.api_key));
     HandlerResult::later(async move {
@@ -134,7 +134,7 @@ pub fn respond<T: 'static>(
 pub fn respond_after<T: 'static>(
     call: &Call<'_>,
     pause: Duration,
-    ran: StepOutcome<T>,
+    ran: CoordinatorStepResult<T>,
     write: impl FnOnce(&Responder, Result<T, ErrorCode>, &mut Outbox) + 'static,
 ) -> HandlerResult {
     let (responder, waiting) = (call.responder(), requests::WaitingRequest::begin(ApiKey(call.header.api_key)));
@@ -151,12 +151,12 @@ pub fn respond_after<T: 'static>(
 pub fn respond_all<T: 'static>(
     call: &Call<'_>,
     outbox: &mut Outbox,
-    results: Vec<Result<StepOutcome<T>, ErrorCode>>,
+    results: Vec<Result<CoordinatorStepResult<T>, ErrorCode>>,
     write: impl FnOnce(&Responder, Vec<Result<T, ErrorCode>>, &mut Outbox) + 'static,
 ) -> HandlerResult {
     let responder = call.responder();
     let is_committed =
-        |result: &Result<StepOutcome<T>, ErrorCode>| result.as_ref().map_or(true, |ran| ran.commit.is_none());
+        |result: &Result<CoordinatorStepResult<T>, ErrorCode>| result.as_ref().map_or(true, |ran| ran.commit.is_none());
     if results.iter().all(is_committed) {
         let values = results.into_iter().map(|result| result.map(|ran| ran.value)).collect();
         write(&responder, values, outbox);
@@ -176,8 +176,11 @@ pub fn respond_all<T: 'static>(
     })
 }
 
-async fn committed<T>(result: Result<StepOutcome<T>, ErrorCode>, deadline: Option<Instant>) -> Result<T, ErrorCode> {
-    let StepOutcome { value, commit } = result?;
+async fn committed<T>(
+    result: Result<CoordinatorStepResult<T>, ErrorCode>,
+    deadline: Option<Instant>,
+) -> Result<T, ErrorCode> {
+    let CoordinatorStepResult { value, commit } = result?;
     if let Some((commit, deadline)) = commit.zip(deadline) {
         commit.wait_until(deadline).await?;
     }

@@ -7,7 +7,7 @@ use config::Config;
 use host::{Disk, system};
 
 use super::finding::Finding;
-use crate::start::kafka_replacement::{self, KafkaReplacementError, KafkaRole};
+use crate::start::kafka_replacement::{self, KafkaReplacementError, ReplacedKafkaNodeRole};
 use crate::start::{directories, meta_properties};
 
 /// The free space in bytes below which `ottla doctor` warns that the disk is nearly full.
@@ -71,8 +71,8 @@ fn replaced(disk: &Disk, config: &Config) -> Result<Option<String>, KafkaReplace
     let replaced = kafka_replacement::examine(disk, config, &log_dirs)?;
     Ok(replaced.map(|replaced| {
         let role = match replaced {
-            KafkaRole::Broker => "broker",
-            KafkaRole::Controller => "controller",
+            ReplacedKafkaNodeRole::Broker => "broker",
+            ReplacedKafkaNodeRole::Controller => "controller",
         };
         format!("the start continues as the {role} of Apache Kafka that has closed the directories")
     }))

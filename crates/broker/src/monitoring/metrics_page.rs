@@ -267,7 +267,7 @@ fn logins(text: &mut PrometheusText, listeners: &[Arc<SaslListener>]) {
 
 /// The counters of one API's requests, summed over all event loops.
 #[derive(Default)]
-struct ApiSum {
+struct ApiCounterTotals {
     requests: u64,
     request_bytes: u64,
     response_bytes: u64,
@@ -276,7 +276,7 @@ struct ApiSum {
     seconds: HistogramSnapshot,
 }
 
-impl ApiSum {
+impl ApiCounterTotals {
     fn add(&mut self, counts: &ApiCounters) {
         self.requests += counts.requests.value();
         self.request_bytes += counts.request_bytes.value();
@@ -291,7 +291,7 @@ fn requests(text: &mut PrometheusText, metrics: &Metrics) {
     let (mut apis, mut errors, mut refused) = (Vec::new(), BTreeMap::new(), 0);
     let mut throttled_ms = 0;
     let mut denials: BTreeMap<(ApiKey, &str), u64> = BTreeMap::new();
-    apis.resize_with(TABLE.len(), ApiSum::default);
+    apis.resize_with(TABLE.len(), ApiCounterTotals::default);
     for counts in metrics.lock_loops().iter() {
         refused += counts.refused.value();
         throttled_ms += counts.throttled_ms.value();
@@ -305,7 +305,7 @@ fn requests(text: &mut PrometheusText, metrics: &Metrics) {
             *denials.entry(*key).or_insert(0) += count;
         }
     }
-    let mut each = |name, kind, help, value: fn(&ApiSum) -> u64| {
+    let mut each = |name, kind, help, value: fn(&ApiCounterTotals) -> u64| {
         text.metric(name, kind, help);
         apis.iter().zip(TABLE).for_each(|(sum, api)| text.series(&[("api", &api.key)], value(sum)));
     };

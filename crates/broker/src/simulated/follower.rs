@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use partitions::replica_fetcher::{
-    FetchSizeLimits, FetchStates, FollowedPartition, FollowerAppender, FollowerSession, NextFetcherStep, fetch_request,
+    FetchSizeLimits, FetchStates, FollowedPartition, FollowerAppender, FollowerFetchSession, NextFetcherStep,
+    fetch_request,
 };
 use record::BrokerId;
 use wire::messages::fetch::{FetchRequest, FetchResponse};
 use wire::{Api, decode_body, decode_response_header};
 
-use super::leader::{LeaderAnswer, VERSION};
+use super::leader::{FollowerFetchResponse, VERSION};
 
 /// The leaders from which a broker copies partitions.
 #[derive(Default)]
@@ -43,15 +44,15 @@ const SIZES: FetchSizeLimits = FetchSizeLimits { min: 1, max: 2_000, partition_m
 impl Default for Leader {
     fn default() -> Leader {
         Leader {
-            main: FetchLoop::new(FollowerSession::NEW),
-            added: FetchLoop::new(FollowerSession::NONE),
+            main: FetchLoop::new(FollowerFetchSession::NEW),
+            added: FetchLoop::new(FollowerFetchSession::NONE),
             inbox: Vec::new(),
         }
     }
 }
 
 impl FetchLoop {
-    fn new(session: FollowerSession) -> FetchLoop {
+    fn new(session: FollowerFetchSession) -> FetchLoop {
         FetchLoop { work: FetchStates::new(session), call: None, paused_until: Duration::ZERO }
     }
 
@@ -121,7 +122,7 @@ impl SimulatedFetchers {
     }
 
     /// Applies the response to a fetch. One that is no longer awaited changes nothing.
-    pub(super) fn fetched(&mut self, appender: &FollowerAppender, number: u64, answer: &LeaderAnswer) {
+    pub(super) fn fetched(&mut self, appender: &FollowerAppender, number: u64, answer: &FollowerFetchResponse) {
         let now = appender.clock().monotonic();
         let mut loops = self.0.values_mut().flat_map(|leader| [&mut leader.main, &mut leader.added]);
         let is_awaited = |fetch_loop: &&mut FetchLoop| fetch_loop.call.is_some_and(|(awaited, _)| awaited == number);

@@ -38,7 +38,7 @@ pub struct ParkedFetch {
 
 /// The response to a fetch of a follower.
 #[derive(Clone, Debug)]
-pub struct LeaderAnswer {
+pub struct FollowerFetchResponse {
     /// The response as bytes, with its size and header.
     pub(super) frame: Vec<u8>,
     /// The first offset and the end of the leader's log, for partitions whose offset the leader has refused. Real
@@ -56,7 +56,7 @@ impl FollowerFetchSessions {
         view: &View,
         leader: LeaderFetchContext,
         request: &FetchRequest<'_>,
-    ) -> Result<ParkedFetch, LeaderAnswer> {
+    ) -> Result<ParkedFetch, FollowerFetchResponse> {
         let state = &request.replica_state;
         let follower = FollowerBroker { id: BrokerId(state.replica_id), epoch: state.replica_epoch, leader };
         let (session, next_epoch) = self.session(view, request).map_err(|code| error(code, request.session_id))?;
@@ -94,7 +94,7 @@ impl FollowerFetchSessions {
 }
 
 /// Returns the response to a fetch once there are records or other news, or at once if `is_expired`.
-pub fn answer(view: &View, fetch: &ParkedFetch, is_expired: bool) -> Option<LeaderAnswer> {
+pub fn answer(view: &View, fetch: &ParkedFetch, is_expired: bool) -> Option<FollowerFetchResponse> {
     let ParkedFetch { session, next_epoch, sender, limits } = fetch;
     let attempt = session.with_partitions(*next_epoch, |partitions| {
         let read = partitions.read(view, sender, limits, ReadMode::MayBlock);
@@ -106,7 +106,7 @@ pub fn answer(view: &View, fetch: &ParkedFetch, is_expired: bool) -> Option<Lead
     }
 }
 
-fn response(view: &View, session_id: i32, changes: &[SessionPartitionChange]) -> LeaderAnswer {
+fn response(view: &View, session_id: i32, changes: &[SessionPartitionChange]) -> FollowerFetchResponse {
     let records = changes.iter().map(|change| {
         let mut bytes = Vec::new();
         // A disk that can't be read sends no records.
@@ -122,7 +122,7 @@ fn response(view: &View, session_id: i32, changes: &[SessionPartitionChange]) ->
     let response = FetchResponse { session_id, responses: responses.collect(), ..Default::default() };
     let out_of_range = changes.iter().filter(|change| change.read.error_code == ErrorCode::OFFSET_OUT_OF_RANGE);
     let ranges = out_of_range.filter_map(|change| range(view, (change.topic.id(), change.index))).collect();
-    LeaderAnswer { frame: encoded(&response), ranges }
+    FollowerFetchResponse { frame: encoded(&response), ranges }
 }
 
 fn range(view: &View, key: PartitionKey) -> Option<(PartitionKey, (Offset, Offset))> {
@@ -130,9 +130,9 @@ fn range(view: &View, key: PartitionKey) -> Option<(PartitionKey, (Offset, Offse
     Some((key, (partition.log_start_offset(), partition.read_end(ReadUpperBound::LogEnd).offset)))
 }
 
-fn error(error_code: ErrorCode, session_id: i32) -> LeaderAnswer {
+fn error(error_code: ErrorCode, session_id: i32) -> FollowerFetchResponse {
     let response = FetchResponse { error_code, session_id, ..Default::default() };
-    LeaderAnswer { frame: encoded(&response), ranges: BTreeMap::new() }
+    FollowerFetchResponse { frame: encoded(&response), ranges: BTreeMap::new() }
 }
 
 fn encoded(response: &FetchResponse<'_>) -> Vec<u8> {

@@ -21,7 +21,7 @@ const PATIENCE_OF_SOLE_VOTER: Duration = Duration::from_secs(5);
 
 /// The facts about a node from its start. Simulated addresses differ in their ports, which stand for them here.
 #[derive(Clone)]
-pub struct SimulatedOrigin {
+pub struct SimulatedRosterContext {
     pub(super) disk: Disk,
     /// The directory for the metadata.
     pub(super) dir: PathBuf,
@@ -44,7 +44,7 @@ pub enum RejoinOutcome {
     Taken(u16),
 }
 
-impl SimulatedOrigin {
+impl SimulatedRosterContext {
     /// Tells the next start that the node with the roster `own` is outdated, and where its cluster is.
     ///
     /// # Errors

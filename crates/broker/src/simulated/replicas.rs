@@ -25,7 +25,7 @@ use storage::{LastShutdown, Log, LogConfig, LogDir, SyncedTopics};
 use wire::messages::fetch::FetchRequest;
 
 use super::follower::SimulatedFetchers;
-use super::leader::{self, FollowerFetchSessions, LeaderAnswer, ParkedFetch};
+use super::leader::{self, FollowerFetchResponse, FollowerFetchSessions, ParkedFetch};
 use super::log_writes;
 
 /// The replicas on one simulated broker.
@@ -215,7 +215,7 @@ impl SimulatedReplicas {
     }
 
     /// Applies the response to a fetch. One that is no longer awaited changes nothing.
-    pub fn fetched(&mut self, number: u64, answer: &LeaderAnswer) {
+    pub fn fetched(&mut self, number: u64, answer: &FollowerFetchResponse) {
         self.leaders.fetched(&self.appender, number, answer);
     }
 
@@ -223,14 +223,14 @@ impl SimulatedReplicas {
     ///
     /// # Errors
     /// The response, if the fetch doesn't fit its session.
-    pub fn park(&mut self, request: &FetchRequest<'_>) -> Result<ParkedFetch, LeaderAnswer> {
+    pub fn park(&mut self, request: &FetchRequest<'_>) -> Result<ParkedFetch, FollowerFetchResponse> {
         let (id, clock) = (self.appender.this, self.appender.clock().clone());
         let leader = LeaderFetchContext { id, clock, throttles: Arc::clone(&self.appender.throttles) };
         self.sessions.park(&self.view, leader, request)
     }
 
     /// Returns the response to a fetch once there are records or other news, or at once if `is_expired`.
-    pub fn answer(&self, fetch: &ParkedFetch, is_expired: bool) -> Option<LeaderAnswer> {
+    pub fn answer(&self, fetch: &ParkedFetch, is_expired: bool) -> Option<FollowerFetchResponse> {
         leader::answer(&self.view, fetch, is_expired)
     }
 

@@ -9,7 +9,7 @@ use api::node::random_id;
 use cluster::membership::join_decision::{Address, JoinError, JoiningNode, PROTOCOL_VERSIONS};
 use cluster::membership::joining_node_ids::PendingNodes;
 use cluster::membership::own_addresses::endpoints_for_nodes;
-use config::{Config, SeedAddress, StartupSources};
+use config::{Config, SeedAddress, StartupConfigSources};
 use controller::Controller;
 use host::{Clock, Disk, Rng};
 use metadata::decide::RegisterBroker;
@@ -18,7 +18,7 @@ use observer::LifecycleTimeouts;
 use quorum::{QuorumStatus, Roster};
 use record::{BrokerId, Uuid};
 
-use super::rejoin::{RejoinOutcome, SimulatedOrigin, worth_asking};
+use super::rejoin::{RejoinOutcome, SimulatedRosterContext, worth_asking};
 use crate::start::bootstrap_decision::{self, BootstrapFacts, BootstrapStep, Membership, NodeState, SeedNode};
 use crate::start::directories::DataDirectories;
 use crate::start::discovery::cluster_search::ClusterPlacement;
@@ -34,7 +34,7 @@ pub struct StartingNode {
     directories: DataDirectories,
     address: SocketAddr,
     starting: BootstrapFacts,
-    origin: SimulatedOrigin,
+    origin: SimulatedRosterContext,
     /// The members of the quorum that the node has stored; `None` if it has none.
     roster: Option<Roster>,
     /// The ports of the cluster if an earlier process has found the node outdated.
@@ -54,7 +54,7 @@ pub struct StartedNode {
     /// The times of the broker's heartbeats.
     pub timing: LifecycleTimeouts,
     /// The facts with which the node introduces itself to others.
-    pub origin: SimulatedOrigin,
+    pub origin: SimulatedRosterContext,
 }
 
 /// The request of a node to join a cluster.
@@ -77,7 +77,7 @@ impl StartingNode {
     /// The settings are invalid, or the directory can't be used.
     pub fn new(
         disk: Disk,
-        sources: &StartupSources,
+        sources: &StartupConfigSources,
         address: SocketAddr,
         rng: Rng,
     ) -> Result<StartingNode, StartError> {
@@ -105,7 +105,8 @@ impl StartingNode {
         let has_founded = stored.is_none() && has_begun;
         let others = config.cluster.named.iter().map(|node| node.address.port).filter(|port| *port != address.port());
         let directory = stored_id.unwrap_or(starting.directory);
-        let origin = SimulatedOrigin { disk: disk.clone(), dir: dir.clone(), directory, named: others.collect() };
+        let origin =
+            SimulatedRosterContext { disk: disk.clone(), dir: dir.clone(), directory, named: others.collect() };
         let endpoints = vec![own_endpoint(&config, address)];
         let roster =
             stored_id.and_then(|id| Roster::stored(&disk, &dir.join(meta_properties::METADATA), endpoints, id));
@@ -228,7 +229,7 @@ impl StartingNode {
             unreachable!("only nodes under Apache Kafka's controllers have none of their own")
         };
         let registration = registration(config, &addresses, joined.cluster, self.directories.log_dir_ids(), &self.rng);
-        let origin = SimulatedOrigin { directory: self.directories.metadata_id(), ..self.origin };
+        let origin = SimulatedRosterContext { directory: self.directories.metadata_id(), ..self.origin };
         Ok(StartedNode { controller: *controller, registration, timing: threads::timing(config), origin })
     }
 }

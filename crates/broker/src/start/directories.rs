@@ -17,7 +17,7 @@ use record::{BrokerId, Uuid};
 use storage::{LastShutdown, LogDir};
 
 use super::error::StartError;
-use super::kafka_replacement::{self, KafkaRole};
+use super::kafka_replacement::{self, ReplacedKafkaNodeRole};
 use super::meta_properties::{self, IdentityError};
 use known_dirs::KnownDirs;
 
@@ -35,7 +35,7 @@ pub struct DataDirectories {
     /// [`DataDirectories::identify`].
     ids: Vec<(usize, Uuid)>,
     /// The part that a stopped node of Apache Kafka had in its cluster, if this start takes over its directories.
-    pub replaced: Option<KafkaRole>,
+    pub replaced: Option<ReplacedKafkaNodeRole>,
     /// The locks on the data directories, which keep other processes out. They must be held while the node runs.
     pub locks: Vec<DirLock>,
 }
@@ -82,7 +82,7 @@ impl DataDirectories {
         }
         taken.lock(disk)?;
         hide_metadata(disk, metadata_dir);
-        if taken.replaced == Some(KafkaRole::Broker) {
+        if taken.replaced == Some(ReplacedKafkaNodeRole::Broker) {
             meta_properties::begin_to_follow(disk, &config.metadata_dir)?;
         }
         Ok(taken)

@@ -28,7 +28,7 @@ const READ_BYTES: u32 = 1 << 20;
 
 /// The part that the node of Apache Kafka had in its cluster, and that this one goes on with.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum KafkaRole {
+pub enum ReplacedKafkaNodeRole {
     /// The node was a broker only. Its controllers stay those of Apache Kafka.
     Broker,
     /// The node was a controller, and maybe a broker, too.
@@ -108,7 +108,11 @@ pub enum KafkaReplacementError {
 ///
 /// # Errors
 /// [`KafkaReplacementError`] names the reasons for which Ottla can't take over the node of Apache Kafka.
-pub fn examine(disk: &Disk, config: &Config, log_dirs: &[&Path]) -> Result<Option<KafkaRole>, KafkaReplacementError> {
+pub fn examine(
+    disk: &Disk,
+    config: &Config,
+    log_dirs: &[&Path],
+) -> Result<Option<ReplacedKafkaNodeRole>, KafkaReplacementError> {
     let dir = &config.metadata_dir;
     if meta_properties::is_ours(disk, dir, log_dirs)? {
         return Ok(None);
@@ -120,9 +124,9 @@ pub fn examine(disk: &Disk, config: &Config, log_dirs: &[&Path]) -> Result<Optio
     // Without the feature `kraft.version`, only the settings name the controllers.
     let is_named = config.cluster.named.iter().any(|named| named.id == Some(node));
     let replaced = match (is_named || voters.iter().any(|voter| voter.node == node), config.cluster.roles) {
-        (true, ProcessRoles { controller: true, .. }) => KafkaRole::Controller,
+        (true, ProcessRoles { controller: true, .. }) => ReplacedKafkaNodeRole::Controller,
         (true, _) => return Err(KafkaReplacementError::StillVotes(node)),
-        (false, ProcessRoles { broker: true, .. }) => KafkaRole::Broker,
+        (false, ProcessRoles { broker: true, .. }) => ReplacedKafkaNodeRole::Broker,
         (false, _) => return Err(KafkaReplacementError::NoVote(node)),
     };
     if config.cluster.roles.broker {

@@ -9,7 +9,7 @@ use cluster::membership::own_addresses::{endpoints_for_nodes, voter_endpoints};
 use config::Config;
 use controller::{Controller, Now, PartitionUpkeepOptions};
 use host::{Clock, Disk, Rng};
-use metadata::decide::ReplicaDefaults;
+use metadata::decide::TopicReplicationDefaults;
 use metadata::{Endpoint, Image, Voter};
 use observer::{ControllerAddress, Observer};
 use partitions::internal_topics::InternalTopic;
@@ -95,7 +95,7 @@ fn controller_options(config: &Config) -> controller::Options {
     let raised = |topic: InternalTopic| (topic.name.into(), usize::try_from(topic.replication_factor).unwrap_or(0));
     controller::Options {
         session_timeout: config.cluster.times.session_timeout,
-        replicas: ReplicaDefaults {
+        replicas: TopicReplicationDefaults {
             node: config.node_id,
             unclean_leader_election: topics.unclean_leader_election,
             min_insync_replicas: topics.min_insync_replicas,

@@ -68,7 +68,7 @@ fn resolve(bind: &config::Endpoint) -> Result<SocketAddr, StartError> {
 
 #[cfg(test)]
 mod tests {
-    use config::StartupSources;
+    use config::StartupConfigSources;
 
     use super::*;
 
@@ -83,7 +83,8 @@ mod tests {
                  controller.listener.names=CONTROLLER\ncontroller.quorum.bootstrap.servers={controller}:{port}\n"
             );
             let file = Some(("server.properties".to_owned(), text));
-            let mut config = Config::load(&StartupSources { file, ..StartupSources::default() }).unwrap().config;
+            let mut config =
+                Config::load(&StartupConfigSources { file, ..StartupConfigSources::default() }).unwrap().config;
             ListeningSockets::open(&mut config).unwrap().addresses[1].ip()
         };
         assert!(address("localhost").is_loopback());

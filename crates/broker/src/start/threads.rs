@@ -8,8 +8,8 @@ use arc_swap::ArcSwap;
 use cluster::control::{Control, ControllerDriver, ControllerThread, HostingInbox, QuorumState};
 use cluster::membership::fatal_error::ClusterError;
 use cluster::membership::own_addresses::listener_for_nodes;
-use cluster::membership::roster_exchange::NodeOrigin;
-use cluster::peers::{BrokerLifecycle, LedPartitions, MetadataFetcher, PeerConnectOptions, Peers, ReplicaDirs};
+use cluster::membership::roster_exchange::RosterExchangeContext;
+use cluster::peers::{BrokerLifecycleContext, LedPartitions, MetadataFetcher, PeerConnectOptions, Peers, ReplicaDirs};
 use config::{Authorization, Config};
 use controller::MetadataLogReader;
 use host::{Disk, Pool};
@@ -69,7 +69,7 @@ pub struct StartedThreads {
     /// [`LogMaintenanceThreads`](crate::threads::log_maintenance::LogMaintenanceThreads) starts those threads.
     pub signals: Vec<(SyncSender<PeriodicTasksSignal>, Receiver<PeriodicTasksSignal>)>,
     /// The lifecycle that keeps the broker registered once there are other nodes.
-    pub lifecycle: BrokerLifecycle,
+    pub lifecycle: BrokerLifecycleContext,
     /// The handle to the connections between nodes, of which none is open yet.
     pub peers: Peers,
     /// The state of the metadata quorum.
@@ -109,7 +109,7 @@ pub fn start_threads(
         max_lag: config.replication.max_lag,
         clock: metrics.clock.clone(),
     };
-    let origin = NodeOrigin::new(disk, config, directories.metadata_id());
+    let origin = RosterExchangeContext::new(disk, config, directories.metadata_id());
     let (log_dirs, hosting, integrity) = hosting(disk, config, directories, observed, (trash, replication))?;
     // By the epoch of its last process the controller tells whether the broker may have lost records (KIP-966).
     let (previous_epoch, continued_epoch) = (log_dirs.last_broker_epoch(), integrity.continued_epoch());
@@ -140,8 +140,16 @@ pub fn start_threads(
     };
     let (clock, is_open) = (metrics.clock.clone(), logs_open.subscribe());
     let (registered, timing, images) = (registration.clone(), timing(config), image_receiver);
-    let lifecycle =
-        BrokerLifecycle { registration: registered, timing, clock, images, logs_open: is_open, replicas, led, doubts };
+    let lifecycle = BrokerLifecycleContext {
+        registration: registered,
+        timing,
+        clock,
+        images,
+        logs_open: is_open,
+        replicas,
+        led,
+        doubts,
+    };
     let parts = MetadataSourceContext {
         peers: &peers,
         origin,
@@ -162,7 +170,7 @@ pub fn start_threads(
 /// The parts of a node that the source of the cluster metadata uses.
 struct MetadataSourceContext<'p> {
     peers: &'p Peers,
-    origin: NodeOrigin,
+    origin: RosterExchangeContext,
     log_dirs: &'p Arc<LogDirs>,
     logs_open: &'p Arc<LogsOpenFlag>,
     metrics: &'p Arc<Metrics>,

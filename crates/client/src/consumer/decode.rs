@@ -62,7 +62,7 @@ struct RecordArena {
 }
 
 /// A record whose key, value and headers are ranges in the [`RecordArena`].
-struct RecordParts {
+struct ArenaRecord {
     offset: Offset,
     timestamp: Timestamp,
     key: Option<Range<usize>>,
@@ -71,8 +71,8 @@ struct RecordParts {
 }
 
 impl RecordArena {
-    fn keep(&mut self, record: &Record<'_>) -> RecordParts {
-        RecordParts {
+    fn keep(&mut self, record: &Record<'_>) -> ArenaRecord {
+        ArenaRecord {
             offset: record.offset,
             timestamp: record.timestamp,
             key: record.key.map(|key| self.add(key)),
@@ -91,7 +91,7 @@ impl RecordArena {
     }
 }
 
-impl RecordParts {
+impl ArenaRecord {
     fn into_record(self, bytes: &Bytes, topic: Arc<str>, partition: PartitionIndex) -> ConsumerRecord {
         let headers = self.headers.into_iter();
         ConsumerRecord {

@@ -10,7 +10,7 @@ use wire::ErrorCode;
 use wire::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchTopic, ForgottenTopic, PartitionData};
 
 use super::aborted_transactions::AbortedTransactions;
-use super::fetch_session::{FetchSessionRequest, FetchTarget, ForgottenPartition};
+use super::fetch_session::{FetchSessionRequest, ForgottenPartition, PartitionFetchParams};
 use super::partition_reader::PartitionReader;
 use super::task_result::{ConsumerTaskResult, FetchResult, LeaderChange};
 use super::{Consumer, ConsumerConfig, PollError};
@@ -23,7 +23,7 @@ const LAST_BY_NAME: i16 = 12;
 #[derive(Default)]
 struct FetchPlan {
     /// The partitions to fetch, by leader. Leaders with a request under way are left out.
-    by_leader: BTreeMap<BrokerId, Vec<FetchTarget>>,
+    by_leader: BTreeMap<BrokerId, Vec<PartitionFetchParams>>,
     /// The partitions whose leader epoch has changed. Their new leader may have other records than those that were
     /// read.
     changed: Vec<LeaderChange>,
@@ -82,7 +82,7 @@ impl Consumer {
                 found.changed.push(LeaderChange { token, leader, epoch });
             } else if !self.fetching_from.contains(&leader) {
                 reader.topic_id = topic.id;
-                found.by_leader.entry(leader).or_default().push(FetchTarget {
+                found.by_leader.entry(leader).or_default().push(PartitionFetchParams {
                     token,
                     topic: Arc::clone(&reader.topic),
                     topic_id: topic.id,
@@ -120,7 +120,7 @@ impl Consumer {
     fn read_response(
         &mut self,
         leader: BrokerId,
-        wanted: &[FetchTarget],
+        wanted: &[PartitionFetchParams],
         frame: &ResponseFrame,
     ) -> Result<Vec<RefusedPartition>, RequestError> {
         let session = self.sessions.entry(leader).or_default();
@@ -132,7 +132,7 @@ impl Consumer {
         // The response has either names or ids of topics, depending on its version.
         let by_name = wanted.iter().map(|wanted| ((&*wanted.topic, TopicId::ZERO, wanted.partition.0), wanted));
         let by_id = wanted.iter().map(|wanted| (("", wanted.topic_id, wanted.partition.0), wanted));
-        let wanted: HashMap<(&str, TopicId, i32), &FetchTarget> = by_name.chain(by_id).collect();
+        let wanted: HashMap<(&str, TopicId, i32), &PartitionFetchParams> = by_name.chain(by_id).collect();
         let mut refused = Vec::new();
         for topic in &response.responses {
             for data in &topic.partitions {
@@ -151,7 +151,7 @@ impl Consumer {
         Ok(refused)
     }
 
-    fn take_records(&mut self, wanted: &FetchTarget, data: &PartitionData<'_>, frame: &ResponseFrame) {
+    fn take_records(&mut self, wanted: &PartitionFetchParams, data: &PartitionData<'_>, frame: &ResponseFrame) {
         let is_it = |reader: &&mut PartitionReader| reader.token == wanted.token && reader.awaits(wanted.leader_epoch);
         // Without such a reader, the partition was moved or removed meanwhile, and the records are stale.
         let Some(reader) = self.partitions.iter_mut().find(is_it) else { return };
@@ -169,7 +169,7 @@ impl Consumer {
 
     /// Handles the errors of partitions in a Fetch response, and ends the retries of partitions without an error.
     /// Returns the first error that the caller must see.
-    fn handle(&mut self, wanted: &[FetchTarget], refused: Vec<RefusedPartition>) -> Result<(), PollError> {
+    fn handle(&mut self, wanted: &[PartitionFetchParams], refused: Vec<RefusedPartition>) -> Result<(), PollError> {
         for reader in self.partitions.iter_mut().filter(|reader| reader.not_before().is_some()) {
             let is_it = wanted.iter().any(|wanted| wanted.token == reader.token);
             if is_it && refused.iter().all(|refused| refused.token != reader.token) {
@@ -200,7 +200,7 @@ async fn ask(
     client: Client,
     config: ConsumerConfig,
     leader: BrokerId,
-    wanted: Vec<FetchTarget>,
+    wanted: Vec<PartitionFetchParams>,
     plan: FetchSessionRequest,
 ) -> ConsumerTaskResult {
     let frame = exchange(&client, &config, leader, &wanted, &plan).await;
@@ -211,7 +211,7 @@ async fn exchange(
     client: &Client,
     config: &ConsumerConfig,
     leader: BrokerId,
-    wanted: &[FetchTarget],
+    wanted: &[PartitionFetchParams],
     plan: &FetchSessionRequest,
 ) -> Result<ResponseFrame, CallError> {
     let FetchSessionRequest { id, epoch, named, forgotten } = plan;
@@ -232,8 +232,8 @@ async fn exchange(
     client.fetch_connection(leader).await?.call_up_to(ceiling, &request, config.max_wait).await
 }
 
-fn fetch_topic<'a>(config: &ConsumerConfig, wanted: &'a [FetchTarget]) -> FetchTopic<'a> {
-    let partition = |wanted: &FetchTarget| FetchPartition {
+fn fetch_topic<'a>(config: &ConsumerConfig, wanted: &'a [PartitionFetchParams]) -> FetchTopic<'a> {
+    let partition = |wanted: &PartitionFetchParams| FetchPartition {
         partition: wanted.partition.0,
         current_leader_epoch: wanted.leader_epoch.0,
         fetch_offset: wanted.offset.0,

@@ -11,7 +11,7 @@ use wire::ErrorCode;
 
 /// The part of a Fetch request for one partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct FetchTarget {
+pub(super) struct PartitionFetchParams {
     /// The token of the reader that wants the records. The response is dropped if the reader is gone or was moved
     /// meanwhile.
     pub(super) token: u64,
@@ -37,7 +37,7 @@ pub(super) struct ForgottenPartition {
 pub(super) struct FetchSessionRequest {
     pub(super) id: i32,
     pub(super) epoch: i32,
-    pub(super) named: Vec<FetchTarget>,
+    pub(super) named: Vec<PartitionFetchParams>,
     pub(super) forgotten: Vec<ForgottenPartition>,
 }
 
@@ -55,11 +55,11 @@ pub(super) struct FetchSession {
 impl FetchSession {
     /// Returns the session fields for the next Fetch request, which is to read the partitions `wanted`. Only one
     /// request may be under way at a time.
-    pub(super) fn plan(&mut self, wanted: &[FetchTarget]) -> FetchSessionRequest {
-        let key = |wanted: &FetchTarget| (Arc::clone(&wanted.topic), wanted.partition);
-        let value = |wanted: &FetchTarget| (wanted.topic_id, wanted.offset, wanted.leader_epoch);
+    pub(super) fn plan(&mut self, wanted: &[PartitionFetchParams]) -> FetchSessionRequest {
+        let key = |wanted: &PartitionFetchParams| (Arc::clone(&wanted.topic), wanted.partition);
+        let value = |wanted: &PartitionFetchParams| (wanted.topic_id, wanted.offset, wanted.leader_epoch);
         let is_other_topic =
-            |wanted: &FetchTarget| self.kept.get(&key(wanted)).is_some_and(|kept| kept.0 != wanted.topic_id);
+            |wanted: &PartitionFetchParams| self.kept.get(&key(wanted)).is_some_and(|kept| kept.0 != wanted.topic_id);
         // A topic was created again under its name, and the broker's session has the old id.
         if wanted.iter().any(is_other_topic) {
             self.epoch = 0;
@@ -67,8 +67,8 @@ impl FetchSession {
         if self.epoch == 0 {
             self.kept.clear();
         }
-        let is_news = |wanted: &&FetchTarget| self.kept.get(&key(wanted)) != Some(&value(wanted));
-        let named: Vec<FetchTarget> = wanted.iter().filter(is_news).cloned().collect();
+        let is_news = |wanted: &&PartitionFetchParams| self.kept.get(&key(wanted)) != Some(&value(wanted));
+        let named: Vec<PartitionFetchParams> = wanted.iter().filter(is_news).cloned().collect();
         let now: HashMap<PartitionKey, _> = wanted.iter().map(|wanted| (key(wanted), value(wanted))).collect();
         let gone = self.kept.iter().filter(|(key, _)| !now.contains_key(*key));
         let mut forgotten: Vec<ForgottenPartition> = gone

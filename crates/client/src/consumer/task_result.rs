@@ -5,7 +5,7 @@ use std::sync::Arc;
 use net::outgoing::ResponseFrame;
 use record::{BrokerId, LeaderEpoch, Offset};
 
-use super::fetch_session::FetchTarget;
+use super::fetch_session::PartitionFetchParams;
 use crate::{CallError, RequestError, Topic};
 
 /// The result of one background task, which has sent a request for a consumer.
@@ -26,7 +26,7 @@ pub(super) enum ConsumerTaskResult {
 pub(super) struct FetchResult {
     pub(super) leader: BrokerId,
     /// All partitions of the fetch session with the leader, including those that the request did not name.
-    pub(super) wanted: Vec<FetchTarget>,
+    pub(super) wanted: Vec<PartitionFetchParams>,
     pub(super) frame: Result<ResponseFrame, CallError>,
 }
 

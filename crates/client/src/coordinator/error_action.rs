@@ -14,7 +14,7 @@ pub(crate) enum GroupRequestKind {
 
 /// The next step of a group member after a response from the coordinator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum ErrorAction {
+pub(crate) enum CoordinatorErrorAction {
     /// The request succeeded, so the member goes on.
     Proceed,
     /// Send the request again after a pause.
@@ -34,26 +34,30 @@ pub(crate) enum ErrorAction {
 }
 
 /// Returns the next step after a response with this error code.
-pub(crate) fn action_for(request: GroupRequestKind, code: ErrorCode) -> ErrorAction {
+pub(crate) fn action_for(request: GroupRequestKind, code: ErrorCode) -> CoordinatorErrorAction {
     use GroupRequestKind::{Commit, ConsumerHeartbeat, Heartbeat, Join, Sync};
     match (request, code) {
-        (_, ErrorCode::NONE) => ErrorAction::Proceed,
-        (_, ErrorCode::COORDINATOR_LOAD_IN_PROGRESS) => ErrorAction::Retry,
-        (_, ErrorCode::COORDINATOR_NOT_AVAILABLE | ErrorCode::NOT_COORDINATOR) => ErrorAction::FindCoordinator,
-        (_, ErrorCode::FENCED_INSTANCE_ID) => ErrorAction::Fail,
-        (Join, ErrorCode::MEMBER_ID_REQUIRED) => ErrorAction::RetryWithId,
-        (Join | Commit, ErrorCode::REBALANCE_IN_PROGRESS) => ErrorAction::Retry,
-        (Sync | Heartbeat, ErrorCode::REBALANCE_IN_PROGRESS) => ErrorAction::Rejoin,
-        (Join | Sync | Heartbeat, ErrorCode::UNKNOWN_MEMBER_ID) => ErrorAction::RejoinWithoutId,
-        (Join | Sync | Heartbeat, ErrorCode::ILLEGAL_GENERATION) => ErrorAction::RejoinEmpty,
-        (ConsumerHeartbeat, ErrorCode::UNKNOWN_MEMBER_ID | ErrorCode::FENCED_MEMBER_EPOCH) => ErrorAction::RejoinEmpty,
+        (_, ErrorCode::NONE) => CoordinatorErrorAction::Proceed,
+        (_, ErrorCode::COORDINATOR_LOAD_IN_PROGRESS) => CoordinatorErrorAction::Retry,
+        (_, ErrorCode::COORDINATOR_NOT_AVAILABLE | ErrorCode::NOT_COORDINATOR) => {
+            CoordinatorErrorAction::FindCoordinator
+        }
+        (_, ErrorCode::FENCED_INSTANCE_ID) => CoordinatorErrorAction::Fail,
+        (Join, ErrorCode::MEMBER_ID_REQUIRED) => CoordinatorErrorAction::RetryWithId,
+        (Join | Commit, ErrorCode::REBALANCE_IN_PROGRESS) => CoordinatorErrorAction::Retry,
+        (Sync | Heartbeat, ErrorCode::REBALANCE_IN_PROGRESS) => CoordinatorErrorAction::Rejoin,
+        (Join | Sync | Heartbeat, ErrorCode::UNKNOWN_MEMBER_ID) => CoordinatorErrorAction::RejoinWithoutId,
+        (Join | Sync | Heartbeat, ErrorCode::ILLEGAL_GENERATION) => CoordinatorErrorAction::RejoinEmpty,
+        (ConsumerHeartbeat, ErrorCode::UNKNOWN_MEMBER_ID | ErrorCode::FENCED_MEMBER_EPOCH) => {
+            CoordinatorErrorAction::RejoinEmpty
+        }
         // Another member with the same instance id has not left yet.
-        (ConsumerHeartbeat, ErrorCode::UNRELEASED_INSTANCE_ID) => ErrorAction::Fail,
-        (Commit, ErrorCode::STALE_MEMBER_EPOCH) => ErrorAction::Retry,
+        (ConsumerHeartbeat, ErrorCode::UNRELEASED_INSTANCE_ID) => CoordinatorErrorAction::Fail,
+        (Commit, ErrorCode::STALE_MEMBER_EPOCH) => CoordinatorErrorAction::Retry,
         // A deleted topic does not return while a member waits to give its partitions up.
-        (Commit, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) => ErrorAction::Fail,
-        (_, code) if code.is_retriable() => ErrorAction::Retry,
-        _ => ErrorAction::Fail,
+        (Commit, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) => CoordinatorErrorAction::Fail,
+        (_, code) if code.is_retriable() => CoordinatorErrorAction::Retry,
+        _ => CoordinatorErrorAction::Fail,
     }
 }
 
@@ -63,7 +67,9 @@ mod tests {
 
     #[test]
     fn each_error_code_has_its_action() {
-        use ErrorAction::{Fail, FindCoordinator, Proceed, Rejoin, RejoinEmpty, RejoinWithoutId, Retry, RetryWithId};
+        use CoordinatorErrorAction::{
+            Fail, FindCoordinator, Proceed, Rejoin, RejoinEmpty, RejoinWithoutId, Retry, RetryWithId,
+        };
         let columns = [
             GroupRequestKind::Join,
             GroupRequestKind::Sync,

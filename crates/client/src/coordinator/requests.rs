@@ -9,7 +9,7 @@ use tokio::time::Instant;
 use wire::messages::find_coordinator::{FindCoordinatorRequest, FindCoordinatorResponse};
 use wire::{ErrorCode, Message, Request};
 
-use super::error_action::{ErrorAction, GroupRequestKind, action_for};
+use super::error_action::{CoordinatorErrorAction, GroupRequestKind, action_for};
 use crate::mutex::lock;
 use crate::{Address, Broker, Client, Refusal, RequestError};
 
@@ -87,7 +87,7 @@ impl CoordinatorClient {
 
     /// Removes the coordinator from the cache if the error means that another broker may coordinate the group.
     pub(crate) fn handle_error(&self, error: &RequestError) {
-        let elsewhere = |code| action_for(GroupRequestKind::Heartbeat, code) == ErrorAction::FindCoordinator;
+        let elsewhere = |code| action_for(GroupRequestKind::Heartbeat, code) == CoordinatorErrorAction::FindCoordinator;
         if error.code().is_none_or(elsewhere) {
             self.forget();
         }

@@ -26,7 +26,7 @@ use super::member_common::{
 };
 use super::member_state::AssignmentChange;
 use super::shared_state::SharedMemberState;
-use crate::coordinator::error_action::{ErrorAction, GroupRequestKind, action_for};
+use crate::coordinator::error_action::{CoordinatorErrorAction, GroupRequestKind, action_for};
 use crate::coordinator::member_metadata::{self, MemberSubscription};
 use crate::coordinator::offsets::Membership;
 use crate::{ErrorCode, Refusal, RequestError, TopicPartition};
@@ -205,7 +205,7 @@ impl ClassicMember {
         let answered = self.link.call(&request, Duration::ZERO).await?;
         let code = answered.and_then(|frame| Ok(frame.read::<HeartbeatResponse>()?.error_code));
         match self.handle_error(GroupRequestKind::Heartbeat, code)? {
-            ErrorAction::Proceed => self.link.reset_pauses(),
+            CoordinatorErrorAction::Proceed => self.link.reset_pauses(),
             // A retry must come no later than a normal heartbeat, or the session could end.
             _ => self.next_heartbeat = Instant::now() + self.link.next_pause().min(self.config.heartbeat_interval),
         }
@@ -219,26 +219,26 @@ impl ClassicMember {
         &mut self,
         asked: GroupRequestKind,
         code: Result<ErrorCode, RequestError>,
-    ) -> Result<ErrorAction, MembershipEnd> {
+    ) -> Result<CoordinatorErrorAction, MembershipEnd> {
         let code = match code {
             Ok(code) => code,
             Err(error) if error.is_retriable() => {
                 self.link.reset();
                 tracing::debug!(%error, "repeating a request to the coordinator");
-                return Ok(ErrorAction::FindCoordinator);
+                return Ok(CoordinatorErrorAction::FindCoordinator);
             }
             Err(error) => return Err(MembershipEnd::fatal(error)),
         };
         match action_for(asked, code) {
-            ErrorAction::Rejoin => Err(MembershipEnd::Rejoin),
-            ErrorAction::RejoinEmpty => Err(MembershipEnd::Lost { forgotten: false }),
-            ErrorAction::RejoinWithoutId => Err(MembershipEnd::Lost { forgotten: true }),
-            ErrorAction::Fail => {
+            CoordinatorErrorAction::Rejoin => Err(MembershipEnd::Rejoin),
+            CoordinatorErrorAction::RejoinEmpty => Err(MembershipEnd::Lost { forgotten: false }),
+            CoordinatorErrorAction::RejoinWithoutId => Err(MembershipEnd::Lost { forgotten: true }),
+            CoordinatorErrorAction::Fail => {
                 Err(MembershipEnd::fatal(Refusal { subject: self.shared.coordinator.subject(), code, message: None }))
             }
-            ErrorAction::FindCoordinator => {
+            CoordinatorErrorAction::FindCoordinator => {
                 self.link.reset();
-                Ok(ErrorAction::FindCoordinator)
+                Ok(CoordinatorErrorAction::FindCoordinator)
             }
             reaction => Ok(reaction),
         }
@@ -299,9 +299,9 @@ impl ClassicMember {
         };
         let response = frame.read::<JoinGroupResponse<'_>>().map_err(MembershipEnd::fatal)?;
         match self.handle_error(GroupRequestKind::Join, Ok(response.error_code))? {
-            ErrorAction::Proceed => {}
+            CoordinatorErrorAction::Proceed => {}
             // A new member first gets its id, and then joins with it (KIP-394).
-            ErrorAction::RetryWithId => {
+            CoordinatorErrorAction::RetryWithId => {
                 response.member_id.clone_into(&mut self.member_id);
                 return Ok(None);
             }
@@ -380,7 +380,7 @@ impl ClassicMember {
                 Err(error) => (Err(error), Ok(Vec::new())),
             };
             self.reason = "the group rebalances";
-            if self.handle_error(GroupRequestKind::Sync, code)? == ErrorAction::Proceed {
+            if self.handle_error(GroupRequestKind::Sync, code)? == CoordinatorErrorAction::Proceed {
                 self.link.reset_pauses();
                 return assigned.map_err(|bad| {
                     let (subject, code) = (self.shared.coordinator.subject(), ErrorCode::INCONSISTENT_GROUP_PROTOCOL);

@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep};
 
 use super::member_state::{CommitBatch, UncommittedOffset};
 use super::shared_state::SharedMemberState;
-use crate::coordinator::error_action::{ErrorAction, GroupRequestKind, action_for};
+use crate::coordinator::error_action::{CoordinatorErrorAction, GroupRequestKind, action_for};
 use crate::coordinator::offsets::{self, CommittedOffset};
 use crate::{ErrorCode, GroupError, Outcomes, Refusal, RequestError, TopicPartition};
 
@@ -111,7 +111,10 @@ fn passes(error: &RequestError) -> bool {
         None => error.is_retriable(),
         Some(ErrorCode::NONE) => false,
         Some(code) => {
-            matches!(action_for(GroupRequestKind::Commit, code), ErrorAction::Retry | ErrorAction::FindCoordinator)
+            matches!(
+                action_for(GroupRequestKind::Commit, code),
+                CoordinatorErrorAction::Retry | CoordinatorErrorAction::FindCoordinator
+            )
         }
     }
 }

@@ -23,7 +23,7 @@ use super::member_common::{
 };
 use super::member_state::{AssignmentChange, MemberState};
 use super::shared_state::SharedMemberState;
-use crate::coordinator::error_action::{ErrorAction, GroupRequestKind, action_for};
+use crate::coordinator::error_action::{CoordinatorErrorAction, GroupRequestKind, action_for};
 use crate::coordinator::offsets::{CommittedOffset, Membership};
 use crate::{ErrorCode, Refusal, RequestError, TopicPartition};
 
@@ -298,10 +298,10 @@ impl ConsumerMember {
             Err(error) => return Err(MembershipEnd::fatal(error)),
         };
         match action_for(GroupRequestKind::ConsumerHeartbeat, answered.code) {
-            ErrorAction::Proceed => {}
-            ErrorAction::RejoinEmpty => return Err(MembershipEnd::Lost { forgotten: false }),
-            reaction @ (ErrorAction::Retry | ErrorAction::FindCoordinator) => {
-                if reaction == ErrorAction::FindCoordinator {
+            CoordinatorErrorAction::Proceed => {}
+            CoordinatorErrorAction::RejoinEmpty => return Err(MembershipEnd::Lost { forgotten: false }),
+            reaction @ (CoordinatorErrorAction::Retry | CoordinatorErrorAction::FindCoordinator) => {
+                if reaction == CoordinatorErrorAction::FindCoordinator {
                     self.link.reset();
                 }
                 self.next_heartbeat = Instant::now() + self.link.next_pause();

@@ -10,9 +10,9 @@ use tokio::time::Instant;
 use wire::ErrorCode;
 
 use super::batch::{ProducerBatch, ProducerIdentity, ReadyBatch};
-use super::delivery::{self, BatchOutcome, Delivery, StoredBatch};
+use super::delivery::{self, BatchOutcome, DeliveredBatchMetadata, Delivery};
 use super::partition_queue::{PartitionQueue, QueueSettings};
-use super::sticky_partitioner::{PartitionChoice, PartitionLoad};
+use super::sticky_partitioner::{PartitionLoad, StickyPartition};
 use super::{ProducerConfig, ProducerRecord, SendError};
 use crate::{Partitioner, Topic};
 
@@ -34,7 +34,7 @@ pub(super) struct RecordAccumulator {
 
 #[derive(Default)]
 struct TopicQueue {
-    choice: PartitionChoice,
+    choice: StickyPartition,
     /// The queues of all partitions of the topic. Behind the first `count` follow partitions that an earlier topic of
     /// the same name had; they take no records.
     partitions: Vec<PartitionQueue>,
@@ -194,13 +194,13 @@ impl RecordAccumulator {
     }
 
     /// Completes a batch with its result, because it was stored or will not be sent again.
-    pub(super) fn finish(&mut self, ready: ReadyBatch, result: Result<StoredBatch, SendError>) {
+    pub(super) fn finish(&mut self, ready: ReadyBatch, result: Result<DeliveredBatchMetadata, SendError>) {
         self.partition_mut(&ready).finish(&ready.batch, result.is_ok());
         self.complete(&ready.batch, result);
     }
 
     /// Completes a batch that is no longer in a queue, and notes the first failure.
-    pub(super) fn complete(&mut self, batch: &ProducerBatch, result: Result<StoredBatch, SendError>) {
+    pub(super) fn complete(&mut self, batch: &ProducerBatch, result: Result<DeliveredBatchMetadata, SendError>) {
         if let (Err(error), None) = (&result, &self.first_failure) {
             self.first_failure = Some(error.clone());
         }

@@ -9,7 +9,7 @@ use record::{
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use super::delivery::{self, BatchOutcome, Delivery, SplitBatchPart, StoredBatch};
+use super::delivery::{self, BatchOutcome, DeliveredBatchMetadata, Delivery, SplitBatchPart};
 use super::{ProducerRecord, SendError};
 use crate::{RequestError, TopicPartition};
 
@@ -161,7 +161,7 @@ impl ProducerBatch {
     }
 
     /// Completes the deliveries of the batch's records with `result`, unless they have a result already.
-    pub(super) fn complete(&self, result: Result<StoredBatch, SendError>) {
+    pub(super) fn complete(&self, result: Result<DeliveredBatchMetadata, SendError>) {
         delivery::complete(&self.outcome, BatchOutcome::Done(result));
     }
 

@@ -87,7 +87,7 @@ pub struct Delivered {
 
 /// The partition, first offset and time with which a batch was stored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct StoredBatch {
+pub(super) struct DeliveredBatchMetadata {
     pub(super) partition: PartitionIndex,
     pub(super) base_offset: Option<Offset>,
     /// The time at which the broker appended the batch; [`Timestamp::NONE`] if the records keep the times that the
@@ -101,7 +101,7 @@ pub(super) enum BatchOutcome {
     /// The batch has no result yet, because it waits or is being sent.
     Pending,
     /// The batch was stored, or has failed and will not be sent again.
-    Done(Result<StoredBatch, SendError>),
+    Done(Result<DeliveredBatchMetadata, SendError>),
     /// The batch was too large for its topic. Its records are sent in these smaller batches, in this order.
     Split(Arc<[SplitBatchPart]>),
 }

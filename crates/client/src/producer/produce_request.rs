@@ -10,7 +10,7 @@ use wire::messages::produce::{
 use wire::{ErrorCode, Records};
 
 use super::batch::ReadyBatch;
-use super::delivery::StoredBatch;
+use super::delivery::DeliveredBatchMetadata;
 use super::partition_queue::is_sequence_error;
 use crate::{CallError, Refusal, RequestError};
 
@@ -34,13 +34,13 @@ const CERTAINLY_NOT_STORED: [ErrorCode; 14] = [
 ];
 
 /// A batch to send, with the id of its topic; the id is zero if it is unknown.
-pub(super) struct AddressedBatch {
+pub(super) struct BatchWithTopicId {
     pub(super) topic_id: TopicId,
     pub(super) ready: ReadyBatch,
 }
 
 /// The result of one Produce request for one batch: the place where the batch was stored, or the failure.
-pub(super) type BatchResult = Result<StoredBatch, BatchFailure>;
+pub(super) type BatchResult = Result<DeliveredBatchMetadata, BatchFailure>;
 
 #[derive(Clone)]
 pub(super) struct BatchFailure {
@@ -80,7 +80,7 @@ impl BatchFailure {
 }
 
 /// Returns the number of batches, from the first on, that fit into one request of `max_bytes`; at least 1.
-pub(super) fn count_of_request(batches: &[AddressedBatch], max_bytes: usize) -> usize {
+pub(super) fn count_of_request(batches: &[BatchWithTopicId], max_bytes: usize) -> usize {
     let up_to = batches.iter().scan(0, |sum, batch| {
         *sum += batch.ready.batch.len();
         Some(*sum)
@@ -90,7 +90,7 @@ pub(super) fn count_of_request(batches: &[AddressedBatch], max_bytes: usize) -> 
 
 /// Creates the Produce request for batches that are sorted by topic.
 pub(super) fn request<'a>(
-    batches: &'a [AddressedBatch],
+    batches: &'a [BatchWithTopicId],
     transactional_id: Option<&'a str>,
     acks: i16,
     timeout_ms: i32,
@@ -103,7 +103,7 @@ pub(super) fn request<'a>(
     }
 }
 
-fn topic_data<'a>(batches: &'a [AddressedBatch]) -> TopicProduceData<'a> {
+fn topic_data<'a>(batches: &'a [BatchWithTopicId]) -> TopicProduceData<'a> {
     let partition_data = batches.iter().map(|batch| PartitionProduceData {
         index: batch.ready.partition.0,
         records: Some(Records::Bytes(batch.ready.batch.bytes())),
@@ -116,14 +116,14 @@ fn topic_data<'a>(batches: &'a [AddressedBatch]) -> TopicProduceData<'a> {
 }
 
 /// Returns the result of each batch in a Produce response, in the order of `batches`.
-pub(super) fn batch_results(response: &ProduceResponse<'_>, batches: &[AddressedBatch]) -> Vec<BatchResult> {
+pub(super) fn batch_results(response: &ProduceResponse<'_>, batches: &[BatchWithTopicId]) -> Vec<BatchResult> {
     let mut responses = HashMap::new();
     for topic in &response.responses {
         for partition in &topic.partition_responses {
             responses.insert((topic.name, topic.topic_id, partition.index), partition);
         }
     }
-    let result = |batch: &AddressedBatch| {
+    let result = |batch: &BatchWithTopicId| {
         let ReadyBatch { topic, partition, .. } = &batch.ready;
         // The response has either the name or the id of the topic, depending on its version.
         let by_name = responses.get(&(topic, TopicId::ZERO, partition.0));
@@ -137,13 +137,13 @@ pub(super) fn batch_results(response: &ProduceResponse<'_>, batches: &[Addressed
 }
 
 /// Returns the result for a batch that was sent or stored, but whose offset is unknown.
-pub(super) fn stored_without_offset(ready: &ReadyBatch) -> StoredBatch {
-    StoredBatch { partition: ready.partition, base_offset: None, append_time: Timestamp::NONE }
+pub(super) fn stored_without_offset(ready: &ReadyBatch) -> DeliveredBatchMetadata {
+    DeliveredBatchMetadata { partition: ready.partition, base_offset: None, append_time: Timestamp::NONE }
 }
 
 fn result_of(response: &PartitionProduceResponse<'_>, ready: &ReadyBatch) -> BatchResult {
     match response.error_code {
-        ErrorCode::NONE => Ok(StoredBatch {
+        ErrorCode::NONE => Ok(DeliveredBatchMetadata {
             base_offset: (response.base_offset >= 0).then_some(Offset(response.base_offset)),
             append_time: Timestamp(response.log_append_time_ms),
             ..stored_without_offset(ready)

@@ -14,7 +14,7 @@ use wire::messages::produce::ProduceRequest;
 use super::accumulator::RecordAccumulator;
 use super::batch::{ProducerBatch, ProducerIdentity, ReadyBatch};
 use super::partition_queue::expired;
-use super::produce_request::{self, AddressedBatch, BatchFailure, BatchResult, batch_results, count_of_request};
+use super::produce_request::{self, BatchFailure, BatchResult, BatchWithTopicId, batch_results, count_of_request};
 use super::request_order::{OrderTicket, RequestOrder};
 use super::shared_state::SharedProducerState;
 use super::transaction::TransactionScope;
@@ -116,12 +116,12 @@ async fn refresh_topics(shared: Arc<SharedProducerState>) {
 /// Starts to send batches to the leaders of their partitions. Batches without a known leader wait while it is looked
 /// up.
 fn dispatch(shared: &Arc<SharedProducerState>, request_order: &mut RequestOrder, ready: Vec<ReadyBatch>) {
-    let mut by_leader: HashMap<BrokerId, Vec<AddressedBatch>> = HashMap::new();
+    let mut by_leader: HashMap<BrokerId, Vec<BatchWithTopicId>> = HashMap::new();
     let mut lost: HashMap<Arc<str>, Vec<ReadyBatch>> = HashMap::new();
     for ready in ready {
         let topic = shared.client.known_topic(&ready.topic);
         match topic.and_then(|topic| Some((topic.id, topic.leader(ready.partition)?))) {
-            Some((topic_id, leader)) => by_leader.entry(leader).or_default().push(AddressedBatch { topic_id, ready }),
+            Some((topic_id, leader)) => by_leader.entry(leader).or_default().push(BatchWithTopicId { topic_id, ready }),
             None => lost.entry(Arc::clone(&ready.topic)).or_default().push(ready),
         }
     }
@@ -172,7 +172,7 @@ async fn find(shared: Arc<SharedProducerState>, topic: Arc<str>, partitions: Vec
 async fn send(
     shared: Arc<SharedProducerState>,
     leader: BrokerId,
-    mut batches: Vec<AddressedBatch>,
+    mut batches: Vec<BatchWithTopicId>,
     mut ticket: OrderTicket,
 ) {
     // Compression runs in this task, without the lock of the queues, and before the wait for its turn.
@@ -221,7 +221,7 @@ async fn prepare(
     Ok(shared.client.broker_connection(leader).await?)
 }
 
-fn fail_all(shared: &SharedProducerState, batches: Vec<AddressedBatch>, failure: &BatchFailure) {
+fn fail_all(shared: &SharedProducerState, batches: Vec<BatchWithTopicId>, failure: &BatchFailure) {
     batches.into_iter().for_each(|batch| settle(shared, batch.ready, Err(failure.clone())));
 }
 
@@ -229,7 +229,7 @@ fn fail_all(shared: &SharedProducerState, batches: Vec<AddressedBatch>, failure:
 /// delivery timeout passes meanwhile and calls `end` for it. Returns `None` when no batch is left.
 async fn in_time<T>(
     shared: &SharedProducerState,
-    batches: &mut Vec<AddressedBatch>,
+    batches: &mut Vec<BatchWithTopicId>,
     end: impl Fn(ReadyBatch),
     needed: impl Future<Output = T>,
 ) -> Option<T> {
@@ -243,7 +243,7 @@ async fn in_time<T>(
     }
 }
 
-fn end_expired(shared: &SharedProducerState, batches: &mut Vec<AddressedBatch>, end: impl Fn(ReadyBatch)) {
+fn end_expired(shared: &SharedProducerState, batches: &mut Vec<BatchWithTopicId>, end: impl Fn(ReadyBatch)) {
     let (now, timeout) = (Instant::now(), shared.config.delivery_timeout);
     let expired = batches.extract_if(.., |batch| batch.ready.batch.opened + timeout <= now);
     expired.for_each(|batch| end(batch.ready));
@@ -260,14 +260,14 @@ fn end_unsent(shared: &SharedProducerState, ready: ReadyBatch) {
 
 /// The batches of one Produce request, and the result of handing the request to the connection; `Ok(None)` if it has no
 /// response.
-type SubmittedRequest = (Vec<AddressedBatch>, Result<Option<PendingResponse>, CallError>);
+type SubmittedRequest = (Vec<BatchWithTopicId>, Result<Option<PendingResponse>, CallError>);
 
 /// Hands the Produce requests for all batches to the connection. Returns the batches of each request with its pending
 /// response.
 async fn submit_all(
     shared: &SharedProducerState,
     connection: &Arc<Connection>,
-    mut batches: Vec<AddressedBatch>,
+    mut batches: Vec<BatchWithTopicId>,
 ) -> Vec<SubmittedRequest> {
     let mut under_way = Vec::new();
     while !batches.is_empty() {
@@ -285,7 +285,7 @@ async fn submit_all(
 async fn submit(
     shared: &SharedProducerState,
     connection: &Arc<Connection>,
-    batches: &mut Vec<AddressedBatch>,
+    batches: &mut Vec<BatchWithTopicId>,
 ) -> Option<Result<Option<PendingResponse>, CallError>> {
     let timeout = shared.client.config().request_timeout;
     let timeout_ms = i32::try_from(timeout.as_millis()).unwrap_or(i32::MAX);
@@ -308,7 +308,11 @@ async fn submit(
 }
 
 /// Waits for the response to a Produce request and settles its batches. A batch waits only until its delivery timeout.
-async fn handle_response(shared: &SharedProducerState, mut pending: PendingResponse, mut batches: Vec<AddressedBatch>) {
+async fn handle_response(
+    shared: &SharedProducerState,
+    mut pending: PendingResponse,
+    mut batches: Vec<BatchWithTopicId>,
+) {
     let address = pending.address().clone();
     let after = shared.config.delivery_timeout;
     let late = |ready| {

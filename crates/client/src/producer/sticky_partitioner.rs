@@ -35,14 +35,14 @@ impl PartitionLoad {
 /// The partition that presently gets those records of a topic for which neither the caller nor the key decides the
 /// partition.
 #[derive(Debug, Default)]
-pub(super) struct PartitionChoice {
+pub(super) struct StickyPartition {
     current: Option<usize>,
     /// The number of bytes of records that the partition `current` got since it was chosen.
     placed: usize,
     switch: bool,
 }
 
-impl PartitionChoice {
+impl StickyPartition {
     /// Returns the index of the partition that was chosen last; `None` before the first choice.
     pub(super) fn current(&self) -> Option<usize> {
         self.current
@@ -67,7 +67,7 @@ impl PartitionChoice {
             (Partitioner::Adaptive(settings), _) if settings.by_load => by_load(count, &load, random()),
             (_, _) => evenly(count, &load, random()),
         };
-        *self = PartitionChoice { current: Some(next), placed: 0, switch: false };
+        *self = StickyPartition { current: Some(next), placed: 0, switch: false };
         next
     }
 

@@ -23,7 +23,7 @@ pub enum ControllerOrder {
     /// Passes a message from the controller of another node to this node's controller.
     Received(Box<quorum::RaftMessage>),
     /// Tells this node's controller what became of a message to another one.
-    Delivery(DeliveryReport),
+    Delivery(RaftDeliveryReport),
     /// Tells this node's controller the result of a probe of another node.
     Probed(BrokerId, ProbeResult),
     /// Sends heartbeats to the other controllers now, because one of them has just started.
@@ -38,7 +38,7 @@ pub enum ControllerOrder {
 
 /// The fate of a message to the controller of another node.
 #[derive(Debug, Clone, Copy)]
-pub struct DeliveryReport {
+pub struct RaftDeliveryReport {
     /// The member of the quorum that the message was for.
     pub to: MemberId,
     /// `true` if the message had a snapshot. The quorum sends such a member nothing else before it knows the fate.

@@ -8,7 +8,7 @@ use std::sync::atomic::Ordering;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, SyncSender};
 use std::thread::{self, JoinHandle};
 
-use controller::{Answer, Controller, Effects, Now, ProbeResult, ProbeTarget, Request, RequestTicket};
+use controller::{Answer, Controller, ControllerEffects, Now, ProbeResult, ProbeTarget, Request, RequestTicket};
 use host::Clock;
 use metadata::decide::{AllocateProducerIds, AlterScramCredentials, BrokerEpoch, RegisterBroker, UnfenceBroker};
 use metadata::records::UserScramCredentialRecord;
@@ -21,7 +21,7 @@ use security::authentication::ScramUser;
 use tokio::sync::{Semaphore, watch};
 
 use super::Control;
-use super::controller_inbox::{ControllerOrder, DeliveryReport};
+use super::controller_inbox::{ControllerOrder, RaftDeliveryReport};
 use super::error::{ControlError, ControllerReply};
 use super::hosting_inbox::HostingInbox;
 
@@ -291,7 +291,7 @@ impl ControllerLoop {
         }
     }
 
-    fn report(&mut self, DeliveryReport { to, is_snapshot, has_arrived }: DeliveryReport) {
+    fn report(&mut self, RaftDeliveryReport { to, is_snapshot, has_arrived }: RaftDeliveryReport) {
         let quorum = self.driver.controller.quorum_mut();
         if is_snapshot {
             quorum.report_snapshot(to, has_arrived);
@@ -382,7 +382,7 @@ impl ControllerLoop {
         quorum.status().voters.len() > 1 || quorum.image().brokers().any(|broker| broker.id != own)
     }
 
-    fn carry_out(&mut self, effects: Effects) {
+    fn carry_out(&mut self, effects: ControllerEffects) {
         self.has_more = effects.has_more;
         self.driver.publish_state();
         let targets = self.driver.controller.probe_targets();

@@ -31,13 +31,13 @@ pub struct HostingOrders {
 
 /// The sending side of the inbox. Clones send to the same thread.
 #[derive(Clone, Default)]
-pub struct HostingInbox(Arc<Shared>);
+pub struct HostingInbox(Arc<SharedHostingInbox>);
 
 /// The receiving side of the inbox. When it is dropped, orders that wait and later ones are dropped, too.
-pub struct HostingReceiver(Arc<Shared>);
+pub struct HostingReceiver(Arc<SharedHostingInbox>);
 
 #[derive(Default)]
-struct Shared {
+struct SharedHostingInbox {
     waiting: Mutex<PendingOrders>,
     arrived: Condvar,
 }
@@ -88,7 +88,7 @@ impl Drop for HostingReceiver {
     }
 }
 
-impl Shared {
+impl SharedHostingInbox {
     fn lock(&self) -> MutexGuard<'_, PendingOrders> {
         self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -13,10 +13,10 @@ const MEMORY: Duration = Duration::from_secs(10);
 
 /// The calls of nodes that belong to another cluster and take this node for one of theirs.
 #[derive(Debug, Default)]
-pub struct ForeignCalls(Mutex<Option<RecentCalls>>);
+pub struct ForeignClusterCalls(Mutex<Option<RecentForeignCalls>>);
 
 #[derive(Debug)]
-struct RecentCalls {
+struct RecentForeignCalls {
     /// The time of the latest call, on the monotonic clock.
     last: Duration,
     /// The advice to the operator; `None` if this node's cluster had topics at the first call, so that it is in use.
@@ -25,7 +25,7 @@ struct RecentCalls {
 
 /// One call of a node of another cluster.
 #[derive(Debug, Clone)]
-pub struct ForeignCall {
+pub struct ForeignClusterCall {
     /// The id of the caller's cluster.
     pub cluster: Uuid,
     /// The address at which the caller takes nodes.
@@ -34,16 +34,16 @@ pub struct ForeignCall {
     pub node: Option<i32>,
 }
 
-impl ForeignCalls {
+impl ForeignClusterCalls {
     /// Notes a call at the time `now`. `has_topics` says whether clients have created topics in this node's cluster.
-    pub fn note(&self, call: &ForeignCall, has_topics: bool, now: Duration) {
+    pub fn note(&self, call: &ForeignClusterCall, has_topics: bool, now: Duration) {
         let mut calls = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         // Clients of the other cluster may create topics here by mistake, so only the first call decides.
         if let Some(calls) = calls.as_mut().filter(|calls| now < calls.last + MEMORY) {
             calls.last = now;
             return;
         }
-        let ForeignCall { cluster, address, node } = call;
+        let ForeignClusterCall { cluster, address, node } = call;
         let id = node.map_or(String::new(), |node| format!(" --set node.id={node}"));
         let advice = format!(
             "the nodes of the cluster {cluster} take this node for one of theirs, but it is in a new cluster. If it \
@@ -53,7 +53,7 @@ impl ForeignCalls {
             true => tracing::warn!(%cluster, address, "a node of another cluster takes this node for one of its own"),
             false => tracing::error!("{advice}"),
         }
-        *calls = Some(RecentCalls { last: now, advice: (!has_topics).then_some(advice) });
+        *calls = Some(RecentForeignCalls { last: now, advice: (!has_topics).then_some(advice) });
     }
 
     /// Returns the reason why this node is not ready at the time `now`, with advice; `None` if no node of another
@@ -70,9 +70,9 @@ mod tests {
 
     #[test]
     fn only_a_cluster_without_topics_gives_way_and_only_while_it_is_called() {
-        let call = ForeignCall { cluster: Uuid([1; 16]), address: "two:9092".to_owned(), node: Some(1) };
+        let call = ForeignClusterCall { cluster: Uuid([1; 16]), address: "two:9092".to_owned(), node: Some(1) };
         let at = Duration::from_secs;
-        let (new, used) = (ForeignCalls::default(), ForeignCalls::default());
+        let (new, used) = (ForeignClusterCalls::default(), ForeignClusterCalls::default());
         used.note(&call, true, at(0));
         assert_eq!(used.advice(at(0)), None);
         new.note(&call, false, at(0));

@@ -162,7 +162,7 @@ fn is_localhost(host: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use config::{Config, StartupSources};
+    use config::{Config, StartupConfigSources};
 
     use super::*;
 
@@ -170,7 +170,7 @@ mod tests {
     /// 10.0.0.5.
     fn own(text: &str) -> OwnAddresses {
         let file = Some(("f".to_owned(), text.to_owned()));
-        let config = Config::load(&StartupSources { file, ..StartupSources::default() }).unwrap().config;
+        let config = Config::load(&StartupConfigSources { file, ..StartupConfigSources::default() }).unwrap().config;
         let listeners = config.listeners.into_iter().chain(config.cluster.controller_listeners).collect();
         let ips = ["127.0.0.1", "10.0.0.5", "fd00::5"].map(|ip| ip.parse().unwrap()).to_vec();
         OwnAddresses { listeners, host_name: "host".to_owned(), ips }
@@ -214,10 +214,12 @@ mod tests {
                  controller.listener.names=CONTROLLER\n\
                  controller.quorum.voters={voters}\n"
             );
-            let mut config =
-                Config::load(&StartupSources { file: Some(("f".to_owned(), text)), ..StartupSources::default() })
-                    .unwrap()
-                    .config;
+            let mut config = Config::load(&StartupConfigSources {
+                file: Some(("f".to_owned(), text)),
+                ..StartupConfigSources::default()
+            })
+            .unwrap()
+            .config;
             config.listeners.extend(config.cluster.controller_listeners.clone());
             let addresses = [9092, 9093].map(|port| SocketAddr::new(bound.parse().unwrap(), port));
             let first = endpoints_for_nodes(&config, &addresses).remove(0);

@@ -26,7 +26,7 @@ pub enum AdmittedPeers {
 
 /// The facts that decide which nodes may use a listener.
 #[derive(Debug, Clone, Copy)]
-pub struct ListenerFacts {
+pub struct ListenerAdmissionInput {
     /// The address on which the node listens.
     pub address: SocketAddr,
     /// The users of the listener.
@@ -60,7 +60,7 @@ pub enum PeerRefusal {
 
 impl AdmittedPeers {
     /// Returns the nodes that may use the listener.
-    pub fn of(listening: &ListenerFacts) -> AdmittedPeers {
+    pub fn of(listening: &ListenerAdmissionInput) -> AdmittedPeers {
         // Only processes on this machine reach a loopback address.
         if listening.address.ip().to_canonical().is_loopback() {
             return AdmittedPeers::Open;
@@ -91,7 +91,7 @@ pub struct PeerAdmission {
     own: OwnAddresses,
     node: BrokerId,
     /// The facts about each listener at the start, in the order of `config.listeners`.
-    listeners: Vec<ListenerFacts>,
+    listeners: Vec<ListenerAdmissionInput>,
 }
 
 impl PeerAdmission {
@@ -108,7 +108,7 @@ impl PeerAdmission {
             config.cluster.controller_listeners.iter().any(|other| other.name == listener.name)
         };
         let has_own = config.listeners.iter().any(is_for_controllers);
-        let listening = |(listener, address): (&config::Listener, &SocketAddr)| ListenerFacts {
+        let listening = |(listener, address): (&config::Listener, &SocketAddr)| ListenerAdmissionInput {
             address: *address,
             audience: match is_for_controllers(listener) {
                 true => ListenerAudience::Controllers,
@@ -182,7 +182,7 @@ mod tests {
             ("0.0.0.0:9092", clients, false, true, AdmittedPeers::Open),
         ] {
             let address = address.parse().unwrap();
-            let listening = ListenerFacts { address, audience, is_cluster_wanted, has_distant_members };
+            let listening = ListenerAdmissionInput { address, audience, is_cluster_wanted, has_distant_members };
             assert_eq!(AdmittedPeers::of(&listening), admitted, "{listening:?}");
         }
     }
@@ -191,8 +191,9 @@ mod tests {
     #[test]
     fn a_restarted_member_lets_the_others_in_before_it_has_metadata() {
         let file = Some(("f".to_owned(), "listeners=PLAINTEXT://0.0.0.0:9092\n".to_owned()));
-        let config =
-            Config::load(&config::StartupSources { file, ..config::StartupSources::default() }).unwrap().config;
+        let config = Config::load(&config::StartupConfigSources { file, ..config::StartupConfigSources::default() })
+            .unwrap()
+            .config;
         let member = |node, host: &str| {
             let endpoint = VoterEndpoint { listener: "PLAINTEXT".into(), host: host.into(), port: 9092 };
             let kraft_versions = KRaftVersionRange { min_supported_version: 0, max_supported_version: 1 };

@@ -33,7 +33,7 @@ const PAUSE: Duration = Duration::from_millis(500);
 const LONG_PAUSE: Duration = Duration::from_secs(5);
 
 /// The directory and the seed nodes with which this node started, which an exchange of rosters needs.
-pub struct NodeOrigin {
+pub struct RosterExchangeContext {
     disk: Disk,
     /// The directory for the metadata.
     dir: PathBuf,
@@ -46,7 +46,7 @@ pub struct NodeOrigin {
 
 /// The side of this node in exchanges of rosters. It doesn't keep the connections alive that use it.
 pub struct RosterExchange {
-    pub(crate) origin: NodeOrigin,
+    pub(crate) origin: RosterExchangeContext,
     pub(crate) cluster: Uuid,
     pub(crate) own: Voter,
     pub(crate) listener: Arc<str>,
@@ -57,11 +57,11 @@ pub struct RosterExchange {
     pub(crate) has_vacated: AtomicBool,
 }
 
-impl NodeOrigin {
+impl RosterExchangeContext {
     /// Returns the facts of a node with `config`, whose directory for metadata has the id `directory`.
-    pub fn new(disk: &Disk, config: &Config, directory: Uuid) -> NodeOrigin {
+    pub fn new(disk: &Disk, config: &Config, directory: Uuid) -> RosterExchangeContext {
         let named = config.cluster.named.iter().map(|node| &node.address);
-        NodeOrigin {
+        RosterExchangeContext {
             disk: disk.clone(),
             dir: config.metadata_dir.clone(),
             directory,

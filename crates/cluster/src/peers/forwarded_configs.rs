@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use metadata::decide::{AlterConfigs, ConfigChange, ResourceChanges};
+use metadata::decide::{AlterConfigs, ConfigChange, ResourceConfigChanges};
 use wire::messages::alter_configs::{
     self, AlterConfigsRequest, AlterConfigsResource, AlterConfigsResourceResponse, AlterConfigsResponse,
 };
@@ -61,7 +61,7 @@ impl Peers {
     }
 }
 
-fn replacement<'a>(named: &'a (i8, Arc<str>), changed: &'a ResourceChanges) -> AlterConfigsResource<'a> {
+fn replacement<'a>(named: &'a (i8, Arc<str>), changed: &'a ResourceConfigChanges) -> AlterConfigsResource<'a> {
     let config =
         |change: &'a ConfigChange| alter_configs::AlterableConfig { name: &change.key, value: change.value.as_deref() };
     AlterConfigsResource {
@@ -73,7 +73,7 @@ fn replacement<'a>(named: &'a (i8, Arc<str>), changed: &'a ResourceChanges) -> A
 
 fn increment<'a>(
     named: &'a (i8, Arc<str>),
-    changed: &'a ResourceChanges,
+    changed: &'a ResourceConfigChanges,
 ) -> incremental_alter_configs::AlterConfigsResource<'a> {
     let config = |change: &'a ConfigChange| incremental_alter_configs::AlterableConfig {
         name: &change.key,

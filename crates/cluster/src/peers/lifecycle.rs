@@ -9,5 +9,5 @@ pub mod lease;
 pub mod lifecycle_inputs;
 mod registration_fields;
 
-pub use lease::LogEnds;
-pub use lifecycle_inputs::{BrokerLifecycle, LifecycleEnd};
+pub use lease::LeaderLogEnds;
+pub use lifecycle_inputs::{BrokerLifecycleContext, LifecycleEnd};

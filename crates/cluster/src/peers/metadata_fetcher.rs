@@ -16,8 +16,8 @@ use host::Clock;
 use metadata::{Image, LogEnd};
 use net::outgoing::{Address, CallError, Connection, ResponseFrame};
 use observer::{
-    FatalFetchError, FetchAnswer, FetchResult, FetchTarget, ImageUpdate, NextMetadataFetch, Observer, ReportedLeader,
-    SnapshotAnswer,
+    FatalFetchError, FetchResult, ImageUpdate, MetadataFetchTarget, NextMetadataFetch, Observer, ObserverFetchResponse,
+    ReportedLeader, SnapshotChunkResponse,
 };
 use partitions::internal_topics::METADATA_TOPIC_ID;
 use record::{BrokerId, LeaderEpoch, Offset, Uuid};
@@ -28,7 +28,7 @@ use wire::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchTo
 use wire::messages::fetch_snapshot::{FetchSnapshotRequest, FetchSnapshotResponse, request};
 use wire::{Array, ErrorCode};
 
-use super::lifecycle::lifecycle_inputs::BrokerLifecycle;
+use super::lifecycle::lifecycle_inputs::BrokerLifecycleContext;
 use super::{ActiveController, Peers};
 use crate::control::{HostingInbox, QuorumState};
 use crate::membership::fatal_error::ClusterError;
@@ -57,7 +57,7 @@ pub struct MetadataFetcher {
 impl Peers {
     /// Follows the metadata log until the node stops. Registers the broker of `lifecycle` once the node knows its
     /// cluster. The thread `peers` must run.
-    pub fn follow(&self, follower: MetadataFetcher, lifecycle: BrokerLifecycle) {
+    pub fn follow(&self, follower: MetadataFetcher, lifecycle: BrokerLifecycleContext) {
         let (clock, peers) = (lifecycle.clock.clone(), self.clone());
         let silence = ControllerSilence { since: clock.monotonic(), reason: String::new(), is_reported: false };
         let task =
@@ -113,7 +113,7 @@ struct MetadataFetcherTask {
     follower: MetadataFetcher,
     clock: Clock,
     /// The lifecycle of the broker; `None` once the node knows that it can serve in the cluster.
-    unregistered: Option<BrokerLifecycle>,
+    unregistered: Option<BrokerLifecycleContext>,
     silence: ControllerSilence,
 }
 
@@ -167,10 +167,10 @@ impl MetadataFetcherTask {
         };
         let cluster = self.peers.0.cluster.to_string();
         let response = match position.wanted {
-            FetchTarget::Log { end, high_watermark } => {
+            MetadataFetchTarget::Log { end, high_watermark } => {
                 connection.call(&self.fetch(&cluster, position.leader_epoch, end, high_watermark)).await
             }
-            FetchTarget::Snapshot { id, position: from } => {
+            MetadataFetchTarget::Snapshot { id, position: from } => {
                 connection.call(&self.fetch_snapshot(&cluster, position.leader_epoch, id, from)).await
             }
         };
@@ -237,11 +237,11 @@ impl MetadataFetcherTask {
         let now = self.clock.monotonic();
         let observer = &mut self.follower.observer;
         let unreadable = match position.wanted {
-            FetchTarget::Log { .. } => match response.read::<FetchResponse<'_>>() {
+            MetadataFetchTarget::Log { .. } => match response.read::<FetchResponse<'_>>() {
                 Ok(response) => return observer.receive(&FetchResult::Fetch(fetched(&response)), now),
                 Err(error) => error,
             },
-            FetchTarget::Snapshot { .. } => match response.read::<FetchSnapshotResponse<'_>>() {
+            MetadataFetchTarget::Snapshot { .. } => match response.read::<FetchSnapshotResponse<'_>>() {
                 Ok(response) => return observer.receive(&FetchResult::Snapshot(downloaded(&response)), now),
                 Err(error) => error,
             },
@@ -273,7 +273,7 @@ impl MetadataFetcherTask {
     }
 
     /// Registers the broker, unless it would ignore ACLs or the controllers would refuse it.
-    fn begin_lifecycle(&self, image: &Image, lifecycle: BrokerLifecycle) -> Result<(), ClusterError> {
+    fn begin_lifecycle(&self, image: &Image, lifecycle: BrokerLifecycleContext) -> Result<(), ClusterError> {
         let controller = self.follower.observer.next_request().controller;
         if let Some(error) = ClusterError::of_acls(image, &self.follower.authorization) {
             return Err(error);
@@ -329,7 +329,7 @@ fn address(controller: &observer::ControllerAddress) -> Address {
     Address { host: controller.host.to_string(), port: controller.port }
 }
 
-fn fetched<'r>(response: &FetchResponse<'r>) -> FetchAnswer<'r> {
+fn fetched<'r>(response: &FetchResponse<'r>) -> ObserverFetchResponse<'r> {
     let partition = response.responses.iter().next().and_then(|topic| topic.partitions.iter().next());
     let lacks_partition = partition.is_none();
     let partition = partition.unwrap_or_default();
@@ -343,7 +343,7 @@ fn fetched<'r>(response: &FetchResponse<'r>) -> FetchAnswer<'r> {
     let address = endpoint.and_then(|endpoint| {
         Some(observer::ControllerAddress { host: endpoint.host.into(), port: u16::try_from(endpoint.port).ok()? })
     });
-    FetchAnswer {
+    ObserverFetchResponse {
         error_code: error_code.0,
         leader: ReportedLeader { id: BrokerId(leader.leader_id), epoch: LeaderEpoch(leader.leader_epoch), address },
         high_watermark: Offset(partition.high_watermark),
@@ -353,14 +353,14 @@ fn fetched<'r>(response: &FetchResponse<'r>) -> FetchAnswer<'r> {
     }
 }
 
-fn downloaded<'r>(response: &FetchSnapshotResponse<'r>) -> SnapshotAnswer<'r> {
+fn downloaded<'r>(response: &FetchSnapshotResponse<'r>) -> SnapshotChunkResponse<'r> {
     let partition = response.topics.iter().next().and_then(|topic| topic.partitions.iter().next()).unwrap_or_default();
     let error_code = if response.error_code.is_none() { partition.error_code } else { response.error_code };
     let leader = &partition.current_leader;
     let endpoint = response.node_endpoints.iter().find(|endpoint| endpoint.node_id == leader.leader_id);
     let address =
         endpoint.map(|endpoint| observer::ControllerAddress { host: endpoint.host.into(), port: endpoint.port });
-    SnapshotAnswer {
+    SnapshotChunkResponse {
         error_code: error_code.0,
         leader: ReportedLeader { id: BrokerId(leader.leader_id), epoch: LeaderEpoch(leader.leader_epoch), address },
         id: LogEnd {

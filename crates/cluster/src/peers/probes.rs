@@ -42,7 +42,7 @@ pub async fn probe_nodes(control: Control, connect: ConnectOptions, listener: &s
         for target in wanted.borrow_and_update().iter() {
             let is_running = unwanted.get(&target.node).is_some_and(|(probed, _)| probed == target);
             let task = is_running.then(|| unwanted.remove(&target.node)).flatten().unwrap_or_else(|| {
-                let prober = Prober::new(target, &control, &connect, listener);
+                let prober = LivenessProber::new(target, &control, &connect, listener);
                 (target.clone(), tokio::spawn(prober.run()).abort_handle())
             });
             tasks.insert(target.node, task);
@@ -55,7 +55,7 @@ pub async fn probe_nodes(control: Control, connect: ConnectOptions, listener: &s
 }
 
 /// The probes of one node.
-struct Prober {
+struct LivenessProber {
     node: BrokerId,
     addresses: Vec<Address>,
     connect: ConnectOptions,
@@ -65,8 +65,8 @@ struct Prober {
     interval_began: Notify,
 }
 
-impl Prober {
-    fn new(target: &ProbeTarget, control: &Control, connect: &ConnectOptions, listener: &str) -> Prober {
+impl LivenessProber {
+    fn new(target: &ProbeTarget, control: &Control, connect: &ConnectOptions, listener: &str) -> LivenessProber {
         let addresses = match &target.listeners {
             ProbedListeners::Voter(endpoints) => addresses(endpoints, listener),
             ProbedListeners::Broker(endpoints) => {
@@ -78,7 +78,7 @@ impl Prober {
         };
         let (connect, control) = (connect.clone(), control.clone());
         let (has_answered, interval_began) = (AtomicBool::new(false), Notify::new());
-        Prober { node: target.node, addresses, connect, control, has_answered, interval_began }
+        LivenessProber { node: target.node, addresses, connect, control, has_answered, interval_began }
     }
 
     async fn run(self) {

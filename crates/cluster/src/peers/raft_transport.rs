@@ -12,7 +12,7 @@ use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 use wire::messages::quorum_messages::{Member, QuorumMessagesRequest, QuorumMessagesResponse};
 
-use crate::control::{Control, DeliveryReport};
+use crate::control::{Control, RaftDeliveryReport};
 use crate::membership::peer_addresses::addresses;
 
 /// The version of the messages of the consensus engine that this software speaks.
@@ -24,7 +24,7 @@ const QUEUED_MAX: usize = 256;
 
 /// The node that sends messages, as its transport needs it.
 #[derive(Clone)]
-pub struct SendingNode {
+pub struct RaftSenderContext {
     /// The id of the cluster to which the node belongs.
     pub(super) cluster: Uuid,
     /// The name of the listener at which this node connects to others, where they have it.
@@ -33,27 +33,27 @@ pub struct SendingNode {
     pub(super) control: Arc<OnceLock<Control>>,
 }
 
-impl SendingNode {
-    fn report(&self, report: DeliveryReport) {
+impl RaftSenderContext {
+    fn report(&self, report: RaftDeliveryReport) {
         self.control.get().expect("the control handle is set before the first connection").report(report);
     }
 }
 
 pub struct RaftTransport {
-    sender: SendingNode,
+    sender: RaftSenderContext,
     runtime: Handle,
     options: LinkOptions,
-    members: Mutex<BTreeMap<MemberId, MemberQueue>>,
+    members: Mutex<BTreeMap<MemberId, RaftPeerSendQueue>>,
 }
 
-struct MemberQueue {
+struct RaftPeerSendQueue {
     link: Arc<Link>,
     addresses: Vec<Address>,
     messages: mpsc::Sender<quorum::RaftMessage>,
 }
 
 impl RaftTransport {
-    pub(super) fn new(sender: SendingNode, runtime: Handle, options: LinkOptions) -> RaftTransport {
+    pub(super) fn new(sender: RaftSenderContext, runtime: Handle, options: LinkOptions) -> RaftTransport {
         RaftTransport { sender, runtime, options, members: Mutex::default() }
     }
 
@@ -71,7 +71,7 @@ impl RaftTransport {
             let is_snapshot = message.is_snapshot();
             // The thread `controller` calls this, and must not wait for one slow member.
             if queue.messages.try_send(message).is_err() {
-                self.sender.report(DeliveryReport { to, is_snapshot, has_arrived: false });
+                self.sender.report(RaftDeliveryReport { to, is_snapshot, has_arrived: false });
             }
         }
     }
@@ -95,16 +95,21 @@ impl RaftTransport {
         members.iter().filter(|(member, _)| member.node == node).for_each(|(_, queue)| queue.link.retry());
     }
 
-    fn begin(&self, to: MemberId, addresses: Vec<Address>) -> MemberQueue {
+    fn begin(&self, to: MemberId, addresses: Vec<Address>) -> RaftPeerSendQueue {
         let link = Link::new(&self.runtime, Some(to.node.0), addresses.clone(), self.options.clone());
         let (link, (messages, queued)) = (Arc::new(link), mpsc::channel(QUEUED_MAX));
         self.runtime.spawn(deliver(self.sender.clone(), to, Arc::clone(&link), queued));
-        MemberQueue { link, addresses, messages }
+        RaftPeerSendQueue { link, addresses, messages }
     }
 }
 
 /// Delivers the queued messages for one member, until the transport is dropped.
-async fn deliver(sender: SendingNode, to: MemberId, link: Arc<Link>, mut queued: mpsc::Receiver<quorum::RaftMessage>) {
+async fn deliver(
+    sender: RaftSenderContext,
+    to: MemberId,
+    link: Arc<Link>,
+    mut queued: mpsc::Receiver<quorum::RaftMessage>,
+) {
     while let Some(first) = queued.recv().await {
         let mut messages = vec![first];
         while let Ok(next) = queued.try_recv() {
@@ -116,12 +121,17 @@ async fn deliver(sender: SendingNode, to: MemberId, link: Arc<Link>, mut queued:
         // lost.
         let reports = snapshots.max(usize::from(!has_arrived));
         for _ in 0..reports {
-            sender.report(DeliveryReport { to, is_snapshot: snapshots > 0, has_arrived });
+            sender.report(RaftDeliveryReport { to, is_snapshot: snapshots > 0, has_arrived });
         }
     }
 }
 
-async fn deliver_together(sender: &SendingNode, to: MemberId, link: &Link, messages: &[quorum::RaftMessage]) -> bool {
+async fn deliver_together(
+    sender: &RaftSenderContext,
+    to: MemberId,
+    link: &Link,
+    messages: &[quorum::RaftMessage],
+) -> bool {
     let member = |id: MemberId| Member { node_id: id.node.0, directory_id: id.directory };
     let encoded: Vec<Vec<u8>> = messages.iter().map(quorum::RaftMessage::encode).collect();
     let request = QuorumMessagesRequest {

@@ -12,9 +12,9 @@ use wire::messages::api_versions::ApiVersion;
 
 use super::lifecycle::address_update;
 use super::lifecycle::heartbeats::keep_alive;
-use super::lifecycle::lifecycle_inputs::{BrokerLifecycle, LifecycleEnd};
+use super::lifecycle::lifecycle_inputs::{BrokerLifecycleContext, LifecycleEnd};
 use super::probes::probe_nodes;
-use super::raft_transport::{RaftTransport, SendingNode};
+use super::raft_transport::{RaftSenderContext, RaftTransport};
 use super::{ActiveController, PeerRuntime, Peers, PeersThread};
 use crate::control::QuorumState;
 use crate::membership::peer_addresses::addresses;
@@ -47,7 +47,7 @@ impl Peers {
             ..options.clone()
         };
         let (control, listener) = (Arc::clone(&self.0.control), Arc::clone(&self.0.listener));
-        let sender = SendingNode { cluster: self.0.cluster, control, listener };
+        let sender = RaftSenderContext { cluster: self.0.cluster, control, listener };
         let running = PeerRuntime {
             controllers: Links::new(handle.clone(), to_active.clone()),
             heartbeats: Links::new(handle.clone(), to_active),
@@ -76,7 +76,7 @@ impl Peers {
     }
 
     /// Keeps the broker registered until its lifecycle ends. The thread `peers` must run.
-    pub(super) fn keep_registered(&self, lifecycle: BrokerLifecycle) {
+    pub(super) fn keep_registered(&self, lifecycle: BrokerLifecycleContext) {
         let peers = self.clone();
         self.runtime().spawn(self.clone().report_directories(lifecycle.replicas.clone(), lifecycle.images.clone()));
         self.runtime().spawn(self.clone().keep_in_sync(lifecycle.led.clone(), lifecycle.images.clone()));
@@ -230,7 +230,7 @@ mod tests {
         let (_images, images) = watch::channel(Arc::default());
         let (_logs_open, logs_open) = watch::channel(false);
         let (published, clock) = (Arc::new(ArcSwap::from_pointee(View::default())), Clock::real());
-        let lifecycle = BrokerLifecycle {
+        let lifecycle = BrokerLifecycleContext {
             registration: registration(),
             timing: LifecycleTimeouts::default(),
             doubts: Default::default(),

@@ -54,7 +54,7 @@ pub async fn run(args: ProduceArgs, connect: &ConnectionArgs, output: OutputForm
     let counts = DeliveryCounts::new(&args, client.admin(), progress.clone(), stop_at_failure);
     // Another task waits for the acknowledgements, so that lines are sent without waiting for them.
     let counting = tokio::spawn(counts.count(received));
-    let sending = LineSender { args: &args, producer: &producer, progress: &progress, sent, read: 0, lines: 0 };
+    let sending = LineProducerTask { args: &args, producer: &producer, progress: &progress, sent, read: 0, lines: 0 };
     // Biased, so that no further line is sent after a signal or a failure.
     let (signal, read) = tokio::select! {
         biased;
@@ -131,7 +131,7 @@ fn print_totals(
 }
 
 /// The state of the task that reads the input of `ottla produce` and gives each line to the producer.
-struct LineSender<'a> {
+struct LineProducerTask<'a> {
     args: &'a ProduceArgs,
     producer: &'a Producer,
     progress: &'a ProduceProgress,
@@ -142,7 +142,7 @@ struct LineSender<'a> {
     lines: u64,
 }
 
-impl LineSender<'_> {
+impl LineProducerTask<'_> {
     /// Sends all lines of the input. Can be cancelled at any time, because the counting task has every line that was
     /// sent.
     async fn all(mut self, mut input: InputLines) -> Result<(), CommandError> {

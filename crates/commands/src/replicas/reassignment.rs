@@ -23,13 +23,13 @@ const SILENCE_MAX: Duration = Duration::from_secs(60);
 
 /// The bytes that a new replica has, and those that it will have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct CopyProgress {
+struct ReplicaCopyProgress {
     done: u64,
     all: u64,
 }
 
 /// The new replicas that are copied, by partition and broker.
-type CopyProgressByReplica = HashMap<(TopicPartition, BrokerId), CopyProgress>;
+type CopyProgressByReplica = HashMap<(TopicPartition, BrokerId), ReplicaCopyProgress>;
 
 /// The moves that were in progress at the first look or later.
 #[derive(Debug, Default)]
@@ -85,12 +85,12 @@ impl ReassignmentProgress {
         }
     }
 
-    fn total(&self) -> CopyProgress {
-        let add = |sum: CopyProgress, copied: &CopyProgress| CopyProgress {
+    fn total(&self) -> ReplicaCopyProgress {
+        let add = |sum: ReplicaCopyProgress, copied: &ReplicaCopyProgress| ReplicaCopyProgress {
             done: sum.done + copied.done,
             all: sum.all + copied.all,
         };
-        self.copies.values().fold(CopyProgress { done: 0, all: 0 }, add)
+        self.copies.values().fold(ReplicaCopyProgress { done: 0, all: 0 }, add)
     }
 
     /// Returns the number of bytes that are copied each second; `None` before the second look.
@@ -102,14 +102,14 @@ impl ReassignmentProgress {
 
     /// Returns the time until everything is copied at the present rate; `None` if nothing is being copied.
     fn time_left(&self) -> Option<Duration> {
-        let CopyProgress { done, all } = self.total();
+        let ReplicaCopyProgress { done, all } = self.total();
         let rate = self.bytes_per_second().filter(|rate| *rate > 0)?;
         Some(Duration::from_secs((all - done).div_ceil(rate)))
     }
 
     /// Describes the progress for people.
     pub fn text(&self) -> String {
-        let CopyProgress { done, all } = self.total();
+        let ReplicaCopyProgress { done, all } = self.total();
         let rate = self.bytes_per_second().map(|rate| format!(", {} per second", size(rate))).unwrap_or_default();
         let left = self.time_left().map(|left| format!(", about {} left", duration(left))).unwrap_or_default();
         let moving = plural(self.moving.len() as u64, "moving partition");
@@ -118,7 +118,7 @@ impl ReassignmentProgress {
 
     /// Describes the progress for scripts.
     pub fn json(&self) -> Value {
-        let CopyProgress { done, all } = self.total();
+        let ReplicaCopyProgress { done, all } = self.total();
         json!({
             "partitions": self.moving.len(),
             "copied": done,
@@ -138,7 +138,7 @@ fn copies(moving: &[Reassignment], replicas: &BTreeMap<(TopicPartition, BrokerId
         let complete = found.replicas.iter().filter(|broker| !found.adding.contains(broker));
         let all = complete.map(|&broker| bytes(broker)).max().unwrap_or(0);
         copies.extend(found.adding.iter().map(|&broker| {
-            let copied = CopyProgress { done: bytes(broker).min(all), all };
+            let copied = ReplicaCopyProgress { done: bytes(broker).min(all), all };
             ((found.partition.clone(), broker), copied)
         }));
     }
@@ -183,7 +183,7 @@ pub async fn wait(admin: &Admin, partitions: &[TopicPartition], json: bool) -> R
             bar.finish_and_clear();
             return Ok(());
         }
-        let CopyProgress { done, all } = moves.total();
+        let ReplicaCopyProgress { done, all } = moves.total();
         bar.set_length(all);
         bar.set_position(done);
         bar.set_message(moves.text());
@@ -211,7 +211,7 @@ mod tests {
     /// broker 2.
     fn look(moves: &mut ReassignmentProgress, seconds: u64, found: &[(i32, u64)]) {
         let moving = found.iter().map(|(index, _)| partition(*index)).collect();
-        let copied = |done: u64| CopyProgress { done: done * MIB, all: 100 * MIB };
+        let copied = |done: u64| ReplicaCopyProgress { done: done * MIB, all: 100 * MIB };
         let found = found.iter().map(|(index, done)| ((partition(*index), BrokerId(2)), copied(*done))).collect();
         moves.note(Duration::from_secs(seconds), moving, found);
     }

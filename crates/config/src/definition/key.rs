@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use crate::definition::key_support::{KeySupport, ValueRejection};
+use crate::definition::key_support::{ConfigKeySupport, ValueRejection};
 use crate::definition::validator::{ConfigType, Validator};
 use crate::error::InvalidValue;
 
@@ -13,7 +13,7 @@ pub struct ConfigKey<C: 'static> {
     pub info: ConfigKeyInfo,
     /// The effect that a value of the configuration key has in Ottla: it changes a setting, is refused unless it is
     /// Kafka's default, or has none.
-    pub support: KeySupport<C>,
+    pub support: ConfigKeySupport<C>,
 }
 
 /// The properties of a configuration key, without its effect in Ottla.
@@ -73,7 +73,7 @@ const fn key<C>(name: &'static str, kind: ConfigType) -> ConfigKey<C> {
         internal: false,
         doc: "",
     };
-    ConfigKey { info, support: KeySupport::NoEffect("") }
+    ConfigKey { info, support: ConfigKeySupport::NoEffect("") }
 }
 
 macro_rules! constructors {
@@ -152,7 +152,7 @@ impl<C> ConfigKey<C> {
 
     /// Declares that Ottla obeys the configuration key: `set` parses a value and stores it in the settings.
     pub const fn obeyed(mut self, set: fn(&mut C, &str) -> Result<(), InvalidValue>) -> Self {
-        self.support = KeySupport::Obeyed(set);
+        self.support = ConfigKeySupport::Obeyed(set);
         self
     }
 
@@ -163,13 +163,13 @@ impl<C> ConfigKey<C> {
             Some(default) => default,
             None => "",
         };
-        self.support = KeySupport::Only(accepted, reason);
+        self.support = ConfigKeySupport::Only(accepted, reason);
         self
     }
 
     /// Declares that the configuration key has no effect in Ottla, for this reason. Every valid value is accepted.
     pub const fn no_effect(mut self, reason: &'static str) -> Self {
-        self.support = KeySupport::NoEffect(reason);
+        self.support = ConfigKeySupport::NoEffect(reason);
         self
     }
 

@@ -1,11 +1,11 @@
-//! Defines the three ways in which Ottla treats a configuration key of brokers or topics ([`KeySupport`]): it obeys the
-//! key, accepts only Kafka's default, or ignores the key. Also defines the reasons why a value is refused
+//! Defines the three ways in which Ottla treats a configuration key of brokers or topics ([`ConfigKeySupport`]): it
+//! obeys the key, accepts only Kafka's default, or ignores the key. Also defines the reasons why a value is refused
 //! ([`ValueRejection`]).
 
 use crate::error::InvalidValue;
 
 /// The effect of a configuration key in Ottla. `C` is the type of the settings that the key changes.
-pub enum KeySupport<C: 'static> {
+pub enum ConfigKeySupport<C: 'static> {
     /// Ottla obeys the configuration key: the function parses a value and stores it in the settings. Its error
     /// describes the valid values.
     Obeyed(fn(&mut C, &str) -> Result<(), InvalidValue>),
@@ -16,13 +16,13 @@ pub enum KeySupport<C: 'static> {
     NoEffect(&'static str),
 }
 
-impl<C> Clone for KeySupport<C> {
+impl<C> Clone for ConfigKeySupport<C> {
     fn clone(&self) -> Self {
         *self
     }
 }
 
-impl<C> Copy for KeySupport<C> {}
+impl<C> Copy for ConfigKeySupport<C> {}
 
 /// The reason why the value of a configuration key is refused.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -51,33 +51,33 @@ impl ValueRejection {
     }
 }
 
-impl<C> KeySupport<C> {
+impl<C> ConfigKeySupport<C> {
     /// Stores `value`, whose type and bounds were checked, in `settings` if Ottla obeys the configuration key. Refuses
     /// a value that needs a missing feature. Returns `None`, or the reason why the key has no effect.
     pub fn apply(&self, settings: &mut C, value: &str) -> Result<Option<&'static str>, ValueRejection> {
         match self {
-            KeySupport::Obeyed(set) => {
+            ConfigKeySupport::Obeyed(set) => {
                 let invalid = |reason: InvalidValue| ValueRejection::Invalid {
                     value: value.to_owned(),
                     reason: reason.to_string(),
                 };
                 set(settings, value).map(|()| None).map_err(invalid)
             }
-            KeySupport::Only(accepted, reason) if *accepted != value => {
+            ConfigKeySupport::Only(accepted, reason) if *accepted != value => {
                 let shown = if accepted.is_empty() { "an empty value" } else { accepted };
                 Err(ValueRejection::Unsupported(format!("{reason} (only {shown} is accepted)")))
             }
-            KeySupport::Only(..) => Ok(None),
-            KeySupport::NoEffect(reason) => Ok(Some(reason)),
+            ConfigKeySupport::Only(..) => Ok(None),
+            ConfigKeySupport::NoEffect(reason) => Ok(Some(reason)),
         }
     }
 
     /// Returns the effect of the configuration key in words, for `docs/configs.md`.
     pub fn text(&self) -> String {
         match self {
-            KeySupport::Obeyed(_) => "obeyed".to_owned(),
-            KeySupport::Only(_, reason) => format!("other values are refused: {reason}"),
-            KeySupport::NoEffect(reason) => format!("no effect: {reason}"),
+            ConfigKeySupport::Obeyed(_) => "obeyed".to_owned(),
+            ConfigKeySupport::Only(_, reason) => format!("other values are refused: {reason}"),
+            ConfigKeySupport::NoEffect(reason) => format!("no effect: {reason}"),
         }
     }
 }

@@ -5,11 +5,11 @@ use metadata::{ConfigResource, LogEnd, Record};
 use record::Uuid;
 
 use super::*;
-use crate::StartupSources;
+use crate::StartupConfigSources;
 
 fn config(file: &str) -> Config {
     let file = Some(("server.properties".to_owned(), file.to_owned()));
-    Config::load(&StartupSources { file, ..StartupSources::default() }).unwrap().config
+    Config::load(&StartupConfigSources { file, ..StartupConfigSources::default() }).unwrap().config
 }
 
 /// Returns cluster metadata with a topic `t` and with `configs`, each as resource, key and value.

@@ -14,7 +14,7 @@ use crate::keys;
 use crate::keys::broker::ottla_only::SCRUB_INTERVAL;
 use crate::settings::Config;
 use crate::settings::connection_limits::{self, ConnectionLimits};
-use crate::settings::group_coordinator::GroupsConfig;
+use crate::settings::group_coordinator::GroupCoordinatorConfig;
 use crate::settings::log_cleaner::{self, CleanerConfig};
 use crate::settings::replication::{FOLLOWER_RATE, LEADER_RATE, ThrottledRates};
 use crate::settings::topic::TopicConfig;
@@ -42,7 +42,7 @@ pub fn topic_defaults<'p>(defaults: &TopicConfig, pairs: impl IntoIterator<Item 
 /// Returns the settings of the group coordinator that apply now: `at_startup`, changed by the stored configs of all
 /// brokers, and then by those of `broker`.
 pub fn group_settings(at_startup: &Settings, image: &Image, broker: BrokerId) -> Settings {
-    let groups = GroupsConfig { settings: at_startup.clone(), ..GroupsConfig::default() };
+    let groups = GroupCoordinatorConfig { settings: at_startup.clone(), ..GroupCoordinatorConfig::default() };
     let config = Config { groups, ..Config::default() };
     with_stored(config, image, broker, keys::GROUP_KEYS_OBEYED_AT_RUN_TIME).groups.settings
 }

@@ -6,7 +6,7 @@ use crate::definition::synonyms;
 use crate::definition::validator::ConfigType;
 use crate::listeners::unused_security_keys::is_protection;
 use crate::settings::Config;
-use crate::{OriginalValues, keys};
+use crate::{OriginalConfigValues, keys};
 
 /// The keys that only decide how an internal topic is created, with that topic and the config that stores the value.
 const OF_INTERNAL_TOPICS: [(&str, &str, &str); 1] =
@@ -75,7 +75,7 @@ impl OverriddenValue {
 
 /// Returns the key under which clients change the setting `key` at run time, and `value` in the unit of that key.
 /// Returns `None` if a synonym among `originals` takes precedence over `key`.
-fn as_stored<'k>(key: &'k str, value: &str, originals: &OriginalValues) -> Option<(&'k str, String)> {
+fn as_stored<'k>(key: &'k str, value: &str, originals: &OriginalConfigValues) -> Option<(&'k str, String)> {
     let Some(synonyms) = synonyms::of(key) else { return Some((key, value.to_owned())) };
     let used = synonyms.iter().find(|synonym| originals.contains_key(synonym.name)).filter(|used| used.name == key)?;
     // A negative time means no limit in every unit.
@@ -97,12 +97,12 @@ mod tests {
     use record::{BrokerId, Uuid};
 
     use super::*;
-    use crate::StartupSources;
+    use crate::StartupConfigSources;
 
     /// Returns the commands for node 1 with the settings in `file`, in a cluster that has stored `configs`.
     fn commands(file: &str, configs: &[(&ConfigResource, &str, &str)]) -> Vec<String> {
         let file = Some(("server.properties".to_owned(), file.to_owned()));
-        let config = Config::load(&StartupSources { file, ..StartupSources::default() }).unwrap().config;
+        let config = Config::load(&StartupConfigSources { file, ..StartupConfigSources::default() }).unwrap().config;
         let topic = Record::from(TopicRecord { name: "__transaction_state".into(), topic_id: Uuid([1; 16]) });
         let stored = configs.iter().map(|&(of, key, value)| ConfigRecord::new(of, key, Some(value.into())).into());
         let records: Vec<Record> = [topic].into_iter().chain(stored).collect();

@@ -15,7 +15,7 @@ use crate::definition::unsupported_reasons::NO_LISTENER_KEYS;
 use crate::definition::validator::ConfigType;
 use crate::error::HIDDEN;
 use crate::keys;
-use crate::keys::BrokerKey;
+use crate::keys::BrokerConfigKey;
 use crate::keys::{client_metrics, group, topic};
 use crate::listeners::tls::CLIENT_AUTH;
 use crate::listeners::unused_security_keys::{self, UnusedKeyReason};
@@ -141,7 +141,7 @@ fn check_broker_key(name: &str, value: &str) -> Result<(), Refusal> {
     }
 }
 
-fn refusal(key: &BrokerKey, name: &str, value: &str, rejection: &ValueRejection) -> Refusal {
+fn refusal(key: &BrokerConfigKey, name: &str, value: &str, rejection: &ValueRejection) -> Refusal {
     let text = rejection.text(name, if key.info().kind == ConfigType::Password { HIDDEN } else { value });
     match rejection {
         // Kafka answers INVALID_REQUEST for brokers (KAFKA-13609).
@@ -151,7 +151,7 @@ fn refusal(key: &BrokerKey, name: &str, value: &str, rejection: &ValueRejection)
 }
 
 /// Returns the key of TLS or SASL that `name` sets, if Kafka can change it at run time.
-fn protection_key(name: &str) -> Option<BrokerKey> {
+fn protection_key(name: &str) -> Option<BrokerConfigKey> {
     keys::find_for_listener(name).filter(|key| unused_security_keys::is_protection(name) && key.info().is_dynamic())
 }
 

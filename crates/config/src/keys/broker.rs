@@ -31,7 +31,7 @@ use metadata::decide::AlterConfigs;
 
 use super::topic;
 use crate::definition::key::{ConfigKey, ConfigKeyInfo, UpdateMode};
-use crate::definition::key_support::{KeySupport, ValueRejection};
+use crate::definition::key_support::{ConfigKeySupport, ValueRejection};
 use crate::definition::synonyms;
 use crate::definition::unsupported_reasons::{ONE_LOGIN_SIZE, UNKNOWN_SASL, UNKNOWN_SSL};
 use crate::definition::validator::ConfigType;
@@ -80,7 +80,7 @@ const PRODUCER_EXPIRATION: &str = "producer.id.expiration.ms";
 
 /// A configuration key of the broker, with the table that describes it.
 #[derive(Clone, Copy)]
-pub enum BrokerKey {
+pub enum BrokerConfigKey {
     /// A key that the tables of the broker's keys describe.
     Own(&'static ConfigKey<Config>),
     /// A broker key that sets the default of a topic's key, such as `log.segment.bytes` for `segment.bytes`. The table
@@ -89,16 +89,16 @@ pub enum BrokerKey {
 }
 
 /// Returns all configuration keys of the broker.
-pub fn all() -> impl Iterator<Item = BrokerKey> {
+pub fn all() -> impl Iterator<Item = BrokerConfigKey> {
     let is_own = |name| TABLES.iter().copied().flatten().any(|key| key.info.name == name);
     // A synonym with its own item, such as `log.retention.ms`, must not be listed twice.
     let of_topics = topic::KEYS.iter().filter(move |key| !key.info.synonym.is_empty() && !is_own(key.info.synonym));
-    TABLES.iter().copied().flatten().map(BrokerKey::Own).chain(of_topics.map(BrokerKey::TopicDefault))
+    TABLES.iter().copied().flatten().map(BrokerConfigKey::Own).chain(of_topics.map(BrokerConfigKey::TopicDefault))
 }
 
 /// Returns the configuration key of the broker with this `name`; `None` if Kafka has no such key.
-pub fn find(name: &str) -> Option<BrokerKey> {
-    static BY_NAME: LazyLock<HashMap<&str, BrokerKey>> =
+pub fn find(name: &str) -> Option<BrokerConfigKey> {
+    static BY_NAME: LazyLock<HashMap<&str, BrokerConfigKey>> =
         LazyLock::new(|| all().map(|key| (key.info().name, key)).collect());
     BY_NAME.get(name).copied()
 }
@@ -106,7 +106,7 @@ pub fn find(name: &str) -> Option<BrokerKey> {
 /// Returns the broker key that `name` sets, for all listeners or, with the prefix `listener.name.NAME.`, for one of
 /// them; `None` for an unknown key. Only the keys of encryption and of logins, and two limits on connections, can have
 /// the prefix. Those of logins can have `MECHANISM.` after it.
-pub fn find_for_listener(name: &str) -> Option<BrokerKey> {
+pub fn find_for_listener(name: &str) -> Option<BrokerConfigKey> {
     let base = without_listener(name);
     let can_have_prefix = base.starts_with("ssl.") || is_for_mechanisms(base) || limits_listener(name);
     if base == name || can_have_prefix { find(base) } else { None }
@@ -120,7 +120,7 @@ pub fn limits_listener(name: &str) -> bool {
 
 /// Returns the reason why `key` has no effect with the prefix of a listener, although Ottla obeys the key for all
 /// listeners together; `None` if it has one.
-pub fn common_reason(key: &BrokerKey) -> Option<&'static str> {
+pub fn common_reason(key: &BrokerConfigKey) -> Option<&'static str> {
     (key.info().name == "sasl.server.max.receive.size").then_some(ONE_LOGIN_SIZE)
 }
 
@@ -192,12 +192,12 @@ pub fn split_listener(name: &str) -> Option<(&str, &str)> {
     Some((&rest[..at], &rest[at + 1..]))
 }
 
-impl BrokerKey {
+impl BrokerConfigKey {
     /// Returns the properties of the broker's key, such as its name and type.
     pub fn info(&self) -> ConfigKeyInfo {
         match self {
-            BrokerKey::Own(key) => key.info,
-            BrokerKey::TopicDefault(key) => {
+            BrokerConfigKey::Own(key) => key.info,
+            BrokerConfigKey::TopicDefault(key) => {
                 ConfigKeyInfo { name: key.info.synonym, synonym: "", scope: UpdateMode::ClusterWide, ..key.info }
             }
         }
@@ -206,8 +206,8 @@ impl BrokerKey {
     /// Returns the description of the broker's key, in sentences.
     pub fn doc(&self) -> Cow<'static, str> {
         match self {
-            BrokerKey::Own(key) => key.info.doc.into(),
-            BrokerKey::TopicDefault(key) => {
+            BrokerConfigKey::Own(key) => key.info.doc.into(),
+            BrokerConfigKey::TopicDefault(key) => {
                 format!("The default of {} for topics. {}", key.info.name, key.info.doc).into()
             }
         }
@@ -217,8 +217,8 @@ impl BrokerKey {
     /// only one value, or ignores it.
     pub fn support_text(&self) -> String {
         match self {
-            BrokerKey::Own(key) => key.support.text(),
-            BrokerKey::TopicDefault(key) => key.support.text(),
+            BrokerConfigKey::Own(key) => key.support.text(),
+            BrokerConfigKey::TopicDefault(key) => key.support.text(),
         }
     }
 
@@ -226,14 +226,15 @@ impl BrokerKey {
     /// in Ottla.
     pub fn apply(&self, config: &mut Config, value: &str) -> Result<Option<&'static str>, ValueRejection> {
         match self {
-            BrokerKey::Own(key) => key.apply(config, value),
-            BrokerKey::TopicDefault(key) => key.apply(&mut config.topic_defaults, value),
+            BrokerConfigKey::Own(key) => key.apply(config, value),
+            BrokerConfigKey::TopicDefault(key) => key.apply(&mut config.topic_defaults, value),
         }
     }
 
     /// Returns whether Ottla obeys the configuration key at startup only, even where Kafka allows changes at run time.
     pub fn is_read_at_start(&self) -> bool {
-        let BrokerKey::Own(ConfigKey { info: ConfigKeyInfo { name, .. }, support: KeySupport::Obeyed(_) }) = self
+        let BrokerConfigKey::Own(ConfigKey { info: ConfigKeyInfo { name, .. }, support: ConfigKeySupport::Obeyed(_) }) =
+            self
         else {
             return false;
         };

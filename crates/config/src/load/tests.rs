@@ -3,13 +3,13 @@
 
 use super::*;
 use crate::settings::authorization::Authorization;
-use crate::settings::interdependent_keys::InterdependentKeys;
+use crate::settings::interdependent_keys::RawInterdependentSettings;
 use crate::settings::listener::{Endpoint, Listener};
 
 fn load(file: &str, overrides: &[(&str, &str)]) -> Result<LoadedConfig, ConfigError> {
     let overrides = overrides.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect();
     let file = Some(("server.properties".to_owned(), file.to_owned()));
-    Config::load(&StartupSources { file, overrides, ..StartupSources::default() })
+    Config::load(&StartupConfigSources { file, overrides, ..StartupConfigSources::default() })
 }
 
 /// Returns the error text for a configuration file that must be refused.
@@ -31,14 +31,14 @@ fn without_settings_the_node_listens_on_loopback_only() {
 
 #[test]
 fn later_sources_take_precedence() {
-    let sources = StartupSources {
+    let sources = StartupConfigSources {
         file: Some(("f".to_owned(), "num.partitions=3\nlog.dirs=/a\nlisteners=PLAINTEXT://:1\n".to_owned())),
         overrides: vec![("num.partitions".to_owned(), "7".to_owned())],
         data_dirs: vec![PathBuf::from("/b"), PathBuf::from("/c")],
         listen: Some("[::1]:9093".to_owned()),
         environment: vec![("KAFKA_NUM_PARTITIONS".to_owned(), "5".to_owned())],
         reads_environment: true,
-        ..StartupSources::default()
+        ..StartupConfigSources::default()
     };
     let config = Config::load(&sources).unwrap().config;
     assert_eq!((config.num_partitions, config.metadata_dir), (7, PathBuf::from("/b")));
@@ -70,7 +70,8 @@ fn settings_that_would_secure_the_broker_are_refused() {
 #[test]
 fn the_option_listen_does_not_replace_a_secure_listener() {
     let file = Some(("f".to_owned(), "listeners=SSL://:9093\n".to_owned()));
-    let mut sources = StartupSources { file, listen: Some("127.0.0.1:9092".to_owned()), ..StartupSources::default() };
+    let mut sources =
+        StartupConfigSources { file, listen: Some("127.0.0.1:9092".to_owned()), ..StartupConfigSources::default() };
     assert!(Config::load(&sources).unwrap_err().to_string().contains("--listen would replace"));
     sources.encrypt = true;
     assert!(Config::load(&sources).unwrap().config.listeners[0].is_encrypted);
@@ -166,10 +167,10 @@ fn blanks_around_keys_and_values_are_ignored() {
 fn the_option_data_warns_about_the_directories_that_it_replaces() {
     let load = |file: &str| {
         let file = Some(("f".to_owned(), file.to_owned()));
-        let sources = StartupSources {
+        let sources = StartupConfigSources {
             file,
             data_dirs: vec![PathBuf::from("/b"), PathBuf::from("/c")],
-            ..StartupSources::default()
+            ..StartupConfigSources::default()
         };
         Config::load(&sources).unwrap().warnings
     };
@@ -193,7 +194,7 @@ fn the_key_with_the_finest_unit_sets_a_time() {
 
 #[test]
 fn the_option_durable_sets_a_default_that_topics_can_change() {
-    let sources = StartupSources { durable: true, ..StartupSources::default() };
+    let sources = StartupConfigSources { durable: true, ..StartupConfigSources::default() };
     let config = Config::load(&sources).unwrap().config;
     assert!(config.topic_defaults.durability().starts_with("disk (group commit)"));
     assert_eq!(config.topic_defaults.with([("flush.messages", Some("7"))]).unwrap().flush_messages, 7);
@@ -256,10 +257,14 @@ fn environment_variables_take_precedence_over_the_file() {
         .chain([("KAFKA_ADVERTISED_LISTENERS", "INTERNAL://broker:29092,EXTERNAL://localhost:9092")]);
     let environment = variables.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
     let file = Some(("f".to_owned(), "num.partitions=3\n".to_owned()));
-    let config =
-        Config::load(&StartupSources { file, environment, reads_environment: true, ..StartupSources::default() })
-            .unwrap()
-            .config;
+    let config = Config::load(&StartupConfigSources {
+        file,
+        environment,
+        reads_environment: true,
+        ..StartupConfigSources::default()
+    })
+    .unwrap()
+    .config;
     assert_eq!(config.num_partitions, 4);
     let advertised: Vec<_> =
         config.listeners.iter().filter_map(|l| l.advertised.as_ref()).map(ToString::to_string).collect();
@@ -298,7 +303,7 @@ fn setting_a_key_to_its_default_changes_nothing() {
         config.resolve_times();
         config.resolve_log_dirs();
         config.listeners = config.unresolved.listeners.resolve().unwrap();
-        config.unresolved = InterdependentKeys::default();
+        config.unresolved = RawInterdependentSettings::default();
         // An empty `authorizer.class.name` says more than none.
         config.authorization = Authorization::default();
         // An operator who sets these times wants nothing to happen earlier.

@@ -131,7 +131,7 @@ impl ClusterTimeouts {
 
 /// The values of the configuration keys that name other nodes, as they were set.
 #[derive(Debug, Clone, Default)]
-pub struct InterNodeKeys {
+pub struct RawInterNodeSettings {
     /// The value of `controller.quorum.bootstrap.servers`; empty if it is not set.
     pub bootstrap: Vec<SeedAddress>,
     /// The value of `controller.quorum.voters`, without entries that have no real address; empty if it is not set.
@@ -142,7 +142,7 @@ pub struct InterNodeKeys {
     pub protocol_between_brokers: SecurityProtocol,
 }
 
-impl InterNodeKeys {
+impl RawInterNodeSettings {
     /// Returns all nodes that the keys name, each address once.
     pub fn named(&self) -> Vec<SeedAddress> {
         let mut named: Vec<SeedAddress> = Vec::new();

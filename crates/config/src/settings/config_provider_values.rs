@@ -1,4 +1,4 @@
-//! [`ProvidedValues`]: the settings with values of config providers, which no text may show.
+//! [`ConfigProviderValues`]: the settings with values of config providers, which no text may show.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -7,9 +7,9 @@ use crate::error::{ConfigError, HIDDEN};
 
 /// The values that config providers have filled in, by configuration key. `Debug` shows only the keys.
 #[derive(Clone, Default)]
-pub struct ProvidedValues(BTreeMap<String, Vec<String>>);
+pub struct ConfigProviderValues(BTreeMap<String, Vec<String>>);
 
-impl ProvidedValues {
+impl ConfigProviderValues {
     /// Notes that the value of `key` contains `values`.
     pub fn add(&mut self, key: &str, values: Vec<String>) {
         if !values.is_empty() {
@@ -50,7 +50,7 @@ impl ProvidedValues {
     }
 }
 
-impl fmt::Debug for ProvidedValues {
+impl fmt::Debug for ConfigProviderValues {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_set().entries(self.0.keys()).finish()
     }

@@ -12,7 +12,7 @@ use crate::error::{ConfigError, InvalidValue};
 
 /// The settings of the group coordinator and of its topic `__consumer_offsets`, as read at startup.
 #[derive(Debug, Clone)]
-pub struct GroupsConfig {
+pub struct GroupCoordinatorConfig {
     /// The settings by which the coordinator decides: time-outs, intervals, limits and assignors.
     pub settings: Settings,
     /// The values that a consumer group may set for itself.
@@ -30,9 +30,9 @@ pub struct GroupsConfig {
     pub commit_timeout: Duration,
 }
 
-impl Default for GroupsConfig {
-    fn default() -> GroupsConfig {
-        GroupsConfig {
+impl Default for GroupCoordinatorConfig {
+    fn default() -> GroupCoordinatorConfig {
+        GroupCoordinatorConfig {
             settings: Settings::default(),
             consumer_bounds: ConsumerGroupBounds::default(),
             partitions: 50,
@@ -44,7 +44,7 @@ impl Default for GroupsConfig {
     }
 }
 
-impl GroupsConfig {
+impl GroupCoordinatorConfig {
     /// Rejects default settings of consumer groups that lie outside of the bounds for a single group, and a heartbeat
     /// interval that isn't shorter than the session timeout.
     pub fn check(&self) -> Result<(), ConfigError> {

@@ -5,14 +5,14 @@ use std::path::PathBuf;
 
 use record::BrokerId;
 
-use super::cluster::InterNodeKeys;
-use super::listener::ListenerKeys;
+use super::cluster::RawInterNodeSettings;
+use super::listener::RawListenerSettings;
 use super::topic::TopicConfig;
 
 /// The values of configuration keys that depend on each other, as they were set; `None` for keys that weren't.
 /// `Config::load` combines them when it has read all sources.
 #[derive(Debug, Clone, Default)]
-pub struct InterdependentKeys {
+pub struct RawInterdependentSettings {
     /// The value of `broker.id`, the older name of `node.id`; `None` if it is -1 or not set.
     pub broker_id: Option<BrokerId>,
     /// The value of `log.dir`, the log directories if `log.dirs` isn't set; `None` if `log.dir` isn't set either.
@@ -23,18 +23,18 @@ pub struct InterdependentKeys {
     /// log directory holds the log.
     pub metadata_dir: Option<PathBuf>,
     /// The values of `listeners` and of the keys that refer to its names.
-    pub listeners: ListenerKeys,
+    pub listeners: RawListenerSettings,
     /// The values of the keys that name other nodes, and the listener for them.
-    pub naming: InterNodeKeys,
+    pub naming: RawInterNodeSettings,
     /// The times that Kafka has under several keys with different units, such as `log.retention.ms` and
     /// `log.retention.hours`.
-    pub times: LogTimeKeys,
+    pub times: RawLogTimeSettings,
 }
 
 /// The times that Kafka has under several keys, such as `log.retention.ms` and `log.retention.hours`, all converted to
 /// milliseconds. The key with the finest unit counts.
 #[derive(Debug, Clone, Default)]
-pub struct LogTimeKeys {
+pub struct RawLogTimeSettings {
     /// The time for which records are kept, in milliseconds, from `log.retention.ms`; -1 for no limit, `None` if the
     /// key isn't set.
     pub retention_ms: Option<i64>,
@@ -62,7 +62,7 @@ pub struct LogTimeKeys {
     pub flush_scheduler_ms: Option<i64>,
 }
 
-impl LogTimeKeys {
+impl RawLogTimeSettings {
     /// Replaces values in `defaults`, the settings for topics without own values, by the times that the operator set
     /// for the broker.
     pub fn apply(&self, defaults: &mut TopicConfig) {

@@ -65,9 +65,9 @@ impl fmt::Display for Endpoint {
 }
 
 /// The values of the configuration keys for listeners, as they were set. They refer to each other, so
-/// [`ListenerKeys::resolve`] reads them together.
+/// [`RawListenerSettings::resolve`] reads them together.
 #[derive(Debug, Clone, Default)]
-pub struct ListenerKeys {
+pub struct RawListenerSettings {
     /// The value of `listeners`, or its replacement by `--listen`; `None` if neither is set.
     pub listeners: Option<String>,
     /// The value of `advertised.listeners`, the addresses that clients get to connect to; `None` if it is not set.
@@ -90,20 +90,20 @@ pub struct ListenerKeys {
 
 const DEFAULT: &str = "PLAINTEXT://127.0.0.1:9092";
 
-impl ListenerKeys {
+impl RawListenerSettings {
     /// Returns the keys of listeners among `values`, without the protection that options add.
-    pub fn of(values: &BTreeMap<String, String>) -> ListenerKeys {
-        ListenerKeys {
+    pub fn of(values: &BTreeMap<String, String>) -> RawListenerSettings {
+        RawListenerSettings {
             listeners: values.get("listeners").cloned(),
             advertised: values.get("advertised.listeners").cloned(),
             protocol_map: values.get("listener.security.protocol.map").cloned(),
             controller_names: values.get("controller.listener.names").cloned(),
-            ..ListenerKeys::default()
+            ..RawListenerSettings::default()
         }
     }
 
     /// Returns the names and protocols of this node's listeners, and of the one at which it reaches controllers. Leaves
-    /// out what [`ListenerKeys::resolve`] refuses.
+    /// out what [`RawListenerSettings::resolve`] refuses.
     pub fn protocols(&self) -> BTreeMap<String, SecurityProtocol> {
         let own = entries(self.listeners.as_deref().unwrap_or(DEFAULT)).filter_map(parse).map(|(name, _)| name);
         let of_controllers = entries(self.controller_names.as_deref().unwrap_or("")).take(1);

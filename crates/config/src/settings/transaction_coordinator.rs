@@ -7,7 +7,7 @@ use coordinator::transactions::TransactionSettings;
 
 /// The settings of the transaction coordinator and of its topic `__transaction_state`, as read at startup.
 #[derive(Debug, Clone)]
-pub struct TransactionsConfig {
+pub struct TransactionCoordinatorConfig {
     /// The settings by which the coordinator decides: time-outs and the expiry of transactional ids.
     pub settings: TransactionSettings,
     /// The number of partitions of `__transaction_state` (`transaction.state.log.num.partitions`).
@@ -28,9 +28,9 @@ pub struct TransactionsConfig {
     pub retry_max: Duration,
 }
 
-impl Default for TransactionsConfig {
-    fn default() -> TransactionsConfig {
-        TransactionsConfig {
+impl Default for TransactionCoordinatorConfig {
+    fn default() -> TransactionCoordinatorConfig {
+        TransactionCoordinatorConfig {
             settings: TransactionSettings::default(),
             partitions: 50,
             replication_factor: 3,

@@ -17,7 +17,7 @@ use regex::Regex;
 use crate::error::InvalidValue;
 use crate::file_format::properties;
 use crate::settings::listener::entries;
-use crate::sources::StartupSources;
+use crate::sources::StartupConfigSources;
 
 const KEY: &str = "config.providers";
 const PACKAGE: &str = "org.apache.kafka.common.config.provider.";
@@ -26,11 +26,11 @@ const PACKAGE: &str = "org.apache.kafka.common.config.provider.";
 pub struct ConfigProviders<'s> {
     /// The values of `config.providers` and of the keys below it.
     declared: BTreeMap<String, String>,
-    sources: &'s StartupSources,
+    sources: &'s StartupConfigSources,
 }
 
 /// A value whose placeholders are filled.
-pub struct FilledValue {
+pub struct ResolvedConfigValue {
     /// The whole value.
     pub value: String,
     /// The parts of the value that come from providers.
@@ -44,7 +44,7 @@ pub fn is_key(key: &str) -> bool {
 
 impl<'s> ConfigProviders<'s> {
     /// Returns the providers that `values` declare. They read the variables and files of `sources`.
-    pub fn new(values: &BTreeMap<String, String>, sources: &'s StartupSources) -> ConfigProviders<'s> {
+    pub fn new(values: &BTreeMap<String, String>, sources: &'s StartupConfigSources) -> ConfigProviders<'s> {
         let declared = values.iter().filter(|(key, _)| is_key(key));
         ConfigProviders { declared: declared.map(|(key, value)| (key.clone(), value.clone())).collect(), sources }
     }
@@ -53,8 +53,8 @@ impl<'s> ConfigProviders<'s> {
     ///
     /// # Errors
     /// A placeholder can't be filled. The text names the cause, and no provided value.
-    pub fn fill(&self, value: &str) -> Result<FilledValue, InvalidValue> {
-        let (mut filled, mut rest) = (FilledValue { value: String::new(), provided: Vec::new() }, value);
+    pub fn fill(&self, value: &str) -> Result<ResolvedConfigValue, InvalidValue> {
+        let (mut filled, mut rest) = (ResolvedConfigValue { value: String::new(), provided: Vec::new() }, value);
         while let Some((before, after)) = rest.split_once("${") {
             let Some((inside, after)) = after.split_once('}') else { break };
             filled.value.push_str(before);

@@ -14,8 +14,8 @@ use crate::keys;
 use crate::listeners::tls::CLIENT_AUTH;
 use crate::settings::Config;
 use crate::settings::authorization::Authorization;
-use crate::settings::listener::ListenerKeys;
-use crate::sources::StartupSources;
+use crate::settings::listener::RawListenerSettings;
+use crate::sources::StartupConfigSources;
 
 /// The variables of the images that configure the JVM, its logging or the formatting of directories. They set no key.
 const NOT_KEYS: &[&str] = &[
@@ -43,7 +43,7 @@ const NOT_KEYS: &[&str] = &[
 ///
 /// # Errors
 /// Two variables give one key different values, or a variable is a shell command that would compute a setting.
-pub fn settings(sources: &StartupSources) -> Result<BTreeMap<String, String>, ConfigError> {
+pub fn settings(sources: &StartupConfigSources) -> Result<BTreeMap<String, String>, ConfigError> {
     let mut settings = BTreeMap::new();
     for (name, key, value) in setting_variables(sources) {
         if let Some(computed) = key.strip_suffix(".command").filter(|key| keys::find(key).is_some()) {
@@ -65,11 +65,11 @@ pub fn settings(sources: &StartupSources) -> Result<BTreeMap<String, String>, Co
 ///
 /// # Errors
 /// A variable asks for an authorizer, encryption, logins or client certificates, and `config` has none.
-pub fn check_unread(sources: &StartupSources, config: &Config) -> Result<Option<String>, ConfigError> {
+pub fn check_unread(sources: &StartupConfigSources, config: &Config) -> Result<Option<String>, ConfigError> {
     let known = setting_variables(sources).filter(|(_, key, _)| keys::find_for_listener(key).is_some());
     let known: Vec<(&str, String, &str)> = known.collect();
     let values = known.iter().map(|(_, key, value)| (key.clone(), (*value).to_owned())).collect();
-    let mut wanted = ListenerKeys::of(&values);
+    let mut wanted = RawListenerSettings::of(&values);
     wanted.listeners = wanted.listeners.take().or(wanted.advertised.take());
     let wanted = wanted.protocols();
     let own = || config.listeners.iter().chain(&config.cluster.controller_listeners);
@@ -96,7 +96,7 @@ pub fn check_unread(sources: &StartupSources, config: &Config) -> Result<Option<
 }
 
 /// Returns the variables of the images' scripts that need TLS or SASL which no listener has, each with that reason.
-pub fn unused(sources: &StartupSources, has_tls: bool, has_sasl: bool) -> Vec<(&str, &'static str)> {
+pub fn unused(sources: &StartupConfigSources, has_tls: bool, has_sasl: bool) -> Vec<(&str, &'static str)> {
     let set = sources.environment.iter().filter(|(_, value)| !value.is_empty()).map(|(name, _)| name.as_str());
     let reason = |name: &str| {
         let needs_tls = keystore_variables::is_variable(name) || name.starts_with("KAFKA_CERTIFICATE_PASSWORD");
@@ -109,7 +109,7 @@ pub fn unused(sources: &StartupSources, has_tls: bool, has_sasl: bool) -> Vec<(&
 }
 
 /// Returns the name, the configuration key and the value of each variable that sets a key.
-fn setting_variables(sources: &StartupSources) -> impl Iterator<Item = (&str, String, &str)> {
+fn setting_variables(sources: &StartupConfigSources) -> impl Iterator<Item = (&str, String, &str)> {
     let is_bitnami = bitnami::is_used(sources);
     sources.environment.iter().filter_map(move |(name, value)| {
         let is_other = NOT_KEYS.contains(&name.as_str())

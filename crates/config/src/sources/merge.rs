@@ -13,10 +13,10 @@ use crate::error::{ConfigError, HIDDEN};
 use crate::file_format::properties;
 use crate::keys;
 use crate::settings::authorization;
-use crate::settings::config_provider_values::ProvidedValues;
+use crate::settings::config_provider_values::ConfigProviderValues;
 use crate::settings::initial_credentials::{InitialScramUser, JaasFile};
-use crate::settings::listener::ListenerKeys;
-use crate::sources::StartupSources;
+use crate::settings::listener::RawListenerSettings;
+use crate::sources::StartupConfigSources;
 use crate::sources::config_providers::{self, ConfigProviders};
 use crate::sources::environment::{self, bitnami, container_defaults, jaas_file, keystore_variables};
 
@@ -26,11 +26,11 @@ const INVISIBLE: [char; 4] = ['\u{feff}', '\u{200b}', '\u{200c}', '\u{200d}'];
 
 /// The values of all sources, not checked yet. Without `Debug`, because they may have passwords.
 #[derive(Default)]
-pub struct MergedValues {
+pub struct MergedConfigValues {
     /// The value of each key that is set.
     pub values: BTreeMap<String, String>,
     /// The keys with values of config providers.
-    pub provided: ProvidedValues,
+    pub provided: ConfigProviderValues,
     /// The keys with placeholders that can't be filled, each with its error.
     pub unreadable: BTreeMap<String, ConfigError>,
     /// The warnings for the operator.
@@ -49,8 +49,8 @@ pub struct MergedValues {
 ///
 /// # Errors
 /// A file has a wrong line, or a variable can't be obeyed.
-pub fn merge(sources: &StartupSources) -> Result<MergedValues, ConfigError> {
-    let mut merged = MergedValues::default();
+pub fn merge(sources: &StartupConfigSources) -> Result<MergedConfigValues, ConfigError> {
+    let mut merged = MergedConfigValues::default();
     let mounted = container_defaults::mounted_file(sources)?;
     if let Some((name, text)) = sources.file.as_ref().or(mounted.as_ref()) {
         merged.add_file(name, text)?;
@@ -84,7 +84,7 @@ pub fn merge(sources: &StartupSources) -> Result<MergedValues, ConfigError> {
     Ok(merged)
 }
 
-impl MergedValues {
+impl MergedConfigValues {
     fn add_file(&mut self, name: &str, text: &str) -> Result<(), ConfigError> {
         for (key, value) in properties::parse(name, text)? {
             match may_be_key(&key) {
@@ -101,7 +101,7 @@ impl MergedValues {
 
     /// Adds the values of `--set`. Refuses listeners that lose protection by them: a command that was written for an
     /// open broker must not undo the variables.
-    fn add_overrides(&mut self, sources: &StartupSources) -> Result<(), ConfigError> {
+    fn add_overrides(&mut self, sources: &StartupConfigSources) -> Result<(), ConfigError> {
         let (had_tls, had_sasl) = self.has_tls_and_sasl(sources);
         sources.overrides.iter().for_each(|(key, value)| self.add(key, value));
         let (has_tls, has_sasl) = self.has_tls_and_sasl(sources);
@@ -118,8 +118,8 @@ impl MergedValues {
     }
 
     /// Returns whether any listener has TLS, and whether any has SASL, by the values so far and the options.
-    fn has_tls_and_sasl(&self, sources: &StartupSources) -> (bool, bool) {
-        let protocols = ListenerKeys::of(&self.values).protocols();
+    fn has_tls_and_sasl(&self, sources: &StartupConfigSources) -> (bool, bool) {
+        let protocols = RawListenerSettings::of(&self.values).protocols();
         let has_tls = sources.encrypt || protocols.values().any(|protocol| protocol.is_encrypted());
         (has_tls, sources.authenticate || protocols.values().any(|protocol| protocol.has_sasl()))
     }
@@ -152,7 +152,11 @@ impl MergedValues {
     }
 
     /// Adds the keystores and logins that the scripts of the images derive from their own variables.
-    fn add_protection(&mut self, sources: &StartupSources, providers: &ConfigProviders<'_>) -> Result<(), ConfigError> {
+    fn add_protection(
+        &mut self,
+        sources: &StartupConfigSources,
+        providers: &ConfigProviders<'_>,
+    ) -> Result<(), ConfigError> {
         let (has_tls, has_sasl) = self.has_tls_and_sasl(sources);
         if has_tls {
             keystore_variables::add_stores(sources, &mut self.values)?;

@@ -9,7 +9,7 @@ use quorum::{RaftMessage, RaftMessageError};
 use record::BrokerId;
 use record::planted::{self, Bug};
 
-use super::{Controller, Effects, Now, TICK, check_epoch};
+use super::{Controller, ControllerEffects, Now, TICK, check_epoch};
 use crate::failure_detection::broker_sessions::BrokerTransition;
 use crate::failure_detection::probe;
 use crate::failure_detection::probe::{ProbeResult, ProbeTarget};
@@ -77,7 +77,7 @@ impl Controller {
     }
 
     /// Renews the sessions of all brokers whose heartbeats have arrived, and answers those that need no decision.
-    pub(super) fn take_signs_of_life(&mut self, effects: &mut Effects, now: Now) {
+    pub(super) fn take_signs_of_life(&mut self, effects: &mut ControllerEffects, now: Now) {
         while let Some((ticket, request)) = self.waiting.signs_of_life.pop_front() {
             match self.answer_at_once(&request, now).transpose() {
                 Some(answer) => effects.answers.push((ticket, answer)),

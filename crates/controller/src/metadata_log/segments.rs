@@ -38,11 +38,11 @@ pub(super) struct Segment {
     pub(super) base: Offset,
     pub(super) file: Arc<File>,
     pub(super) len: u64,
-    batches: Vec<StoredBatch>,
+    batches: Vec<MetadataLogBatch>,
 }
 
 #[derive(Debug, Clone, Copy)]
-struct StoredBatch {
+struct MetadataLogBatch {
     position: u64,
     /// The offset after the last record of the batch.
     end: Offset,
@@ -109,7 +109,7 @@ impl RetainedSegments {
         }
         let segment = self.segments.last_mut().expect("the batch was written to a segment");
         let end = header.base_offset + i64::from(header.last_offset_delta) + 1;
-        segment.batches.push(StoredBatch { position: segment.len, end });
+        segment.batches.push(MetadataLogBatch { position: segment.len, end });
         segment.len += header.total_len() as u64;
         let epoch = header.partition_leader_epoch;
         if self.epochs.last().is_none_or(|last| last.epoch < epoch) {

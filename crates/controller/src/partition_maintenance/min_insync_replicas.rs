@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use metadata::decide::{AlterConfigs, ConfigChange, ConfigOperation, ConfigRules, ResourceChanges};
+use metadata::decide::{AlterConfigs, ConfigChange, ConfigOperation, ConfigRules, ResourceConfigChanges};
 use metadata::{ConfigResource, Image, Intent, Refusal};
 
 const MIN_IN_SYNC: &str = "min.insync.replicas";
@@ -23,7 +23,8 @@ pub(super) fn before_raise(image: &Image, topic: &Arc<str>, factor: usize) -> Op
     (grows && is_open).then(|| {
         let change =
             ConfigChange { key: MIN_IN_SYNC.to_owned(), operation: ConfigOperation::Set, value: Some("2".to_owned()) };
-        let changes = ResourceChanges { resource: ConfigResource::Topic(Arc::clone(topic)), changes: vec![change] };
+        let changes =
+            ResourceConfigChanges { resource: ConfigResource::Topic(Arc::clone(topic)), changes: vec![change] };
         let rules = Arc::new(NoConfigChecks);
         Intent::AlterConfigs(AlterConfigs { resources: vec![changes], replace: false, validate_only: false, rules })
     })

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use quorum::{MemberId, MembershipChange, StartMode};
+use quorum::{MemberId, MembershipChange, QuorumBootstrapMode};
 
 use super::*;
 
@@ -17,7 +17,7 @@ struct Cluster {
 
 impl Cluster {
     /// Starts the controller of `node` on an empty disk.
-    fn start(&mut self, node: i32, start: StartMode) {
+    fn start(&mut self, node: i32, start: QuorumBootstrapMode) {
         let disk = Disk::sim(SimDisk::new());
         disk.create_dir_all(Path::new(DATA)).unwrap();
         self.directories += 1;
@@ -35,7 +35,7 @@ impl Cluster {
 
     /// Starts a node on an empty disk and adds it to the quorum, as JoinCluster does.
     fn join(&mut self, node: i32) {
-        self.start(node, StartMode::Join);
+        self.start(node, QuorumBootstrapMode::Join);
         let member = self.nodes[&node].quorum().member();
         let answer = self.ask(Request::Members(MembershipChange::AddLearner(member)));
         assert_eq!(answer, Ok(Answer::Members));
@@ -97,7 +97,7 @@ impl Cluster {
 #[test]
 fn one_voter_becomes_three_when_the_third_node_has_joined() {
     let mut cluster = Cluster::default();
-    cluster.start(1, StartMode::Bootstrap);
+    cluster.start(1, QuorumBootstrapMode::Bootstrap);
     assert_eq!(cluster.voters(), [1]);
     cluster.join(2);
     assert_eq!(cluster.voters(), [1], "two voters tolerate no failure");
@@ -112,7 +112,7 @@ fn one_voter_becomes_three_when_the_third_node_has_joined() {
 #[test]
 fn a_voter_that_lost_its_disk_votes_again() {
     let mut cluster = Cluster::default();
-    cluster.start(1, StartMode::Bootstrap);
+    cluster.start(1, QuorumBootstrapMode::Bootstrap);
     [2, 3].into_iter().for_each(|node| cluster.join(node));
     let active = cluster.active();
     let lost = if active == 3 { 2 } else { 3 };
@@ -126,7 +126,7 @@ fn a_voter_that_lost_its_disk_votes_again() {
 #[test]
 fn a_node_without_a_vote_that_lost_its_disk_follows_again() {
     let mut cluster = Cluster::default();
-    cluster.start(1, StartMode::Bootstrap);
+    cluster.start(1, QuorumBootstrapMode::Bootstrap);
     cluster.join(2);
     cluster.join(2);
     let member = cluster.nodes[&2].quorum().member();
@@ -138,7 +138,7 @@ fn a_node_without_a_vote_that_lost_its_disk_follows_again() {
 #[test]
 fn a_voter_removed_by_hand_stays_without_a_vote() {
     let mut cluster = Cluster::default();
-    cluster.start(1, StartMode::Bootstrap);
+    cluster.start(1, QuorumBootstrapMode::Bootstrap);
     [2, 3].into_iter().for_each(|node| cluster.join(node));
     let removed = if cluster.active() == 3 { 2 } else { 3 };
     let member = cluster.nodes[&removed].quorum().member();
@@ -155,7 +155,7 @@ fn a_voter_removed_by_hand_stays_without_a_vote() {
 #[test]
 fn the_broker_beside_a_dead_controller_is_fenced_when_its_session_ends() {
     let mut cluster = Cluster::default();
-    cluster.start(1, StartMode::Bootstrap);
+    cluster.start(1, QuorumBootstrapMode::Bootstrap);
     [2, 3].into_iter().for_each(|node| cluster.join(node));
     let dead = cluster.active();
     let cluster_id = cluster.nodes[&dead].quorum().image().cluster_id();
@@ -181,7 +181,7 @@ fn the_broker_beside_a_dead_controller_is_fenced_when_its_session_ends() {
 #[test]
 fn a_node_that_has_just_stopped_gets_no_vote() {
     let mut cluster = Cluster::default();
-    cluster.start(1, StartMode::Bootstrap);
+    cluster.start(1, QuorumBootstrapMode::Bootstrap);
     cluster.join(2);
     let stopped = cluster.nodes.remove(&2).unwrap();
     cluster.join(3);
@@ -196,7 +196,7 @@ fn a_node_that_has_just_stopped_gets_no_vote() {
 #[test]
 fn a_voter_that_the_majority_needs_keeps_its_vote() {
     let mut cluster = Cluster::default();
-    cluster.start(1, StartMode::Bootstrap);
+    cluster.start(1, QuorumBootstrapMode::Bootstrap);
     [2, 3].into_iter().for_each(|node| cluster.join(node));
     let stopped = cluster.nodes.remove(&3).unwrap().quorum().member();
     let refused =

@@ -10,7 +10,7 @@ use partitions::partition::{AckWaiter, Partition};
 use tokio::time::Instant;
 use wire::ErrorCode;
 
-use super::response_slot::CommitPoint;
+use super::response_slot::ShardCommitPoint;
 
 /// A shard whose records may take time until they are committed.
 pub trait ShardCommitStatus: Send + Sync {
@@ -22,18 +22,18 @@ pub trait ShardCommitStatus: Send + Sync {
 
     /// Returns `Ok` when the records of the shard's log up to `point` are committed, the error for the client when they
     /// are lost, and `None` while neither is known.
-    fn commitment(&self, point: &CommitPoint) -> Option<Result<(), ErrorCode>>;
+    fn commitment(&self, point: &ShardCommitPoint) -> Option<Result<(), ErrorCode>>;
 }
 
 /// A wait for records of a shard that are not committed yet: not on disk, or not on all replicas in sync.
 pub struct PendingCommit {
     shard: Arc<dyn ShardCommitStatus>,
-    point: CommitPoint,
+    point: ShardCommitPoint,
 }
 
 impl PendingCommit {
     /// Creates a wait for the records of a shard up to `point`.
-    pub fn new(shard: Arc<dyn ShardCommitStatus>, point: CommitPoint) -> PendingCommit {
+    pub fn new(shard: Arc<dyn ShardCommitStatus>, point: ShardCommitPoint) -> PendingCommit {
         PendingCommit { shard, point }
     }
 

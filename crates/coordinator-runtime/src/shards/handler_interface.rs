@@ -10,7 +10,7 @@ use record::Uuid;
 use wire::ErrorCode;
 
 use super::durability_wait::{PendingCommit, ShardCommitStatus};
-use super::response_slot::{CommitPoint, ResponseSlot};
+use super::response_slot::{ResponseSlot, ShardCommitPoint};
 use super::shard::HostedShard;
 
 impl<S: CoordinatorStateMachine> HostedShard<S> {
@@ -23,8 +23,8 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
         self: &Arc<Self>,
         fresh_id: Uuid,
         work: impl FnOnce(&mut S, &mut StateMachineStep<'_, S>) -> T,
-    ) -> Result<StepOutcome<T>, ErrorCode> {
-        self.step(fresh_id, work).map(|(value, point)| StepOutcome::new(self, value, point))
+    ) -> Result<CoordinatorStepResult<T>, ErrorCode> {
+        self.step(fresh_id, work).map(|(value, point)| CoordinatorStepResult::new(self, value, point))
     }
 
     /// Takes a step within the transaction of `producer`, which the log must have verified.
@@ -35,8 +35,8 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
         self: &Arc<Self>,
         producer: ProducerIdentity,
         work: impl FnOnce(&mut S, &mut StateMachineStep<'_, S>) -> T,
-    ) -> Result<StepOutcome<T>, ErrorCode> {
-        self.step_in_transaction(producer, work).map(|(value, point)| StepOutcome::new(self, value, point))
+    ) -> Result<CoordinatorStepResult<T>, ErrorCode> {
+        self.step_in_transaction(producer, work).map(|(value, point)| CoordinatorStepResult::new(self, value, point))
     }
 
     /// Calls `read` with the state of the shard. Returns its value, and the records that must be committed
@@ -44,8 +44,8 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
     ///
     /// # Errors
     /// The error code for the client, when the shard is not in service.
-    pub fn read<T>(self: &Arc<Self>, read: impl FnOnce(&S) -> T) -> Result<StepOutcome<T>, ErrorCode> {
-        self.read_state(read).map(|(value, point)| StepOutcome::new(self, value, point))
+    pub fn read<T>(self: &Arc<Self>, read: impl FnOnce(&S) -> T) -> Result<CoordinatorStepResult<T>, ErrorCode> {
+        self.read_state(read).map(|(value, point)| CoordinatorStepResult::new(self, value, point))
     }
 }
 
@@ -63,21 +63,21 @@ impl HostedShard {
 }
 
 /// The value of a step or a read, with the records that must be committed before a response contains the value.
-pub struct StepOutcome<T> {
+pub struct CoordinatorStepResult<T> {
     /// The value that the request handler's function returned.
     pub value: T,
     /// The records that must be committed before the value may be sent to a client; `None` when all of them are.
     pub commit: Option<PendingCommit>,
 }
 
-impl<T> StepOutcome<T> {
+impl<T> CoordinatorStepResult<T> {
     fn new<S: CoordinatorStateMachine>(
         shard: &Arc<HostedShard<S>>,
         value: T,
-        point: Option<CommitPoint>,
-    ) -> StepOutcome<T> {
+        point: Option<ShardCommitPoint>,
+    ) -> CoordinatorStepResult<T> {
         let shard = || Arc::clone(shard) as Arc<dyn ShardCommitStatus>;
-        StepOutcome { value, commit: point.map(|point| PendingCommit::new(shard(), point)) }
+        CoordinatorStepResult { value, commit: point.map(|point| PendingCommit::new(shard(), point)) }
     }
 
     /// Returns the value when the records that it depends on are committed.
@@ -102,9 +102,9 @@ pub struct PendingResponse {
 
 impl PendingResponse {
     /// Removes and returns the response to the group request if it is there already; otherwise returns `None`.
-    pub fn at_once(&self) -> Option<Result<StepOutcome<Response>, ErrorCode>> {
+    pub fn at_once(&self) -> Option<Result<CoordinatorStepResult<Response>, ErrorCode>> {
         let result = self.slot.take()?;
-        Some(result.map(|(response, point)| StepOutcome::new(&self.shard, response, point)))
+        Some(result.map(|(response, point)| CoordinatorStepResult::new(&self.shard, response, point)))
     }
 
     /// Waits for the response to the group request, and until the records that it depends on are committed.
@@ -113,7 +113,7 @@ impl PendingResponse {
     /// The error code for the client, when there will be no response.
     pub async fn wait(self) -> Result<Response, ErrorCode> {
         let (response, point) = poll_fn(|cx| self.slot.poll(cx)).await?;
-        StepOutcome::new(&self.shard, response, point).committed().await
+        CoordinatorStepResult::new(&self.shard, response, point).committed().await
     }
 }
 

@@ -10,7 +10,7 @@ use wire::ErrorCode;
 
 /// The records of a shard that must be committed before a response that depends on them may be sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct CommitPoint {
+pub struct ShardCommitPoint {
     /// The number of times that the shard had begun to load its log when it appended the records. If it has loaded its
     /// log again since, the records count as lost.
     pub load: u64,
@@ -20,7 +20,7 @@ pub struct CommitPoint {
 
 /// The response to a waiting request, with the records that it depends on; `None` when they are committed already. An
 /// error if there will be no response.
-pub type SlotResult<A = Response> = Result<(A, Option<CommitPoint>), ErrorCode>;
+pub type SlotResult<A = Response> = Result<(A, Option<ShardCommitPoint>), ErrorCode>;
 
 /// The slot that hands a response from the step that produces it to the connection that waits for it. The connection
 /// may be closed by then.

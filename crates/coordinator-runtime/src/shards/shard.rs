@@ -26,7 +26,7 @@ use wire::ErrorCode;
 use super::append::{self, StepAppendError};
 use super::durability_wait::ShardCommitStatus;
 use super::log_replay::{self, ReplayedEntry, ShardLoadError};
-use super::response_slot::{CommitPoint, ResponseSlot};
+use super::response_slot::{ResponseSlot, ShardCommitPoint};
 use super::timers::Timers;
 
 /// The time after which a shard is loaded again when a load or a write has failed, or a step has panicked. Each further
@@ -168,7 +168,7 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
         &self,
         fresh_id: Uuid,
         work: impl FnOnce(&mut S, &mut StateMachineStep<'_, S>) -> T,
-    ) -> Result<(T, Option<CommitPoint>), ErrorCode> {
+    ) -> Result<(T, Option<ShardCommitPoint>), ErrorCode> {
         self.step_locked(&mut self.lock(), fresh_id, work)
     }
 
@@ -180,7 +180,7 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
         &self,
         producer: ProducerIdentity,
         work: impl FnOnce(&mut S, &mut StateMachineStep<'_, S>) -> T,
-    ) -> Result<(T, Option<CommitPoint>), ErrorCode> {
+    ) -> Result<(T, Option<ShardCommitPoint>), ErrorCode> {
         let mut inner = self.lock();
         inner.active()?;
         // Under the lock, which the end of a transaction takes as well.
@@ -212,7 +212,7 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
     ///
     /// # Errors
     /// The error code for the client, when the shard is not in service.
-    pub(super) fn read_state<T>(&self, read: impl FnOnce(&S) -> T) -> Result<(T, Option<CommitPoint>), ErrorCode> {
+    pub(super) fn read_state<T>(&self, read: impl FnOnce(&S) -> T) -> Result<(T, Option<ShardCommitPoint>), ErrorCode> {
         let mut inner = self.lock();
         let value = read(&inner.active()?.shard);
         // A read waits too: the state has changes that another leader could lose.
@@ -225,7 +225,7 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
         inner: &mut LockedShard<S>,
         fresh_id: Uuid,
         work: impl FnOnce(&mut S, &mut StateMachineStep<'_, S>) -> T,
-    ) -> Result<(T, Option<CommitPoint>), ErrorCode> {
+    ) -> Result<(T, Option<ShardCommitPoint>), ErrorCode> {
         let active = inner.active()?;
         // Loaded under the lock, so that steps never see older metadata than the last change that the shard was
         // notified of.
@@ -242,7 +242,7 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
         &self,
         inner: &mut LockedShard<S>,
         step: StateMachineStep<'_, S>,
-    ) -> Result<Option<CommitPoint>, ErrorCode> {
+    ) -> Result<Option<ShardCommitPoint>, ErrorCode> {
         let (now, transaction) = (step.now, step.transaction());
         let (records, responses) = step.into_effects();
         if !records.is_empty() {
@@ -269,9 +269,9 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
 
     /// Returns the records that must be committed before a response that depends on the present state may be sent;
     /// `None` when all are committed.
-    fn uncommitted(&self, inner: &mut LockedShard<S>) -> Result<Option<CommitPoint>, ErrorCode> {
+    fn uncommitted(&self, inner: &mut LockedShard<S>) -> Result<Option<ShardCommitPoint>, ErrorCode> {
         let ShardState::Active(active) = &inner.state else { return Err(ErrorCode::NOT_COORDINATOR) };
-        let point = CommitPoint { load: inner.load, reached_at: active.committed_at };
+        let point = ShardCommitPoint { load: inner.load, reached_at: active.committed_at };
         match self.partition.acknowledgement(&point.reached_at) {
             Some(Ok(())) => Ok(None),
             None => Ok(Some(point)),
@@ -607,7 +607,7 @@ impl<S: CoordinatorStateMachine> ShardCommitStatus for HostedShard<S> {
         self.context.commit_timeout
     }
 
-    fn commitment(&self, point: &CommitPoint) -> Option<Result<(), ErrorCode>> {
+    fn commitment(&self, point: &ShardCommitPoint) -> Option<Result<(), ErrorCode>> {
         let committed = self.partition.acknowledgement(&point.reached_at)?;
         Some(committed.map_err(|error| {
             let mut inner = self.lock();

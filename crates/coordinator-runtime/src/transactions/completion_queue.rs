@@ -9,13 +9,13 @@ use tokio::sync::Notify;
 /// The partitions of `__transaction_state` that have transactions to end. Each is listed once, however often it is
 /// added.
 #[derive(Default)]
-pub struct CompletionQueue {
+pub struct TxnCompletionQueue {
     partitions: Mutex<BTreeSet<PartitionIndex>>,
     added: Notify,
 }
 
-impl CompletionQueue {
-    /// Adds a partition, and wakes [`CompletionQueue::next`].
+impl TxnCompletionQueue {
+    /// Adds a partition, and wakes [`TxnCompletionQueue::next`].
     pub fn add(&self, partition: PartitionIndex) {
         self.partitions.lock().unwrap_or_else(PoisonError::into_inner).insert(partition);
         // `notify_one` stores a permit, so a wake-up between the check in `next` and its wait is not lost.

@@ -12,7 +12,7 @@ use wire::ErrorCode;
 use crate::groups::{GroupCoordinators, OFFSETS_TOPIC};
 
 /// A marker that was written, but that other replicas may still lack.
-pub struct WrittenMarker {
+pub struct WrittenTxnMarker {
     partition: Arc<Partition>,
     point: AckPoint,
 }
@@ -28,7 +28,7 @@ pub fn mark(
     (topic, index): (&str, PartitionIndex),
     end: &TransactionEnd,
     now: Timestamp,
-) -> Result<WrittenMarker, ErrorCode> {
+) -> Result<WrittenTxnMarker, ErrorCode> {
     let hosted = view.topic(topic).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)?;
     let partition = Arc::clone(hosted.partition(index).map_err(|error| error.code)?);
     // Through the shard, which must replay the marker under the same lock with which it is appended.
@@ -38,10 +38,10 @@ pub fn mark(
     } else {
         partition.end_transaction(end, now).map_err(|error| end_transaction_failure(&error))?
     };
-    Ok(WrittenMarker { partition, point })
+    Ok(WrittenTxnMarker { partition, point })
 }
 
-impl WrittenMarker {
+impl WrittenTxnMarker {
     /// Waits until the marker is safe.
     ///
     /// # Errors

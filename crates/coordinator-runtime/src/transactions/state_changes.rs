@@ -8,7 +8,7 @@ use tokio::time::{Instant, timeout_at};
 use wire::ErrorCode;
 
 use super::TransactionCoordinators;
-use crate::shards::StepOutcome;
+use crate::shards::CoordinatorStepResult;
 
 /// The errors that depend on the state of a transactional id, and after which a producer gives up its transaction or
 /// all its work.
@@ -45,7 +45,7 @@ impl TransactionCoordinators {
             ended.as_mut().enable();
             let ran = shard.run(Uuid::ZERO, |state, step| work(state, step, fresh))?;
             match ran.value {
-                Ok(value) => return StepOutcome { value, commit: ran.commit }.committed().await,
+                Ok(value) => return CoordinatorStepResult { value, commit: ran.commit }.committed().await,
                 // A new id may need a request to the controller, so the step is repeated instead of waiting under the
                 // lock.
                 Err(TransactionError::NeedsProducerId) => fresh = Some(fresh_id().await?),

@@ -5,18 +5,18 @@ use std::sync::{Arc, Weak};
 use std::thread::{self, JoinHandle};
 
 use arc_swap::ArcSwap;
-use config::TransactionsConfig;
+use config::TransactionCoordinatorConfig;
 use coordinator::transactions::{TransactionRecord, TransactionalIdStates};
 use host::Pool;
 use metrics::Metrics;
-use partitions::broker_connections::{BrokerConnectOptions, ProducerConnections};
+use partitions::broker_connections::{BrokerConnectOptions, PerProducerConnections};
 use partitions::view::View;
 use record::{BrokerId, Compression, PartitionIndex};
 use tokio::runtime::Builder;
 use tokio::sync::{Notify, oneshot};
 
 use super::completion::complete_all;
-use super::completion_queue::CompletionQueue;
+use super::completion_queue::TxnCompletionQueue;
 use super::{TransactionCoordinators, TransactionShard};
 use crate::groups::GroupCoordinators;
 use crate::shards::{HostedShard, HostedShards, ShardContext, ShardObserver, TimersThread};
@@ -30,7 +30,7 @@ pub struct CoordinatorDependencies {
     /// The metrics of the node, with its clock.
     pub metrics: Arc<Metrics>,
     /// The settings of transactions.
-    pub config: TransactionsConfig,
+    pub config: TransactionCoordinatorConfig,
     /// The id of this node.
     pub broker: BrokerId,
     /// The coordinators of groups.
@@ -40,7 +40,7 @@ pub struct CoordinatorDependencies {
 }
 
 /// Tells the thread `transactions` of decided transactions.
-struct TransactionObserver(Arc<CompletionQueue>);
+struct TransactionObserver(Arc<TxnCompletionQueue>);
 
 impl ShardObserver<TransactionalIdStates> for TransactionObserver {
     fn appended(&self, partition: PartitionIndex, records: &[TransactionRecord]) {
@@ -74,7 +74,7 @@ impl TransactionCoordinatorThreads {
     ) -> io::Result<(Arc<TransactionCoordinators>, TransactionCoordinatorThreads)> {
         let CoordinatorDependencies { published, pool, metrics, config, broker, groups, route } = dependencies;
         let runtime = Builder::new_current_thread().enable_all().build()?;
-        let completion_queue = Arc::<CompletionQueue>::default();
+        let completion_queue = Arc::<TxnCompletionQueue>::default();
         let context = ShardContext {
             clock: metrics.clock.clone(),
             published: Arc::clone(&published),
@@ -92,8 +92,8 @@ impl TransactionCoordinatorThreads {
         let coordinators = Arc::new(TransactionCoordinators {
             shards: HostedShards::new(context),
             groups,
-            verification_connections: ProducerConnections::new(runtime.handle(), &route),
-            marker_connections: ProducerConnections::new(runtime.handle(), &route),
+            verification_connections: PerProducerConnections::new(runtime.handle(), &route),
+            marker_connections: PerProducerConnections::new(runtime.handle(), &route),
             published: Arc::clone(&published),
             config,
             broker,

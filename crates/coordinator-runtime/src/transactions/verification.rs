@@ -18,7 +18,7 @@ use wire::messages::add_partitions_to_txn::{
 };
 
 use super::{TRANSACTIONS_TOPIC, TransactionCoordinators};
-use crate::shards::StepOutcome;
+use crate::shards::CoordinatorStepResult;
 
 /// The partitions in which a producer wants to begin its transaction.
 pub struct TransactionVerification {
@@ -96,7 +96,10 @@ impl TransactionCoordinators {
         self.published.load().image().topic(TRANSACTIONS_TOPIC)?.partition(index)?.leader
     }
 
-    fn ask_local(&self, verification: &TransactionVerification) -> Result<StepOutcome<VerificationResults>, ErrorCode> {
+    fn ask_local(
+        &self,
+        verification: &TransactionVerification,
+    ) -> Result<CoordinatorStepResult<VerificationResults>, ErrorCode> {
         let TransactionVerification { transactional_id, producer, adds, .. } = verification;
         let shard = self.shard_of(transactional_id)?;
         if !adds {
@@ -108,7 +111,7 @@ impl TransactionCoordinators {
         shard.check_writable()?;
         let sender = TransactionalProducerIdentity { transactional_id, producer: *producer, has_own_epochs: true };
         let ran = shard.run(Uuid::ZERO, |state, step| state.add_partitions(step, &sender, &verification.by_topic()))?;
-        Ok(StepOutcome { value: verification.all(ran.value), commit: ran.commit })
+        Ok(CoordinatorStepResult { value: verification.all(ran.value), commit: ran.commit })
     }
 
     async fn ask_remote(

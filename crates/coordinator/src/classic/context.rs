@@ -13,7 +13,7 @@ use crate::shard::Group;
 use crate::{CoordinatorStep, GroupEvent, JoinResponse, RequestTicket, Response, Settings, Shard, SyncResponse};
 
 /// A classic group together with the clock, the timers and everything else that a request or timer may read or change.
-pub(super) struct ClassicContext<'a, 's> {
+pub(super) struct ClassicGroupContext<'a, 's> {
     pub(super) name: &'a Arc<str>,
     pub(super) group: &'a mut ClassicGroup,
     pub(super) timers: &'a mut Timers,
@@ -29,16 +29,16 @@ impl Shard {
         &'a mut self,
         step: &'a mut CoordinatorStep<'s>,
         group: &str,
-    ) -> Option<ClassicContext<'a, 's>> {
+    ) -> Option<ClassicGroupContext<'a, 's>> {
         let only = (Bound::Included(group), Bound::Included(group));
         let (name, group) = self.groups.range_mut::<str, _>(only).next()?;
         let Group::Classic(group) = group else { return None };
         let (timers, history, settings) = (&mut self.timers, &mut self.history, &*self.settings);
-        Some(ClassicContext { name, group, timers, history, settings, step })
+        Some(ClassicGroupContext { name, group, timers, history, settings, step })
     }
 }
 
-impl ClassicContext<'_, '_> {
+impl ClassicGroupContext<'_, '_> {
     /// Restarts the session timeouts of all members of the group, after which a silent member is removed.
     pub(super) fn begin_sessions(&mut self) {
         (0..self.group.members.len()).for_each(|slot| self.begin_session(slot));

@@ -6,7 +6,7 @@ use record::Uuid;
 use wire::ErrorCode;
 use wire::messages::join_group::JoinGroupRequest;
 
-use super::context::ClassicContext;
+use super::context::ClassicGroupContext;
 use super::rebalance::NEW_MEMBER_JOIN_TIMEOUT;
 use crate::groups::classic_group::{GroupState, head_bytes};
 use crate::groups::classic_members::{ClassicGroupMember, MEMBER_BYTES, SupportedProtocol};
@@ -25,14 +25,14 @@ const ID_SUFFIX_BYTES: usize = 37;
 
 /// A JoinGroup request with its version, the client that sent it, and the ticket that identifies it until the response.
 #[derive(Clone, Copy)]
-pub(super) struct JoinAttempt<'a> {
+pub(super) struct JoinGroupAttempt<'a> {
     pub(super) ticket: RequestTicket,
     pub(super) client: ClientIdentity<'a>,
     pub(super) version: i16,
     pub(super) request: &'a JoinGroupRequest<'a>,
 }
 
-impl JoinAttempt<'_> {
+impl JoinGroupAttempt<'_> {
     fn rebalance_timeout_ms(&self) -> i32 {
         match self.version {
             // Version 0 has no rebalance timeout (KIP-62).
@@ -42,9 +42,9 @@ impl JoinAttempt<'_> {
     }
 }
 
-impl ClassicContext<'_, '_> {
+impl ClassicGroupContext<'_, '_> {
     /// Adds the member to the classic group or updates it after a JoinGroup request, or responds with an error.
-    pub(super) fn join(&mut self, attempt: JoinAttempt<'_>) {
+    pub(super) fn join(&mut self, attempt: JoinGroupAttempt<'_>) {
         let request = attempt.request;
         if !self.has_room_for(request.member_id) {
             self.refuse_full_group(attempt);
@@ -77,7 +77,7 @@ impl ClassicContext<'_, '_> {
 
     /// Returns whether the group fits in one record with the member that wants to join, for at least one protocol that
     /// all members support. The size of the future assignments is estimated by that of the current ones.
-    fn has_room_for_bytes(&self, attempt: JoinAttempt<'_>) -> bool {
+    fn has_room_for_bytes(&self, attempt: JoinGroupAttempt<'_>) -> bool {
         let (request, members) = (attempt.request, &self.group.members);
         let by_instance = request.group_instance_id.and_then(|instance| members.slot_of_instance(instance));
         let before = members.slot(request.member_id).or(by_instance).map(|slot| members.at(slot));
@@ -99,7 +99,7 @@ impl ClassicContext<'_, '_> {
         })
     }
 
-    fn refuse_full_group(&mut self, attempt: JoinAttempt<'_>) {
+    fn refuse_full_group(&mut self, attempt: JoinGroupAttempt<'_>) {
         let member_id = attempt.request.member_id;
         self.remove(member_id, DepartureReason::Removed("the group is full".into()));
         self.forget_pending(member_id);
@@ -109,7 +109,7 @@ impl ClassicContext<'_, '_> {
         self.complete_join_of_running_group();
     }
 
-    fn join_as_new(&mut self, attempt: JoinAttempt<'_>) {
+    fn join_as_new(&mut self, attempt: JoinGroupAttempt<'_>) {
         let instance = attempt.request.group_instance_id;
         let id = member_id(instance.unwrap_or(attempt.client.id), self.step.fresh_id);
         if let Some(slot) = instance.and_then(|instance| self.group.members.slot_of_instance(instance)) {
@@ -124,7 +124,7 @@ impl ClassicContext<'_, '_> {
 
     /// Sends the client its member id with MEMBER_ID_REQUIRED, and expects another JoinGroup with that id within the
     /// session timeout (KIP-394).
-    fn require_member_id(&mut self, attempt: JoinAttempt<'_>, id: Arc<str>) {
+    fn require_member_id(&mut self, attempt: JoinGroupAttempt<'_>, id: Arc<str>) {
         let timeout = std::time::Duration::from_millis(u64::try_from(attempt.request.session_timeout_ms).unwrap_or(0));
         self.group.pending.insert(Arc::clone(&id));
         let timer = GroupTimer::PendingMember(Arc::clone(self.name), Arc::clone(&id));
@@ -132,7 +132,7 @@ impl ClassicContext<'_, '_> {
         self.refuse_join(attempt.ticket, &id, ErrorCode::MEMBER_ID_REQUIRED);
     }
 
-    fn join_as_known(&mut self, attempt: JoinAttempt<'_>) {
+    fn join_as_known(&mut self, attempt: JoinGroupAttempt<'_>) {
         let request = attempt.request;
         if request.group_instance_id.is_none() && self.group.pending.contains(request.member_id) {
             return self.add(attempt, request.member_id.into());
@@ -143,7 +143,7 @@ impl ClassicContext<'_, '_> {
         }
     }
 
-    fn join_again(&mut self, attempt: JoinAttempt<'_>, slot: usize) {
+    fn join_again(&mut self, attempt: JoinGroupAttempt<'_>, slot: usize) {
         let protocols = self.group.members.protocols_of(attempt.request);
         let member = self.group.members.at(slot);
         let leads = self.group.is_led_by(&member.id);
@@ -162,7 +162,7 @@ impl ClassicContext<'_, '_> {
         self.step.respond(attempt.ticket, Response::Join(response));
     }
 
-    fn update(&mut self, attempt: JoinAttempt<'_>, slot: usize, protocols: Vec<SupportedProtocol>) {
+    fn update(&mut self, attempt: JoinGroupAttempt<'_>, slot: usize, protocols: Vec<SupportedProtocol>) {
         let members = &mut self.group.members;
         members.set_protocols(slot, protocols);
         members.set_timeouts(slot, attempt.rebalance_timeout_ms(), attempt.request.session_timeout_ms);
@@ -173,7 +173,7 @@ impl ClassicContext<'_, '_> {
         }
     }
 
-    fn add(&mut self, attempt: JoinAttempt<'_>, id: Arc<str>) {
+    fn add(&mut self, attempt: JoinGroupAttempt<'_>, id: Arc<str>) {
         let request = attempt.request;
         self.forget_pending(&id);
         self.group.new_member_joined |= self.group.state == GroupState::PreparingRebalance && self.group.was_empty;
@@ -206,7 +206,7 @@ impl ClassicContext<'_, '_> {
 
     /// Gives a new member id to a static member that rejoins without an id, and fences the client with the old one
     /// (KIP-345).
-    fn replace(&mut self, attempt: JoinAttempt<'_>, slot: usize, id: Arc<str>) {
+    fn replace(&mut self, attempt: JoinGroupAttempt<'_>, slot: usize, id: Arc<str>) {
         let before = self.rename(slot, &id);
         let led_by = if self.group.is_led_by(&id) { before } else { self.group.leader.clone().unwrap_or_default() };
         let protocols = self.group.members.protocols_of(attempt.request);
@@ -250,7 +250,7 @@ impl ClassicContext<'_, '_> {
     /// Lets a restarted static member continue in the current generation, with its old assignment and without a
     /// rebalance. If it leads the group, it must not compute new assignments: from version 9 on the response says so
     /// (KIP-814); before, the response names the member's old id as the leader.
-    fn keep_assignments(&mut self, attempt: JoinAttempt<'_>, slot: usize, led_by: Arc<str>) {
+    fn keep_assignments(&mut self, attempt: JoinGroupAttempt<'_>, slot: usize, led_by: Arc<str>) {
         // No generation follows, so the new member id must be written now, or the next coordinator would fence it.
         self.write_group();
         self.group.members.set_joining(slot, None);
@@ -265,7 +265,7 @@ impl ClassicContext<'_, '_> {
         self.step.respond(attempt.ticket, Response::Join(response));
     }
 
-    fn note_joined(&mut self, attempt: JoinAttempt<'_>, id: &Arc<str>) {
+    fn note_joined(&mut self, attempt: JoinGroupAttempt<'_>, id: &Arc<str>) {
         self.note(GroupEvent::Joined {
             member: Arc::clone(id),
             instance: attempt.request.group_instance_id.map(Arc::from),

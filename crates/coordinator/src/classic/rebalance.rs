@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use wire::ErrorCode;
 
-use super::context::ClassicContext;
-use crate::groups::classic_group::{GroupState, InitialDelay};
+use super::context::ClassicGroupContext;
+use crate::groups::classic_group::{GroupState, InitialRebalanceDelay};
 use crate::groups::classic_members::ClassicGroupMember;
 use crate::runtime::timers::GroupTimer;
 use crate::{DepartureReason, GroupEvent, JoinResponse, RebalanceCause, Response};
@@ -19,7 +19,7 @@ pub(super) const NEW_MEMBER_JOIN_TIMEOUT: Duration = Duration::from_secs(5 * 60)
 /// Their own rebalance timeouts may be 0.
 const NOBODY_JOINED_WAIT_MIN: Duration = Duration::from_secs(1);
 
-impl ClassicContext<'_, '_> {
+impl ClassicGroupContext<'_, '_> {
     /// Begins a rebalance of the group for the given cause. If a rebalance is in progress already, only begins the next
     /// generation if all members have joined.
     pub(super) fn rebalance(&mut self, cause: RebalanceCause) {
@@ -52,7 +52,7 @@ impl ClassicContext<'_, '_> {
     fn begin_initial_delay(&mut self) {
         let delay = self.settings.initial_rebalance_delay;
         let remaining = self.group.members.rebalance_timeout().saturating_sub(delay);
-        self.group.initial = Some(InitialDelay { delay, remaining });
+        self.group.initial = Some(InitialRebalanceDelay { delay, remaining });
         self.group.new_member_joined = false;
         self.set_join_timer(delay);
     }
@@ -68,7 +68,7 @@ impl ClassicContext<'_, '_> {
         }
         let delay = self.settings.initial_rebalance_delay.min(initial.remaining);
         let remaining = initial.remaining.saturating_sub(initial.delay);
-        self.group.initial = Some(InitialDelay { delay, remaining });
+        self.group.initial = Some(InitialRebalanceDelay { delay, remaining });
         self.group.new_member_joined = false;
         self.set_join_timer(delay);
     }

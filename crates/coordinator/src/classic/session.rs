@@ -5,10 +5,10 @@ use std::sync::Arc;
 use wire::messages::heartbeat::HeartbeatRequest;
 use wire::{ErrorCode, Text};
 
-use super::context::ClassicContext;
+use super::context::ClassicGroupContext;
 use super::rebalance::NEW_MEMBER_JOIN_TIMEOUT;
 use crate::groups::classic_group::GroupState;
-use crate::{DepartureReason, LeftMember, RebalanceCause};
+use crate::{DepartureReason, LeaveGroupMemberResult, RebalanceCause};
 
 /// A member to remove from its group, as a LeaveGroup request names it.
 #[derive(Clone, Copy, Debug)]
@@ -19,12 +19,12 @@ pub(super) struct LeavingMember<'a> {
 }
 
 impl LeavingMember<'_> {
-    pub(super) fn result(&self, error: ErrorCode) -> LeftMember {
-        LeftMember { member_id: self.member_id.into(), instance_id: self.instance_id.map(Arc::from), error }
+    pub(super) fn result(&self, error: ErrorCode) -> LeaveGroupMemberResult {
+        LeaveGroupMemberResult { member_id: self.member_id.into(), instance_id: self.instance_id.map(Arc::from), error }
     }
 }
 
-impl ClassicContext<'_, '_> {
+impl ClassicGroupContext<'_, '_> {
     pub(super) fn heartbeat(&mut self, request: &HeartbeatRequest<'_>) -> ErrorCode {
         let slot = match self.group.validate_member(request.member_id, request.group_instance_id) {
             Ok(slot) => slot,
@@ -59,7 +59,10 @@ impl ClassicContext<'_, '_> {
 
     /// Removes the given members from the group after a LeaveGroup request, and returns one result for each. The
     /// remaining members have to rejoin.
-    pub(super) fn leave<'r>(&mut self, leaving_members: impl Iterator<Item = LeavingMember<'r>>) -> Vec<LeftMember> {
+    pub(super) fn leave<'r>(
+        &mut self,
+        leaving_members: impl Iterator<Item = LeavingMember<'r>>,
+    ) -> Vec<LeaveGroupMemberResult> {
         let mut first = None;
         let results = leaving_members
             .map(|leaving| match self.leave_one(leaving) {

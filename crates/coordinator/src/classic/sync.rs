@@ -6,12 +6,12 @@ use std::sync::Arc;
 use wire::ErrorCode;
 use wire::messages::sync_group::SyncGroupRequest;
 
-use super::context::ClassicContext;
+use super::context::ClassicGroupContext;
 use crate::groups::classic_group::GroupState;
 use crate::runtime::timers::GroupTimer;
 use crate::{DepartureReason, GroupEvent, RebalanceCause, RequestTicket, Response, SyncResponse};
 
-impl ClassicContext<'_, '_> {
+impl ClassicGroupContext<'_, '_> {
     /// Responds to a SyncGroup request of a member with its assignment. The leader's request contains the assignments,
     /// which complete the generation; the requests of the other members are parked until then.
     pub(super) fn sync(&mut self, ticket: RequestTicket, request: &SyncGroupRequest<'_>) {

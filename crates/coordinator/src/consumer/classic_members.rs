@@ -13,7 +13,7 @@ use wire::messages::leave_group::LeaveGroupRequest;
 use wire::messages::sync_group::SyncGroupRequest;
 use wire::{ErrorCode, Text};
 
-use super::context::ConsumerContext;
+use super::context::ConsumerGroupContext;
 use super::heartbeat::{RequestedMember, UpdatedMember};
 use super::protocol_migration::{encode_assignment, partitions_by_id};
 use crate::classic::SINGLE_LEAVE_UNTIL;
@@ -24,8 +24,8 @@ use crate::groups::consumer_member::{ConsumerGroupMember, MemberState};
 use crate::records::{ClassicMemberMetadata, ConsumerGroupMemberMetadata, Partitions};
 use crate::runtime::timers::GroupTimer;
 use crate::{
-    ClientIdentity, CoordinatorStep, JoinResponse, LeaveResponse, LeftMember, MigrationPolicy, RequestTicket, Response,
-    Shard, SyncResponse,
+    ClientIdentity, CoordinatorStep, JoinResponse, LeaveGroupMemberResult, LeaveResponse, MigrationPolicy,
+    RequestTicket, Response, Shard, SyncResponse,
 };
 
 /// The first version of JoinGroup in which a dynamic member must already have its member id when it joins (KIP-394).
@@ -112,7 +112,7 @@ impl Shard {
                 let left = found.and_then(|id| if is_first(&id) { Ok(id) } else { Err(ErrorCode::UNKNOWN_MEMBER_ID) });
                 // The response repeats the ids of the request, empty ones included: the Java admin client finds the
                 // results by them.
-                members.push(LeftMember {
+                members.push(LeaveGroupMemberResult {
                     member_id: id.into(),
                     instance_id: instance.map(Arc::from),
                     error: left.as_ref().err().copied().unwrap_or(ErrorCode::NONE),
@@ -140,7 +140,7 @@ struct ClassicJoinResult {
     replaced: bool,
 }
 
-impl ConsumerContext<'_, '_> {
+impl ConsumerGroupContext<'_, '_> {
     fn join_classic(
         &mut self,
         client: ClientIdentity<'_>,

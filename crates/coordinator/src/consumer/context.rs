@@ -7,7 +7,7 @@ use crate::shard::Group;
 use crate::{CoordinatorStep, Record, Settings, Shard};
 
 /// A consumer group together with the clock, the timers and everything else that a request or timer may read or change.
-pub(super) struct ConsumerContext<'w, 's> {
+pub(super) struct ConsumerGroupContext<'w, 's> {
     pub(super) group: &'w mut ConsumerGroup,
     pub(super) timers: &'w mut Timers,
     pub(super) history: &'w mut GroupHistories,
@@ -22,9 +22,9 @@ impl Shard {
         &'w mut self,
         step: &'w mut CoordinatorStep<'s>,
         group: &str,
-    ) -> Option<ConsumerContext<'w, 's>> {
+    ) -> Option<ConsumerGroupContext<'w, 's>> {
         match self.groups.get_mut(group) {
-            Some(Group::Consumer(group)) => Some(ConsumerContext {
+            Some(Group::Consumer(group)) => Some(ConsumerGroupContext {
                 group,
                 timers: &mut self.timers,
                 history: &mut self.history,
@@ -36,7 +36,7 @@ impl Shard {
     }
 }
 
-impl ConsumerContext<'_, '_> {
+impl ConsumerGroupContext<'_, '_> {
     /// Applies a record to the state of the group, and adds the record to those that the caller appends to the log.
     pub(super) fn apply(&mut self, record: Record) {
         // The same code as in a load, so the state in memory always equals that of the log.

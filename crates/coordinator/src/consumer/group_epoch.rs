@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use metadata::{Image, Topic};
 
-use super::context::ConsumerContext;
+use super::context::ConsumerGroupContext;
 use crate::Record;
 use crate::group_history::{GroupEvent, RebalanceCause};
 use crate::groups::consumer_group::ConsumerGroup;
@@ -52,7 +52,7 @@ fn hash_of(image: &Image, topic: &Topic) -> i64 {
     hasher.finish() as i64
 }
 
-impl ConsumerContext<'_, '_> {
+impl ConsumerGroupContext<'_, '_> {
     /// Raises the group epoch, which leads to a rebalance, if there is a `cause` or if the subscribed topics have
     /// changed.
     pub(super) fn update_epoch(&mut self, cause: Option<RebalanceCause>) {

@@ -9,7 +9,7 @@ use record::TopicId;
 use wire::Array;
 use wire::messages::consumer_group_heartbeat::{ConsumerGroupHeartbeatRequest, TopicPartitions};
 
-use super::context::ConsumerContext;
+use super::context::ConsumerGroupContext;
 use super::response::ConsumerHeartbeatResponse;
 use super::validate::{check, check_epoch};
 use super::{re2_syntax, reconcile};
@@ -98,7 +98,7 @@ impl Shard {
     }
 }
 
-impl ConsumerContext<'_, '_> {
+impl ConsumerGroupContext<'_, '_> {
     fn heartbeat(
         &mut self,
         client: ClientIdentity<'_>,

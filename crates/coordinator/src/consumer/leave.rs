@@ -6,7 +6,7 @@ use std::sync::Arc;
 use wire::ErrorCode;
 use wire::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
 
-use super::context::ConsumerContext;
+use super::context::ConsumerGroupContext;
 use super::response::ConsumerHeartbeatResponse;
 use crate::group_history::{DepartureReason, GroupEvent, RebalanceCause};
 use crate::groups::consumer_group::ConsumerGroup;
@@ -65,7 +65,7 @@ impl Shard {
     }
 }
 
-impl ConsumerContext<'_, '_> {
+impl ConsumerGroupContext<'_, '_> {
     /// Marks a static member as absent for a short time. It keeps its partitions until its session expires.
     fn leave_temporarily(&mut self, id: &Arc<str>) {
         let mut value = self.group.members[id].current_assignment();

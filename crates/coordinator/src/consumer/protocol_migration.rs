@@ -10,7 +10,7 @@ use std::sync::Arc;
 use metadata::Image;
 use record::TopicId;
 
-use super::context::ConsumerContext;
+use super::context::ConsumerGroupContext;
 use crate::consumer_protocol::{Assignment, PROTOCOL_TYPE, Subscription, TopicPartitions};
 use crate::group_history::{DepartureReason, GroupEvent, RebalanceCause};
 use crate::groups::classic_group::ClassicGroup;
@@ -165,7 +165,7 @@ impl Shard {
     }
 }
 
-impl ConsumerContext<'_, '_> {
+impl ConsumerGroupContext<'_, '_> {
     /// Adds the members of a classic group to the new consumer group, with the classic group's generation as the epoch.
     /// The next change of the group leads to a new target assignment.
     fn adopt_members(&mut self, generation: i32, members: Vec<(Arc<str>, ConsumerGroupMember)>) {

@@ -92,7 +92,7 @@ fn drop_unsubscribed(member: &ConsumerGroupMember, input: &ReconciliationInput<'
 
 /// The difference between the partitions that a member owns and those that it is to own.
 #[derive(Default)]
-struct TargetDifference {
+struct TargetAssignmentDiff {
     kept: Partitions,
     given_up: Partitions,
     added: Partitions,
@@ -100,7 +100,7 @@ struct TargetDifference {
 }
 
 fn advance(member: &ConsumerGroupMember, epoch: i32, input: &ReconciliationInput<'_>) -> CurrentMemberAssignment {
-    let TargetDifference { mut kept, given_up, added, others_have_some } = difference(member, input);
+    let TargetAssignmentDiff { mut kept, given_up, added, others_have_some } = difference(member, input);
     // Revocation comes first and in the old epoch, in which the member can still commit these offsets.
     if !given_up.is_empty() && has_any(input.reported, &given_up) {
         return at(member, epoch, MemberState::UnrevokedPartitions, kept, given_up);
@@ -113,9 +113,9 @@ fn advance(member: &ConsumerGroupMember, epoch: i32, input: &ReconciliationInput
     at(member, input.epoch, state, kept, Partitions::new())
 }
 
-fn difference(member: &ConsumerGroupMember, input: &ReconciliationInput<'_>) -> TargetDifference {
+fn difference(member: &ConsumerGroupMember, input: &ReconciliationInput<'_>) -> TargetAssignmentDiff {
     let none = BTreeSet::new();
-    let mut difference = TargetDifference::default();
+    let mut difference = TargetAssignmentDiff::default();
     let topics: BTreeSet<&TopicId> = input.target.keys().chain(member.assigned.keys()).collect();
     for topic in topics {
         let target = input.target.get(topic).filter(|_| (input.subscribed)(topic)).unwrap_or(&none);

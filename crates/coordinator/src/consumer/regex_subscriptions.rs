@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use ::regex::Regex;
 
-use super::context::ConsumerContext;
+use super::context::ConsumerGroupContext;
 use super::re2_syntax::compile;
 use crate::groups::consumer_group::ConsumerGroup;
 use crate::groups::consumer_group_error::ConsumerGroupError;
@@ -51,7 +51,7 @@ impl ConsumerGroup {
     }
 }
 
-impl ConsumerContext<'_, '_> {
+impl ConsumerGroupContext<'_, '_> {
     /// Updates the matching topics when a member subscribes to another regular expression. Removes the topics of
     /// `before` if no subscriber is left, and finds those of `after` if they are unknown.
     pub(super) fn replace_regex(

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use metadata::Topic;
 
-use super::context::ConsumerContext;
+use super::context::ConsumerGroupContext;
 use crate::assignor::{Assignor, GroupSpec, NO_OWNER, Subscriber};
 use crate::group_history::GroupEvent;
 use crate::groups::consumer_group::{ConsumerGroup, ReconciliationProgress};
@@ -32,7 +32,7 @@ impl ConsumerGroup {
     }
 }
 
-impl ConsumerContext<'_, '_> {
+impl ConsumerGroupContext<'_, '_> {
     /// Computes the target assignment for the current group epoch if it is missing. If the assignment interval has not
     /// passed since the last assignment, a timer computes it later.
     pub(super) fn assign_if_due(&mut self) {
@@ -115,7 +115,7 @@ struct AssignorInput<'a> {
 }
 
 impl<'a> AssignorInput<'a> {
-    fn of(context: &'a ConsumerContext<'_, '_>) -> AssignorInput<'a> {
+    fn of(context: &'a ConsumerGroupContext<'_, '_>) -> AssignorInput<'a> {
         let group = &*context.group;
         let image = context.step.image;
         let topics: Vec<&Topic> =

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::context::ConsumerContext;
+use super::context::ConsumerGroupContext;
 use crate::group_history::DepartureReason;
 use crate::groups::consumer_member::{ConsumerGroupMember, MemberState};
 use crate::runtime::timers::GroupTimer;
@@ -85,7 +85,7 @@ impl Shard {
     }
 }
 
-impl ConsumerContext<'_, '_> {
+impl ConsumerGroupContext<'_, '_> {
     /// Starts the timers of a consumer group that was loaded from the log. Each member gets its full timeouts, because
     /// the log does not show how long it has been silent.
     ///

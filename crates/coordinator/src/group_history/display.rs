@@ -23,9 +23,9 @@ impl fmt::Display for HumanDuration {
 
 /// The reason that a member gave for joining or leaving, which is printed after a colon. Line breaks are escaped,
 /// because they could forge another entry, and the final full stop is left out, because the sentence has one already.
-struct ClientReason<'a>(&'a str);
+struct JoinOrLeaveReason<'a>(&'a str);
 
-impl fmt::Display for ClientReason<'_> {
+impl fmt::Display for JoinOrLeaveReason<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.0.trim_end_matches('.') {
             "" => Ok(()),
@@ -50,7 +50,7 @@ impl fmt::Display for GroupEvent {
                 if let Some(instance) = instance {
                     write!(f, ", static as {}", instance.escape_debug())?;
                 }
-                write!(f, ") joined{}.", ClientReason(reason))
+                write!(f, ") joined{}.", JoinOrLeaveReason(reason))
             }
             GroupEvent::Left { member, cause } => write!(f, "Member {} {cause}.", member.escape_debug()),
             GroupEvent::RebalanceBegan { cause } => write!(f, "A rebalance began because {cause}."),
@@ -85,8 +85,8 @@ impl fmt::Display for GroupEvent {
 impl fmt::Display for DepartureReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            DepartureReason::Left(reason) => write!(f, "left{}", ClientReason(reason)),
-            DepartureReason::Removed(reason) => write!(f, "was removed by an operator{}", ClientReason(reason)),
+            DepartureReason::Left(reason) => write!(f, "left{}", JoinOrLeaveReason(reason)),
+            DepartureReason::Removed(reason) => write!(f, "was removed by an operator{}", JoinOrLeaveReason(reason)),
             DepartureReason::SessionTimeout(timeout) => {
                 write!(f, "was removed: no heartbeat came within the session timeout of {}", HumanDuration(*timeout))
             }

@@ -32,7 +32,7 @@ pub(crate) enum GroupState {
 
 /// The time that a formerly empty group waits for more members before it begins its first generation.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct InitialDelay {
+pub(crate) struct InitialRebalanceDelay {
     /// The duration of the present wait for more members, before the first generation of the group.
     pub(crate) delay: Duration,
     /// The time by which the wait for the first generation can still be extended when more members join.
@@ -55,7 +55,7 @@ pub(crate) struct ClassicGroup {
     pub(crate) pending: HashSet<Arc<str>>,
     /// `true` if the group had no members when its current rebalance began.
     pub(crate) was_empty: bool,
-    pub(crate) initial: Option<InitialDelay>,
+    pub(crate) initial: Option<InitialRebalanceDelay>,
     /// `true` if a member has joined since the initial delay of a new group began or was extended.
     pub(crate) new_member_joined: bool,
     /// The monotonic time at which the group entered its current state.

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use record::TopicId;
 
-use super::pending_transactional_offsets::PendingOffsets;
+use super::pending_transactional_offsets::PendingTxnOffsets;
 use crate::records::OffsetCommit;
 use crate::runtime::steady_clock::SteadyClock;
 use crate::runtime::step::Now;
@@ -23,10 +23,10 @@ pub(crate) struct CommittedOffsets {
     /// The clock by which offsets expire.
     clock: SteadyClock,
     /// The group and topic with which the removal of expired offsets continues; `None` between two scans.
-    pub(crate) expiry_from: Option<ExpiryCursor>,
+    pub(crate) expiry_from: Option<OffsetExpiryCursor>,
     /// The deleted topics whose committed offsets still have to be removed.
     pub(crate) deleted: DeletedTopics,
-    pub(crate) pending: PendingOffsets,
+    pub(crate) pending: PendingTxnOffsets,
 }
 
 impl CommittedOffsets {
@@ -81,7 +81,7 @@ impl CommittedOffsets {
 
 /// The group and the topic that a scan for expired offsets has reached.
 #[derive(Clone, Debug)]
-pub(crate) struct ExpiryCursor {
+pub(crate) struct OffsetExpiryCursor {
     pub(crate) group: Arc<str>,
     /// The topic with which the scan of the group continues; `None` for the group's first topic.
     pub(crate) topic: Option<Arc<str>>,
@@ -118,7 +118,7 @@ impl DeletedTopics {
     pub(crate) fn take_offsets(
         &mut self,
         groups: &BTreeMap<Arc<str>, GroupOffsets>,
-        pending: &PendingOffsets,
+        pending: &PendingTxnOffsets,
         room: usize,
     ) -> Vec<(Arc<str>, Arc<str>, i32)> {
         let mut gone = Vec::new();

@@ -16,7 +16,7 @@ type TopicPartition = (Arc<str>, i32);
 
 /// The offsets that open transactions will commit, for all groups of a shard.
 #[derive(Debug, Default)]
-pub(crate) struct PendingOffsets {
+pub(crate) struct PendingTxnOffsets {
     groups: BTreeMap<Arc<str>, BTreeMap<TopicPartition, PendingPartitionOffsets>>,
     /// The groups and partitions for which each producer has, or had, a pending offset.
     producers: BTreeMap<ProducerId, BTreeSet<(Arc<str>, TopicPartition)>>,
@@ -41,7 +41,7 @@ pub(crate) struct CommittedOffset {
     pub(crate) commit: OffsetCommit,
 }
 
-impl PendingOffsets {
+impl PendingTxnOffsets {
     /// Stores an offset that counts when the transaction of the producer is committed.
     pub(crate) fn put(
         &mut self,

@@ -9,8 +9,8 @@ use std::ops::Bound;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::group_checks::ExpiryRule;
-use crate::groups::committed_offsets::ExpiryCursor;
+use super::group_checks::OffsetExpiryRule;
+use crate::groups::committed_offsets::OffsetExpiryCursor;
 use crate::records::OffsetCommit;
 use crate::runtime::timers::GroupTimer;
 use crate::shard::Group;
@@ -36,7 +36,7 @@ impl Shard {
 
     /// Removes up to [`DELETED_PER_STEP_MAX`] expired offsets. Returns the group and topic with which the next call
     /// continues; `None` when all groups were scanned.
-    fn expire_some(&mut self, step: &mut CoordinatorStep<'_>) -> Option<ExpiryCursor> {
+    fn expire_some(&mut self, step: &mut CoordinatorStep<'_>) -> Option<OffsetExpiryCursor> {
         let clock = self.offsets.expiry_clock(step.now);
         let before = step.records().len();
         let mut from = self.offsets.expiry_from.take();
@@ -52,11 +52,11 @@ impl Shard {
             let topic = from.take().filter(|cursor| cursor.group == group).and_then(|cursor| cursor.topic);
             let room = DELETED_PER_STEP_MAX.saturating_sub(step.records().len() - before);
             if room == 0 {
-                return Some(ExpiryCursor { group, topic });
+                return Some(OffsetExpiryCursor { group, topic });
             }
             let stopped_at = self.expire_group(step, &group, topic.as_deref(), clock, room);
             if stopped_at.is_some() {
-                return Some(ExpiryCursor { group, topic: stopped_at });
+                return Some(OffsetExpiryCursor { group, topic: stopped_at });
             }
             past = Some(group);
         }
@@ -90,9 +90,9 @@ impl Shard {
 
     fn expired(&self, name: &str, group: &Group, from: Option<&str>, clock: i64, room: usize) -> Vec<(Arc<str>, i32)> {
         let emptied = match group.expiry() {
-            ExpiryRule::Never => return Vec::new(),
-            ExpiryRule::SinceCommit => None,
-            ExpiryRule::SinceEmpty(since) => Some(since),
+            OffsetExpiryRule::Never => return Vec::new(),
+            OffsetExpiryRule::SinceCommit => None,
+            OffsetExpiryRule::SinceEmpty(since) => Some(since),
         };
         let retention = i64::try_from(self.settings.offsets_retention.as_millis()).unwrap_or(i64::MAX);
         let is_expired = |commit: &OffsetCommit| match commit.expire_timestamp {

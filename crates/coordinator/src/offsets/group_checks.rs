@@ -12,7 +12,7 @@ use crate::{CoordinatorStep, Record, Shard};
 
 /// The time from which the committed offsets of a group expire (KIP-211).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum ExpiryRule {
+pub(super) enum OffsetExpiryRule {
     /// The group's offsets do not expire, because its members will need them.
     Never,
     /// A committed offset expires when the retention time has passed since its commit, unless a member subscribes to
@@ -67,18 +67,18 @@ impl Group {
         self.protocol_type() == "consumer"
     }
 
-    pub(super) fn expiry(&self) -> ExpiryRule {
+    pub(super) fn expiry(&self) -> OffsetExpiryRule {
         match self {
-            Group::Consumer(_) => ExpiryRule::SinceCommit,
-            Group::Classic(group) if group.protocol_type().is_none() => ExpiryRule::SinceCommit,
+            Group::Consumer(_) => OffsetExpiryRule::SinceCommit,
+            Group::Classic(group) if group.protocol_type().is_none() => OffsetExpiryRule::SinceCommit,
             Group::Classic(group) if group.is_empty() => {
-                group.current_state_timestamp().map_or(ExpiryRule::SinceCommit, ExpiryRule::SinceEmpty)
+                group.current_state_timestamp().map_or(OffsetExpiryRule::SinceCommit, OffsetExpiryRule::SinceEmpty)
             }
             Group::Classic(_) if self.state_name() == "Stable" && self.has_known_subscriptions() => {
-                ExpiryRule::SinceCommit
+                OffsetExpiryRule::SinceCommit
             }
             // The subscriptions are unknown during a rebalance and for other protocols, so any offset may be needed.
-            Group::Classic(_) => ExpiryRule::Never,
+            Group::Classic(_) => OffsetExpiryRule::Never,
         }
     }
 

@@ -8,8 +8,8 @@ use wire::{Array, Message, Reader};
 
 use super::schemas::{
     ClassicMember, ConsumerGroupMetadataValue, CurrentAssignmentValue, GroupAndNameKey, GroupKey, GroupMember,
-    GroupMetadataValue, MemberMetadataValue, OffsetCommitKey, OffsetCommitValue, RegularExpressionValue,
-    TargetMemberValue, TargetMetadataValue, TopicPartitions,
+    GroupMetadataValue, MemberMetadataValue, MemberTargetAssignmentValue, OffsetCommitKey, OffsetCommitValue,
+    RegularExpressionValue, TargetAssignmentEpochValue, TopicPartitions,
 };
 use super::{
     ClassicMemberMetadata, ConsumerGroupMemberMetadata, ConsumerGroupMetadata, CurrentMemberAssignment, GroupMetadata,
@@ -75,7 +75,7 @@ impl Record {
                 Record::ConsumerGroupMemberMetadata { group, member, value }
             }
             6 => {
-                let read = |value: TargetMetadataValue| TargetAssignmentMetadata {
+                let read = |value: TargetAssignmentEpochValue| TargetAssignmentMetadata {
                     assignment_epoch: value.assignment_epoch,
                     assignment_timestamp: value.assignment_timestamp,
                 };
@@ -84,7 +84,7 @@ impl Record {
             }
             7 => {
                 let (group, member) = group_and(key)?;
-                let read = |value: TargetMemberValue<'_>| partitions(value.topic_partitions);
+                let read = |value: MemberTargetAssignmentValue<'_>| partitions(value.topic_partitions);
                 let value = EncodedValue { kind, bytes: value }.read(0, 0, read)?;
                 Record::ConsumerGroupTargetAssignmentMember { group, member, value }
             }

@@ -6,8 +6,8 @@ use wire::{Message, Writer};
 
 use super::schemas::{
     ClassicMember, ClassicProtocol, ConsumerGroupMetadataValue, CurrentAssignmentValue, GroupAndNameKey, GroupKey,
-    GroupMember, GroupMetadataValue, MemberMetadataValue, OffsetCommitKey, OffsetCommitValue, OptionalClassicMember,
-    RegularExpressionValue, TargetMemberValue, TargetMetadataValue, TopicPartitions,
+    GroupMember, GroupMetadataValue, MemberMetadataValue, MemberTargetAssignmentValue, OffsetCommitKey,
+    OffsetCommitValue, OptionalClassicMember, RegularExpressionValue, TargetAssignmentEpochValue, TopicPartitions,
 };
 use super::{
     ConsumerGroupMemberMetadata, GroupMetadata, MemberMetadata, OffsetCommit, PartitionEpochs, Partitions, Record,
@@ -58,7 +58,7 @@ impl Record {
             Record::ConsumerGroupTargetAssignmentMetadata { group, value } => {
                 let value = value.as_ref().map(|value| {
                     let (assignment_epoch, assignment_timestamp) = (value.assignment_epoch, value.assignment_timestamp);
-                    flexible(0, &TargetMetadataValue { assignment_epoch, assignment_timestamp })
+                    flexible(0, &TargetAssignmentEpochValue { assignment_epoch, assignment_timestamp })
                 });
                 record(6, &GroupKey { group }, value)
             }
@@ -66,7 +66,7 @@ impl Record {
                 let value = value.as_ref().map(|value| {
                     flexible(
                         0,
-                        &TargetMemberValue {
+                        &MemberTargetAssignmentValue {
                             topic_partitions: topic_partitions(value, &PartitionEpochs::new()).into(),
                         },
                     )

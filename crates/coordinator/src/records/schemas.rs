@@ -130,14 +130,14 @@ pub(super) struct ClassicProtocol<'a> {
 }
 
 #[derive(Clone, Debug, PartialEq, Message)]
-pub(super) struct TargetMetadataValue {
+pub(super) struct TargetAssignmentEpochValue {
     pub assignment_epoch: i32,
     #[kafka(tag = 0)]
     pub assignment_timestamp: i64,
 }
 
 #[derive(Clone, Debug, PartialEq, Message)]
-pub(super) struct TargetMemberValue<'a> {
+pub(super) struct MemberTargetAssignmentValue<'a> {
     pub topic_partitions: Array<'a, TopicPartitions<'a>>,
 }
 

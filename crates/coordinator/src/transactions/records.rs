@@ -93,13 +93,13 @@ impl TransactionState {
 }
 
 #[derive(Clone, Debug, PartialEq, Message)]
-struct KeyLayout<'a> {
+struct TxnLogKeySchema<'a> {
     id: &'a str,
 }
 
 /// The value of a record in the versions 0 and 1; flexible from version 1 on.
 #[derive(Clone, Debug, PartialEq, Message)]
-struct ValueLayout<'a> {
+struct TxnLogValueSchema<'a> {
     producer_id: i64,
     #[kafka(versions = 1.., tag = 0, default = -1)]
     previous_producer_id: i64,
@@ -108,7 +108,7 @@ struct ValueLayout<'a> {
     producer_epoch: i16,
     timeout_ms: i32,
     status: i8,
-    partitions: Option<Array<'a, TopicLayout<'a>>>,
+    partitions: Option<Array<'a, TxnLogTopicSchema<'a>>>,
     updated_at: i64,
     started_at: i64,
     #[kafka(versions = 1.., tag = 2)]
@@ -116,7 +116,7 @@ struct ValueLayout<'a> {
 }
 
 #[derive(Clone, Debug, PartialEq, Message)]
-struct TopicLayout<'a> {
+struct TxnLogTopicSchema<'a> {
     topic: &'a str,
     partitions: Array<'a, i32>,
 }
@@ -129,7 +129,7 @@ const OWN_EPOCHS: i16 = 2;
 
 impl StoredRecord for TransactionRecord {
     fn encode(&self) -> EncodedRecord {
-        let key = bytes(KIND, &KeyLayout { id: &self.id }, false);
+        let key = bytes(KIND, &TxnLogKeySchema { id: &self.id }, false);
         EncodedRecord { key, value: self.value.as_ref().map(|value| bytes(VERSION, &value.layout(), true)) }
     }
 
@@ -139,18 +139,18 @@ impl StoredRecord for TransactionRecord {
         if kind != KIND {
             return Ok(None);
         }
-        let id = KeyLayout::decode(&mut key, 0).map_err(DecodeError::Key)?.id.into();
+        let id = TxnLogKeySchema::decode(&mut key, 0).map_err(DecodeError::Key)?.id.into();
         Ok(Some(TransactionRecord { id, value: value.map(Transaction::decode).transpose()? }))
     }
 }
 
 impl Transaction {
-    fn layout(&self) -> ValueLayout<'_> {
+    fn layout(&self) -> TxnLogValueSchema<'_> {
         let partitions = self
             .partitions
             .iter()
-            .map(|(topic, partitions)| TopicLayout { topic, partitions: partitions.iter().copied().collect() });
-        ValueLayout {
+            .map(|(topic, partitions)| TxnLogTopicSchema { topic, partitions: partitions.iter().copied().collect() });
+        TxnLogValueSchema {
             producer_id: self.producer_id.0,
             previous_producer_id: self.previous_producer_id.0,
             next_producer_id: self.next_producer_id.0,
@@ -172,7 +172,7 @@ impl Transaction {
             return Err(DecodeError::Version { kind: KIND, version });
         }
         reader.set_flexible(version >= 1);
-        let layout = ValueLayout::decode(&mut reader, version).map_err(malformed)?;
+        let layout = TxnLogValueSchema::decode(&mut reader, version).map_err(malformed)?;
         let state = TransactionState::ALL.into_iter().find(|state| *state as i8 == layout.status);
         let topics = layout.partitions.iter().flat_map(|topics| topics.iter());
         Ok(Transaction {

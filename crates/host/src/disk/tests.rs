@@ -7,7 +7,7 @@ use proptest::prelude::*;
 use tempfile::TempDir;
 
 use super::*;
-use crate::sim::{Fault, InjectedFailure, OpKind};
+use crate::sim::{DiskOperationKind, Fault, InjectedFailure};
 
 /// The operating system's filesystem and a simulated one, each with an empty directory.
 struct RealAndSimDisk {
@@ -85,7 +85,7 @@ fn a_write_of_more_slices_than_one_call_accepts_is_complete() {
 fn short_and_interrupted_writes_and_reads_are_continued() {
     let sim = SimDisk::new();
     let file = Disk::sim(sim.clone()).open(Path::new("/f"), OpenMode::Create).unwrap();
-    for kind in [OpKind::Write, OpKind::Read] {
+    for kind in [DiskOperationKind::Write, DiskOperationKind::Read] {
         sim.inject(Fault::next(kind, InjectedFailure::Short(3)).times(2));
         sim.inject(Fault::next(kind, InjectedFailure::Interrupted));
     }

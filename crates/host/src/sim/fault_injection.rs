@@ -6,7 +6,7 @@ use rustix::io::Errno;
 
 /// The kinds of calls on a simulated disk that can fail.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum OpKind {
+pub enum DiskOperationKind {
     /// A call of [`crate::Disk::open`], or another one that opens a file.
     Open,
     /// A call of [`crate::File::read_at`] or [`crate::Disk::read_dir`].
@@ -31,8 +31,8 @@ pub enum OpKind {
     Remove,
 }
 
-impl OpKind {
-    const COUNT: usize = OpKind::Remove as usize + 1;
+impl DiskOperationKind {
+    const COUNT: usize = DiskOperationKind::Remove as usize + 1;
 }
 
 /// The ways in which a call on a simulated disk fails.
@@ -55,7 +55,7 @@ pub enum InjectedFailure {
 /// A planned failure of calls of one kind on a simulated disk: after how many calls it begins, and how many calls fail.
 #[derive(Clone, Copy, Debug)]
 pub struct Fault {
-    kind: OpKind,
+    kind: DiskOperationKind,
     failure: InjectedFailure,
     after: u64,
     times: u64,
@@ -63,10 +63,13 @@ pub struct Fault {
 
 impl Fault {
     /// Returns a fault that makes the next call of this kind fail as `failure` describes.
-    pub fn next(kind: OpKind, failure: InjectedFailure) -> Fault {
+    pub fn next(kind: DiskOperationKind, failure: InjectedFailure) -> Fault {
         let is_error =
             matches!(failure, InjectedFailure::Io | InjectedFailure::NoSpace | InjectedFailure::NoDescriptors);
-        assert!(is_error || matches!(kind, OpKind::Read | OpKind::Write), "{kind:?} is never {failure:?}");
+        assert!(
+            is_error || matches!(kind, DiskOperationKind::Read | DiskOperationKind::Write),
+            "{kind:?} is never {failure:?}"
+        );
         assert!(failure != InjectedFailure::Short(0), "a write of nothing is not short");
         Fault { kind, failure, after: 0, times: 1 }
     }
@@ -99,7 +102,7 @@ impl Fault {
 pub(super) struct PlannedFaults {
     planned: Vec<Fault>,
     /// The number of calls of each kind that were made on the simulated disk, failed ones included.
-    calls: [u64; OpKind::COUNT],
+    calls: [u64; DiskOperationKind::COUNT],
 }
 
 impl PlannedFaults {
@@ -107,18 +110,18 @@ impl PlannedFaults {
         self.planned.push(fault);
     }
 
-    pub(super) fn calls(&self, kind: OpKind) -> u64 {
+    pub(super) fn calls(&self, kind: DiskOperationKind) -> u64 {
         self.calls[kind as usize]
     }
 
     /// Counts a call that succeeds or fails as a whole. Returns the error if a fault was planned for this call.
-    pub(super) fn check(&mut self, kind: OpKind) -> io::Result<()> {
+    pub(super) fn check(&mut self, kind: DiskOperationKind) -> io::Result<()> {
         self.check_transfer(kind).map(drop)
     }
 
     /// Counts a read or write. Returns the largest number of bytes that it may transfer, or the error that was planned
     /// for it.
-    pub(super) fn check_transfer(&mut self, kind: OpKind) -> io::Result<usize> {
+    pub(super) fn check_transfer(&mut self, kind: DiskOperationKind) -> io::Result<usize> {
         self.calls[kind as usize] += 1;
         let failure =
             self.planned.iter_mut().find_map(|fault| (fault.kind == kind && fault.strikes()).then_some(fault.failure));

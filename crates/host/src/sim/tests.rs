@@ -200,7 +200,7 @@ fn after_a_failed_sync_the_data_is_read_but_never_durable() {
     let (sim, disk) = disk(CrashModel::Posix);
     let file = durable_file(&disk, LOG, b"old");
     file.write_all_at(b"new", 0).unwrap();
-    sim.inject(Fault::next(OpKind::Sync, InjectedFailure::Io));
+    sim.inject(Fault::next(DiskOperationKind::Sync, InjectedFailure::Io));
     assert_eq!(file.sync_data().unwrap_err().raw_os_error(), Some(libc::EIO));
     file.sync_data().unwrap();
     assert_eq!(content(sim.clone(), LOG).as_deref(), Some(b"new".as_slice()));
@@ -211,7 +211,7 @@ fn after_a_failed_sync_the_data_is_read_but_never_durable() {
 fn a_fault_makes_exactly_the_planned_calls_fail() {
     let (sim, disk) = disk(CrashModel::Posix);
     let file = create(&disk, LOG);
-    sim.inject(Fault::next(OpKind::Write, InjectedFailure::NoSpace).after(1).times(2));
+    sim.inject(Fault::next(DiskOperationKind::Write, InjectedFailure::NoSpace).after(1).times(2));
     let verdicts = [(); 4].map(|()| file.write_all_at(b"x", 0).map_err(|error| error.kind()));
     assert_eq!(verdicts, [Ok(()), Err(io::ErrorKind::StorageFull), Err(io::ErrorKind::StorageFull), Ok(())]);
 }
@@ -219,18 +219,18 @@ fn a_fault_makes_exactly_the_planned_calls_fail() {
 #[test]
 fn every_kind_of_call_can_fail_without_any_effect() {
     type Call = fn(&Disk, &File) -> io::Result<()>;
-    let calls: [(OpKind, Call); 11] = [
-        (OpKind::Open, |disk, _| disk.open(Path::new("/new"), OpenMode::CreateNew).map(drop)),
-        (OpKind::Read, |_, file| file.read_at(&mut [0], 0).map(drop)),
-        (OpKind::Write, |_, file| file.write_all_at(b"y", 0)),
-        (OpKind::SetLen, |_, file| file.set_len(0)),
-        (OpKind::Sync, |_, file| file.sync_all()),
-        (OpKind::SyncDir, |disk, _| disk.sync_dir(Path::new("/"))),
-        (OpKind::SyncFilesystem, |disk, _| disk.open_filesystem(Path::new("/"))?.sync()),
-        (OpKind::Allocate, |_, file| file.allocate_ahead(0, 1).map(drop)),
-        (OpKind::CreateDir, |disk, _| disk.create_dir_all(Path::new("/dir"))),
-        (OpKind::Rename, |disk, _| disk.rename(Path::new(LOG), Path::new("/renamed"))),
-        (OpKind::Remove, |disk, _| disk.remove_file(Path::new(LOG))),
+    let calls: [(DiskOperationKind, Call); 11] = [
+        (DiskOperationKind::Open, |disk, _| disk.open(Path::new("/new"), OpenMode::CreateNew).map(drop)),
+        (DiskOperationKind::Read, |_, file| file.read_at(&mut [0], 0).map(drop)),
+        (DiskOperationKind::Write, |_, file| file.write_all_at(b"y", 0)),
+        (DiskOperationKind::SetLen, |_, file| file.set_len(0)),
+        (DiskOperationKind::Sync, |_, file| file.sync_all()),
+        (DiskOperationKind::SyncDir, |disk, _| disk.sync_dir(Path::new("/"))),
+        (DiskOperationKind::SyncFilesystem, |disk, _| disk.open_filesystem(Path::new("/"))?.sync()),
+        (DiskOperationKind::Allocate, |_, file| file.allocate_ahead(0, 1).map(drop)),
+        (DiskOperationKind::CreateDir, |disk, _| disk.create_dir_all(Path::new("/dir"))),
+        (DiskOperationKind::Rename, |disk, _| disk.rename(Path::new(LOG), Path::new("/renamed"))),
+        (DiskOperationKind::Remove, |disk, _| disk.remove_file(Path::new(LOG))),
     ];
     for (kind, call) in calls {
         let (sim, disk) = disk(CrashModel::Posix);
@@ -315,7 +315,7 @@ fn a_failed_sync_of_the_filesystem_loses_all_pending_changes() {
         disk.create_dir_all(Path::new("/dir")).unwrap();
         create(&disk, "/dir/f").write_all_at(b"abc", 0).unwrap();
         if fails {
-            sim.inject(Fault::next(OpKind::SyncFilesystem, InjectedFailure::Io));
+            sim.inject(Fault::next(DiskOperationKind::SyncFilesystem, InjectedFailure::Io));
         }
         assert_eq!(disk.open_filesystem(Path::new("/dir")).unwrap().sync().is_err(), fails);
         disk.open_filesystem(Path::new("/")).unwrap().sync().unwrap();

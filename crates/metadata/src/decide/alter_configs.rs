@@ -23,7 +23,7 @@ pub const MAX_SUBSCRIPTIONS: usize = 256;
 #[derive(Debug, Clone)]
 pub struct AlterConfigs {
     /// The changes of configs, one entry for each resource.
-    pub resources: Vec<ResourceChanges>,
+    pub resources: Vec<ResourceConfigChanges>,
     /// If set, all keys without a change return to their defaults, as in AlterConfigs. Otherwise they keep their
     /// values, as in IncrementalAlterConfigs.
     pub replace: bool,
@@ -41,7 +41,7 @@ impl AlterConfigs {
 
 /// The changes of one resource's configs.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ResourceChanges {
+pub struct ResourceConfigChanges {
     /// The resource whose configs change, such as a topic.
     pub resource: ConfigResource,
     /// The changes of the resource's configs, each with another key.
@@ -122,7 +122,7 @@ pub struct ConfigAlteration {
 
 pub(super) fn decide(image: &Image, intent: &AlterConfigs) -> Result<Decision<Vec<ConfigAlteration>>, Refusal> {
     let mut occurrences = HashMap::new();
-    for ResourceChanges { resource, .. } in &intent.resources {
+    for ResourceConfigChanges { resource, .. } in &intent.resources {
         *occurrences.entry(resource).or_insert(0) += 1;
     }
     let (mut records, mut reply) = (Vec::new(), Vec::new());
@@ -157,7 +157,7 @@ pub(super) fn decide(image: &Image, intent: &AlterConfigs) -> Result<Decision<Ve
 fn within(
     subscriptions: &mut usize,
     image: &Image,
-    wanted: &ResourceChanges,
+    wanted: &ResourceConfigChanges,
     changed: Vec<Record>,
 ) -> Result<Vec<Record>, Refusal> {
     let ConfigResource::ClientMetrics(name) = &wanted.resource else { return Ok(changed) };
@@ -172,7 +172,7 @@ fn within(
 }
 
 /// Returns the records that change the configs of one resource.
-fn alter(image: &Image, intent: &AlterConfigs, wanted: &ResourceChanges) -> Result<Vec<Record>, Refusal> {
+fn alter(image: &Image, intent: &AlterConfigs, wanted: &ResourceConfigChanges) -> Result<Vec<Record>, Refusal> {
     check_shape(&wanted.changes)?;
     check_name(&wanted.resource)?;
     let nothing = Configs::default();

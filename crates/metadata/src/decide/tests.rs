@@ -17,7 +17,7 @@ const ELR: &str = "eligible.leader.replicas.version";
 /// A cluster of which the test knows more than its controller: the replicas that have all committed records.
 struct Cluster {
     image: Image,
-    defaults: ReplicaDefaults,
+    defaults: TopicReplicationDefaults,
     has_elr: bool,
     /// For each partition, the brokers whose replica has all committed records.
     complete: Vec<BTreeSet<BrokerId>>,
@@ -29,7 +29,7 @@ type Event = (u8, u8, u8, u8);
 
 impl Cluster {
     fn new(has_elr: bool, min_insync_replicas: u32, unclean_leader_election: bool) -> Cluster {
-        let defaults = ReplicaDefaults { min_insync_replicas, unclean_leader_election, ..DEFAULTS };
+        let defaults = TopicReplicationDefaults { min_insync_replicas, unclean_leader_election, ..DEFAULTS };
         let mut cluster = Cluster { image: image(&[]), defaults, has_elr, complete: Vec::new(), processes: 0 };
         for id in 0..BROKERS {
             let registered = cluster.registration(id, true);
@@ -128,7 +128,7 @@ impl Cluster {
         let partition = &self.partitions()[index.0 as usize];
         let leader = partition.leader.unwrap_or(BrokerId(0));
         let members = partition.replicas.iter().filter(|id| **id == leader || chosen(id));
-        let alteration = PartitionAlteration {
+        let alteration = ProposedIsrChange {
             topic_id: uuid(50),
             index,
             leader_epoch: partition.leader_epoch,

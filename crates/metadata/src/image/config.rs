@@ -37,9 +37,9 @@ impl Configs {
 /// The configs of groups, or of client metrics subscriptions, by name. These resources exist only through their
 /// configs, and disappear with the last one.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct NamedConfigs(BTreeMap<Arc<str>, Arc<Configs>>);
+pub struct ConfigsByResourceName(BTreeMap<Arc<str>, Arc<Configs>>);
 
-impl NamedConfigs {
+impl ConfigsByResourceName {
     /// Returns the configs of a consumer group, or of a client metrics subscription, by its name; `None` if it has
     /// none.
     pub fn of(&self, name: &str) -> Option<&Arc<Configs>> {

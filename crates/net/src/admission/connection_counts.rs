@@ -39,19 +39,19 @@ struct ConnectionCounts {
     /// The connections at each listener that had any, by its index.
     at_listener: HashMap<usize, ListenerCounts>,
     /// The pace of new connections at the listeners that [`ConnectionLimits::rate`] limits.
-    pace: CreationRateLimiter,
+    pace: ConnectionRateLimiter,
 }
 
 #[derive(Debug, Default)]
 struct ListenerCounts {
     open: usize,
-    pace: CreationRateLimiter,
+    pace: ConnectionRateLimiter,
 }
 
 /// The pace of new connections: the time at which all of them so far fit into the largest rate; `None` before the first
 /// one.
 #[derive(Debug, Default)]
-struct CreationRateLimiter(Option<Instant>);
+struct ConnectionRateLimiter(Option<Instant>);
 
 /// The limit on open connections that a new connection would exceed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -120,7 +120,7 @@ impl ConnectionCounter {
     }
 }
 
-impl CreationRateLimiter {
+impl ConnectionRateLimiter {
     /// Counts a new connection at the time `now`, and returns the time after which the next one fits into `rate`, a
     /// number of connections per second.
     fn pause_after(&mut self, rate: Option<u32>, now: Instant) -> Duration {

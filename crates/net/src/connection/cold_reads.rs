@@ -23,7 +23,7 @@ const THREADS: usize = 4;
 /// The threads that read file ranges into the page cache before they are sent, so that no event loop waits for the
 /// disk.
 #[derive(Debug)]
-pub(crate) struct ColdReadPool {
+pub(crate) struct PageCachePrefetchPool {
     pool: BlockingPool,
     page_cache: Arc<PageCacheProbe>,
 }
@@ -31,10 +31,10 @@ pub(crate) struct ColdReadPool {
 /// A read of a file range into the page cache. It ends when the whole range has been read.
 pub(crate) type ColdRead = Pin<Box<dyn Future<Output = io::Result<()>>>>;
 
-impl ColdReadPool {
-    pub fn new() -> io::Result<ColdReadPool> {
+impl PageCachePrefetchPool {
+    pub fn new() -> io::Result<PageCachePrefetchPool> {
         let pool = Arc::new(Pool::new("cold", THREADS)?);
-        Ok(ColdReadPool { pool: BlockingPool::new(&pool, BLOCKING_CALLS_MAX), page_cache: Arc::default() })
+        Ok(PageCachePrefetchPool { pool: BlockingPool::new(&pool, BLOCKING_CALLS_MAX), page_cache: Arc::default() })
     }
 
     pub fn page_cache(&self) -> &PageCacheProbe {

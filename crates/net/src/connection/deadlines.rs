@@ -46,7 +46,7 @@ pub(crate) struct ConnectionMonitor {
     /// The number of sweeps that had been made when the connection began, until the service trusts its client; `None`
     /// from then on.
     untrusted_since: Cell<Option<u32>>,
-    close_cause: Cell<Option<CloseCause>>,
+    close_cause: Cell<Option<EventLoopCloseCause>>,
     waker: RefCell<Option<Waker>>,
     /// The connection's traffic, and the memory held for its peer, which show whether the peer is too slow.
     pub throughput: PeerThroughput,
@@ -54,7 +54,7 @@ pub(crate) struct ConnectionMonitor {
 
 /// The reason for which the event loop closes a connection.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum CloseCause {
+pub(crate) enum EventLoopCloseCause {
     /// A deadline has passed, or the broker is shutting down. The field has the reason as text for the log.
     Deadline(&'static str),
     /// Other connections need the memory held for the peer.
@@ -73,11 +73,11 @@ impl ConnectionMonitor {
     }
 
     /// Returns the reason why the connection must close now; `None` if it may go on.
-    pub fn close_cause(&self) -> Option<CloseCause> {
+    pub fn close_cause(&self) -> Option<EventLoopCloseCause> {
         self.close_cause.get()
     }
 
-    fn close(&self, cause: CloseCause) {
+    fn close(&self, cause: EventLoopCloseCause) {
         self.close_cause.set(Some(cause));
         self.wake();
     }
@@ -191,7 +191,7 @@ impl ConnectionRegistry {
         // Idle connections wait for their sockets and would not see the flag.
         self.for_each(ConnectionMonitor::wake);
         if tokio::time::timeout(grace, self.wait_empty()).await.is_err() {
-            self.for_each(|monitor| monitor.close(CloseCause::Deadline("the broker has shut down")));
+            self.for_each(|monitor| monitor.close(EventLoopCloseCause::Deadline("the broker has shut down")));
             // `close` only wakes the tasks; they still have to run to their end.
             self.wait_empty().await;
         }
@@ -214,8 +214,8 @@ impl ConnectionRegistry {
                 let bytes_per_second = monitor.throughput.sample(self.period).filter(|_| monitor.is_peer_awaited());
                 let too_slow = bytes_per_second.and_then(|speed| too_slow(monitor.throughput.held(), speed, shortages));
                 let cause = too_slow
-                    .map(CloseCause::TooSlow)
-                    .or_else(|| self.passed_deadline(monitor).map(CloseCause::Deadline));
+                    .map(EventLoopCloseCause::TooSlow)
+                    .or_else(|| self.passed_deadline(monitor).map(EventLoopCloseCause::Deadline));
                 if let Some(cause) = cause {
                     monitor.close(cause);
                 }

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 use std::sync::Arc;
 
-use crate::connection::cold_reads::ColdReadPool;
+use crate::connection::cold_reads::PageCachePrefetchPool;
 use crate::connection::deadlines::{ConnectionRegistry, WarningRateLimit};
 use crate::memory::buffer_pool::BufferPool;
 use crate::socket::tls_buffers::TlsBuffers;
@@ -17,6 +17,6 @@ pub(crate) struct LoopContext {
     pub tls_buffers: Rc<TlsBuffers>,
     pub registry: ConnectionRegistry,
     /// The threads that read from the disk. All event loops share them.
-    pub cold_reads: Arc<ColdReadPool>,
+    pub cold_reads: Arc<PageCachePrefetchPool>,
     pub warning_limit: WarningRateLimit,
 }

@@ -22,7 +22,7 @@ const SAMPLE_PERIOD_MIN: Duration = Duration::from_millis(100);
 
 /// The event loops with their loads, by which one is chosen for each new connection.
 #[derive(Debug)]
-pub(crate) struct LoopPlacement {
+pub(crate) struct EventLoopBalancer {
     loops: Vec<LoopLoad>,
     sampled_at: Instant,
 }
@@ -38,10 +38,10 @@ struct LoopLoad {
     load: f64,
 }
 
-impl LoopPlacement {
-    pub fn new(loops: impl IntoIterator<Item = (Arc<LoopInbox>, RuntimeMetrics)>) -> LoopPlacement {
+impl EventLoopBalancer {
+    pub fn new(loops: impl IntoIterator<Item = (Arc<LoopInbox>, RuntimeMetrics)>) -> EventLoopBalancer {
         let idle = |(inbox, metrics)| LoopLoad { inbox, metrics, busy: Duration::ZERO, load: 0.0 };
-        LoopPlacement { loops: loops.into_iter().map(idle).collect(), sampled_at: Instant::now() }
+        EventLoopBalancer { loops: loops.into_iter().map(idle).collect(), sampled_at: Instant::now() }
     }
 
     /// Measures the load of the event loops, unless the last measurement is less than 100 ms old.

@@ -17,7 +17,7 @@ use ureq::unversioned::transport::{ConnectProxyConnector, Connector as _, TcpCon
 use ureq::{Agent, Body};
 
 use super::tls_client::{Tls, TlsError};
-use tls_transport::TlsConnector;
+use tls_transport::HttpsConnector;
 pub use url::Url;
 
 /// The size of the largest accepted document, in bytes.
@@ -57,7 +57,7 @@ fn get(url: &Url, tls: Option<Tls>, patience: Duration) -> io::Result<Response<B
     let through = proxy.as_ref().map(|proxy| format!("{}:{}", proxy.host(), proxy.port()));
     let config = Agent::config_builder().proxy(proxy).max_redirects(0).http_status_as_error(false);
     let config = config.user_agent("ottla").accept(ACCEPT).timeout_global(Some(patience)).build();
-    let connector = ConnectProxyConnector::default().chain(TcpConnector::default()).chain(TlsConnector(tls));
+    let connector = ConnectProxyConnector::default().chain(TcpConnector::default()).chain(HttpsConnector(tls));
     let agent = Agent::with_parts(config, connector, DefaultResolver::default());
     agent.get(url.to_string()).call().map_err(explain).map_err(|error| match through {
         Some(proxy) => io::Error::new(error.kind(), format!("through the proxy {proxy}: {error}")),

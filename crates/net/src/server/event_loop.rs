@@ -12,7 +12,7 @@ use tokio::runtime::{Builder, LocalOptions, LocalRuntime, RuntimeMetrics};
 use tokio::task::{AbortHandle, spawn_local};
 
 use crate::connection;
-use crate::connection::cold_reads::ColdReadPool;
+use crate::connection::cold_reads::PageCachePrefetchPool;
 use crate::connection::deadlines::{ConnectionRegistry, WarningRateLimit};
 use crate::connection::loop_context::LoopContext;
 use crate::loop_inbox::{InboxMessages, LoopInbox, ShutdownMode};
@@ -35,7 +35,7 @@ pub(crate) fn spawn<S: Service>(
     index: usize,
     config: Arc<Config>,
     budget: Arc<MemoryBudget>,
-    cold_reads: Arc<ColdReadPool>,
+    cold_reads: Arc<PageCachePrefetchPool>,
     service: Arc<S>,
 ) -> io::Result<LoopHandle> {
     let inbox = Arc::new(LoopInbox::default());

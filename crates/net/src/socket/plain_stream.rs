@@ -34,7 +34,7 @@ pub(crate) struct SendResult {
 }
 
 /// The state of a client's connection as the kernel reports it.
-pub(crate) struct PeerState {
+pub(crate) struct TcpPeerState {
     /// `true` if the connection is reset, or closed in both directions.
     pub is_gone: bool,
     /// `true` if the peer has announced that it sends nothing more. It may still read responses.
@@ -104,11 +104,11 @@ impl PlainStream {
     }
 
     /// Asks the kernel for the state of the connection with one `poll`. A failed call counts as a lost connection.
-    pub fn peer_state(&self) -> PeerState {
+    pub fn peer_state(&self) -> TcpPeerState {
         let mut fds = [PollFd::new(&self.0, PollFlags::RDHUP)];
         let now = Timespec { tv_sec: 0, tv_nsec: 0 };
         let flags = poll(&mut fds, Some(&now)).map_or(PollFlags::ERR, |_| fds[0].revents());
-        PeerState {
+        TcpPeerState {
             is_gone: flags.intersects(PollFlags::HUP | PollFlags::ERR),
             has_finished_sending: flags.contains(PollFlags::RDHUP),
         }

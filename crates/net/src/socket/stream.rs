@@ -5,7 +5,7 @@ use std::task::{Context, Poll};
 
 use host::FileSlice;
 
-use crate::socket::plain_stream::{PeerState, PlainStream, ReceiveResult, SendResult};
+use crate::socket::plain_stream::{PlainStream, ReceiveResult, SendResult, TcpPeerState};
 use crate::socket::tls_stream::TlsStream;
 
 /// The byte stream of one client's connection, unencrypted or encrypted.
@@ -86,7 +86,7 @@ impl Stream {
         matches!(self, Stream::Plain(_))
     }
 
-    pub fn peer_state(&self) -> PeerState {
+    pub fn peer_state(&self) -> TcpPeerState {
         self.tcp().peer_state()
     }
 

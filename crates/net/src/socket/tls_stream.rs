@@ -167,7 +167,7 @@ impl TlsStream {
 impl TlsStream {
     /// Reads from the socket once, and decrypts the complete TLS records into `first`, then `second`, then
     /// `self.decrypted`.
-    fn read_records(&mut self, first: &mut [u8], second: &mut [u8]) -> Result<RecordsRead, TlsError> {
+    fn read_records(&mut self, first: &mut [u8], second: &mut [u8]) -> Result<TlsReadResult, TlsError> {
         let buffers = Rc::clone(&self.buffers);
         let mut incoming = buffers.incoming();
         let kept = self.partial.len();
@@ -178,7 +178,7 @@ impl TlsStream {
         let end = (kept + room).min(incoming.len());
         let received = self.tcp.receive(&mut [], &mut incoming[kept..end])?;
         if received.len == 0 {
-            return Ok(RecordsRead { len: 0, is_drained: true, is_end: true });
+            return Ok(TlsReadResult { len: 0, is_drained: true, is_end: true });
         }
         // Before `rustls` sees the bytes, because it would answer with an alert.
         if std::mem::take(&mut self.is_new) && incoming[0] != HANDSHAKE_RECORD {
@@ -200,7 +200,7 @@ impl TlsStream {
         self.is_closed_by_peer |= processed.is_closed_by_peer;
         // A new vector each time, so that a connection without a partial record owns no memory for one.
         self.partial = incoming[processed.len..].to_vec();
-        Ok(RecordsRead { len, is_drained: received.is_drained, is_end: self.is_closed_by_peer && len == 0 })
+        Ok(TlsReadResult { len, is_drained: received.is_drained, is_end: self.is_closed_by_peer && len == 0 })
     }
 
     /// Encrypts `bytes` into `outgoing` and returns the number of encrypted bytes.
@@ -226,7 +226,7 @@ impl TlsStream {
 }
 
 /// The result of [`TlsStream::read_records`], one read of encrypted bytes.
-struct RecordsRead {
+struct TlsReadResult {
     /// The number of decrypted bytes that the reader got.
     len: usize,
     /// `true` if the socket has no further bytes for now.
@@ -259,7 +259,7 @@ impl PlaintextSink<'_> {
 }
 
 /// The result of [`process`], which decrypts received TLS records.
-struct DecryptedRecords {
+struct TlsDecryptResult {
     /// The number of bytes at the front of the input that are decrypted and no longer needed.
     len: usize,
     is_closed_by_peer: bool,
@@ -272,7 +272,7 @@ fn process(
     incoming: &mut [u8],
     replies: &mut Vec<u8>,
     target: &mut PlaintextSink<'_>,
-) -> Result<DecryptedRecords, rustls::Error> {
+) -> Result<TlsDecryptResult, rustls::Error> {
     let (mut len, mut is_closed_by_peer, mut failure) = (0, false, None);
     loop {
         let UnbufferedStatus { mut discard, state } = tls.process_tls_records(&mut incoming[len..]);
@@ -294,7 +294,7 @@ fn process(
             },
             Ok(_) => {
                 len += discard;
-                return failure.map_or(Ok(DecryptedRecords { len, is_closed_by_peer }), Err);
+                return failure.map_or(Ok(TlsDecryptResult { len, is_closed_by_peer }), Err);
             }
         }
         len += discard;

@@ -5,7 +5,7 @@ use std::net::TcpListener;
 
 use super::*;
 use crate::admission::connection_counts::{AcceptedConnection, ConnectionCounter};
-use crate::connection::cold_reads::ColdReadPool;
+use crate::connection::cold_reads::PageCachePrefetchPool;
 use crate::loop_inbox::{InboxMessages, LoopInbox, ShutdownMode};
 use crate::memory::budget::MemoryBudget;
 use crate::server::event_loop::{self, LoopHandle};
@@ -112,7 +112,7 @@ impl TwoEventLoops {
         let config = Arc::new(Config::default());
         let budget = Arc::new(MemoryBudget::new(config.budget_bytes));
         let service = Arc::new(TestService::default());
-        let cold_reads = Arc::new(ColdReadPool::new().unwrap());
+        let cold_reads = Arc::new(PageCachePrefetchPool::new().unwrap());
         let start = |i| {
             let (config, budget, cold_reads) = (Arc::clone(&config), Arc::clone(&budget), Arc::clone(&cold_reads));
             event_loop::spawn(i, config, budget, cold_reads, Arc::clone(&service)).unwrap()

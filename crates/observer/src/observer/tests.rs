@@ -87,7 +87,7 @@ fn records_above_the_high_watermark_wait() {
     quorum.append(vec![topic(2)]);
     let mut observer = FakeQuorum::observer();
     assert_eq!(names(&quorum.follow(&mut observer).unwrap().unwrap()), ["t1"]);
-    assert_eq!(observer.next_request().wanted, FetchTarget::Log { end: end(2, 1), high_watermark: Offset(1) });
+    assert_eq!(observer.next_request().wanted, MetadataFetchTarget::Log { end: end(2, 1), high_watermark: Offset(1) });
     quorum.commit();
     assert_eq!(names(&quorum.exchange(&mut observer, Duration::ZERO).unwrap().image.unwrap()), ["t1", "t2"]);
 }
@@ -137,7 +137,7 @@ fn an_unknown_record_ends_the_node() {
 #[test]
 fn another_cluster_s_controller_is_left() {
     let mut observer = FakeQuorum::observer();
-    let answer = FetchResult::Fetch(FetchAnswer {
+    let answer = FetchResult::Fetch(ObserverFetchResponse {
         error_code: INCONSISTENT_CLUSTER_ID,
         leader: ReportedLeader { id: BrokerId::NONE, epoch: LeaderEpoch::NONE, address: None },
         high_watermark: UNKNOWN,

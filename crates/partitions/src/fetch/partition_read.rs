@@ -23,7 +23,7 @@ const READS_FROM_FOLLOWERS_FROM: i16 = 11;
 
 /// The name or the id of a topic, as the fetch request gives it.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub enum TopicKey {
+pub enum TopicNameOrId {
     /// The name of the topic, up to version 12 of Fetch.
     Name(Arc<str>),
     /// The id of the topic, from version 13 of Fetch on.
@@ -34,7 +34,7 @@ pub enum TopicKey {
 #[derive(Clone)]
 pub struct FetchedTopic {
     /// The name or id with which the fetch request identifies the topic.
-    pub key: TopicKey,
+    pub key: TopicNameOrId,
     /// The name of the topic; `None` if the request has an id that no topic of the cluster has had. If no topic has the
     /// id now, the error code for the client depends on this name.
     name: Option<Arc<str>>,
@@ -42,7 +42,7 @@ pub struct FetchedTopic {
 
 /// The client's request for one partition in a fetch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct PartitionRequest {
+pub struct PartitionFetchRequest {
     /// The index of the requested partition in its topic.
     pub index: PartitionIndex,
     /// The offset of the first record that the client wants.
@@ -116,7 +116,7 @@ pub struct PartitionRead {
 /// The bytes and errors of all partitions that one read attempt of a fetch has read so far. They decide whether the
 /// response is due.
 #[derive(Debug, Default)]
-pub struct ReadTotals {
+pub struct FetchReadTotals {
     /// The bytes of records that the response would contain.
     pub bytes: u64,
     /// The bytes that count towards the `min_bytes` for which the fetch waits: see [`PartitionRead::available`].
@@ -132,10 +132,10 @@ impl FetchedTopic {
     pub fn new(view: &View, version: i16, name: &str, id: Uuid) -> FetchedTopic {
         if version >= TOPIC_IDS_FROM {
             let name = view.topic_by_id(id).map(|topic| Arc::clone(&topic.name));
-            return FetchedTopic { key: TopicKey::Id(id), name };
+            return FetchedTopic { key: TopicNameOrId::Id(id), name };
         }
         let name = view.topic(name).map_or_else(|| Arc::from(name), |topic| Arc::clone(&topic.name));
-        FetchedTopic { key: TopicKey::Name(Arc::clone(&name)), name: Some(name) }
+        FetchedTopic { key: TopicNameOrId::Name(Arc::clone(&name)), name: Some(name) }
     }
 
     /// Looks up a topic that a fetch request names, by its name or, from version 13 on, by its id. `version` is that of
@@ -159,7 +159,7 @@ impl FetchedTopic {
 
     /// Returns the topic's id for the response; zero when the fetch uses names.
     pub fn id(&self) -> Uuid {
-        if let TopicKey::Id(id) = self.key { id } else { Uuid::ZERO }
+        if let TopicNameOrId::Id(id) = self.key { id } else { Uuid::ZERO }
     }
 
     /// Returns the length of the topic's name in bytes, for the estimate of a fetch session's memory.
@@ -173,11 +173,11 @@ impl FetchedTopic {
     pub fn partition<'v>(
         &mut self,
         view: &'v View,
-        request: &PartitionRequest,
+        request: &PartitionFetchRequest,
     ) -> Result<&'v Arc<Partition>, ErrorCode> {
         let topic = match &self.key {
-            TopicKey::Name(name) => view.topic(name).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)?,
-            TopicKey::Id(id) => view.topic_by_id(*id).ok_or_else(|| self.missing_id(view, request.index))?,
+            TopicNameOrId::Name(name) => view.topic(name).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)?,
+            TopicNameOrId::Id(id) => view.topic_by_id(*id).ok_or_else(|| self.missing_id(view, request.index))?,
         };
         // A session may have named the id before this broker knew the topic.
         if self.name.is_none() {
@@ -196,11 +196,11 @@ impl FetchedTopic {
     }
 }
 
-impl PartitionRequest {
+impl PartitionFetchRequest {
     /// Converts a partition of a fetch request, which has this version. `is_follower` says that a follower broker sent
     /// the request.
-    pub fn new(partition: &FetchPartition, version: i16, is_follower: bool) -> PartitionRequest {
-        PartitionRequest {
+    pub fn new(partition: &FetchPartition, version: i16, is_follower: bool) -> PartitionFetchRequest {
+        PartitionFetchRequest {
             index: PartitionIndex(partition.partition),
             fetch_offset: Offset(partition.fetch_offset),
             max_bytes: partition.partition_max_bytes,
@@ -217,14 +217,14 @@ impl PartitionRequest {
     }
 
     /// Returns whether the checks of [`FetchedTopic::partition`] have the same result for both requests.
-    pub fn has_same_access(&self, other: &PartitionRequest) -> bool {
-        let checked = |request: &PartitionRequest| (request.end, request.max_bytes < 0);
+    pub fn has_same_access(&self, other: &PartitionFetchRequest) -> bool {
+        let checked = |request: &PartitionFetchRequest| (request.end, request.max_bytes < 0);
         checked(self) == checked(other)
     }
 
     /// Returns whether this request may use a file position that was found for `other`. It may not after a change of
     /// the leader, which may have truncated the log.
-    pub fn shares_positions(&self, other: &PartitionRequest) -> bool {
+    pub fn shares_positions(&self, other: &PartitionFetchRequest) -> bool {
         self.current_leader_epoch == other.current_leader_epoch
     }
 
@@ -333,7 +333,7 @@ impl PartitionRead {
     /// sent the request, notes how far it has got.
     pub fn new(
         partition: &Arc<Partition>,
-        request: &PartitionRequest,
+        request: &PartitionFetchRequest,
         options: ReadAttemptOptions<'_>,
     ) -> PartitionRead {
         // Loaded before the check, so that no change of the leadership in between goes unnoticed.
@@ -456,7 +456,7 @@ impl PartitionRead {
     /// everything up to the end for the client, also what the response has no room for, but at most the partition's own
     /// limit. For an offset below the last segment it returns `u64::MAX`, because such a fetch never waits. `max_bytes`
     /// is the limit that the partition was read with.
-    pub fn available(&self, request: &PartitionRequest, max_bytes: u32) -> u64 {
+    pub fn available(&self, request: &PartitionFetchRequest, max_bytes: u32) -> u64 {
         let has_more = |end: &LogPosition| request.fetch_offset < end.offset && !self.is_throttled;
         let Some(end) = self.end.filter(has_more) else { return 0 };
         if request.fetch_offset < end.segment {
@@ -513,10 +513,10 @@ impl PartitionRead {
     }
 }
 
-impl ReadTotals {
+impl FetchReadTotals {
     /// Adds the bytes and the error of one partition's read to the totals of the read attempt. `max_bytes` is the limit
     /// that the partition was read with.
-    pub fn add(&mut self, request: &PartitionRequest, read: &PartitionRead, max_bytes: u32) {
+    pub fn add(&mut self, request: &PartitionFetchRequest, read: &PartitionRead, max_bytes: u32) {
         self.bytes += read.len();
         self.available = self.available.saturating_add(read.available(request, max_bytes));
         self.is_urgent |= read.is_urgent();

@@ -11,7 +11,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use wire::ErrorCode;
 
 use super::partition_read::TOPIC_IDS_FROM;
-use super::session_partitions::{SessionPartitions, SessionSize};
+use super::session_partitions::{FetchSessionSize, SessionPartitions};
 
 /// The session epoch of a fetch request that opens a session (KIP-227).
 pub const INITIAL_EPOCH: i32 = 0;
@@ -25,10 +25,10 @@ pub struct FetchSession {
     id: i32,
     /// `true` when the request that opened the session names topics by id, so that all later ones must, too.
     uses_topic_ids: bool,
-    state: Mutex<SessionState>,
+    state: Mutex<FetchSessionState>,
 }
 
-struct SessionState {
+struct FetchSessionState {
     /// The session epoch that the next request of the fetch session must have.
     next_epoch: i32,
     /// The partitions of the session; `None` while a request has them checked out, to read them from the disk.
@@ -37,7 +37,7 @@ struct SessionState {
 
 /// The partitions of a fetch session while one request reads them and may block on the disk. Dropping this value
 /// returns them to the session, also after a panic.
-pub struct BorrowedPartitions<'s> {
+pub struct BorrowedSessionPartitions<'s> {
     session: &'s FetchSession,
     /// The partitions of the fetch session.
     pub partitions: SessionPartitions,
@@ -50,7 +50,7 @@ pub struct UpdatedSession {
     /// the session.
     pub next_epoch: i32,
     /// The number of partitions in the fetch session, and the memory that they take.
-    pub size: SessionSize,
+    pub size: FetchSessionSize,
 }
 
 /// Checks that a fetch request with this session epoch and API version may continue a session that expects
@@ -75,7 +75,7 @@ impl FetchSession {
     /// Creates a fetch session with these partitions and this id. Its next request must have epoch 1, and with
     /// `uses_topic_ids` all its requests must name topics by id.
     pub fn new(id: i32, uses_topic_ids: bool, partitions: SessionPartitions) -> FetchSession {
-        let state = SessionState { next_epoch: epoch_after(INITIAL_EPOCH), partitions: Some(partitions) };
+        let state = FetchSessionState { next_epoch: epoch_after(INITIAL_EPOCH), partitions: Some(partitions) };
         FetchSession { id, uses_topic_ids, state: Mutex::new(state) }
     }
 
@@ -122,19 +122,19 @@ impl FetchSession {
     /// Takes the partitions out of the session, for a read that may block on the disk. `next_epoch` identifies the
     /// request: returns `None` when a later request has advanced the session, or another one has taken the partitions
     /// out.
-    pub fn check_out(&self, next_epoch: i32) -> Option<BorrowedPartitions<'_>> {
+    pub fn check_out(&self, next_epoch: i32) -> Option<BorrowedSessionPartitions<'_>> {
         let mut state = self.lock();
         let partitions = if state.next_epoch == next_epoch { state.partitions.take() } else { None };
-        partitions.map(|partitions| BorrowedPartitions { session: self, partitions })
+        partitions.map(|partitions| BorrowedSessionPartitions { session: self, partitions })
     }
 
-    fn lock(&self) -> MutexGuard<'_, SessionState> {
+    fn lock(&self) -> MutexGuard<'_, FetchSessionState> {
         // After a panic the queue may lack a partition, which is no reason to end the session.
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl Drop for BorrowedPartitions<'_> {
+impl Drop for BorrowedSessionPartitions<'_> {
     fn drop(&mut self) {
         let partitions = std::mem::take(&mut self.partitions);
         self.session.lock().partitions = Some(partitions);

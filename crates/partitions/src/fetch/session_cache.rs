@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use host::Rng;
 
 use super::session::FetchSession;
-use super::session_partitions::{NewSessionPartition, SessionPartitions, SessionSize};
+use super::session_partitions::{FetchSessionSize, NewSessionPartition, SessionPartitions};
 
 /// The time in milliseconds that protects fetch sessions from eviction. One whose last use is longer ago may be evicted
 /// for any other session, and one that was opened longer ago for a session with more partitions. The value is Apache
@@ -28,11 +28,11 @@ const FOLLOWER_BYTES_MAX: usize = 512 << 20;
 const FOLLOWER_SLOTS: usize = 10_000;
 
 /// All fetch sessions of a node. The lock is held only to look a session up or to change a table.
-pub struct FetchSessions(Mutex<SessionTables<Arc<FetchSession>>>);
+pub struct FetchSessions(Mutex<FetchSessionTables<Arc<FetchSession>>>);
 
 /// The kind of client that a fetch session belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum SessionOwner {
+pub enum FetchSessionOwner {
     /// A consumer, or any other client that is no broker of the cluster.
     Consumer,
     /// A registered broker that copies partitions from this node.
@@ -40,14 +40,14 @@ pub enum SessionOwner {
 }
 
 /// The sessions of consumers and those of followers. No id is in both tables.
-struct SessionTables<S> {
-    consumers: SessionTable<S>,
-    followers: SessionTable<S>,
+struct FetchSessionTables<S> {
+    consumers: FetchSessionTable<S>,
+    followers: FetchSessionTable<S>,
 }
 
 /// The fetch sessions by id, with the values that decide which are evicted. `S` is the type of a session; tests use a
 /// simpler one.
-struct SessionTable<S> {
+struct FetchSessionTable<S> {
     slots: usize,
     bytes_max: usize,
     session_bytes_max: usize,
@@ -65,23 +65,23 @@ struct CachedSession<S> {
     session: S,
     created_ms: i64,
     used_ms: i64,
-    size: SessionSize,
+    size: FetchSessionSize,
 }
 
 /// The room that a new or growing fetch session needs in the table of sessions.
 #[derive(Clone, Copy)]
-struct RequiredCapacity {
+struct RequiredSessionCapacity {
     /// The number of additional sessions: 1 for a new session, 0 for one that grows.
     slots: usize,
     /// The number of the session's partitions, and the memory that it needs in addition.
-    size: SessionSize,
+    size: FetchSessionSize,
     /// The id of the session that grows, which must not be evicted for itself; `None` for a new session.
     growing: Option<i32>,
 }
 
-impl RequiredCapacity {
-    fn by_new(size: SessionSize) -> RequiredCapacity {
-        RequiredCapacity { slots: 1, size, growing: None }
+impl RequiredSessionCapacity {
+    fn by_new(size: FetchSessionSize) -> RequiredSessionCapacity {
+        RequiredSessionCapacity { slots: 1, size, growing: None }
     }
 }
 
@@ -89,14 +89,14 @@ impl FetchSessions {
     /// Creates an empty table for at most `slots` fetch sessions of consumers
     /// (`max.incremental.fetch.session.cache.slots`), and for those of followers.
     pub fn new(slots: usize) -> FetchSessions {
-        FetchSessions(Mutex::new(SessionTables::new(slots)))
+        FetchSessions(Mutex::new(FetchSessionTables::new(slots)))
     }
 
     /// Opens a fetch session with `partitions` and returns its id. Evicts other sessions if necessary; returns 0 when
     /// there is no room.
     pub fn open<'p>(
         &self,
-        owner: SessionOwner,
+        owner: FetchSessionOwner,
         now_ms: i64,
         rng: &Rng,
         uses_topic_ids: bool,
@@ -104,7 +104,7 @@ impl FetchSessions {
     ) -> i32 {
         // Checked first, because building the partitions costs more than the check.
         let largest = SessionPartitions::size_of_new(partitions.clone());
-        if self.lock().of(owner).victims(now_ms, RequiredCapacity::by_new(largest)).is_none() {
+        if self.lock().of(owner).victims(now_ms, RequiredSessionCapacity::by_new(largest)).is_none() {
             return 0;
         }
         // Built without the lock, so the room is checked again below.
@@ -113,7 +113,7 @@ impl FetchSessions {
         let mut tables = self.lock();
         // A follower that restarts leaves its session behind, and that table is too large to wait until it is full.
         let _abandoned = tables.followers.remove_unused(now_ms);
-        let evicted = tables.of(owner).make_room(now_ms, RequiredCapacity::by_new(size));
+        let evicted = tables.of(owner).make_room(now_ms, RequiredSessionCapacity::by_new(size));
         let mut id = 0;
         if let Some(evicted) = &evicted {
             tracing::debug!(evicted = evicted.len(), "opened a fetch session");
@@ -141,7 +141,7 @@ impl FetchSessions {
 
     /// Records that a fetch session was used and has `size` now. Returns `false` when the session is gone, also if it
     /// was removed because its new size has no room.
-    pub fn touch(&self, id: i32, now_ms: i64, size: SessionSize) -> bool {
+    pub fn touch(&self, id: i32, now_ms: i64, size: FetchSessionSize) -> bool {
         let mut tables = self.lock();
         let table = tables.with(id);
         let evicted = table.touch(id, now_ms, size);
@@ -152,28 +152,28 @@ impl FetchSessions {
         exists
     }
 
-    fn lock(&self) -> MutexGuard<'_, SessionTables<Arc<FetchSession>>> {
+    fn lock(&self) -> MutexGuard<'_, FetchSessionTables<Arc<FetchSession>>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl<S> SessionTables<S> {
-    fn new(consumer_slots: usize) -> SessionTables<S> {
-        SessionTables {
-            consumers: SessionTable::new(consumer_slots, BYTES_MAX, SESSION_BYTES_MAX),
-            followers: SessionTable::new(FOLLOWER_SLOTS, FOLLOWER_BYTES_MAX, FOLLOWER_BYTES_MAX),
+impl<S> FetchSessionTables<S> {
+    fn new(consumer_slots: usize) -> FetchSessionTables<S> {
+        FetchSessionTables {
+            consumers: FetchSessionTable::new(consumer_slots, BYTES_MAX, SESSION_BYTES_MAX),
+            followers: FetchSessionTable::new(FOLLOWER_SLOTS, FOLLOWER_BYTES_MAX, FOLLOWER_BYTES_MAX),
         }
     }
 
-    fn of(&mut self, owner: SessionOwner) -> &mut SessionTable<S> {
+    fn of(&mut self, owner: FetchSessionOwner) -> &mut FetchSessionTable<S> {
         match owner {
-            SessionOwner::Consumer => &mut self.consumers,
-            SessionOwner::Follower => &mut self.followers,
+            FetchSessionOwner::Consumer => &mut self.consumers,
+            FetchSessionOwner::Follower => &mut self.followers,
         }
     }
 
     /// Returns the table that has the session `id`, if either has it.
-    fn with(&mut self, id: i32) -> &mut SessionTable<S> {
+    fn with(&mut self, id: i32) -> &mut FetchSessionTable<S> {
         if self.followers.entries.contains_key(&id) { &mut self.followers } else { &mut self.consumers }
     }
 
@@ -188,23 +188,23 @@ impl<S> SessionTables<S> {
     }
 }
 
-impl<S> SessionTable<S> {
-    fn new(slots: usize, bytes_max: usize, session_bytes_max: usize) -> SessionTable<S> {
+impl<S> FetchSessionTable<S> {
+    fn new(slots: usize, bytes_max: usize, session_bytes_max: usize) -> FetchSessionTable<S> {
         let (by_use, by_size) = Default::default();
-        SessionTable { slots, bytes_max, session_bytes_max, bytes: 0, entries: HashMap::new(), by_use, by_size }
+        FetchSessionTable { slots, bytes_max, session_bytes_max, bytes: 0, entries: HashMap::new(), by_use, by_size }
     }
 
     /// Evicts fetch sessions until `needed` fits, and returns them. Returns `None` and evicts none when that is
     /// impossible.
-    fn make_room(&mut self, now_ms: i64, needed: RequiredCapacity) -> Option<Vec<S>> {
+    fn make_room(&mut self, now_ms: i64, needed: RequiredSessionCapacity) -> Option<Vec<S>> {
         let victims = self.victims(now_ms, needed)?;
         Some(victims.into_iter().filter_map(|id| self.remove(id)).collect())
     }
 
     /// Returns the ids of the fetch sessions to evict so that `needed` fits: first unused ones, the longest unused
     /// first, then old sessions with fewer partitions, the smallest first. Returns `None` when that is impossible.
-    fn victims(&self, now_ms: i64, needed: RequiredCapacity) -> Option<Vec<i32>> {
-        let RequiredCapacity { slots, size, growing } = needed;
+    fn victims(&self, now_ms: i64, needed: RequiredSessionCapacity) -> Option<Vec<i32>> {
+        let RequiredSessionCapacity { slots, size, growing } = needed;
         if size.bytes > self.session_bytes_max {
             return None;
         }
@@ -232,7 +232,7 @@ impl<S> SessionTable<S> {
         unused.into_iter().filter_map(|id| self.remove(id)).collect()
     }
 
-    fn insert(&mut self, id: i32, session: S, now_ms: i64, size: SessionSize) {
+    fn insert(&mut self, id: i32, session: S, now_ms: i64, size: FetchSessionSize) {
         self.bytes += size.bytes;
         self.by_use.insert((now_ms, id));
         self.entries.insert(id, CachedSession { session, created_ms: now_ms, used_ms: now_ms, size });
@@ -240,7 +240,7 @@ impl<S> SessionTable<S> {
 
     /// Records a use of a fetch session and its new size. Returns the sessions that were evicted for it, or the session
     /// itself when it has no room any more.
-    fn touch(&mut self, id: i32, now_ms: i64, size: SessionSize) -> Vec<S> {
+    fn touch(&mut self, id: i32, now_ms: i64, size: FetchSessionSize) -> Vec<S> {
         let Some(entry) = self.entries.get_mut(&id) else { return Vec::new() };
         let (used_ms, before) = (entry.used_ms, entry.size);
         (entry.used_ms, entry.size) = (now_ms, size);
@@ -260,7 +260,8 @@ impl<S> SessionTable<S> {
             return self.remove(id).into_iter().collect();
         }
         // `self.bytes` contains the new size already.
-        let needed = RequiredCapacity { slots: 0, size: SessionSize { bytes: 0, ..size }, growing: Some(id) };
+        let needed =
+            RequiredSessionCapacity { slots: 0, size: FetchSessionSize { bytes: 0, ..size }, growing: Some(id) };
         self.make_room(now_ms, needed).unwrap_or_else(|| self.remove(id).into_iter().collect())
     }
 

@@ -20,7 +20,9 @@ use wire::ErrorCode;
 use wire::messages::fetch::FetchRequest;
 
 use super::limits::FetchLimits;
-use super::partition_read::{FetchedTopic, PartitionRead, PartitionRequest, ReadAttemptOptions, ReadTotals, TopicKey};
+use super::partition_read::{
+    FetchReadTotals, FetchedTopic, PartitionFetchRequest, PartitionRead, ReadAttemptOptions, TopicNameOrId,
+};
 use super::requester::{FetchRequester, is_from_follower};
 use crate::partition::{FetchSessionChanges, Partition, ReadUpperBound, WaiterId};
 use crate::view::View;
@@ -31,7 +33,7 @@ pub struct NewSessionPartition<'p> {
     /// The topic of the partition, as the fetch request names it.
     pub topic: FetchedTopic,
     /// The client's request for the partition: the offset, the limit and the epochs.
-    pub request: PartitionRequest,
+    pub request: PartitionFetchRequest,
     /// The partition to read, or the error code that the client gets instead.
     pub partition: Result<Arc<Partition>, ErrorCode>,
     /// The partition's part of the first response, from which the client knows the partition's offsets.
@@ -40,11 +42,12 @@ pub struct NewSessionPartition<'p> {
 
 /// The memory that one partition of a fetch session takes, in bytes. Its registration for changes takes about 64 bytes
 /// of it.
-const PARTITION_BYTES: usize = size_of::<SessionPartition>() + 2 * size_of::<(TopicKey, PartitionIndex, u32)>() + 64;
+const PARTITION_BYTES: usize =
+    size_of::<SessionPartition>() + 2 * size_of::<(TopicNameOrId, PartitionIndex, u32)>() + 64;
 
 /// The size of a fetch session, which counts against the limits on sessions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct SessionSize {
+pub struct FetchSessionSize {
     /// The number of partitions in the fetch session.
     pub partitions: usize,
     /// An upper estimate of the fetch session's memory, in bytes.
@@ -58,7 +61,7 @@ pub struct SessionPartitions {
     /// The partitions of the fetch session, indexed by their number within the session; `None` for a free number.
     by_number: Vec<Option<SessionPartition>>,
     free_numbers: Vec<u32>,
-    numbers: HashMap<(TopicKey, PartitionIndex), u32>,
+    numbers: HashMap<(TopicNameOrId, PartitionIndex), u32>,
     queue: VecDeque<u32>,
     /// The partitions of the fetch session that have changed since its latest read attempt, by their number within the
     /// session.
@@ -71,11 +74,11 @@ pub struct SessionPartitions {
 
 struct SessionPartition {
     topic: FetchedTopic,
-    request: PartitionRequest,
+    request: PartitionFetchRequest,
     /// The partition, or the error that the client gets instead. The reference is weak, so that an idle fetch session
     /// doesn't keep the log of a deleted topic.
     partition: Result<Weak<Partition>, ErrorCode>,
-    known: KnownOffsets,
+    known: LastReportedOffsets,
     /// The file position at which the partition's next record will be written, if an earlier read attempt reached the
     /// end of the partition. It saves a lookup in the offset index. With `None`, the next read makes that lookup.
     next_position: Option<LogPosition>,
@@ -89,15 +92,15 @@ struct SessionPartition {
 /// The offsets of a partition that the client knows from earlier responses. A response repeats them only after a
 /// change.
 #[derive(Clone, Copy, PartialEq, Eq)]
-struct KnownOffsets {
+struct LastReportedOffsets {
     high_watermark: Offset,
     log_start_offset: Offset,
 }
 
 /// The result of one attempt to read the partitions of a fetch session that may have changed.
-pub struct SessionRead {
+pub struct FetchSessionRead {
     parts: Vec<(u32, PartitionRead)>,
-    totals: ReadTotals,
+    totals: FetchReadTotals,
     /// `true` when the attempt ended at a partition whose read would have blocked on the disk. The next attempt begins
     /// with that partition.
     pub needs_disk: bool,
@@ -113,7 +116,7 @@ pub struct SessionPartitionChange {
     pub read: PartitionRead,
 }
 
-impl SessionRead {
+impl FetchSessionRead {
     /// Returns whether the fetch of the session must respond before its deadline: enough bytes are available, or a
     /// partition has an error.
     pub fn is_response_due(&self, limits: &FetchLimits) -> bool {
@@ -126,18 +129,18 @@ impl SessionRead {
     }
 }
 
-impl KnownOffsets {
+impl LastReportedOffsets {
     /// The offsets for a client that knows none. They differ from those of every partition.
-    const NONE: KnownOffsets = KnownOffsets { high_watermark: Offset(-1), log_start_offset: Offset(-1) };
+    const NONE: LastReportedOffsets = LastReportedOffsets { high_watermark: Offset(-1), log_start_offset: Offset(-1) };
 
     /// Returns the offsets that a client knows after a response that contains `read`, the result for the partition. An
     /// error makes it forget the offsets, so the next response repeats them.
-    fn after(read: &PartitionRead) -> KnownOffsets {
+    fn after(read: &PartitionRead) -> LastReportedOffsets {
         match read.error_code {
             ErrorCode::NONE => {
-                KnownOffsets { high_watermark: read.high_watermark, log_start_offset: read.log_start_offset }
+                LastReportedOffsets { high_watermark: read.high_watermark, log_start_offset: read.log_start_offset }
             }
-            _ => KnownOffsets::NONE,
+            _ => LastReportedOffsets::NONE,
         }
     }
 }
@@ -173,14 +176,14 @@ impl SessionPartitions {
     }
 
     /// Returns the number of partitions in the fetch session, and the memory that they take.
-    pub fn size(&self) -> SessionSize {
+    pub fn size(&self) -> FetchSessionSize {
         let bytes = self.by_number.len() * PARTITION_BYTES + self.name_bytes;
-        SessionSize { partitions: self.numbers.len(), bytes }
+        FetchSessionSize { partitions: self.numbers.len(), bytes }
     }
 
     /// Returns the largest size that a new fetch session with these partitions can have.
-    pub fn size_of_new<'p>(partitions: impl Iterator<Item = NewSessionPartition<'p>>) -> SessionSize {
-        partitions.fold(SessionSize { partitions: 0, bytes: 0 }, |size, partition| SessionSize {
+    pub fn size_of_new<'p>(partitions: impl Iterator<Item = NewSessionPartition<'p>>) -> FetchSessionSize {
+        partitions.fold(FetchSessionSize { partitions: 0, bytes: 0 }, |size, partition| FetchSessionSize {
             partitions: size.partitions + 1,
             bytes: size.bytes + PARTITION_BYTES + partition.topic.name_bytes(),
         })
@@ -195,7 +198,7 @@ impl SessionPartitions {
             for partition in topic.partitions.iter() {
                 // The next read attempt finds the partition.
                 let unresolved = Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
-                let request = PartitionRequest::new(&partition, version, is_follower);
+                let request = PartitionFetchRequest::new(&partition, version, is_follower);
                 self.add_or_change(fetched.clone(), request, unresolved);
             }
         }
@@ -213,7 +216,7 @@ impl SessionPartitions {
     fn add_or_change(
         &mut self,
         topic: FetchedTopic,
-        request: PartitionRequest,
+        request: PartitionFetchRequest,
         partition: Result<Weak<Partition>, ErrorCode>,
     ) -> u32 {
         let key = (topic.key.clone(), request.index);
@@ -228,7 +231,7 @@ impl SessionPartitions {
             topic,
             request,
             partition,
-            known: KnownOffsets::NONE,
+            known: LastReportedOffsets::NONE,
             next_position: None,
             registration: None,
             is_queued: true,
@@ -272,10 +275,16 @@ impl SessionPartitions {
 
     /// Makes one attempt to read the partitions in the queue, those that may have changed. An unchanged partition
     /// leaves the queue if it will report its next change.
-    pub fn read(&mut self, view: &View, sender: &FetchRequester, limits: &FetchLimits, mode: ReadMode) -> SessionRead {
+    pub fn read(
+        &mut self,
+        view: &View,
+        sender: &FetchRequester,
+        limits: &FetchLimits,
+        mode: ReadMode,
+    ) -> FetchSessionRead {
         self.enqueue_changed();
         let parts = Vec::with_capacity(self.queue.len());
-        let mut result = SessionRead { parts, totals: ReadTotals::default(), needs_disk: false };
+        let mut result = FetchSessionRead { parts, totals: FetchReadTotals::default(), needs_disk: false };
         // Bounded by the present length, because partitions return to the end of the queue.
         for _ in 0..self.queue.len() {
             let Some(number) = self.queue.pop_front() else { break };
@@ -307,13 +316,14 @@ impl SessionPartitions {
 
     /// Returns those partitions in `result`, the latest read attempt, that have something new for the client, to be
     /// sent in the response to `sender`. Records that the client knows their offsets from now on.
-    pub fn take_changes(&mut self, result: SessionRead, sender: &FetchRequester) -> Vec<SessionPartitionChange> {
+    pub fn take_changes(&mut self, result: FetchSessionRead, sender: &FetchRequester) -> Vec<SessionPartitionChange> {
         let mut changes = Vec::new();
         let mut with_records = Vec::new();
         self.queue.clear();
         for (number, read) in result.parts {
             let Some(queued) = &mut self.by_number[number as usize] else { continue };
-            let is_changed = read.records.is_some() || read.has_news() || KnownOffsets::after(&read) != queued.known;
+            let is_changed =
+                read.records.is_some() || read.has_news() || LastReportedOffsets::after(&read) != queued.known;
             queued.answered(&read);
             match &read.records {
                 Some(records) => {
@@ -364,7 +374,7 @@ fn enqueue(queue: &mut VecDeque<u32>, number: u32, partition: &mut SessionPartit
 }
 
 impl SessionPartition {
-    fn change_request(&mut self, request: PartitionRequest) {
+    fn change_request(&mut self, request: PartitionFetchRequest) {
         let is_right =
             |position: &LogPosition| position.offset == request.fetch_offset && request.shares_positions(&self.request);
         self.next_position = self.next_position.filter(is_right);
@@ -423,7 +433,7 @@ impl SessionPartition {
 
     /// Notes what the client learns from a response that contains `read`.
     fn answered(&mut self, read: &PartitionRead) {
-        self.known = KnownOffsets::after(read);
+        self.known = LastReportedOffsets::after(read);
         self.request.learned(read);
     }
 
@@ -436,7 +446,7 @@ impl SessionPartition {
     /// the client has all records.
     fn is_unchanged(&self, read: &PartitionRead) -> bool {
         let has_all_records = read.end.is_some_and(|end| self.has_all_up_to(end));
-        !read.has_news() && read.records.is_none() && has_all_records && KnownOffsets::after(read) == self.known
+        !read.has_news() && read.records.is_none() && has_all_records && LastReportedOffsets::after(read) == self.known
     }
 
     /// Registers the session for the partition's next change, unless it is registered already. Returns whether the
@@ -449,7 +459,7 @@ impl SessionPartition {
             self.registration = Some(waiters.register_session(partition.read_end(end).offset, changes, number));
         }
         // Read after the registration: a change before it shows here, and a later one wakes the session.
-        let now = KnownOffsets {
+        let now = LastReportedOffsets {
             high_watermark: partition.high_watermark().offset,
             log_start_offset: partition.log_start_offset(),
         };

@@ -78,7 +78,7 @@ impl LogOpener {
     pub fn open_all(&self, needed: Vec<LogToOpen>, log_counts: Vec<usize>, listed: &ListedLogs) -> Vec<OpenedLog> {
         let mut results: Vec<Option<OpenedLog>> = needed.iter().map(|_| None).collect();
         let work = self.assign_dirs(needed, log_counts, listed, &mut results);
-        let progress = OpeningProgress::new(&self.clock, work.iter().map(|work| work.existing.len()).sum());
+        let progress = LogLoadingProgress::new(&self.clock, work.iter().map(|work| work.existing.len()).sum());
         // A directory without work is called too: it then knows that all of its logs are open.
         let (idle, busy): (Vec<_>, Vec<_>) = work
             .into_iter()
@@ -139,7 +139,7 @@ impl LogOpener {
 
     /// Opens and creates the logs of one log directory. Returns each result with the log's index in the list of all
     /// needed logs.
-    fn open_in_dir(&self, dir: usize, work: DirOpenPlan, opening: &OpeningProgress<'_>) -> Vec<(usize, OpenedLog)> {
+    fn open_in_dir(&self, dir: usize, work: DirOpenPlan, opening: &LogLoadingProgress<'_>) -> Vec<(usize, OpenedLog)> {
         let stop = self.stops[dir];
         let dir = &self.dirs.all()[dir];
         let (indexes, existing): (Vec<usize>, Vec<_>) = work.existing.into_iter().unzip();
@@ -159,17 +159,17 @@ impl LogOpener {
 }
 
 /// The progress of opening logs in all log directories together, with the time of the next log message about it.
-struct OpeningProgress<'c> {
+struct LogLoadingProgress<'c> {
     clock: &'c Clock,
     logs: usize,
     done: AtomicUsize,
     interval: Mutex<ProgressLogInterval>,
 }
 
-impl OpeningProgress<'_> {
-    fn new(clock: &Clock, logs: usize) -> OpeningProgress<'_> {
+impl LogLoadingProgress<'_> {
+    fn new(clock: &Clock, logs: usize) -> LogLoadingProgress<'_> {
         let interval = Mutex::new(ProgressLogInterval::begin(clock.monotonic()));
-        OpeningProgress { clock, logs, done: AtomicUsize::new(0), interval }
+        LogLoadingProgress { clock, logs, done: AtomicUsize::new(0), interval }
     }
 
     /// Counts one more open log. Returns the progress, and whether a log message about it is due.

@@ -31,7 +31,7 @@ pub struct KnownTopics<'i> {
 
 /// The relation of a log on disk to the cluster metadata, which decides whether the log is used, deleted or kept aside.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum LogOwner {
+pub enum LogOwnership {
     /// The log belongs to a partition of which this node has a replica, so it is used.
     Partition,
     /// The log belongs to a partition that has moved to other brokers, so it is deleted.
@@ -81,41 +81,41 @@ impl KnownTopics<'_> {
 
     /// Returns the owner of the log `name`: a partition of this node or of others, a deleted topic, or none. `topic` is
     /// the topic id in the log's files.
-    pub fn owner(&self, name: &str, topic: Uuid) -> LogOwner {
-        let Some((topic_name, index)) = name.rsplit_once('-') else { return LogOwner::Unknown };
+    pub fn owner(&self, name: &str, topic: Uuid) -> LogOwnership {
+        let Some((topic_name, index)) = name.rsplit_once('-') else { return LogOwnership::Unknown };
         match self.image.topic_by_id(topic) {
             Some(known) if *known.name == *topic_name => self.owner_of_partition(known, index),
-            None if self.deleted.contains(&topic) => LogOwner::DeletedTopic,
-            _ => LogOwner::Unknown,
+            None if self.deleted.contains(&topic) => LogOwnership::DeletedTopic,
+            _ => LogOwnership::Unknown,
         }
     }
 
     /// Returns whether this node has a replica of the partition whose log is called `name`.
     pub fn hosts(&self, name: &str) -> bool {
         let Some((topic, index)) = name.rsplit_once('-') else { return false };
-        self.image.topic(topic).is_some_and(|topic| self.owner_of_partition(topic, index) == LogOwner::Partition)
+        self.image.topic(topic).is_some_and(|topic| self.owner_of_partition(topic, index) == LogOwnership::Partition)
     }
 
     /// Returns the owner of the renamed log `leftover`, and the name that the log had before. The metadata gives the
     /// topic's name, because the name of the directory may be truncated.
-    fn owner_of_leftover(&self, leftover: &LeftoverDir, topic: Uuid) -> (LogOwner, String) {
+    fn owner_of_leftover(&self, leftover: &LeftoverDir, topic: Uuid) -> (LogOwnership, String) {
         let name = leftover.log_name();
         match (self.image.topic_by_id(topic), name.rsplit_once('-')) {
             (Some(known), Some((_, index))) => {
                 (self.owner_of_partition(known, index), format!("{}-{index}", known.name))
             }
-            _ if self.deleted.contains(&topic) => (LogOwner::DeletedTopic, name.to_owned()),
-            _ => (LogOwner::Unknown, name.to_owned()),
+            _ if self.deleted.contains(&topic) => (LogOwnership::DeletedTopic, name.to_owned()),
+            _ => (LogOwnership::Unknown, name.to_owned()),
         }
     }
 
-    fn owner_of_partition(&self, topic: &Topic, index: &str) -> LogOwner {
+    fn owner_of_partition(&self, topic: &Topic, index: &str) -> LogOwnership {
         match index.parse().ok().and_then(|index| topic.partition(PartitionIndex(index))) {
-            Some(partition) if partition.replicas.contains(&self.broker) => LogOwner::Partition,
+            Some(partition) if partition.replicas.contains(&self.broker) => LogOwnership::Partition,
             // The decision that moved the partition to this node may be lost.
-            Some(partition) if has_outlived_a_quorum(partition) => LogOwner::Unknown,
-            Some(partition) if !partition.replicas.is_empty() => LogOwner::OtherBrokers,
-            _ => LogOwner::Unknown,
+            Some(partition) if has_outlived_a_quorum(partition) => LogOwnership::Unknown,
+            Some(partition) if !partition.replicas.is_empty() => LogOwnership::OtherBrokers,
+            _ => LogOwnership::Unknown,
         }
     }
 }
@@ -200,16 +200,16 @@ fn action_for(
     let (owner, log) = known.owner_of_leftover(leftover, topic);
     let is_stray = leftover.kind == LeftoverKind::Stray;
     Ok(match owner {
-        LogOwner::DeletedTopic => LeftoverAction::Remove,
+        LogOwnership::DeletedTopic => LeftoverAction::Remove,
         // The leftover comes from a move: the old log, or an unfinished copy.
-        LogOwner::Partition if dirs.have(&log)? && !is_stray => LeftoverAction::Remove,
+        LogOwnership::Partition if dirs.have(&log)? && !is_stray => LeftoverAction::Remove,
         // A restored log could hide a newer one in a directory that is missing or has failed.
-        LogOwner::Partition if dirs.have(&log)? || dirs.may_hide_logs() => LeftoverAction::Keep,
-        LogOwner::Partition => LeftoverAction::Restore(log),
-        LogOwner::OtherBrokers if !is_stray => LeftoverAction::Remove,
+        LogOwnership::Partition if dirs.have(&log)? || dirs.may_hide_logs() => LeftoverAction::Keep,
+        LogOwnership::Partition => LeftoverAction::Restore(log),
+        LogOwnership::OtherBrokers if !is_stray => LeftoverAction::Remove,
         // A name that ends in -delete says that an earlier state of the metadata recorded the deletion.
-        LogOwner::Unknown if leftover.kind == LeftoverKind::Deleted => LeftoverAction::Remove,
-        LogOwner::OtherBrokers | LogOwner::Unknown => LeftoverAction::Keep,
+        LogOwnership::Unknown if leftover.kind == LeftoverKind::Deleted => LeftoverAction::Remove,
+        LogOwnership::OtherBrokers | LogOwnership::Unknown => LeftoverAction::Keep,
     })
 }
 

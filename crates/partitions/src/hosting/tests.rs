@@ -1,6 +1,6 @@
 use std::path::{Path, PathBuf};
 
-use host::sim::{Fault, InjectedFailure, OpKind};
+use host::sim::{DiskOperationKind, Fault, InjectedFailure};
 use host::{Clock, Disk, SimClock, SimDisk};
 use metadata::records::{ConfigRecord, ConfigResource, PartitionRecord, RegisterBrokerRecord, TopicRecord};
 use metadata::{LogEnd, Record};
@@ -166,7 +166,7 @@ fn a_partition_that_could_not_be_opened_is_opened_later_beside_the_others() {
     // Without the list of logs, six opens read the checkpoints and one the topic id of a log. The next one is for a
     // single log.
     hosting.listed = ListedLogs::default();
-    sim.inject(Fault::next(OpKind::Open, InjectedFailure::Io).after(7));
+    sim.inject(Fault::next(DiskOperationKind::Open, InjectedFailure::Io).after(7));
     let view = publish(&mut hosting, &View::default(), image(3, &[]));
     assert_eq!(open_partitions(&view), 2);
     let before = Arc::clone(partition(&view, 0));
@@ -186,13 +186,13 @@ fn a_start_reads_the_topic_id_of_each_log_once() {
     let opens = |partitions: i32| {
         let sim = SimDisk::new();
         publish(&mut hosting(&sim), &View::default(), image(partitions, &[]));
-        let before = sim.call_count(OpKind::Open);
+        let before = sim.call_count(DiskOperationKind::Open);
         let mut hosting = hosting(&sim);
         compare(&mut hosting, &image(partitions, &[]));
-        let listing = sim.call_count(OpKind::Open) - before;
+        let listing = sim.call_count(DiskOperationKind::Open) - before;
         let view = publish(&mut hosting, &View::default(), image(partitions, &[]));
         assert_eq!(open_partitions(&view), partitions as usize);
-        (listing, sim.call_count(OpKind::Open) - before - listing)
+        (listing, sim.call_count(DiskOperationKind::Open) - before - listing)
     };
     let ((listing, opened), (listing_more, opened_more)) = (opens(10), opens(20));
     assert_eq!(listing_more - listing, 10, "one for the topic id of each log");

@@ -1,6 +1,6 @@
 use std::path::Path;
 
-use host::sim::{Fault, InjectedFailure, OpKind};
+use host::sim::{DiskOperationKind, Fault, InjectedFailure};
 use host::{Disk, SimDisk};
 use record::{BatchBuilder, Compression, LeaderEpoch, Offset, ProduceRules, Timestamp};
 use storage::{AppendError, AppendOutcomes, LastShutdown, Log, LogConfig};
@@ -52,7 +52,7 @@ fn cut_move(from: &Arc<LogDir>, to: &Arc<LogDir>) {
 
 /// Makes a log directory fail with an I/O error.
 fn fail(sim: &SimDisk, dir: &Arc<LogDir>) {
-    sim.inject(Fault::next(OpKind::CreateDir, InjectedFailure::Io));
+    sim.inject(Fault::next(DiskOperationKind::CreateDir, InjectedFailure::Io));
     Log::create(dir, "fails-0", OTHER, LogConfig::default()).unwrap_err();
     assert!(dir.failed());
 }
@@ -126,10 +126,10 @@ fn a_directory_that_cannot_be_listed_opens_no_logs() {
     let sim = SimDisk::new();
     let dirs = three(&sim);
     cut_move(&dirs.all()[0], &dirs.all()[1]);
-    sim.inject(Fault::next(OpKind::Read, InjectedFailure::NoDescriptors));
+    sim.inject(Fault::next(DiskOperationKind::Read, InjectedFailure::NoDescriptors));
     dirs.resolve_duplicates().unwrap_err();
     assert!(!dirs.all()[0].failed(), "the disk is in order");
-    sim.inject(Fault::next(OpKind::Read, InjectedFailure::Io));
+    sim.inject(Fault::next(DiskOperationKind::Read, InjectedFailure::Io));
     assert!(dirs.resolve_duplicates().unwrap().is_empty());
     assert!(dirs.all()[0].failed());
     assert_eq!(dirs.find("t-0", TOPIC, &ListedLogs::default()).unwrap(), LogLocation::Found(1));
@@ -227,9 +227,9 @@ fn an_unreadable_directory_does_not_hide_the_logs_of_others() {
     let sim = SimDisk::new();
     let dirs = three(&sim);
     drop(Log::create(&dirs.all()[2], "t-0", TOPIC, LogConfig::default()).unwrap());
-    sim.inject(Fault::next(OpKind::Open, InjectedFailure::Io));
+    sim.inject(Fault::next(DiskOperationKind::Open, InjectedFailure::Io));
     assert_eq!(dirs.find("t-0", TOPIC, &ListedLogs::default()).unwrap(), LogLocation::Found(2));
-    sim.inject(Fault::next(OpKind::Open, InjectedFailure::Io));
+    sim.inject(Fault::next(DiskOperationKind::Open, InjectedFailure::Io));
     dirs.find("t-1", TOPIC, &ListedLogs::default()).unwrap_err();
 }
 

@@ -17,7 +17,7 @@ use config::{CleanerConfig, effective_settings};
 use host::{Clock, Rng};
 use metrics::{Metrics, ThreadEndGuard};
 use record::{BrokerId, Timestamp};
-use storage::{CompactionError, CompactionMemory, CompactionOptions, CompactionOutcome, DirtyPart};
+use storage::{CompactionError, CompactionMemory, CompactionOptions, CompactionOutcome, DirtyLogRange};
 
 use super::stop_signal::StopSignal;
 use crate::partition::Partition;
@@ -178,7 +178,7 @@ impl Cleaner {
     }
 
     /// Compacts a part of the log of `partition`. Returns `false` if that was impossible.
-    fn clean(&self, partition: &Partition, part: DirtyPart, settings: &CleanerConfig, now: Timestamp) -> bool {
+    fn clean(&self, partition: &Partition, part: DirtyLogRange, settings: &CleanerConfig, now: Timestamp) -> bool {
         let Some(compaction) = partition.compaction() else { return false };
         let (threads, mut secret) = (settings.threads.clamp(1, THREADS_MAX), [0; 16]);
         // A fresh secret for each run, so that no producer can choose keys whose hashes collide.

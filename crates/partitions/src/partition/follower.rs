@@ -27,7 +27,7 @@ pub use truncated_records::RemovedFiles;
 
 /// The position at which a follower continues to copy its leader's log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct NextMetadataFetch {
+pub struct FollowerFetchPosition {
     /// The leader epoch that the follower knows.
     pub epoch: LeaderEpoch,
     /// The end of the follower's log. A fetch from there acknowledges all records before.
@@ -120,12 +120,12 @@ impl From<AppendError> for FollowerAppendError {
 impl Partition {
     /// Returns the position at which this follower continues to copy; `None` if this node leads the partition, or its
     /// log is out of service.
-    pub fn fetch_from(&self) -> Option<NextMetadataFetch> {
+    pub fn fetch_from(&self) -> Option<FollowerFetchPosition> {
         let place = self.log.with(|log| {
             let Leadership { epoch, is_here } = self.leadership.load();
             let (log_start, end) = (self.reader.log_start_offset(), self.reader.end().offset);
             let last_epoch = if end > log_start { log.epoch_at(Offset(end.0 - 1)) } else { LeaderEpoch::NONE };
-            (!is_here).then_some(NextMetadataFetch { epoch, end, last_epoch, log_start })
+            (!is_here).then_some(FollowerFetchPosition { epoch, end, last_epoch, log_start })
         });
         place.ok().flatten()
     }
@@ -143,7 +143,7 @@ impl Partition {
     /// batches.
     pub fn append_copies(
         self: &Arc<Self>,
-        fetched: &NextMetadataFetch,
+        fetched: &FollowerFetchPosition,
         records: &[u8],
         leader: LeaderOffsets,
         now: Timestamp,

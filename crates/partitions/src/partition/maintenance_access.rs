@@ -1,7 +1,7 @@
 //! Gives the log cleaner and the scrubber what they need of a partition.
 
 use record::Timestamp;
-use storage::{Compaction, CompactionSettings, DirtyPart, ReadError, Scrub};
+use storage::{Compaction, CompactionSettings, DirtyLogRange, ReadError, Scrub};
 
 use super::Partition;
 use super::cleaner_state::CleanerState;
@@ -22,7 +22,7 @@ impl Partition {
 
     /// Returns the part of the log that may be compacted at the time `now`. Nothing is compacted that is not committed
     /// and stable.
-    pub fn dirty_part(&self, now: Timestamp) -> Result<DirtyPart, ReadError> {
+    pub fn dirty_part(&self, now: Timestamp) -> Result<DirtyLogRange, ReadError> {
         let compacted_to = self.dir.compacted_to(&self.reader.log_name())?;
         // Up to the last stable offset: a record that may still be aborted or truncated must not replace an older one.
         self.reader.dirty_part(compacted_to, self.last_stable().offset, &self.compaction_rules(), now)

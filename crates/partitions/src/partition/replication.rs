@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use record::{BrokerId, Offset};
 use replica::{Leader, PartitionState};
-use storage::{LogPosition, LogReader, PositionCell, ReadError, ReadMode};
+use storage::{AtomicLogPosition, LogPosition, LogReader, ReadError, ReadMode};
 
 use super::offset_waiters::Waiters;
 pub use follower_state::FollowerState;
@@ -24,7 +24,7 @@ pub struct ReplicationState {
     leader: Mutex<Option<Leader>>,
     /// The offset below which all replicas in sync have the records, with its position. It changes only while `leader`
     /// is locked.
-    high_watermark: PositionCell,
+    high_watermark: AtomicLogPosition,
     /// The state of this replica as a follower. It is locked only while the log is.
     copy: Mutex<FollowerState>,
     /// The fetches of followers that wait for records, or for a higher high watermark.
@@ -38,7 +38,7 @@ impl ReplicationState {
     pub fn new(high_watermark: LogPosition, copy: FollowerState) -> ReplicationState {
         ReplicationState {
             leader: Mutex::default(),
-            high_watermark: PositionCell::new(high_watermark),
+            high_watermark: AtomicLogPosition::new(high_watermark),
             copy: Mutex::new(copy),
             follower_waiters: Waiters::default(),
             start_waiters: Waiters::default(),

@@ -3,7 +3,7 @@ use std::sync::atomic::AtomicUsize;
 use std::sync::mpsc;
 use std::task::Context;
 
-use host::sim::{Fault, InjectedFailure, OpKind};
+use host::sim::{DiskOperationKind, Fault, InjectedFailure};
 use host::{Disk, Pool, SimDisk};
 use metrics::Metrics;
 use net::wake::Wake;
@@ -97,7 +97,7 @@ fn without_flush_messages_an_acknowledgement_waits_for_no_sync() {
     let partition = partition(&sim, TopicConfig::default(), Pool::inline());
     // The first batch of an epoch syncs the epochs' checkpoint.
     append(&partition, 1);
-    sim.inject(Fault::next(OpKind::Sync, InjectedFailure::Io));
+    sim.inject(Fault::next(DiskOperationKind::Sync, InjectedFailure::Io));
     let until = append(&partition, 2);
     assert_eq!(is_safe(&partition, until), Some(true));
     assert_eq!(partition.high_watermark().offset, Offset(3));
@@ -158,7 +158,7 @@ fn records_that_the_disk_fails_to_sync_are_never_acknowledged_nor_read() {
     let sim = SimDisk::new();
     let partition = partition(&sim, flush_messages(1), Pool::inline());
     let first = append(&partition, 1);
-    sim.inject(Fault::next(OpKind::Sync, InjectedFailure::Io));
+    sim.inject(Fault::next(DiskOperationKind::Sync, InjectedFailure::Io));
     let second = append(&partition, 1);
     assert_eq!(is_safe(&partition, first), Some(true));
     assert_eq!(is_safe(&partition, second), Some(false));

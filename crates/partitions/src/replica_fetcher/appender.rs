@@ -10,11 +10,13 @@ use metrics::Metrics;
 use metrics::replica_fetchers::ReplicaFetcherCounters;
 use record::{BrokerId, Offset, Timestamp};
 
-use super::backoff::FailureSource;
+use super::backoff::FetchFailureSource;
 use super::fetch_outcome::{FetchOutcome, LeaderResponse};
 use super::followed_partition::FollowedPartition;
 use crate::log_dirs::Trash;
-use crate::partition::{FollowerAppendError, LeaderOffsets, NextMetadataFetch, Partition, RemovedFiles, Truncation};
+use crate::partition::{
+    FollowerAppendError, FollowerFetchPosition, LeaderOffsets, Partition, RemovedFiles, Truncation,
+};
 use crate::replication_throttle::ReplicationThrottles;
 
 /// The part of the replica fetchers that applies responses to the logs. All their tasks share it.
@@ -47,7 +49,7 @@ impl FollowerAppender {
     pub fn apply(
         &self,
         followed: &FollowedPartition,
-        fetched: &NextMetadataFetch,
+        fetched: &FollowerFetchPosition,
         response: LeaderResponse<'_>,
     ) -> FetchOutcome {
         let Some(partition) = followed.partition() else { return FetchOutcome::Gone };
@@ -74,7 +76,7 @@ impl FollowerAppender {
         match partition.realign(followed.epoch, leaders_start, leaders_end) {
             // The leader's log has changed since it refused the fetch.
             Ok(unchanged) if unchanged.from == unchanged.to => FetchOutcome::Failed(
-                FailureSource::Leader,
+                FetchFailureSource::Leader,
                 "the leader refuses an offset that is in its log".to_owned(),
             ),
             Ok(truncated) => {
@@ -104,7 +106,7 @@ impl FollowerAppender {
         &self,
         followed: &FollowedPartition,
         partition: &Arc<Partition>,
-        fetched: &NextMetadataFetch,
+        fetched: &FollowerFetchPosition,
         (records, bounds): (&[u8], LeaderOffsets),
     ) -> Result<(), FollowerAppendError> {
         let removed = partition.append_copies(fetched, records, bounds, Timestamp(self.clock().now_ms()))?;

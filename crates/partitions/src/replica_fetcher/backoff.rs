@@ -7,7 +7,7 @@ use std::time::Duration;
 
 /// The part that fails, which decides on the pauses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum FailureSource {
+pub enum FetchFailureSource {
     /// The leader doesn't respond, or refuses the fetch.
     Leader,
     /// The leader's response is invalid, so that its records can't be used.
@@ -49,11 +49,13 @@ impl Backoff {
     }
 
     /// Notes a failure at `now`. `backoff` is `replica.fetch.backoff.ms`.
-    pub fn note(&mut self, cause: FailureSource, now: Duration, backoff: Duration) -> BackoffDecision {
+    pub fn note(&mut self, cause: FetchFailureSource, now: Duration, backoff: Duration) -> BackoffDecision {
         let (first, longest, patience) = match cause {
             // Normal just after an election, so the first pause is short and the report waits.
-            FailureSource::Leader => (FIRST_PAUSE.min(backoff), backoff, PATIENCE),
-            FailureSource::Response | FailureSource::Log => (backoff, LONGEST_PAUSE.max(backoff), Duration::ZERO),
+            FetchFailureSource::Leader => (FIRST_PAUSE.min(backoff), backoff, PATIENCE),
+            FetchFailureSource::Response | FetchFailureSource::Log => {
+                (backoff, LONGEST_PAUSE.max(backoff), Duration::ZERO)
+            }
         };
         let doubled = first.saturating_mul(1_u32.checked_shl(self.failures).unwrap_or(u32::MAX));
         self.failures = self.failures.saturating_add(1);
@@ -77,7 +79,7 @@ mod tests {
 
     /// Returns the pauses in milliseconds after failures at these times in seconds, with an exclamation mark for those
     /// that are reported.
-    fn decisions(cause: FailureSource, backoff_ms: u64, seconds: &[u64]) -> Vec<String> {
+    fn decisions(cause: FetchFailureSource, backoff_ms: u64, seconds: &[u64]) -> Vec<String> {
         let mut backoff = Backoff::new(Duration::from_secs(seconds[0]));
         let mut note = |at: &u64| {
             let decision = backoff.note(cause, Duration::from_secs(*at), Duration::from_millis(backoff_ms));
@@ -90,13 +92,13 @@ mod tests {
     fn a_refusal_is_repeated_soon_and_reported_when_it_lasts() {
         let seconds = [100, 100, 100, 101, 102, 104, 109, 110, 111, 409, 410];
         let expected = ["20", "40", "80", "160", "320", "640", "1000", "1000!", "1000", "1000", "1000!"];
-        assert_eq!(decisions(FailureSource::Leader, 1000, &seconds), expected);
-        assert_eq!(decisions(FailureSource::Leader, 1, &[0, 1]), ["1", "1"]);
+        assert_eq!(decisions(FetchFailureSource::Leader, 1000, &seconds), expected);
+        assert_eq!(decisions(FetchFailureSource::Leader, 1, &[0, 1]), ["1", "1"]);
     }
 
     #[test]
     fn invalid_records_and_failed_writes_are_reported_at_once_and_tried_seldom() {
-        for cause in [FailureSource::Response, FailureSource::Log] {
+        for cause in [FetchFailureSource::Response, FetchFailureSource::Log] {
             let decisions = decisions(cause, 1000, &[0, 1, 3, 7, 15, 31, 61, 300]);
             assert_eq!(decisions, ["1000!", "2000", "4000", "8000", "16000", "30000", "30000", "30000!"]);
         }

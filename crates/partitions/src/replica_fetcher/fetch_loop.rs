@@ -13,7 +13,7 @@ use wire::messages::list_offsets::ListOffsetsResponse;
 use wire::{Api, ErrorCode, Versions};
 
 use super::appender::FollowerAppender;
-use super::backoff::{Backoff, FailureSource};
+use super::backoff::{Backoff, FetchFailureSource};
 use super::fetch_outcome::{FetchOutcome, LeaderResponse};
 use super::fetch_states::{FetchStates, NextFetch};
 use super::followed_partition::{FollowedPartition, PartitionKey};
@@ -30,7 +30,7 @@ pub struct FetchLoop {
 }
 
 /// The part of the cluster metadata that a fetch needs.
-pub struct FetchTarget {
+pub struct LeaderFetchMetadata {
     /// The addresses of the leader; empty if the metadata has none.
     pub addresses: Vec<Address>,
     /// The epoch of this node's registration; -1 if it isn't registered.
@@ -40,12 +40,12 @@ pub struct FetchTarget {
 /// The failure of a whole fetch, which pauses all partitions of its connection.
 #[derive(Debug)]
 pub struct FetchFailure {
-    cause: FailureSource,
+    cause: FetchFailureSource,
     reason: String,
 }
 
 impl FetchFailure {
-    fn new(cause: FailureSource, reason: impl Display) -> FetchFailure {
+    fn new(cause: FetchFailureSource, reason: impl Display) -> FetchFailure {
         FetchFailure { cause, reason: reason.to_string() }
     }
 }
@@ -66,14 +66,15 @@ impl FetchLoop {
     /// failure it pauses.
     ///
     /// A caller that stops waiting loses no partition: the next fetch continues where the logs end.
-    pub async fn fetch(&mut self, fetch: NextFetch, appender: &FollowerAppender, target: FetchTarget) {
+    pub async fn fetch(&mut self, fetch: NextFetch, appender: &FollowerAppender, target: LeaderFetchMetadata) {
         appender.counters().fetched();
         let response = self.exchange(&fetch, appender, target).await;
-        let applied = response.map_err(|error| FetchFailure::new(FailureSource::Leader, error)).and_then(|frame| {
-            let response: FetchResponse<'_> =
-                frame.read().map_err(|error| FetchFailure::new(FailureSource::Response, error))?;
-            apply(&mut self.states, &response, appender)
-        });
+        let applied =
+            response.map_err(|error| FetchFailure::new(FetchFailureSource::Leader, error)).and_then(|frame| {
+                let response: FetchResponse<'_> =
+                    frame.read().map_err(|error| FetchFailure::new(FetchFailureSource::Response, error))?;
+                apply(&mut self.states, &response, appender)
+            });
         match applied {
             Ok(out_of_range) => {
                 self.backoff = None;
@@ -93,7 +94,7 @@ impl FetchLoop {
         &self,
         fetch: &NextFetch,
         appender: &FollowerAppender,
-        target: FetchTarget,
+        target: LeaderFetchMetadata,
     ) -> Result<ResponseFrame, LinkError> {
         self.link.set_addresses(target.addresses);
         let settings = &appender.settings;
@@ -155,7 +156,7 @@ impl FetchLoop {
         let _ = timeout(SYNC_PATIENCE, all_safe).await;
     }
 
-    async fn pause(&mut self, cause: FailureSource, reason: &str, appender: &FollowerAppender) {
+    async fn pause(&mut self, cause: FetchFailureSource, reason: &str, appender: &FollowerAppender) {
         appender.counters().failed();
         let now = appender.clock().monotonic();
         let decision =
@@ -182,7 +183,7 @@ pub fn apply(
     states.responded(code, response.session_id);
     if code != ErrorCode::NONE {
         // The leader has lost the session, because it has restarted or has too many.
-        return Err(FetchFailure::new(FailureSource::Leader, format_args!("it responds {code}")));
+        return Err(FetchFailure::new(FetchFailureSource::Leader, format_args!("it responds {code}")));
     }
     let mut out_of_range = Vec::new();
     for topic in &response.responses {
@@ -211,9 +212,9 @@ fn offset_of(offsets: &Result<ListedOffsets, LinkError>, key: &PartitionKey) -> 
         Ok(Some(Ok(offset))) => Ok(*offset),
         Ok(Some(Err(code))) => Err(FetchOutcome::refused(*code)),
         Ok(None) => Err(FetchOutcome::Failed(
-            FailureSource::Response,
+            FetchFailureSource::Response,
             "the leader doesn't tell the range of its log".to_owned(),
         )),
-        Err(error) => Err(FetchOutcome::Failed(FailureSource::Leader, error.to_string())),
+        Err(error) => Err(FetchOutcome::Failed(FetchFailureSource::Leader, error.to_string())),
     }
 }

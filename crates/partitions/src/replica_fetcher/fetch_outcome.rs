@@ -5,7 +5,7 @@ use replica::EpochEnd;
 use wire::ErrorCode;
 use wire::messages::fetch::PartitionData;
 
-use super::backoff::FailureSource;
+use super::backoff::FetchFailureSource;
 use crate::partition::{FollowerAppendError, LeaderOffsets};
 
 /// A leader's response to the fetch of one partition.
@@ -31,7 +31,7 @@ pub enum FetchOutcome {
     /// The node no longer copies the partition from this leader.
     Gone,
     /// The partition pauses for this reason, while others go on.
-    Failed(FailureSource, String),
+    Failed(FetchFailureSource, String),
 }
 
 impl<'a> LeaderResponse<'a> {
@@ -56,7 +56,7 @@ impl FetchOutcome {
     /// Returns the outcome after the leader has refused a fetch with `code`. Directly after an election that is normal,
     /// because the leader and this node don't read the newest metadata at the same time.
     pub fn refused(code: ErrorCode) -> FetchOutcome {
-        FetchOutcome::Failed(FailureSource::Leader, format!("the leader responds {code}"))
+        FetchOutcome::Failed(FetchFailureSource::Leader, format!("the leader responds {code}"))
     }
 
     /// Returns the outcome after a response could not be applied to the log.
@@ -66,12 +66,12 @@ impl FetchOutcome {
             FollowerAppendError::OtherEpoch | FollowerAppendError::Unavailable(_) => return FetchOutcome::Gone,
             // Only the position of the next fetch changes.
             FollowerAppendError::OtherEnd { .. } => return FetchOutcome::Continue,
-            FollowerAppendError::LaterEpoch(_) => FailureSource::Leader,
+            FollowerAppendError::LaterEpoch(_) => FetchFailureSource::Leader,
             FollowerAppendError::Invalid(_)
             | FollowerAppendError::Cut(_)
             | FollowerAppendError::Misplaced(_)
-            | FollowerAppendError::NoDivergence(_) => FailureSource::Response,
-            FollowerAppendError::Log(_) => FailureSource::Log,
+            | FollowerAppendError::NoDivergence(_) => FetchFailureSource::Response,
+            FollowerAppendError::Log(_) => FetchFailureSource::Log,
         };
         FetchOutcome::Failed(cause, error.to_string())
     }
@@ -135,8 +135,8 @@ mod tests {
         );
         let other_end = FollowerAppendError::OtherEnd { fetched: Offset(1), end: Offset(2) };
         assert_eq!(FetchOutcome::after(&other_end), FetchOutcome::Continue);
-        assert_eq!(cause(FollowerAppendError::LaterEpoch(LeaderEpoch(3))), Some(FailureSource::Leader));
-        assert_eq!(cause(FollowerAppendError::Cut(Offset(1))), Some(FailureSource::Response));
-        assert_eq!(cause(FollowerAppendError::Log(AppendError::StorageFull)), Some(FailureSource::Log));
+        assert_eq!(cause(FollowerAppendError::LaterEpoch(LeaderEpoch(3))), Some(FetchFailureSource::Leader));
+        assert_eq!(cause(FollowerAppendError::Cut(Offset(1))), Some(FetchFailureSource::Response));
+        assert_eq!(cause(FollowerAppendError::Log(AppendError::StorageFull)), Some(FetchFailureSource::Log));
     }
 }

@@ -20,20 +20,20 @@ use record::Offset;
 use wire::ErrorCode;
 
 use super::appender::FollowerAppender;
-use super::backoff::{Backoff, FailureSource};
+use super::backoff::{Backoff, FetchFailureSource};
 use super::fetch_outcome::FetchOutcome;
 use super::followed_partition::{FollowedPartition, PartitionKey};
-use super::session::FollowerSession;
-use crate::partition::{NextMetadataFetch, Partition};
+use super::session::FollowerFetchSession;
+use crate::partition::{FollowerFetchPosition, Partition};
 
 /// The partitions that are copied from one leader.
 pub struct FetchStates {
-    session: FollowerSession,
+    session: FollowerFetchSession,
     /// The epoch of this broker's registration with which the session was opened; -1 before the first one.
     broker_epoch: i64,
     partitions: BTreeMap<PartitionKey, PartitionFetchState>,
     /// The partitions that the leader has in the fetch session, with the position that it knows.
-    known: BTreeMap<PartitionKey, NextMetadataFetch>,
+    known: BTreeMap<PartitionKey, FollowerFetchPosition>,
     /// The partitions whose position the leader may not know.
     changed: BTreeSet<PartitionKey>,
     /// The partitions that are not fetched before a time on the monotonic clock.
@@ -55,10 +55,10 @@ struct PartitionFetchState {
 #[derive(Debug, PartialEq, Eq)]
 pub struct NextFetch {
     /// The fetch session, with the number of this fetch in it.
-    pub session: FollowerSession,
+    pub session: FollowerFetchSession,
     /// The partitions that are new for the leader or have another position, with the high watermarks that this node
     /// knows.
-    pub named: Vec<(PartitionKey, NextMetadataFetch, Offset)>,
+    pub named: Vec<(PartitionKey, FollowerFetchPosition, Offset)>,
     /// The partitions that the leader removes from the session.
     pub forgotten: Vec<PartitionKey>,
     /// The longest time that the leader waits for records.
@@ -79,7 +79,7 @@ pub enum NextFetcherStep {
 /// The state of a partition just before a fetch.
 enum FetchReadiness {
     /// The partition continues at this position, with the high watermark that the leader gets to know.
-    Ready(NextMetadataFetch, Offset),
+    Ready(FollowerFetchPosition, Offset),
     Rests(Duration),
     /// Another leader, or none, has the partition now, or its log is out of service.
     Gone,
@@ -93,7 +93,7 @@ const FAILED_DIR_PAUSE: Duration = Duration::from_secs(60);
 
 impl FetchStates {
     /// Creates the state without partitions, for fetches in `session`.
-    pub fn new(session: FollowerSession) -> FetchStates {
+    pub fn new(session: FollowerFetchSession) -> FetchStates {
         FetchStates {
             session,
             broker_epoch: -1,
@@ -137,7 +137,7 @@ impl FetchStates {
     }
 
     /// Returns the position from which the leader was last asked for a partition; `None` if it isn't in the session.
-    pub fn fetched(&self, key: &PartitionKey) -> Option<NextMetadataFetch> {
+    pub fn fetched(&self, key: &PartitionKey) -> Option<FollowerFetchPosition> {
         self.known.get(key).copied()
     }
 
@@ -237,7 +237,7 @@ impl FetchStates {
         }
         // The leader responds at once if it has a higher high watermark. Without a session it would do so again and
         // again, because a follower that lacks records can't take over the leader's.
-        let is_in_session = self.session != FollowerSession::NONE;
+        let is_in_session = self.session != FollowerFetchSession::NONE;
         FetchReadiness::Ready(from, if is_in_session { partition.high_watermark().offset } else { Offset(i64::MAX) })
     }
 
@@ -277,7 +277,7 @@ impl PartitionFetchState {
     /// Notes a failure at `now`, logs it if it is news, and returns the pause after it.
     fn begin_pause(
         &mut self,
-        cause: FailureSource,
+        cause: FetchFailureSource,
         reason: &str,
         appender: &FollowerAppender,
         now: Duration,

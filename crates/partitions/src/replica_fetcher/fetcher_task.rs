@@ -19,10 +19,10 @@ use tokio::runtime::Handle;
 use tokio::time::{sleep, timeout};
 
 use super::appender::FollowerAppender;
-use super::fetch_loop::{FetchLoop, FetchTarget};
+use super::fetch_loop::{FetchLoop, LeaderFetchMetadata};
 use super::fetch_states::{FetchStates, NextFetch, NextFetcherStep};
 use super::partition_inbox::PartitionInbox;
-use super::session::FollowerSession;
+use super::session::FollowerFetchSession;
 use crate::view::View;
 
 /// The parts of the node that the tasks for all leaders share.
@@ -65,7 +65,7 @@ impl FetcherTask {
             FetchLoop::new(leader, link, FetchStates::new(session))
         };
         // The second connection has its partitions for a moment only, so a session would not pay.
-        let (main, added) = (fetch_loop(FollowerSession::NEW), fetch_loop(FollowerSession::NONE));
+        let (main, added) = (fetch_loop(FollowerFetchSession::NEW), fetch_loop(FollowerFetchSession::NONE));
         FetcherTask { context, leader, inbox, main, added }
     }
 
@@ -135,10 +135,10 @@ async fn wait(inbox: &PartitionInbox, until: Duration, appender: &FollowerAppend
 
 impl FetcherContext {
     /// Returns the present addresses of a leader, and the epoch with which this broker fetches.
-    fn target(&self, leader: BrokerId) -> FetchTarget {
+    fn target(&self, leader: BrokerId) -> LeaderFetchMetadata {
         let view = self.published.load();
         let protocol = protocol_of(&self.link.connect);
-        FetchTarget {
+        LeaderFetchMetadata {
             addresses: address(view.image(), leader, &self.listener, protocol).into_iter().collect(),
             own_epoch: self.own_epoch(),
         }

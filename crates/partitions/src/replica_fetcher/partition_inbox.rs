@@ -11,12 +11,12 @@ use super::followed_partition::{FollowedPartition, PartitionKey};
 /// size.
 #[derive(Default)]
 pub struct PartitionInbox {
-    state: Mutex<InboxState>,
+    state: Mutex<PartitionInboxState>,
     added: Notify,
 }
 
 #[derive(Default)]
-struct InboxState {
+struct PartitionInboxState {
     partitions: BTreeMap<PartitionKey, FollowedPartition>,
     is_closed: bool,
 }
@@ -55,7 +55,7 @@ impl PartitionInbox {
         state.is_closed
     }
 
-    fn lock(&self) -> MutexGuard<'_, InboxState> {
+    fn lock(&self) -> MutexGuard<'_, PartitionInboxState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

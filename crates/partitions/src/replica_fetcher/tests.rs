@@ -11,11 +11,11 @@ use super::fetch_outcome::{FetchOutcome, LeaderResponse};
 use super::fetch_states::{FetchStates, NextFetch, NextFetcherStep};
 use super::followed_partition::PartitionKey;
 use super::requests::{FetchSizeLimits, fetch_request};
-use super::session::FollowerSession;
+use super::session::FollowerFetchSession;
 use super::testing::{OTHER, TestReplica, appender};
 use super::*;
 use crate::fetch::{
-    FetchRequester, FollowerBroker, LeaderFetchContext, PartitionRead, PartitionRequest, ReadAttemptOptions,
+    FetchRequester, FollowerBroker, LeaderFetchContext, PartitionFetchRequest, PartitionRead, ReadAttemptOptions,
 };
 use crate::partition::testing::THIS;
 
@@ -63,7 +63,7 @@ fn next(
 fn a_fetch_names_only_partitions_that_have_changed() {
     let appender = appender(ReplicationConfig::default(), &SimClock::at(0));
     let replicas = [follower(0, TopicConfig::default()), follower(1, TopicConfig::default())];
-    let mut states = FetchStates::new(FollowerSession::NEW);
+    let mut states = FetchStates::new(FollowerFetchSession::NEW);
     assert_eq!(states.next(&appender, START), NextFetcherStep::Nothing);
     states.add(replicas.iter().map(followed));
     assert_eq!(next(&mut states, &appender, START), ((0, 0), vec![0, 1], vec![], 500));
@@ -86,7 +86,7 @@ fn a_fetch_names_only_partitions_that_have_changed() {
 fn a_broker_that_has_registered_again_names_all_partitions() {
     let appender = appender(ReplicationConfig::default(), &SimClock::at(0));
     let replica = follower(0, TopicConfig::default());
-    let mut states = FetchStates::new(FollowerSession::NEW);
+    let mut states = FetchStates::new(FollowerFetchSession::NEW);
     states.add([followed(&replica)]);
     for (broker_epoch, session, named) in [(5, (0, 0), vec![0]), (5, (7, 1), vec![]), (6, (7, 0), vec![0])] {
         states.registered(broker_epoch);
@@ -99,7 +99,7 @@ fn a_broker_that_has_registered_again_names_all_partitions() {
 fn a_partition_that_fails_rests_while_others_go_on() {
     let appender = appender(ReplicationConfig::default(), &SimClock::at(0));
     let replicas = [follower(0, TopicConfig::default()), follower(1, TopicConfig::default())];
-    let mut states = FetchStates::new(FollowerSession::NEW);
+    let mut states = FetchStates::new(FollowerFetchSession::NEW);
     states.add(replicas.iter().map(followed));
     next(&mut states, &appender, START);
     states.responded(ErrorCode::NONE, 7);
@@ -121,7 +121,7 @@ fn a_partition_that_fails_rests_while_others_go_on() {
 fn a_partition_with_another_leader_leaves_without_a_message() {
     let appender = appender(ReplicationConfig::default(), &SimClock::at(0));
     let replica = follower(0, TopicConfig::default());
-    let mut states = FetchStates::new(FollowerSession::NEW);
+    let mut states = FetchStates::new(FollowerFetchSession::NEW);
     states.add([followed(&replica)]);
     next(&mut states, &appender, START);
     states.responded(ErrorCode::NONE, 7);
@@ -142,7 +142,7 @@ fn a_throttled_replica_waits_unless_it_has_all_records() {
     let replica = follower(0, topic);
     appender.throttles.set_rates(ThrottledRates { follower: 1000, ..ThrottledRates::default() });
     appender.throttles.follower.spend(300, START);
-    let mut states = FetchStates::new(FollowerSession::NEW);
+    let mut states = FetchStates::new(FollowerFetchSession::NEW);
     states.add([followed(&replica)]);
     assert_eq!(states.next(&appender, START), NextFetcherStep::Wait(ms(300)));
     replica.traffic().set_lag(Some(0));
@@ -165,7 +165,7 @@ fn exchange(leader: &TestReplica, states: &mut FetchStates, appender: &FollowerA
     };
     let partitions: Vec<FetchPartition> = request.topics.iter().flat_map(|topic| topic.partitions.to_vec()).collect();
     for partition in partitions {
-        let read = PartitionRead::new(leader, &PartitionRequest::new(&partition, 18, true), options);
+        let read = PartitionRead::new(leader, &PartitionFetchRequest::new(&partition, 18, true), options);
         let mut records = Vec::new();
         read.records.iter().for_each(|slice| slice.read_into(&mut records).unwrap());
         let mut data = read.response(PartitionIndex(partition.partition), false);
@@ -188,7 +188,7 @@ fn a_follower_agrees_with_its_leader_after_few_fetches() {
         let (leader, follower) = (TestReplica::leading(leaders), TestReplica::leading(own));
         leader.lead(9);
         follower.follow(9);
-        let mut states = FetchStates::new(FollowerSession::NEW);
+        let mut states = FetchStates::new(FollowerFetchSession::NEW);
         states.add([followed(&follower)]);
         for _ in 0..fetches {
             let NextFetcherStep::Fetch(fetch) = states.next(&appender, START) else { panic!("{own:?} {leaders:?}") };

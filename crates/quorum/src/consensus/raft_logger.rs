@@ -4,12 +4,12 @@ use slog::{Drain, Logger, Never, OwnedKVList, Record, o};
 
 /// Returns the logger for the Raft engine, which writes to the broker's log with level debug.
 pub(crate) fn logger() -> Logger {
-    Logger::root(TracingDrain, o!())
+    Logger::root(RaftLogToTracing, o!())
 }
 
-struct TracingDrain;
+struct RaftLogToTracing;
 
-impl Drain for TracingDrain {
+impl Drain for RaftLogToTracing {
     type Ok = ();
     type Err = Never;
 

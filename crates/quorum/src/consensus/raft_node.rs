@@ -24,7 +24,7 @@ use crate::message::RaftMessage;
 use crate::storage::journal::{Journal, JournalUpdate};
 use crate::storage::raft_log::RaftLogStore;
 use crate::storage::state_file;
-use crate::storage::state_file::{AppliedState, RaftLogPosition, epoch};
+use crate::storage::state_file::{AppliedRaftState, RaftLogPosition, epoch};
 
 /// One member of the quorum for the metadata log. The crate's documentation describes how to drive it.
 pub struct Quorum {
@@ -82,7 +82,7 @@ pub struct CommittedBatch {
 
 /// The result of one turn of the member ([`Quorum::ready`]): new batches, and messages to other members.
 #[derive(Debug, Default)]
-pub struct ReadyOutput {
+pub struct RaftReadyOutput {
     /// The batches that were committed since the last call, in order. [`Quorum::image`] already contains their changes.
     pub committed: Vec<CommittedBatch>,
     /// `true` if the member got a copy of the whole cluster metadata from the leader, in place of its own.
@@ -327,7 +327,7 @@ impl Quorum {
         let last_index = self.engine.raft.raft_log.last_index();
         match message.msg_type {
             // Decoded on trial: an error during the installation would stop this member.
-            MessageType::MsgSnapshot => drop(AppliedState::from_snapshot(message.get_snapshot())?),
+            MessageType::MsgSnapshot => drop(AppliedRaftState::from_snapshot(message.get_snapshot())?),
             MessageType::MsgAppend => {
                 let follows = |(index, entry): (u64, &Entry)| message.index.checked_add(index) == Some(entry.index);
                 if !(1..).zip(&message.entries).all(follows) {
@@ -379,18 +379,18 @@ impl Quorum {
 
     /// Completes one turn: makes changes durable, applies committed batches, and returns these batches and the messages
     /// to send. After an error the member has stopped, and every further call fails.
-    pub fn ready(&mut self) -> Result<ReadyOutput, QuorumError> {
+    pub fn ready(&mut self) -> Result<RaftReadyOutput, QuorumError> {
         if self.failed {
             return Err(QuorumError::Stopped);
         }
-        let mut progress = ReadyOutput::default();
+        let mut progress = RaftReadyOutput::default();
         let result = self.run(&mut progress);
         // The engine may now count on data that the disk lacks, so the member must not answer again.
         self.failed = result.is_err();
         result.map(|()| progress)
     }
 
-    fn run(&mut self, progress: &mut ReadyOutput) -> Result<(), QuorumError> {
+    fn run(&mut self, progress: &mut RaftReadyOutput) -> Result<(), QuorumError> {
         // Applying entries can make more work, such as the second entry of a joint consensus.
         while self.engine.has_ready() || self.finish_exchange() {
             self.turn(progress)?;
@@ -402,7 +402,7 @@ impl Quorum {
         Ok(())
     }
 
-    fn turn(&mut self, progress: &mut ReadyOutput) -> Result<(), QuorumError> {
+    fn turn(&mut self, progress: &mut RaftReadyOutput) -> Result<(), QuorumError> {
         let mut ready = self.engine.ready();
         // Terms, votes and entries are durable before any message mentions them (Raft, figure 2).
         progress.installed_snapshot |= self.persist(&ready)?;
@@ -452,7 +452,7 @@ impl Quorum {
         hard_state: Option<HardState>,
         entries: &[Entry],
     ) -> Result<(), QuorumError> {
-        let applied = AppliedState::from_snapshot(snapshot)?;
+        let applied = AppliedRaftState::from_snapshot(snapshot)?;
         // The state file comes first: a new journal beside the old state would lack the entries in between.
         state_file::write(&self.disk, &self.state_path, (&*self.member).into(), &applied)?;
         // The snapshot brings a newer list of members than the one that these addresses corrected.
@@ -536,7 +536,7 @@ impl Quorum {
     }
 
     fn apply_change(&mut self, entry: &Entry) -> Result<(), QuorumError> {
-        let change = change::CommittedChange::decode(entry)?;
+        let change = change::CommittedMembershipChange::decode(entry)?;
         // The commit index must survive a restart of all members. They would otherwise vote as the old members, which
         // may be gone. A start applies old changes again, and must not take the durable index back.
         if self.journal.commit() < entry.index {
@@ -559,7 +559,7 @@ impl Quorum {
         Ok(())
     }
 
-    fn send(&self, progress: &mut ReadyOutput, messages: Vec<eraftpb::Message>) {
+    fn send(&self, progress: &mut RaftReadyOutput, messages: Vec<eraftpb::Message>) {
         for inner in messages {
             // The engine can't be kept from campaigning, so its requests for votes are dropped instead.
             if matches!(inner.msg_type, MessageType::MsgRequestPreVote | MessageType::MsgRequestVote)
@@ -576,11 +576,11 @@ impl Quorum {
         }
     }
 
-    pub(crate) fn applied(&self) -> &AppliedState {
+    pub(crate) fn applied(&self) -> &AppliedRaftState {
         &self.engine.store().applied
     }
 
-    fn applied_mut(&mut self) -> &mut AppliedState {
+    fn applied_mut(&mut self) -> &mut AppliedRaftState {
         &mut self.engine.mut_store().applied
     }
 }

@@ -79,14 +79,14 @@ fn engine_change(changes: Vec<ConfChangeSingle>, member: Option<&Voter>) -> Conf
 
 /// A committed change of the quorum's members. The Raft engine itself encodes such log entries, with protobuf; all
 /// other entries are Kafka record batches.
-pub(crate) struct CommittedChange {
+pub(crate) struct CommittedMembershipChange {
     pub(crate) engine: ConfChangeV2,
     /// The member that is new or has new endpoints; `None` if the change removes a member or exchanges voters.
     pub(crate) member: Option<Voter>,
 }
 
-impl CommittedChange {
-    pub(crate) fn decode(entry: &Entry) -> Result<CommittedChange, DecodeError> {
+impl CommittedMembershipChange {
+    pub(crate) fn decode(entry: &Entry) -> Result<CommittedMembershipChange, DecodeError> {
         let mut engine = ConfChangeV2::default();
         if entry.entry_type != EntryType::EntryConfChangeV2 || engine.merge_from_bytes(&entry.data).is_err() {
             return Err(DecodeError::InvalidFlag(entry.entry_type as u8));
@@ -94,7 +94,7 @@ impl CommittedChange {
         let mut r = Reader::new(&engine.context);
         let member = r.option(member::member)?;
         r.finish()?;
-        Ok(CommittedChange { engine, member })
+        Ok(CommittedMembershipChange { engine, member })
     }
 
     /// Returns whether the change takes the vote of the member with this number in the Raft engine.

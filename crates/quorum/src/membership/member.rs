@@ -64,10 +64,10 @@ pub fn is_same_place(one: &Voter, other: &Voter) -> bool {
 
 /// The members of the quorum with their endpoints. Nodes learn them from the log and from snapshots.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub(crate) struct QuorumMembers(BTreeMap<MemberId, MemberEntry>);
+pub(crate) struct QuorumMembers(BTreeMap<MemberId, QuorumMemberEntry>);
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-struct MemberEntry {
+struct QuorumMemberEntry {
     /// The result of [`MemberId::number`], which each message would otherwise compute for each member.
     number: u64,
     voter: Arc<Voter>,
@@ -77,7 +77,7 @@ impl QuorumMembers {
     /// Adds a member, or replaces its endpoints.
     pub(crate) fn put(&mut self, member: Voter) {
         let id = MemberId::from(&member);
-        self.0.insert(id, MemberEntry { number: id.number(), voter: Arc::new(member) });
+        self.0.insert(id, QuorumMemberEntry { number: id.number(), voter: Arc::new(member) });
     }
 
     /// Returns the member with this number in the Raft engine.

@@ -10,11 +10,11 @@ use metadata::{Batch, Image, LogEnd, Voter};
 use raft::eraftpb::{Entry, EntryType, HardState};
 use record::{BrokerId, LeaderEpoch, Uuid};
 
-use super::open::{PersistedState, QuorumFiles, sole_voter};
+use super::open::{PersistedRaftState, QuorumFiles, sole_voter};
 use crate::error::{OpenError, QuorumError, RecoverError};
 use crate::membership::change;
 use crate::storage::state_file;
-use crate::storage::state_file::{AppliedState, RaftLogPosition};
+use crate::storage::state_file::{AppliedRaftState, RaftLogPosition};
 
 /// The step by which the term rises, far more than the elections that a member can have missed. Brokers of Apache Kafka
 /// take records with equal offsets and epochs for the same, so the lost quorum must not have used the new term.
@@ -42,7 +42,7 @@ pub struct QuorumRecoveryResult {
 /// returns. The node must be stopped. One write replaces the state, so a crash leaves the old or the new quorum.
 pub fn recover(disk: &Disk, dir: &Path, directory: Uuid) -> Result<QuorumRecoveryResult, RecoverError> {
     let files = QuorumFiles::new(disk, dir);
-    let PersistedState { identity, mut applied, hard_state, entries } = files.read()?;
+    let PersistedRaftState { identity, mut applied, hard_state, entries } = files.read()?;
     let before = applied.position.index;
     let mut unconfirmed = 0;
     // Uncommitted entries count too: the lost majority may have committed them.
@@ -92,7 +92,7 @@ pub fn begin_anew(disk: &Disk, dir: &Path, node: BrokerId, directory: Uuid) -> R
         keep_copy(disk, path).map_err(|source| OpenError::Io { path: path.clone(), source })?;
     }
     let member = Voter { node, directory, ..Voter::default() };
-    Ok(files.write(&member, HardState::default(), &AppliedState::nothing())?)
+    Ok(files.write(&member, HardState::default(), &AppliedRaftState::nothing())?)
 }
 
 /// Copies a file to the first free name of the form `NAME.1-old`.
@@ -107,10 +107,10 @@ fn keep_copy(disk: &Disk, path: &Path) -> io::Result<()> {
 }
 
 /// Applies an entry of the Raft log, committed or not. Returns whether the entry contains a batch that counts.
-fn apply(applied: &mut AppliedState, entry: &Entry) -> Result<bool, QuorumError> {
+fn apply(applied: &mut AppliedRaftState, entry: &Entry) -> Result<bool, QuorumError> {
     applied.position = RaftLogPosition { index: entry.index, term: entry.term };
     if entry.entry_type != EntryType::EntryNormal {
-        let change = change::CommittedChange::decode(entry)?;
+        let change = change::CommittedMembershipChange::decode(entry)?;
         change.member.into_iter().for_each(|member| applied.members.put(member));
         return Ok(false);
     }

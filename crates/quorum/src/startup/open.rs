@@ -21,7 +21,7 @@ use crate::storage::journal;
 use crate::storage::journal::{Journal, JournalUpdate};
 use crate::storage::raft_log::RaftLogStore;
 use crate::storage::state_file;
-use crate::storage::state_file::{AppliedState, RaftLogPosition, epoch};
+use crate::storage::state_file::{AppliedRaftState, RaftLogPosition, epoch};
 
 const JOURNAL: &str = "journal";
 const STATE: &str = "state";
@@ -45,7 +45,7 @@ pub struct Options {
     /// The listeners at which other members of the quorum reach this node.
     pub endpoints: Vec<VoterEndpoint>,
     /// The state that the node begins with if its directory is empty: a new cluster, or an existing one.
-    pub start: StartMode,
+    pub start: QuorumBootstrapMode,
     /// The length in bytes above which the journal should be shortened ([`Quorum::is_compaction_due`]).
     pub compact_after_bytes: u64,
     /// The node ids of the voters that the operator has named (`controller.quorum.voters`).
@@ -56,13 +56,19 @@ impl Options {
     /// Returns the options of a node that creates a cluster if its directory is empty, and compacts its journal above 8
     /// MiB.
     pub fn new(node: BrokerId, endpoints: Vec<VoterEndpoint>) -> Options {
-        Options { node, endpoints, start: StartMode::Bootstrap, compact_after_bytes: 8 << 20, named_voters: Vec::new() }
+        Options {
+            node,
+            endpoints,
+            start: QuorumBootstrapMode::Bootstrap,
+            compact_after_bytes: 8 << 20,
+            named_voters: Vec::new(),
+        }
     }
 }
 
 /// The state that a node begins with if its directory is empty.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum StartMode {
+pub enum QuorumBootstrapMode {
     /// Creates a new cluster with this node as its only voter.
     Bootstrap,
     /// Joins an existing cluster, whose leader sends all metadata to this node.
@@ -150,10 +156,10 @@ pub(crate) struct QuorumFiles<'a> {
 }
 
 /// The content of a member's files.
-pub(crate) struct PersistedState {
+pub(crate) struct PersistedRaftState {
     pub(crate) identity: MemberId,
     /// The state of the member at the beginning of its journal.
-    pub(crate) applied: AppliedState,
+    pub(crate) applied: AppliedRaftState,
     pub(crate) hard_state: HardState,
     /// The entries of the Raft log after `applied`, committed or not.
     pub(crate) entries: Vec<Entry>,
@@ -185,8 +191,8 @@ impl QuorumFiles<'_> {
         }
         let member = member(options, new_id());
         let applied = match options.start {
-            StartMode::Bootstrap => first_state(&member, new_id()),
-            StartMode::Join => AppliedState::nothing(),
+            QuorumBootstrapMode::Bootstrap => first_state(&member, new_id()),
+            QuorumBootstrapMode::Join => AppliedRaftState::nothing(),
         };
         Ok(self.write(&member, HardState::default(), &applied)?)
     }
@@ -216,7 +222,7 @@ impl QuorumFiles<'_> {
         &self,
         member: &Voter,
         hard_state: HardState,
-        applied: &AppliedState,
+        applied: &AppliedRaftState,
     ) -> Result<(), QuorumError> {
         let hard_state = Some(raised(hard_state, applied.position));
         // The journal comes first: a start takes the state file as the sign that both exist.
@@ -225,7 +231,7 @@ impl QuorumFiles<'_> {
     }
 
     /// Reads the state and the journal.
-    pub(crate) fn read(&self) -> Result<PersistedState, OpenError> {
+    pub(crate) fn read(&self) -> Result<PersistedRaftState, OpenError> {
         for path in [&self.state, &self.journal] {
             if !self.exists(path)? {
                 return Err(damaged(path, "it is missing"));
@@ -233,11 +239,11 @@ impl QuorumFiles<'_> {
         }
         let (identity, applied) = state_file::read(self.disk, &self.state)?;
         let (hard_state, entries) = self.read_journal(applied.position)?;
-        Ok(PersistedState { identity, applied, hard_state, entries })
+        Ok(PersistedRaftState { identity, applied, hard_state, entries })
     }
 
     fn open(&self, options: &Options) -> Result<Quorum, OpenError> {
-        let PersistedState { identity, applied, hard_state, entries } = self.read()?;
+        let PersistedRaftState { identity, applied, hard_state, entries } = self.read()?;
         // A node with the votes of another one could vote twice in one term.
         if identity.node != options.node {
             let path = self.dir.to_owned();
@@ -305,7 +311,7 @@ pub(crate) fn member(options: &Options, directory: Uuid) -> Voter {
 }
 
 /// Returns the state of a new cluster whose only node is `member`.
-fn first_state(member: &Voter, cluster_id: Uuid) -> AppliedState {
+fn first_state(member: &Voter, cluster_id: Uuid) -> AppliedRaftState {
     let features = founding_records(FOUNDING_FEATURES);
     let end = LogEnd { offset: Offset(features.len() as i64), epoch: epoch(FIRST.term) };
     let image = Image::restore(cluster_id, end, &features).expect("features can always be set");
@@ -318,11 +324,11 @@ pub(crate) fn sole_voter(
     position: RaftLogPosition,
     image: Image,
     removed: DeletedTopicIds,
-) -> AppliedState {
+) -> AppliedRaftState {
     let mut members = QuorumMembers::default();
     members.put(member.clone());
     let conf_state = (vec![MemberId::from(member).number()], Vec::new()).into();
-    AppliedState { position, conf_state, members, voters_since: position.index, image: Arc::new(image), removed }
+    AppliedRaftState { position, conf_state, members, voters_since: position.index, image: Arc::new(image), removed }
 }
 
 /// Raises the term and the commit index in `hard_state` to those of the state file, which may have become durable

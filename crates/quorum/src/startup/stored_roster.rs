@@ -29,7 +29,7 @@ impl Roster {
         // A member makes its commit index durable before it applies a change, so no applied change is missed.
         let committed = entries.iter().filter(|entry| entry.index <= hard_state.commit);
         for entry in committed.filter(|entry| entry.entry_type != EntryType::EntryNormal) {
-            let change = change::CommittedChange::decode(entry).ok()?;
+            let change = change::CommittedMembershipChange::decode(entry).ok()?;
             let conf_state = after(&applied.conf_state, &change.engine);
             applied.change_members(entry.index, conf_state, change.member);
         }

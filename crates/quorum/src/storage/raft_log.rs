@@ -4,7 +4,7 @@ use raft::eraftpb::{Entry, HardState, Snapshot};
 use raft::{GetEntriesContext, RaftState, Storage, StorageError};
 use record::Offset;
 
-use super::state_file::{AppliedState, RaftLogPosition};
+use super::state_file::{AppliedRaftState, RaftLogPosition};
 
 /// The node's durable entries and votes, kept in memory for the Raft engine. Changes must be durable before they are
 /// made here.
@@ -16,7 +16,7 @@ pub(crate) struct RaftLogStore {
     /// The applied batches that are among the stored entries, in order. A batch that does not count is not in the list.
     batches: Vec<BatchPosition>,
     pub(crate) hard_state: HardState,
-    pub(crate) applied: AppliedState,
+    pub(crate) applied: AppliedRaftState,
 }
 
 /// The place of a batch of the metadata log in the Raft log.
@@ -27,7 +27,7 @@ struct BatchPosition {
 
 impl RaftLogStore {
     /// Creates the store from a snapshot, the node's latest vote, and the log entries after the snapshot.
-    pub(crate) fn new(applied: AppliedState, hard_state: HardState, entries: Vec<Entry>) -> RaftLogStore {
+    pub(crate) fn new(applied: AppliedRaftState, hard_state: HardState, entries: Vec<Entry>) -> RaftLogStore {
         assert!(
             entries.first().is_none_or(|first| first.index == applied.position.index + 1),
             "entries follow the snapshot"
@@ -78,7 +78,7 @@ impl RaftLogStore {
     }
 
     /// Replaces the node's whole state by a snapshot from the leader.
-    pub(crate) fn install(&mut self, applied: AppliedState) {
+    pub(crate) fn install(&mut self, applied: AppliedRaftState) {
         self.entries.clear();
         self.batches.clear();
         self.start = applied.position;
@@ -143,7 +143,7 @@ impl Storage for RaftLogStore {
     /// Returns a snapshot of the cluster metadata with the current voters, to send to another node. An earlier snapshot
     /// might lack that node, which would then ignore it forever.
     fn snapshot(&self, request_index: u64, _to: u64) -> raft::Result<Snapshot> {
-        let AppliedState { position, conf_state, .. } = &self.applied;
+        let AppliedRaftState { position, conf_state, .. } = &self.applied;
         if position.index < request_index {
             return Err(StorageError::SnapshotTemporarilyUnavailable.into());
         }

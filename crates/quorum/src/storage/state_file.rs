@@ -39,7 +39,7 @@ pub(crate) fn epoch(term: u64) -> LeaderEpoch {
 
 /// The state that results from all entries of the Raft log up to a position.
 #[derive(Debug, Clone)]
-pub(crate) struct AppliedState {
+pub(crate) struct AppliedRaftState {
     pub(crate) position: RaftLogPosition,
     /// The numbers of the voters and learners in the Raft engine.
     pub(crate) conf_state: ConfState,
@@ -51,10 +51,10 @@ pub(crate) struct AppliedState {
     pub(crate) removed: DeletedTopicIds,
 }
 
-impl AppliedState {
+impl AppliedRaftState {
     /// Returns the state of a new member, which knows nothing of its cluster yet.
-    pub(crate) fn nothing() -> AppliedState {
-        AppliedState {
+    pub(crate) fn nothing() -> AppliedRaftState {
+        AppliedRaftState {
             position: RaftLogPosition::default(),
             conf_state: ConfState::default(),
             members: QuorumMembers::default(),
@@ -110,7 +110,7 @@ impl AppliedState {
         position: RaftLogPosition,
         conf_state: ConfState,
         shared: &[u8],
-    ) -> Result<AppliedState, SnapshotError> {
+    ) -> Result<AppliedRaftState, SnapshotError> {
         let mut r = Reader::new(shared);
         let members = QuorumMembers::decode(&mut r)?;
         let cluster_id = r.uuid()?;
@@ -118,7 +118,7 @@ impl AppliedState {
         let image = checkpoint::decode(cluster_id, end, r.bytes()?)?.image;
         let removed = DeletedTopicIds::decode(&mut r)?;
         r.finish()?;
-        Ok(AppliedState {
+        Ok(AppliedRaftState {
             position,
             conf_state,
             members,
@@ -129,15 +129,20 @@ impl AppliedState {
     }
 
     /// Decodes the state in a snapshot from the leader.
-    pub(crate) fn from_snapshot(snapshot: &Snapshot) -> Result<AppliedState, SnapshotError> {
+    pub(crate) fn from_snapshot(snapshot: &Snapshot) -> Result<AppliedRaftState, SnapshotError> {
         let metadata = snapshot.get_metadata();
         let position = RaftLogPosition { index: metadata.index, term: metadata.term };
-        AppliedState::decode_shared(position, metadata.get_conf_state().clone(), &snapshot.data)
+        AppliedRaftState::decode_shared(position, metadata.get_conf_state().clone(), &snapshot.data)
     }
 }
 
 /// Replaces the state file durably by one with the identity of the member and the state `applied`.
-pub(crate) fn write(disk: &Disk, path: &Path, identity: MemberId, applied: &AppliedState) -> Result<(), QuorumError> {
+pub(crate) fn write(
+    disk: &Disk,
+    path: &Path,
+    identity: MemberId,
+    applied: &AppliedRaftState,
+) -> Result<(), QuorumError> {
     let mut w = Writer::new();
     w.broker(identity.node);
     w.uuid(identity.directory);
@@ -150,33 +155,39 @@ pub(crate) fn write(disk: &Disk, path: &Path, identity: MemberId, applied: &Appl
 }
 
 /// Reads the identity of the member and its state from the state file.
-pub(crate) fn read(disk: &Disk, path: &Path) -> Result<(MemberId, AppliedState), OpenError> {
-    read_with(disk, path, AppliedState::decode_shared)
+pub(crate) fn read(disk: &Disk, path: &Path) -> Result<(MemberId, AppliedRaftState), OpenError> {
+    read_with(disk, path, AppliedRaftState::decode_shared)
 }
 
 /// Reads the state file like [`read`], but leaves out the cluster metadata, which take long to restore.
-pub(crate) fn read_members(disk: &Disk, path: &Path) -> Result<(MemberId, AppliedState), OpenError> {
+pub(crate) fn read_members(disk: &Disk, path: &Path) -> Result<(MemberId, AppliedRaftState), OpenError> {
     read_with(disk, path, |position, conf_state, shared| {
         let members = QuorumMembers::decode(&mut Reader::new(shared))?;
-        Ok(AppliedState { position, conf_state, members, voters_since: position.index, ..AppliedState::nothing() })
+        Ok(AppliedRaftState {
+            position,
+            conf_state,
+            members,
+            voters_since: position.index,
+            ..AppliedRaftState::nothing()
+        })
     })
 }
 
 /// A function that decodes the shared part of a state.
-type SharedStateDecoder = fn(RaftLogPosition, ConfState, &[u8]) -> Result<AppliedState, SnapshotError>;
+type SharedStateDecoder = fn(RaftLogPosition, ConfState, &[u8]) -> Result<AppliedRaftState, SnapshotError>;
 
 fn read_with(
     disk: &Disk,
     path: &Path,
     decode_shared: SharedStateDecoder,
-) -> Result<(MemberId, AppliedState), OpenError> {
+) -> Result<(MemberId, AppliedRaftState), OpenError> {
     let bytes = disk.read(path).map_err(|source| OpenError::Io { path: path.to_owned(), source })?;
     let damaged = |what: String| OpenError::Damaged { path: path.to_owned(), what };
     let body = codec::check(MAGIC, &bytes).ok_or_else(|| damaged("its checksum is wrong".into()))?;
     decode(body, decode_shared).map_err(|source| OpenError::Decode { path: path.to_owned(), source })
 }
 
-fn decode(body: &[u8], decode_shared: SharedStateDecoder) -> Result<(MemberId, AppliedState), SnapshotError> {
+fn decode(body: &[u8], decode_shared: SharedStateDecoder) -> Result<(MemberId, AppliedRaftState), SnapshotError> {
     let mut r = Reader::new(body);
     let identity = MemberId { node: r.broker()?, directory: r.uuid()? };
     let position = RaftLogPosition { index: r.u64()?, term: codec::term(&mut r)? };

@@ -156,7 +156,7 @@ fn restored_voters_do_not_elect_each_other_by_an_old_list() {
     let current = roster(&network.nodes[&4]);
     network.silent.extend([1, 4, 5]);
     for (node, disk) in backups {
-        network.nodes.insert(node, open_with(&disk, &options(node, StartMode::Join), 99).unwrap());
+        network.nodes.insert(node, open_with(&disk, &options(node, QuorumBootstrapMode::Join), 99).unwrap());
         network.disks.insert(node, disk);
         network.node(node).meet(&current);
     }
@@ -172,7 +172,7 @@ fn a_restored_voter_and_one_that_was_down_wait_for_the_voter_with_all_entries() 
     let current = roster(&network.nodes[&1]);
     network.silent.extend([1]);
     for (node, disk) in backups {
-        network.nodes.insert(node, open_with(&disk, &options(node, StartMode::Join), 99).unwrap());
+        network.nodes.insert(node, open_with(&disk, &options(node, QuorumBootstrapMode::Join), 99).unwrap());
         network.disks.insert(node, disk);
         network.node(node).meet(&current);
     }
@@ -194,7 +194,7 @@ fn a_sole_voter_takes_nothing_from_another_leader() {
     }
     network.nodes.remove(&1);
     network.tick(100);
-    let mut restored = open_with(&backup, &options(1, StartMode::Join), 99).unwrap();
+    let mut restored = open_with(&backup, &options(1, QuorumBootstrapMode::Join), 99).unwrap();
     let leader = network.leader();
     network.node(leader).send_heartbeats();
     let mut sent = network.node(leader).ready().unwrap().messages;

@@ -12,7 +12,7 @@ struct AcknowledgedWrites {
 
 #[test]
 fn what_was_acknowledged_survives_every_crash() {
-    let small = Options { compact_after_bytes: 400, ..options(1, StartMode::Bootstrap) };
+    let small = Options { compact_after_bytes: 400, ..options(1, QuorumBootstrapMode::Bootstrap) };
     let sim = disk();
     sim.forget_history();
     let mut acknowledged = vec![AcknowledgedWrites { level: 0, ops: 0 }];

@@ -5,7 +5,7 @@
 //! entries in its log, the other had been compacted before.
 
 use host::OpenMode;
-use host::sim::{Fault, InjectedFailure, OpKind};
+use host::sim::{DiskOperationKind, Fault, InjectedFailure};
 use metadata::Image;
 use metadata::codec::{DecodeError, Reader};
 use metadata::format1::{self, ConvertError};
@@ -123,11 +123,12 @@ fn an_interrupted_conversion_loses_nothing() {
 
 #[test]
 fn a_failed_conversion_leaves_the_old_files() {
-    for kind in [OpKind::Open, OpKind::Write, OpKind::Sync, OpKind::Rename] {
+    for kind in [DiskOperationKind::Open, DiskOperationKind::Write, DiskOperationKind::Sync, DiskOperationKind::Rename]
+    {
         for failing in 0..3 {
             let sim = GOLDEN[0].disk();
             sim.inject(Fault::next(kind, InjectedFailure::NoSpace).after(failing));
-            if open_with(&sim, &options(1, StartMode::Bootstrap), 100).is_err() {
+            if open_with(&sim, &options(1, QuorumBootstrapMode::Bootstrap), 100).is_err() {
                 assert!(read(&sim, "snapshot") == GOLDEN[0].snapshot && read(&sim, "log") == GOLDEN[0].log);
             }
             check(&open(&sim), "after a failure");
@@ -186,7 +187,7 @@ fn refuses(snapshot: &[u8]) -> bool {
 #[test]
 fn damaged_or_foreign_files_are_refused_and_kept() {
     let whole = GOLDEN[0].disk();
-    let error = open_with(&whole, &options(2, StartMode::Bootstrap), 100).err().unwrap();
+    let error = open_with(&whole, &options(2, QuorumBootstrapMode::Bootstrap), 100).err().unwrap();
     assert!(matches!(error, OpenError::WrongNode { given: BrokerId(2), found: BrokerId(1), .. }), "{error}");
     for (name, position) in [("snapshot", 30), ("log", 30)] {
         let sim = whole.fork_after_process_crash();
@@ -194,12 +195,12 @@ fn damaged_or_foreign_files_are_refused_and_kept() {
         let mut bytes = read(&sim, name);
         bytes[position] ^= 1;
         disk.write_atomic(&path, &bytes).unwrap();
-        let error = open_with(&sim, &options(1, StartMode::Bootstrap), 100).err().unwrap();
+        let error = open_with(&sim, &options(1, QuorumBootstrapMode::Bootstrap), 100).err().unwrap();
         assert!(matches!(error, OpenError::Damaged { .. }), "{name}: {error}");
         assert_eq!(read(&sim, name), bytes);
         disk.remove_file(&path).unwrap();
         assert!(
-            matches!(open_with(&sim, &options(1, StartMode::Bootstrap), 100), Err(OpenError::Damaged { .. })),
+            matches!(open_with(&sim, &options(1, QuorumBootstrapMode::Bootstrap), 100), Err(OpenError::Damaged { .. })),
             "no {name}"
         );
     }

@@ -29,14 +29,15 @@ fn the_last_member_continues_with_everything_in_its_log() {
     assert!(recovered.unconfirmed >= 1);
     for crashed in disk.crash_points() {
         for subset in crashed.subsets(4) {
-            let quorum = open_with(&crashed.power_failure(subset), &options(2, StartMode::Join), 100).unwrap();
+            let quorum =
+                open_with(&crashed.power_failure(subset), &options(2, QuorumBootstrapMode::Join), 100).unwrap();
             let is_recovered = quorum.member().directory == id(7_777);
             assert_eq!(quorum.is_leader(), is_recovered);
             assert!(!is_recovered || level_of(&quorum) == 2);
         }
     }
     let before = network.nodes[&2].epoch();
-    let mut quorum = open_with(&disk, &options(2, StartMode::Join), 100).unwrap();
+    let mut quorum = open_with(&disk, &options(2, QuorumBootstrapMode::Join), 100).unwrap();
     assert!(quorum.is_leader() && quorum.epoch() > before);
     assert_eq!(
         quorum.voters().iter().map(|voter| (voter.node, voter.directory)).collect::<Vec<_>>(),
@@ -69,17 +70,17 @@ fn a_node_that_the_recovered_quorum_forgot_begins_anew() {
     for crashed in left.crash_points() {
         for subset in crashed.subsets(4) {
             let disk = crashed.power_failure(subset);
-            drop(open_with(&disk, &options(3, StartMode::Join), 100).unwrap());
+            drop(open_with(&disk, &options(3, QuorumBootstrapMode::Join), 100).unwrap());
             begin(&disk);
-            let quorum = open_with(&disk, &options(3, StartMode::Join), 100).unwrap();
+            let quorum = open_with(&disk, &options(3, QuorumBootstrapMode::Join), 100).unwrap();
             assert_eq!((quorum.member().directory, level_of(&quorum)), (id(8_888), 0));
         }
     }
 
     let mut network = SimulatedNetwork::new();
     network.nodes.clear();
-    network.start(2, StartMode::Join, recovered);
-    network.start(3, StartMode::Join, left);
+    network.start(2, QuorumBootstrapMode::Join, recovered);
+    network.start(3, QuorumBootstrapMode::Join, left);
     network.change(&MembershipChange::AddLearner(network.nodes[&3].member()));
     network.tick(3);
     assert_eq!(level_of(&network.nodes[&3]), 1);
@@ -91,7 +92,7 @@ fn a_quorum_that_lost_nobody_is_left_alone() {
     commit(&mut open(&sim), 1);
     assert!(matches!(recover_node(&sim), Err(RecoverError::SoleVoter(BrokerId(1)))));
     let joining = disk();
-    drop(open_with(&joining, &options(2, StartMode::Join), 100).unwrap());
+    drop(open_with(&joining, &options(2, QuorumBootstrapMode::Join), 100).unwrap());
     assert!(matches!(recover_node(&joining), Err(RecoverError::NoMetadata)));
     assert!(matches!(recover_node(&disk()), Err(RecoverError::Open(OpenError::Damaged { .. }))));
     assert_eq!(level_of(&open(&sim)), 1);
@@ -109,7 +110,7 @@ fn a_member_that_got_an_older_copy_of_its_directory_catches_up() {
             network.node(1).compact().unwrap();
         }
         network.nodes.remove(&node);
-        network.start(node, StartMode::Join, old);
+        network.start(node, QuorumBootstrapMode::Join, old);
         network.tick(3);
         assert_eq!((network.leader(), level_of(network.node(node))), (1, 4), "node {node}, {is_compacted}");
         network.commit(5);

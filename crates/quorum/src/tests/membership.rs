@@ -49,7 +49,7 @@ fn a_node_that_lost_its_directory_returns_as_a_new_member() {
     network.commit(1);
     let lost = network.id(3);
     network.nodes.remove(&3);
-    network.start(3, StartMode::Join, disk());
+    network.start(3, QuorumBootstrapMode::Join, disk());
     let (new, voters) = (network.nodes[&3].member(), network.voters(1));
     assert_ne!(MemberId::from(&new), lost);
 
@@ -86,7 +86,7 @@ fn a_new_voter_counts_after_a_restart_of_all() {
     for node in [2, 3] {
         network.nodes.remove(&node);
         let disk = network.disks[&node].power_failure(host::sim::SurvivingChanges::None);
-        network.start(node, StartMode::Join, disk);
+        network.start(node, QuorumBootstrapMode::Join, disk);
     }
     network.tick(60);
     network.commit(1);
@@ -98,7 +98,7 @@ fn a_follower_restarts_with_all_but_its_last_batch_in_force() {
     let mut network = SimulatedNetwork::of_three();
     (1..=3).for_each(|number| network.commit(number));
     let disk = network.disks[&2].fork_after_process_crash();
-    assert_eq!(level_of(&open_with(&disk, &options(2, StartMode::Join), 100).unwrap()), 2);
+    assert_eq!(level_of(&open_with(&disk, &options(2, QuorumBootstrapMode::Join), 100).unwrap()), 2);
 }
 
 #[test]
@@ -119,7 +119,7 @@ fn the_founder_never_leads_alone_after_others_joined() {
     // The state file of node 1 still names node 1 alone. All changes since are in the journal.
     let disk = network.disks[&1].fork_after_process_crash();
     disk.forget_history();
-    let options = options(1, StartMode::Join);
+    let options = options(1, QuorumBootstrapMode::Join);
     drop(open_with(&disk, &options, 100).unwrap());
     for crashed in disk.crash_points() {
         for subset in crashed.subsets(4) {
@@ -182,7 +182,7 @@ fn a_full_disk_delays_a_follower_and_does_not_stop_it() {
 
     // A new member on a full disk waits for its snapshot.
     network.node(1).compact().unwrap();
-    network.start(4, StartMode::Join, disk());
+    network.start(4, QuorumBootstrapMode::Join, disk());
     network.disks[&4].set_capacity(1);
     network.change(&MembershipChange::AddLearner(network.nodes[&4].member()));
     assert!(network.nodes[&4].image().topics().is_empty());

@@ -47,7 +47,7 @@ fn compaction_keeps_what_is_acknowledged_but_not_committed() {
     assert_eq!(level_of(&network.nodes[&2]), 1);
     network.nodes.remove(&2);
     let disk = network.disks[&2].power_failure(host::sim::SurvivingChanges::None);
-    network.start(2, StartMode::Join, disk);
+    network.start(2, QuorumBootstrapMode::Join, disk);
     assert_eq!(network.nodes[&2].engine.raft.raft_log.last_index(), proposed);
     network.cut.clear();
     network.tick(3);

@@ -44,12 +44,12 @@ impl Simulation {
             acknowledged: Vec::new(),
             ids: 1_000,
         };
-        simulation.start(1, StartMode::Bootstrap, disk());
-        NODES.skip(1).for_each(|node| simulation.start(node, StartMode::Join, disk()));
+        simulation.start(1, QuorumBootstrapMode::Bootstrap, disk());
+        NODES.skip(1).for_each(|node| simulation.start(node, QuorumBootstrapMode::Join, disk()));
         simulation
     }
 
-    fn start(&mut self, node: i32, start: StartMode, disk: SimDisk) {
+    fn start(&mut self, node: i32, start: QuorumBootstrapMode, disk: SimDisk) {
         self.ids += 10;
         let quorum = open_with(&disk, &options(node, start), self.ids).unwrap();
         disk.forget_history();
@@ -171,7 +171,7 @@ impl Simulation {
     fn crash(&mut self, node: i32) {
         let subset = SurvivingChanges::Random(self.rng.next_u64());
         let disk = self.nodes[&node].disk.power_failure(subset);
-        self.start(node, StartMode::Join, disk);
+        self.start(node, QuorumBootstrapMode::Join, disk);
     }
 
     /// Lets a node return without its directory, if all nodes vote. Otherwise the loss could be that of a majority.
@@ -183,7 +183,7 @@ impl Simulation {
             .any(|(id, node)| *id != lost && node.quorum.is_leader() && node.quorum.voters() == present);
         if all_vote {
             self.nodes.remove(&lost);
-            self.start(lost, StartMode::Join, disk());
+            self.start(lost, QuorumBootstrapMode::Join, disk());
         }
     }
 

@@ -41,7 +41,7 @@ impl SimulatedNetwork {
             starts: 0,
             ports: BTreeMap::new(),
         };
-        network.start(1, StartMode::Bootstrap, disk());
+        network.start(1, QuorumBootstrapMode::Bootstrap, disk());
         network
     }
 
@@ -56,7 +56,7 @@ impl SimulatedNetwork {
     }
 
     /// Starts a node, at the port that it had before.
-    pub(super) fn start(&mut self, node: i32, start: StartMode, disk: SimDisk) {
+    pub(super) fn start(&mut self, node: i32, start: QuorumBootstrapMode, disk: SimDisk) {
         self.starts += 1;
         let port = *self.ports.entry(node).or_insert(9000 + self.starts as u16);
         let endpoints = vec![VoterEndpoint { listener: "CONTROLLER".into(), host: "localhost".into(), port }];
@@ -67,7 +67,7 @@ impl SimulatedNetwork {
 
     /// Starts a node on an empty disk and adds it as a learner.
     pub(super) fn join(&mut self, node: i32) {
-        self.start(node, StartMode::Join, disk());
+        self.start(node, QuorumBootstrapMode::Join, disk());
         self.change(&MembershipChange::AddLearner(self.nodes[&node].member()));
     }
 
@@ -75,7 +75,7 @@ impl SimulatedNetwork {
     pub(super) fn restart(&mut self, node: i32) {
         self.ports.remove(&node);
         self.nodes.remove(&node);
-        self.start(node, StartMode::Join, self.disks[&node].fork_after_process_crash());
+        self.start(node, QuorumBootstrapMode::Join, self.disks[&node].fork_after_process_crash());
     }
 
     pub(super) fn change(&mut self, change: &MembershipChange) {
@@ -161,7 +161,7 @@ impl SimulatedNetwork {
             return;
         }
         let cut = self.disks[&node].power_failure(SurvivingChanges::None);
-        let recovered = open_with(&cut, &options(node, StartMode::Join), 99).unwrap();
+        let recovered = open_with(&cut, &options(node, QuorumBootstrapMode::Join), 99).unwrap();
         let raft = &recovered.engine.raft;
         for message in messages.iter().map(|message| &message.inner).filter(|message| !message.reject) {
             match message.msg_type {

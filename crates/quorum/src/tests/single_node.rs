@@ -1,6 +1,6 @@
 //! A quorum with a single node commits, compacts and restores the metadata log.
 
-use host::sim::{Fault, InjectedFailure, OpKind, SurvivingChanges};
+use host::sim::{DiskOperationKind, Fault, InjectedFailure, SurvivingChanges};
 use metadata::records::{BrokerRegistrationChangeRecord, RemoveTopicRecord, TopicRecord};
 use metadata::{ApplyError, Batch};
 use record::{LeaderEpoch, Offset};
@@ -16,7 +16,7 @@ fn a_new_cluster_has_a_leader_and_an_id_at_once() {
     assert_eq!(quorum.leader(), Some(BrokerId(1)));
     assert_eq!(quorum.image().cluster_id(), id(102));
     drop(quorum);
-    let again = open_with(&sim, &options(1, StartMode::Bootstrap), 200).unwrap();
+    let again = open_with(&sim, &options(1, QuorumBootstrapMode::Bootstrap), 200).unwrap();
     assert_eq!((again.image().cluster_id(), again.member().directory), (id(102), id(101)));
 }
 
@@ -49,7 +49,7 @@ fn a_node_that_opens_again_knows_everything() {
 #[test]
 fn the_journal_is_compacted() {
     let sim = disk();
-    let small = Options { compact_after_bytes: 300, ..options(1, StartMode::Bootstrap) };
+    let small = Options { compact_after_bytes: 300, ..options(1, QuorumBootstrapMode::Bootstrap) };
     let mut quorum = open_with(&sim, &small, 100).unwrap();
     for number in 1..50 {
         commit(&mut quorum, number);
@@ -139,7 +139,7 @@ fn the_bytes_of_committed_batches_are_kept_until_a_compaction() {
 
 #[test]
 fn a_failed_write_or_fsync_stops_the_node() {
-    for kind in [OpKind::Write, OpKind::Sync] {
+    for kind in [DiskOperationKind::Write, DiskOperationKind::Sync] {
         let sim = disk();
         let mut quorum = open(&sim);
         commit(&mut quorum, 1);
@@ -185,11 +185,11 @@ fn directories_that_are_not_whole_are_refused() {
     for (what, harm) in table {
         let sim = whole.fork_after_process_crash();
         harm(&Disk::sim(sim.clone()));
-        let result = open_with(&sim, &options(1, StartMode::Bootstrap), 100);
+        let result = open_with(&sim, &options(1, QuorumBootstrapMode::Bootstrap), 100);
         let error = result.err().unwrap_or_else(|| panic!("{what} was accepted"));
         assert!(matches!(error, OpenError::Damaged { .. }), "{what}: {error}");
     }
-    let other = open_with(&whole, &options(2, StartMode::Bootstrap), 100);
+    let other = open_with(&whole, &options(2, QuorumBootstrapMode::Bootstrap), 100);
     assert!(matches!(other.err(), Some(OpenError::WrongNode { given: BrokerId(2), found: BrokerId(1), .. })));
 }
 
@@ -209,7 +209,7 @@ fn a_full_disk_refuses_a_batch_and_takes_it_when_there_is_room() {
             TopicRecord { name: format!("topic-with-a-long-name-{number}").into(), topic_id: id(number) }.into()
         })
         .collect();
-    sim.inject(Fault::next(OpKind::Allocate, InjectedFailure::NoSpace).times(2));
+    sim.inject(Fault::next(DiskOperationKind::Allocate, InjectedFailure::NoSpace).times(2));
     assert!(matches!(quorum.propose(large.clone(), NOW_MS), Err(ProposeError::StorageFull)));
     // Small batches fit in the reserved space.
     commit(&mut quorum, 2);
@@ -262,7 +262,7 @@ fn a_compaction_that_finds_no_room_is_no_failure() {
     let mut quorum = open(&sim);
     commit(&mut quorum, 1);
     // The journal is already open, so the state is the next file that is opened.
-    sim.inject(Fault::next(OpKind::Open, InjectedFailure::NoSpace));
+    sim.inject(Fault::next(DiskOperationKind::Open, InjectedFailure::NoSpace));
     quorum.compact().unwrap();
     commit(&mut quorum, 2);
     assert_eq!(level_of(&open(&sim)), 2);

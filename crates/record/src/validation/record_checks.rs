@@ -8,17 +8,17 @@ use crate::batch::records::RecordFields;
 use crate::ids::Timestamp;
 
 /// The fields of a record that a broker checks.
-pub(crate) struct CheckedFields {
+pub(crate) struct CheckedRecordFields {
     pub(crate) timestamp_delta: i64,
     pub(crate) offset_delta: i32,
     pub(crate) has_key: bool,
 }
 
-impl CheckedFields {
+impl CheckedRecordFields {
     #[inline(always)]
-    pub(crate) fn of(fields: &RecordFields<'_>) -> CheckedFields {
+    pub(crate) fn of(fields: &RecordFields<'_>) -> CheckedRecordFields {
         let RecordFields { timestamp_delta, offset_delta, key, .. } = *fields;
-        CheckedFields { timestamp_delta, offset_delta, has_key: key.is_some() }
+        CheckedRecordFields { timestamp_delta, offset_delta, has_key: key.is_some() }
     }
 }
 
@@ -45,7 +45,7 @@ impl RecordChecks {
     }
 
     /// Checks the next record of the batch, which must have the offset delta `index`.
-    pub(crate) fn add(&mut self, index: i32, record: &CheckedFields) -> Result<(), InvalidBatch> {
+    pub(crate) fn add(&mut self, index: i32, record: &CheckedRecordFields) -> Result<(), InvalidBatch> {
         if record.offset_delta != index {
             return Err(InvalidBatch::OffsetDelta { index, offset_delta: record.offset_delta });
         }

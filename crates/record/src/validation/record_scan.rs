@@ -3,7 +3,7 @@
 use super::fast_path::{UncheckedRecords, check_fast};
 use super::invalid_batch::InvalidBatch;
 use super::produce_rules::ProduceRules;
-use super::record_checks::{CheckedFields, RecordChecks};
+use super::record_checks::{CheckedRecordFields, RecordChecks};
 use crate::batch::header::BatchHeader;
 use crate::batch::malformed_record::MalformedRecord;
 use crate::batch::records::RecordFields;
@@ -32,7 +32,7 @@ fn check_next<'a>(checks: &mut RecordChecks, rest: UncheckedRecords<'a>) -> Resu
     let UncheckedRecords { index, bytes } = rest;
     let mut cursor = ByteCursor::new(bytes);
     let fields = RecordFields::read(&mut cursor).map_err(|reason| InvalidBatch::Record { index, reason })?;
-    checks.add(index, &CheckedFields::of(&fields))?;
+    checks.add(index, &CheckedRecordFields::of(&fields))?;
     Ok(UncheckedRecords { index: index + 1, bytes: cursor.remaining() })
 }
 
@@ -104,11 +104,11 @@ impl From<CodecError> for RecordStreamError {
 }
 
 /// Reads the next record of `stream`, and returns the fields that a broker checks.
-fn read_next(stream: &mut Decompressor<'_>) -> Result<CheckedFields, RecordStreamError> {
+fn read_next(stream: &mut Decompressor<'_>) -> Result<CheckedRecordFields, RecordStreamError> {
     let unread = stream.unread();
     let mut cursor = ByteCursor::new(unread);
     if let Ok(fields) = RecordFields::read(&mut cursor) {
-        let (checked, len) = (CheckedFields::of(&fields), unread.len() - cursor.remaining().len());
+        let (checked, len) = (CheckedRecordFields::of(&fields), unread.len() - cursor.remaining().len());
         stream.pass(len);
         return Ok(checked);
     }
@@ -128,7 +128,7 @@ struct UnreadRecord<'s, 'a> {
 }
 
 impl UnreadRecord<'_, '_> {
-    fn read_fields(&mut self) -> Result<CheckedFields, RecordStreamError> {
+    fn read_fields(&mut self) -> Result<CheckedRecordFields, RecordStreamError> {
         self.read(|rest| rest.byte())?;
         let (timestamp_delta, offset_delta) = (self.read(|rest| rest.varlong())?, self.read(|rest| rest.varint())?);
         let has_key = self.pass_nullable()?;
@@ -147,7 +147,7 @@ impl UnreadRecord<'_, '_> {
         if self.left > 0 {
             return Err(MalformedRecord::TrailingBytes.into());
         }
-        Ok(CheckedFields { timestamp_delta, offset_delta, has_key })
+        Ok(CheckedRecordFields { timestamp_delta, offset_delta, has_key })
     }
 
     /// Reads a number from the record. Its bytes may span two decompressed pieces.

@@ -165,10 +165,7 @@ fn the_message_has_one_token() {
     let message = b"n,a=bob,\x01host=h\x01auth=bearer  t \x01x=y\x01\x01";
     let parsed = BearerMessage::parse(message).unwrap();
     assert_eq!((parsed.token, parsed.acts_as), ("t", Some("bob")));
-    assert!(matches!(
-        BearerMessage::parse(b"p=x,,\x01auth=Bearer t\x01\x01"),
-        Err(CredentialError::ChannelBinding)
-    ));
+    assert!(matches!(BearerMessage::parse(b"p=x,,\x01auth=Bearer t\x01\x01"), Err(CredentialError::ChannelBinding)));
     for message in [
         "",
         "\x01",
@@ -177,10 +174,7 @@ fn the_message_has_one_token() {
         "n,,\x01auth=Bearer \x01\x01",
         "n,\x01auth=Bearer t\x01\x01",
     ] {
-        assert!(
-            matches!(BearerMessage::parse(message.as_bytes()), Err(CredentialError::Malformed(_))),
-            "{message:?}"
-        );
+        assert!(matches!(BearerMessage::parse(message.as_bytes()), Err(CredentialError::Malformed(_))), "{message:?}");
     }
 }
 

@@ -6,7 +6,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 
 use super::credential::{salted_password, sign};
-use super::message::{ServerFirst, escape};
+use super::message::{ServerFirstMessage, escape};
 use crate::client_error::ClientError;
 use crate::mechanism::ScramHash;
 use crate::password::Password;
@@ -36,7 +36,7 @@ pub fn finish(
     (bare, nonce): (&str, &str),
     challenge: &[u8],
 ) -> Result<(Vec<u8>, Vec<u8>), ClientError> {
-    let server = ServerFirst::parse(challenge).ok_or(ClientError::Malformed)?;
+    let server = ServerFirstMessage::parse(challenge).ok_or(ClientError::Malformed)?;
     if !server.nonce.starts_with(nonce) || server.nonce.len() == nonce.len() {
         return Err(ClientError::Malformed);
     }

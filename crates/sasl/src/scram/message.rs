@@ -7,7 +7,7 @@ use crate::server_error::CredentialError;
 
 /// The first message of a client.
 #[derive(Debug, PartialEq, Eq)]
-pub struct ClientFirst<'m> {
+pub struct ClientFirstMessage<'m> {
     /// The beginning of the message, which the client repeats later.
     pub gs2_header: &'m str,
     /// The user as whom the client wants to act; `None` for the one that it names.
@@ -24,7 +24,7 @@ pub struct ClientFirst<'m> {
 
 /// The last message of a client.
 #[derive(Debug, PartialEq, Eq)]
-pub struct ClientFinal<'m> {
+pub struct ClientFinalMessage<'m> {
     /// The message without the proof, which both sides sign.
     pub without_proof: &'m str,
     /// The client's copy of its gs2 header.
@@ -37,7 +37,7 @@ pub struct ClientFinal<'m> {
 
 /// The first message of a server.
 #[derive(Debug, PartialEq, Eq)]
-pub struct ServerFirst<'m> {
+pub struct ServerFirstMessage<'m> {
     /// The random texts of both sides, joined.
     pub nonce: &'m str,
     /// The bytes that are hashed together with the password.
@@ -46,8 +46,8 @@ pub struct ServerFirst<'m> {
     pub iterations: u32,
 }
 
-impl<'m> ClientFirst<'m> {
-    pub fn parse(message: &'m [u8]) -> Result<ClientFirst<'m>, CredentialError> {
+impl<'m> ClientFirstMessage<'m> {
+    pub fn parse(message: &'m [u8]) -> Result<ClientFirstMessage<'m>, CredentialError> {
         const MALFORMED: CredentialError = CredentialError::Malformed("the first one");
         let text = str::from_utf8(message).map_err(|_| MALFORMED)?;
         let (binding, rest) = text.split_once(',').ok_or(MALFORMED)?;
@@ -71,12 +71,12 @@ impl<'m> ClientFirst<'m> {
             has_token |= key == "tokenauth" && value.eq_ignore_ascii_case("true");
         }
         let gs2_header = &text[..text.len() - bare.len()];
-        Ok(ClientFirst { gs2_header, acts_as, bare, name, nonce: nonce.ok_or(MALFORMED)?, has_token })
+        Ok(ClientFirstMessage { gs2_header, acts_as, bare, name, nonce: nonce.ok_or(MALFORMED)?, has_token })
     }
 }
 
-impl<'m> ClientFinal<'m> {
-    pub fn parse(message: &'m [u8]) -> Result<ClientFinal<'m>, CredentialError> {
+impl<'m> ClientFinalMessage<'m> {
+    pub fn parse(message: &'m [u8]) -> Result<ClientFinalMessage<'m>, CredentialError> {
         const MALFORMED: CredentialError = CredentialError::Malformed("the last one");
         let text = str::from_utf8(message).map_err(|_| MALFORMED)?;
         let (without_proof, proof) = text.rsplit_once(",p=").ok_or(MALFORMED)?;
@@ -84,18 +84,18 @@ impl<'m> ClientFinal<'m> {
         let binding = attributes.next().and_then(|binding| binding.strip_prefix("c=")).ok_or(MALFORMED)?;
         let nonce = attributes.next().and_then(|nonce| nonce.strip_prefix("r=")).ok_or(MALFORMED)?;
         let decode = |text: &str| STANDARD.decode(text).map_err(|_| MALFORMED);
-        Ok(ClientFinal { without_proof, channel_binding: decode(binding)?, nonce, proof: decode(proof)? })
+        Ok(ClientFinalMessage { without_proof, channel_binding: decode(binding)?, nonce, proof: decode(proof)? })
     }
 }
 
-impl<'m> ServerFirst<'m> {
+impl<'m> ServerFirstMessage<'m> {
     /// Parses the message; `None` if it is malformed or demands an extension.
-    pub fn parse(message: &'m [u8]) -> Option<ServerFirst<'m>> {
+    pub fn parse(message: &'m [u8]) -> Option<ServerFirstMessage<'m>> {
         let mut attributes = str::from_utf8(message).ok()?.split(',');
         let nonce = attributes.next()?.strip_prefix("r=").filter(|nonce| is_nonce(nonce))?;
         let salt = STANDARD.decode(attributes.next()?.strip_prefix("s=")?).ok()?;
         let iterations = attributes.next()?.strip_prefix("i=")?.parse().ok()?;
-        Some(ServerFirst { nonce, salt, iterations })
+        Some(ServerFirstMessage { nonce, salt, iterations })
     }
 }
 
@@ -132,13 +132,13 @@ mod tests {
 
     #[test]
     fn the_first_message_has_a_name_and_a_nonce() {
-        let first = ClientFirst::parse(b"n,a=a=2Cb,n=a=3D=2Cb,r=x,tokenauth=TRUE,other=1").unwrap();
+        let first = ClientFirstMessage::parse(b"n,a=a=2Cb,n=a=3D=2Cb,r=x,tokenauth=TRUE,other=1").unwrap();
         assert_eq!((first.gs2_header, first.bare), ("n,a=a=2Cb,", "n=a=3D=2Cb,r=x,tokenauth=TRUE,other=1"));
         assert_eq!(
             (first.acts_as.as_deref(), &*first.name, first.nonce, first.has_token),
             (Some("a,b"), "a=,b", "x", true)
         );
-        assert_eq!(ClientFirst::parse(b"p=tls-exporter,,n=u,r=x"), Err(CredentialError::ChannelBinding));
+        assert_eq!(ClientFirstMessage::parse(b"p=tls-exporter,,n=u,r=x"), Err(CredentialError::ChannelBinding));
         for message in [
             "",
             "n",
@@ -158,7 +158,7 @@ mod tests {
             "n,,n=u\0,r=x",
         ] {
             assert!(
-                matches!(ClientFirst::parse(message.as_bytes()), Err(CredentialError::Malformed(_))),
+                matches!(ClientFirstMessage::parse(message.as_bytes()), Err(CredentialError::Malformed(_))),
                 "{message:?}"
             );
         }
@@ -166,11 +166,11 @@ mod tests {
 
     #[test]
     fn the_last_message_has_a_proof() {
-        let last = ClientFinal::parse(b"c=biws,r=xy,ext=1,p=AQI=").unwrap();
+        let last = ClientFinalMessage::parse(b"c=biws,r=xy,ext=1,p=AQI=").unwrap();
         assert_eq!((last.without_proof, last.nonce, &*last.proof), ("c=biws,r=xy,ext=1", "xy", &[1, 2][..]));
         assert_eq!(last.channel_binding, b"n,,");
         for message in ["", "c=biws,r=x", "c=biws,p=AQI=", "r=x,c=biws,p=AQI=", "c=!,r=x,p=AQI=", "c=biws,r=x,p=A"] {
-            assert!(ClientFinal::parse(message.as_bytes()).is_err(), "{message:?}");
+            assert!(ClientFinalMessage::parse(message.as_bytes()).is_err(), "{message:?}");
         }
     }
 
@@ -183,7 +183,7 @@ mod tests {
         #[test]
         fn no_message_causes_a_panic(message in proptest::collection::vec(any::<u8>(), 0..100), text in "[nyp,=arscivm0-9A-Z\u{e9}]{0,60}") {
             for message in [&*message, text.as_bytes()] {
-                let _ = (ClientFirst::parse(message), ClientFinal::parse(message), ServerFirst::parse(message));
+                let _ = (ClientFirstMessage::parse(message), ClientFinalMessage::parse(message), ServerFirstMessage::parse(message));
             }
         }
     }

@@ -6,7 +6,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 
 use super::credential::{ScramAccount, ScramKeys, sign};
-use super::message::{ClientFinal, ClientFirst};
+use super::message::{ClientFinalMessage, ClientFirstMessage};
 use crate::hash_counter;
 use crate::mechanism::ScramHash;
 use crate::server_error::CredentialError;
@@ -52,7 +52,7 @@ impl AwaitingClientProof {
         nonce: &str,
         accounts: ScramAccountSources<'_>,
     ) -> Result<(AwaitingClientProof, Vec<u8>), CredentialError> {
-        let first = ClientFirst::parse(message)?;
+        let first = ClientFirstMessage::parse(message)?;
         // An unknown name gets a made-up account, and fails only at the proof, as a wrong password does.
         let account = match first.has_token {
             true => accounts.delegated.ok_or(CredentialError::DelegationToken)?(hash, &first.name),
@@ -77,7 +77,7 @@ impl AwaitingClientProof {
 
     /// Handles the client's last message. Returns the name of the user and the server's last message.
     pub fn finish(self, message: &[u8]) -> Result<(String, Vec<u8>), CredentialError> {
-        let last = ClientFinal::parse(message)?;
+        let last = ClientFinalMessage::parse(message)?;
         let is_bound = last.channel_binding == self.gs2_header.as_bytes() && self.is_own_nonce(last.nonce);
         let signed = format!("{},{}", self.signed, last.without_proof);
         // Both are always computed, so that the time doesn't tell which password it was.

@@ -226,6 +226,6 @@ proptest! {
         let (server, challenge) = AwaitingClientProof::new(hash, &client::first(&bare), "s", users(&account_of)).unwrap();
         let (last, _) = client::finish(hash, &Password::new(&*other), (&bare, "c"), &challenge).unwrap();
         prop_assert_eq!(server.finish(&last).is_ok(), password == other);
-        prop_assert!(message::ClientFirst::parse(&client::first(&bare)).unwrap().name == user);
+        prop_assert!(message::ClientFirstMessage::parse(&client::first(&bare)).unwrap().name == user);
     }
 }

@@ -2,7 +2,7 @@
 
 use access::Acl;
 use metadata::ConfigResource;
-use metadata::decide::{ConfigOperation, QuotaChange, ResourceChanges};
+use metadata::decide::{ConfigOperation, QuotaChange, ResourceConfigChanges};
 use sasl::ScramHash;
 
 /// A change of the cluster metadata that has taken effect.
@@ -48,7 +48,7 @@ impl AuditedChange {
     }
 
     /// Returns the change of the configs of one resource. It names only the keys, because values may be passwords.
-    pub fn of_configs(changed: &ResourceChanges, replaces_all: bool) -> AuditedChange {
+    pub fn of_configs(changed: &ResourceConfigChanges, replaces_all: bool) -> AuditedChange {
         let (kind, name) = match &changed.resource {
             ConfigResource::Topic(name) => ("topic", name.to_string()),
             ConfigResource::Broker(id) => ("broker", id.to_string()),

@@ -1,5 +1,5 @@
-//! [`ClientLineLimits`]: limits the part of the audit log that one client fills, so that no client pushes the lines of
-//! others out of it.
+//! [`AuditLineRateLimits`]: limits the part of the audit log that one client fills, so that no client pushes the lines
+//! of others out of it.
 
 use std::hash::{BuildHasher, Hash, RandomState};
 use std::sync::atomic::AtomicU64;
@@ -15,18 +15,18 @@ const AT_ONCE_MS: u64 = FILL_MS / 100;
 
 /// The parts of the audit log that clients have filled lately.
 #[derive(Debug)]
-pub struct ClientLineLimits {
+pub struct AuditLineRateLimits {
     log_bytes: u64,
     hasher: RandomState,
     /// For each share the time up to which it is used, in milliseconds on the monotonic clock.
     used_until_ms: Vec<AtomicU64>,
 }
 
-impl ClientLineLimits {
+impl AuditLineRateLimits {
     /// Creates the shares of a log of `log_bytes` bytes.
-    pub fn new(log_bytes: u64) -> ClientLineLimits {
+    pub fn new(log_bytes: u64) -> AuditLineRateLimits {
         let used_until_ms = (0..SHARES).map(|_| AtomicU64::new(0)).collect();
-        ClientLineLimits { log_bytes: log_bytes.max(1), hasher: RandomState::new(), used_until_ms }
+        AuditLineRateLimits { log_bytes: log_bytes.max(1), hasher: RandomState::new(), used_until_ms }
     }
 
     /// Uses `bytes` bytes of the share of `client` at the time `now` on the monotonic clock. Returns `false`, and uses
@@ -50,7 +50,7 @@ mod tests {
 
     #[test]
     fn a_client_fills_a_hundredth_of_the_log_at_once_and_leaves_the_rest_to_others() {
-        let shares = ClientLineLimits::new(1_000_000);
+        let shares = AuditLineRateLimits::new(1_000_000);
         let lines = |client: &str, hour: u64| {
             (0..1000).filter(|_| shares.take(client, 100, Duration::from_secs(hour * 3600))).count()
         };

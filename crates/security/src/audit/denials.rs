@@ -9,11 +9,11 @@ const NAMES_MAX: usize = 10;
 
 /// The denials of one request so far.
 #[derive(Debug, Default)]
-pub struct RequestDenials(Mutex<Vec<DecidedOperation>>);
+pub struct RequestDenials(Mutex<Vec<AuditedAclDecision>>);
 
 /// The decision on an operation, for resources of one type.
 #[derive(Debug, PartialEq, Eq)]
-pub struct DecidedOperation {
+pub struct AuditedAclDecision {
     /// The operation that the client has used or wanted to use.
     pub operation: Operation,
     /// The type of the resources.
@@ -28,11 +28,11 @@ pub struct DecidedOperation {
     pub unnamed: u64,
 }
 
-impl DecidedOperation {
+impl AuditedAclDecision {
     /// Creates the decision on one resource.
-    pub fn new(operation: Operation, resource: Resource<'_>, is_allowed: bool, reason: String) -> DecidedOperation {
+    pub fn new(operation: Operation, resource: Resource<'_>, is_allowed: bool, reason: String) -> AuditedAclDecision {
         let names = vec![resource.name.to_owned()];
-        DecidedOperation { operation, kind: resource.kind, is_allowed, reason, names, unnamed: 0 }
+        AuditedAclDecision { operation, kind: resource.kind, is_allowed, reason, names, unnamed: 0 }
     }
 
     fn add(&mut self, name: &str) {
@@ -52,12 +52,12 @@ impl RequestDenials {
         let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         match all.iter_mut().find(|refused| (refused.operation, refused.kind) == (operation, resource.kind)) {
             Some(refused) => refused.add(resource.name),
-            None => all.push(DecidedOperation::new(operation, resource, false, decision.to_string())),
+            None => all.push(AuditedAclDecision::new(operation, resource, false, decision.to_string())),
         }
     }
 
     /// Removes all denials and returns them, one for each operation and type of resources.
-    pub fn take(&self) -> Vec<DecidedOperation> {
+    pub fn take(&self) -> Vec<AuditedAclDecision> {
         std::mem::take(&mut *self.0.lock().unwrap_or_else(PoisonError::into_inner))
     }
 }

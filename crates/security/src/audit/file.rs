@@ -17,7 +17,7 @@ const WRITE_BYTES: usize = 1 << 20;
 
 /// The queue of lines for the file.
 #[derive(Debug, Clone)]
-pub struct AuditFileQueue(SyncSender<WriterMessage>);
+pub struct AuditFileQueue(SyncSender<AuditWriterMessage>);
 
 /// The thread that writes the file.
 #[derive(Debug)]
@@ -27,7 +27,7 @@ pub struct AuditFileThread {
 }
 
 #[derive(Debug)]
-enum WriterMessage {
+enum AuditWriterMessage {
     Line(String),
     Stop,
 }
@@ -35,7 +35,7 @@ enum WriterMessage {
 impl AuditFileQueue {
     /// Adds a line, which ends with a newline. Returns whether there is room for it.
     pub fn add(&self, line: String) -> bool {
-        self.0.try_send(WriterMessage::Line(line)).is_ok()
+        self.0.try_send(AuditWriterMessage::Line(line)).is_ok()
     }
 }
 
@@ -62,7 +62,7 @@ impl AuditFileThread {
     /// Writes the lines so far, and ends the thread.
     pub fn stop(self) {
         // Clones of the queue keep the channel open. The message also stands behind all lines so far.
-        let _ = self.queue.0.send(WriterMessage::Stop);
+        let _ = self.queue.0.send(AuditWriterMessage::Stop);
         if self.thread.join().is_err() {
             tracing::error!("the thread of the audit log panicked");
         }
@@ -80,17 +80,17 @@ struct AuditFileWriter {
 }
 
 impl AuditFileWriter {
-    fn write_forever(mut self, lines: &Receiver<WriterMessage>, lost: &AtomicU64) {
+    fn write_forever(mut self, lines: &Receiver<AuditWriterMessage>, lost: &AtomicU64) {
         let mut has_failed = false;
-        while let Ok(WriterMessage::Line(mut batch)) = lines.recv() {
+        while let Ok(AuditWriterMessage::Line(mut batch)) = lines.recv() {
             let (mut count, mut is_last) = (1, false);
             while batch.len() < WRITE_BYTES && !is_last {
                 match lines.try_recv() {
-                    Ok(WriterMessage::Line(line)) => {
+                    Ok(AuditWriterMessage::Line(line)) => {
                         batch.push_str(&line);
                         count += 1;
                     }
-                    Ok(WriterMessage::Stop) => is_last = true,
+                    Ok(AuditWriterMessage::Stop) => is_last = true,
                     Err(_) => break,
                 }
             }

@@ -22,7 +22,7 @@ fn next(lines: &mut mpsc::Receiver<String>) -> Value {
 #[test]
 fn a_line_names_the_first_resources_and_counts_the_others() {
     let (log, mut lines, _) = open(1 << 30);
-    let mut refused = DecidedOperation::new(Operation::Read, Resource::topic("a"), false, "no".to_owned());
+    let mut refused = AuditedAclDecision::new(Operation::Read, Resource::topic("a"), false, "no".to_owned());
     log.decided(ALICE, ApiKey::FETCH, &refused);
     let line = next(&mut lines);
     assert_eq!((&line["resource"], &line["node"], line.get("more_resources")), (&json!("a"), &json!(7), None));
@@ -37,12 +37,12 @@ fn a_line_names_the_first_resources_and_counts_the_others() {
 #[test]
 fn a_flood_of_denials_leaves_room_for_others_and_for_changes() {
     let (log, mut lines, lost) = open(10_000);
-    let refused = DecidedOperation::new(Operation::Read, Resource::topic("a"), false, "no".to_owned());
+    let refused = AuditedAclDecision::new(Operation::Read, Resource::topic("a"), false, "no".to_owned());
     (0..100).for_each(|_| log.decided(ALICE, ApiKey::FETCH, &refused));
     assert_eq!((lines.len(), lost.load(Relaxed)), (1, 99));
     next(&mut lines);
 
-    let changed = DecidedOperation { operation: Operation::Delete, is_allowed: true, ..refused };
+    let changed = AuditedAclDecision { operation: Operation::Delete, is_allowed: true, ..refused };
     log.decided(ALICE, ApiKey::DELETE_TOPICS, &changed);
     assert_eq!(next(&mut lines)["left_out"], 99);
     log.logged_in(AuditedClient { principal: "User:bob", ..ALICE }, "SSL", Ok("PLAIN"));

@@ -1,4 +1,4 @@
-//! [`TokenSecrets`]: delegation tokens, with which clients log in on behalf of a user (KIP-48).
+//! [`DelegationTokenSecrets`]: delegation tokens, with which clients log in on behalf of a user (KIP-48).
 
 use std::collections::HashMap;
 use std::fmt;
@@ -17,35 +17,42 @@ const SECRET: &str = "delegation.token.secret.key";
 /// The secret of a token follows from its id. Each view of the cluster has the secrets of its tokens, so that no
 /// request computes them all.
 #[derive(Debug, Clone)]
-pub struct TokenSecrets {
+pub struct DelegationTokenSecrets {
     secret: DelegationTokenSecret,
-    keys: HashMap<Arc<str>, Arc<TokenKeys>>,
+    keys: HashMap<Arc<str>, Arc<DelegationTokenKeys>>,
     /// The ids of the tokens by the digests of their secrets.
     ids: HashMap<DelegationTokenDigest, Arc<str>>,
 }
 
 /// The secret of a token, and the accounts with which clients log in that have the token.
-struct TokenKeys {
+struct DelegationTokenKeys {
     hmac: Vec<u8>,
     /// The accounts for each of [`ScramHash::ALL`]. They take long to compute, so the first login does it.
     accounts: [OnceLock<ScramAccount>; 2],
 }
 
-impl TokenSecrets {
+impl DelegationTokenSecrets {
     /// Reads the secret from the settings, for a cluster without tokens; `None` if there is none, so that the node
     /// serves no tokens.
-    pub fn of(config: &Config) -> Option<TokenSecrets> {
+    pub fn of(config: &Config) -> Option<DelegationTokenSecrets> {
         let secret = config.originals.get(SECRET).filter(|secret| !secret.is_empty())?;
-        Some(TokenSecrets { secret: DelegationTokenSecret::new(secret), keys: HashMap::new(), ids: HashMap::new() })
+        Some(DelegationTokenSecrets {
+            secret: DelegationTokenSecret::new(secret),
+            keys: HashMap::new(),
+            ids: HashMap::new(),
+        })
     }
 
     /// Returns the delegation of a cluster that has `tokens`. Computes only the secrets of new tokens.
-    pub fn with_tokens(&self, tokens: &DelegationTokens) -> TokenSecrets {
+    pub fn with_tokens(&self, tokens: &DelegationTokens) -> DelegationTokenSecrets {
         let mut next = self.clone();
         for token in tokens.iter().filter(|token| !self.keys.contains_key(&token.token_id)) {
             let hmac = self.secret.hmac(&token.token_id);
             next.ids.insert(DelegationTokenDigest::of(&hmac), Arc::clone(&token.token_id));
-            next.keys.insert(Arc::clone(&token.token_id), Arc::new(TokenKeys { hmac, accounts: Default::default() }));
+            next.keys.insert(
+                Arc::clone(&token.token_id),
+                Arc::new(DelegationTokenKeys { hmac, accounts: Default::default() }),
+            );
         }
         // `keys` has all present tokens now, so any further entry is that of a removed one.
         if next.keys.len() > tokens.iter().len() {
@@ -85,7 +92,7 @@ impl TokenSecrets {
     }
 }
 
-impl fmt::Debug for TokenKeys {
+impl fmt::Debug for DelegationTokenKeys {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("[hidden]")
     }
@@ -110,10 +117,10 @@ mod tests {
 
     use super::*;
 
-    fn delegation() -> TokenSecrets {
+    fn delegation() -> DelegationTokenSecrets {
         let mut config = Config::default();
         config.originals.insert(SECRET.to_owned(), "secret".to_owned());
-        TokenSecrets::of(&config).unwrap()
+        DelegationTokenSecrets::of(&config).unwrap()
     }
 
     fn add(image: &mut Image, id: &str) {

@@ -14,7 +14,7 @@ use sasl::{
     ScramAccountLookup, Server, ServerStep,
 };
 
-use super::delegation_tokens::{self, TokenSecrets};
+use super::delegation_tokens::{self, DelegationTokenSecrets};
 use super::error::AuthenticationError;
 use super::jwks::JwksCache;
 use super::login_state::{LoginFailure, LoginSession, LoginState, SaslAnswer, SaslExchange};
@@ -69,7 +69,7 @@ pub struct LoginContext<'f> {
     /// The cluster metadata, which have the users of SCRAM.
     pub image: &'f Image,
     /// The delegation tokens; `None` if the node serves none.
-    pub delegation: Option<&'f TokenSecrets>,
+    pub delegation: Option<&'f DelegationTokenSecrets>,
     /// The present time in milliseconds since 1970.
     pub now_ms: i64,
     /// The present time on the monotonic clock.

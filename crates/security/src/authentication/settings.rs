@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use config::{Config, JAAS};
 use net::outgoing::{ClientSecurity, Sasl, Tls};
-use sasl::jaas::{LoginModule, LoginSections};
+use sasl::jaas::{JaasLoginSections, LoginModule};
 use sasl::{Mechanism, Password, PlainUsers, ScramCredential, ScramHash};
 
 use super::error::AuthenticationError;
@@ -100,7 +100,7 @@ pub fn login_module(
     }
     let Some(file) = &config.login_file else { return Ok(None) };
     let text = file.text.as_ref().map_err(|reason| AuthenticationError::JaasFile(reason.to_string()))?;
-    let sections = LoginSections::parse(text, &file.properties)
+    let sections = JaasLoginSections::parse(text, &file.properties)
         .map_err(|error| AuthenticationError::JaasFile(format!("{}: {error}", file.path)))?;
     let modules = sections.of_listener(name);
     let of_class = |class: &str| modules.iter().find(|module| module.class.ends_with(class)).cloned();

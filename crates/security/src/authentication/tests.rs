@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use config::{Config, StartupSources};
+use config::{Config, StartupConfigSources};
 use host::{Disk, Rng, SimDisk};
 use metadata::records::{RegisterBrokerRecord, UserScramCredentialRecord};
 use metadata::{Image, Record};
@@ -24,7 +24,7 @@ const PLAIN_USERS: &str = "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA
 fn open(file: &str, node: Option<&NodeLogin>) -> Result<Authentication, AuthenticationError> {
     let file = format!("log.dirs=/data\nlisteners=SASL_PLAINTEXT://127.0.0.1:9092\n{file}");
     let file = Some(("server.properties".to_owned(), file));
-    let config = Config::load(&StartupSources { file, ..StartupSources::default() }).unwrap().config;
+    let config = Config::load(&StartupConfigSources { file, ..StartupConfigSources::default() }).unwrap().config;
     Authentication::open(&AuthenticationSources {
         disk: &Disk::sim(SimDisk::new()),
         config: &config,
@@ -260,7 +260,7 @@ fn before_a_login_only_the_requests_of_logins_are_served() {
     assert!(!visitor.state.is_trusted());
     let mut raw = Visitor::new(&authentication, &image);
     assert!(raw.listener.begin(&mut raw.state, "SCRAM-SHA-256", true));
-    assert_eq!(served(&raw.state, ApiKey::METADATA, now), Some(LoginGate::Message));
+    assert_eq!(served(&raw.state, ApiKey::METADATA, now), Some(LoginGateDecision::Message));
     let mut visitor = Visitor::new(&authentication, &image);
     assert!(visitor.log_in((SCRAM_256, "alice", "secret"), |_, message| message).1.is_ok());
     check(&visitor.state, [true; 5]);
@@ -358,9 +358,10 @@ fn the_login_in_a_jaas_line_is_an_account_only_where_nodes_log_in() {
         "listeners=IN://:1,OUT://:2\nlistener.security.protocol.map=IN:SASL_PLAINTEXT,OUT:SASL_PLAINTEXT\n\
          inter.broker.listener.name=IN\nlistener.name.in.{line}\nlistener.name.out.{line}\n"
     );
-    let config = Config::load(&StartupSources { file: Some(("f".to_owned(), file)), ..StartupSources::default() })
-        .unwrap()
-        .config;
+    let config =
+        Config::load(&StartupConfigSources { file: Some(("f".to_owned(), file)), ..StartupConfigSources::default() })
+            .unwrap()
+            .config;
     let user = |name, given| super::settings::node_account(&config, name, given).unwrap().map(|node| node.login.user);
     assert_eq!((user("IN", None).as_deref(), user("OUT", None)), (Some("admin"), None));
     assert_eq!(user("OUT", Some(&node_login("new"))).as_deref(), Some("node"));
@@ -370,8 +371,9 @@ fn the_login_in_a_jaas_line_is_an_account_only_where_nodes_log_in() {
 fn an_empty_password_is_no_account() {
     let line = "listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config=x.ScramLoginModule required";
     let file = format!("listeners=SASL_PLAINTEXT://:1\n{line} username=node password=\"\";");
-    let config = Config::load(&StartupSources { file: Some(("f".to_owned(), file)), ..StartupSources::default() })
-        .unwrap()
-        .config;
+    let config =
+        Config::load(&StartupConfigSources { file: Some(("f".to_owned(), file)), ..StartupConfigSources::default() })
+            .unwrap()
+            .config;
     assert!(super::settings::node_account(&config, "SASL_PLAINTEXT", None).unwrap().is_none());
 }

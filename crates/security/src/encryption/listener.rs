@@ -42,12 +42,12 @@ pub struct EncryptedListener {
     /// `true` if clients without a trusted certificate are refused.
     pub needs_client_certificate: bool,
     source: CertificateSource,
-    latest: Mutex<ReloadAttempt>,
+    latest: Mutex<TlsReloadAttempt>,
 }
 
 /// The latest attempt to give a listener other settings.
 #[derive(Debug)]
-struct ReloadAttempt {
+struct TlsReloadAttempt {
     /// The settings that the listener should have had then.
     settings: Settings,
     /// The reason why the settings could not be used; `None` if they are in use.
@@ -132,7 +132,7 @@ impl Encryption {
             failed_replacements: AtomicU64::new(0),
             needs_client_certificate: settings.client_auth == ClientAuth::Required,
             source,
-            latest: Mutex::new(ReloadAttempt { settings, failure: None }),
+            latest: Mutex::new(TlsReloadAttempt { settings, failure: None }),
         })
     }
 

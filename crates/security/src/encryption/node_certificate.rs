@@ -21,7 +21,7 @@ pub const DIR: &str = "tls";
 /// listeners.
 #[derive(Debug)]
 pub struct PrivateAuthority {
-    key: KeyLocation,
+    key: AuthorityKeyLocation,
     /// The directory with the certificates.
     dir: PathBuf,
     names: Vec<String>,
@@ -29,7 +29,7 @@ pub struct PrivateAuthority {
 
 /// The place of the authority's private key.
 #[derive(Debug)]
-enum KeyLocation {
+enum AuthorityKeyLocation {
     /// The key in this node's directory, with which the node signs its certificate itself.
     Here(Box<Authority>),
     /// The key on another node of the cluster, which has signed this certificate.
@@ -48,11 +48,11 @@ impl PrivateAuthority {
         let dir = config.log_dirs[0].join(DIR);
         let names = certificate_names(&config.listeners, addresses);
         let key = match IssuedNodeCertificate::find(disk, &dir)? {
-            Some(own) => KeyLocation::Elsewhere(own),
+            Some(own) => AuthorityKeyLocation::Elsewhere(own),
             None => {
                 let authority = Authority::open(disk, &dir, now_ms)?;
                 authority.renew_server(&names, now_ms)?;
-                KeyLocation::Here(Box::new(authority))
+                AuthorityKeyLocation::Here(Box::new(authority))
             }
         };
         Ok(PrivateAuthority { key, dir, names })
@@ -62,9 +62,9 @@ impl PrivateAuthority {
     /// another node has the key of the authority, asks the brokers in `image`, and waits for them.
     pub fn renew(&self, signing: &CertificateSigner, image: &Image, now_ms: i64) -> Result<(), SigningError> {
         match &self.key {
-            KeyLocation::Here(authority) => authority.renew_server(&self.names, now_ms)?,
-            KeyLocation::Elsewhere(own) if own.is_current(&self.names, now_ms)? => false,
-            KeyLocation::Elsewhere(own) => {
+            AuthorityKeyLocation::Here(authority) => authority.renew_server(&self.names, now_ms)?,
+            AuthorityKeyLocation::Elsewhere(own) if own.is_current(&self.names, now_ms)? => false,
+            AuthorityKeyLocation::Elsewhere(own) => {
                 let request = own.renewal(&self.names)?;
                 let runtime = Builder::new_current_thread().enable_all().build();
                 let runtime = runtime.map_err(|error| SigningError::Unavailable(error.to_string()))?;
@@ -80,8 +80,8 @@ impl PrivateAuthority {
     /// `needs_clients` says that clients need a certificate, too.
     pub fn complete(&self, settings: Settings, needs_clients: bool) -> Settings {
         let own = match &self.key {
-            KeyLocation::Here(authority) => authority.server_settings(),
-            KeyLocation::Elsewhere(own) => own.server_settings(),
+            AuthorityKeyLocation::Here(authority) => authority.server_settings(),
+            AuthorityKeyLocation::Elsewhere(own) => own.server_settings(),
         };
         let has_truststore = settings.truststore_location.is_some() || settings.truststore_certificates.is_some();
         Settings {

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
-use config::{Config, StartupSources};
+use config::{Config, StartupConfigSources};
 use host::{Clock, Disk};
 use metadata::decide::{ConfigChange, ConfigOperation};
 use tls::Authority;
@@ -36,7 +36,9 @@ fn open_with(
 ) -> Result<(Encryption, Certificates), EncryptionError> {
     let file = Some(("server.properties".to_owned(), format!("log.dirs=/data\n{file}")));
     let config =
-        Config::load(&StartupSources { file, encrypt: serve.is_some(), ..StartupSources::default() }).unwrap().config;
+        Config::load(&StartupConfigSources { file, encrypt: serve.is_some(), ..StartupConfigSources::default() })
+            .unwrap()
+            .config;
     let addresses: Vec<_> = addresses.iter().map(|address| address.parse().unwrap()).collect();
     let addresses = &addresses;
     let sources = EncryptionSources { disk, config: &config, serve, stored, addresses, now_ms: NOW_MS, login: None };

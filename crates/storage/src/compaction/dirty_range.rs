@@ -23,7 +23,7 @@ pub struct CompactionSettings {
 /// The part of a log that a compaction would read for its keys, and the sizes that decide whether that is worth the
 /// work.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct DirtyPart {
+pub struct DirtyLogRange {
     /// The first offset that no compaction has read for its key yet.
     pub start: Offset,
     /// The offset up to which the log may be compacted now: the start of a segment.
@@ -37,7 +37,7 @@ pub struct DirtyPart {
     pub overdue_ms: i64,
 }
 
-impl DirtyPart {
+impl DirtyLogRange {
     /// Returns the share of the dirty bytes in all bytes that a compaction would read, between 0 and 1.
     pub fn ratio(&self) -> f64 {
         match self.clean_bytes + self.dirty_bytes {
@@ -60,7 +60,7 @@ impl LogReader {
         stable: Offset,
         rules: &CompactionSettings,
         now: Timestamp,
-    ) -> Result<DirtyPart, ReadError> {
+    ) -> Result<DirtyLogRange, ReadError> {
         let (end, log_start, list) = (self.end(), self.log_start_offset(), self.segment_list());
         // An offset outside of the log tells nothing.
         let start = compacted_to.filter(|offset| (log_start..=end.offset).contains(offset)).unwrap_or(log_start);
@@ -69,7 +69,7 @@ impl LogReader {
         // A record may replace earlier ones only if neither a truncation nor a power failure can take it back.
         let limit = stable.min(self.durable_end().offset).min(active.base_offset);
         let ends = segments[1..].iter().map(|next| next.base_offset);
-        let mut part = DirtyPart { start, end: log_start, clean_bytes: 0, dirty_bytes: 0, overdue_ms: 0 };
+        let mut part = DirtyLogRange { start, end: log_start, clean_bytes: 0, dirty_bytes: 0, overdue_ms: 0 };
         for (segment, segment_end) in sealed.iter().zip(ends) {
             let (is_dirty, bytes) = (segment_end > start, segment.sealed_size().unwrap_or_default());
             if segment_end > limit || is_dirty && is_young(segment, rules, now)? {

@@ -20,7 +20,7 @@ pub(crate) struct MappedKeys {
 
 /// The decision on a batch.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum BatchDecision {
+pub(crate) enum BatchRetentionDecision {
     /// The batch loses nothing and is copied byte for byte.
     Keep,
     /// The batch is written anew with these bytes.
@@ -37,7 +37,7 @@ struct RecordSummary {
 }
 
 /// The rules and the state that decide which records a compaction keeps.
-pub(crate) struct RecordFilter<'a> {
+pub(crate) struct CompactionRecordFilter<'a> {
     pub(crate) mapped: &'a MappedKeys,
     pub(crate) now: Timestamp,
     /// `delete.retention.ms`: the time in milliseconds for which tombstones and markers stay after the first
@@ -53,16 +53,20 @@ pub(crate) struct RecordFilter<'a> {
     pub(crate) transactions: TransactionTracker,
 }
 
-impl RecordFilter<'_> {
+impl CompactionRecordFilter<'_> {
     /// Decides on the next batch of the log. `scratch` is a buffer that all batches use one after the other.
-    pub(crate) fn judge(&mut self, batch: &Batch<'_>, scratch: &mut Vec<u8>) -> Result<BatchDecision, CompactionError> {
+    pub(crate) fn judge(
+        &mut self,
+        batch: &Batch<'_>,
+        scratch: &mut Vec<u8>,
+    ) -> Result<BatchRetentionDecision, CompactionError> {
         let header = batch.header();
         let base_offset = header.base_offset;
         let judged = match header.attributes.is_control() {
             true => self.judge_control(batch, scratch),
             false if self.transactions.see_data(batch) => Ok(self.without_records(header)),
             // Nothing is known of these keys yet.
-            false if base_offset >= self.mapped.end && header.record_count > 0 => Ok(BatchDecision::Keep),
+            false if base_offset >= self.mapped.end && header.record_count > 0 => Ok(BatchRetentionDecision::Keep),
             false => self.judge_data(batch, scratch),
         };
         self.transactions.check()?;
@@ -72,26 +76,30 @@ impl RecordFilter<'_> {
     /// Decides on the marker of a transaction. Its key is no key of an application and is never compared with one
     /// (KAFKA-8522). The marker gets a delete horizon once all batches of the transaction are gone, and goes at that
     /// time.
-    fn judge_control(&mut self, batch: &Batch<'_>, scratch: &mut Vec<u8>) -> Result<BatchDecision, RecordError> {
+    fn judge_control(
+        &mut self,
+        batch: &Batch<'_>,
+        scratch: &mut Vec<u8>,
+    ) -> Result<BatchRetentionDecision, RecordError> {
         let header = batch.header();
         let is_needed = !self.transactions.see_control(batch)?;
         match header.delete_horizon() {
             _ if header.record_count == 0 => Ok(self.without_records(header)),
             // Consumers need the marker as long as the log has a batch of its transaction.
-            _ if is_needed => Ok(BatchDecision::Keep),
+            _ if is_needed => Ok(BatchRetentionDecision::Keep),
             Some(horizon) if self.has_passed(horizon) => Ok(self.without_records(header)),
-            Some(_) => Ok(BatchDecision::Keep),
+            Some(_) => Ok(BatchRetentionDecision::Keep),
             // The first compaction only sets the horizon, so that consumers have `delete.retention.ms` to read the
             // marker.
             None => {
                 let records = StoredRecords::decompress(batch, &RECORD_LIMITS, scratch)?;
                 let all = vec![true; header.record_count as usize];
-                records.rebuild(&all, Some(self.new_horizon())).map(BatchDecision::Replace)
+                records.rebuild(&all, Some(self.new_horizon())).map(BatchRetentionDecision::Replace)
             }
         }
     }
 
-    fn judge_data(&mut self, batch: &Batch<'_>, scratch: &mut Vec<u8>) -> Result<BatchDecision, RecordError> {
+    fn judge_data(&mut self, batch: &Batch<'_>, scratch: &mut Vec<u8>) -> Result<BatchRetentionDecision, RecordError> {
         let header = batch.header();
         let records = StoredRecords::decompress(batch, &RECORD_LIMITS, scratch)?;
         let keeps_tombstones = header.delete_horizon().is_none_or(|horizon| !self.has_passed(horizon));
@@ -115,8 +123,10 @@ impl RecordFilter<'_> {
         let is_mapped = header.last_offset() < self.mapped.end;
         let needs_horizon = has_tombstone && is_mapped && header.delete_horizon().is_none();
         match needs_horizon {
-            false if !keeps.contains(&false) => Ok(BatchDecision::Keep),
-            _ => records.rebuild(&keeps, needs_horizon.then(|| self.new_horizon())).map(BatchDecision::Replace),
+            false if !keeps.contains(&false) => Ok(BatchRetentionDecision::Keep),
+            _ => {
+                records.rebuild(&keeps, needs_horizon.then(|| self.new_horizon())).map(BatchRetentionDecision::Replace)
+            }
         }
     }
 
@@ -129,12 +139,12 @@ impl RecordFilter<'_> {
 
     /// Decides on a batch that has no records any more. It stays, empty, if the state of its producer or the end of the
     /// compacted part depends on it.
-    fn without_records(&self, header: &BatchHeader) -> BatchDecision {
+    fn without_records(&self, header: &BatchHeader) -> BatchRetentionDecision {
         let stays = self.last_batches.has(header) || header.next_offset() == self.end;
         match stays {
-            true if header.record_count == 0 => BatchDecision::Keep,
-            true => BatchDecision::Replace(emptied(header)),
-            false => BatchDecision::Drop,
+            true if header.record_count == 0 => BatchRetentionDecision::Keep,
+            true => BatchRetentionDecision::Replace(emptied(header)),
+            false => BatchRetentionDecision::Drop,
         }
     }
 

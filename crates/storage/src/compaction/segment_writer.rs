@@ -11,8 +11,8 @@ use super::error::CompactionError;
 use super::segment_reader::IoThrottle;
 use crate::files;
 use crate::log_dir::LogDir;
-use crate::segment::index::{self, OffsetEntry, TimeEntry};
-use crate::segment::indexer::Indexer;
+use crate::segment::index::{self, OffsetIndexEntry, TimeIndexEntry};
+use crate::segment::indexer::SegmentIndexer;
 use crate::segment::{ClosedSegment, Segment};
 use crate::shared_log::SharedLog;
 use crate::transactions::{AbortedTransaction, TxnIndexChecksum, encode_aborted};
@@ -36,9 +36,9 @@ pub(crate) struct CleanedSegmentWriter<'a> {
     buffer: Vec<u8>,
     /// The number of bytes of all batches so far.
     len: u32,
-    indexer: Indexer,
-    offsets: Vec<OffsetEntry>,
-    times: Vec<TimeEntry>,
+    indexer: SegmentIndexer,
+    offsets: Vec<OffsetIndexEntry>,
+    times: Vec<TimeIndexEntry>,
 }
 
 impl<'a> CleanedSegmentWriter<'a> {
@@ -51,7 +51,7 @@ impl<'a> CleanedSegmentWriter<'a> {
         index_interval_bytes: u32,
         pace: IoThrottle<'a>,
     ) -> CleanedSegmentWriter<'a> {
-        let indexer = Indexer::new(first.base_offset, index_interval_bytes);
+        let indexer = SegmentIndexer::new(first.base_offset, index_interval_bytes);
         let (offsets, times, buffer) = (Vec::new(), Vec::new(), Vec::new());
         let (file, unchanged, len) = (None, 0, 0);
         CleanedSegmentWriter {

@@ -28,7 +28,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 
 use arc_swap::ArcSwapOption;
-use host::{CacheMisses, Disk, File, OpenMode};
+use host::{Disk, File, OpenMode, PageCacheMissCounter};
 use record::Offset;
 
 use super::SegmentFileKind;
@@ -76,7 +76,7 @@ pub(crate) struct LogFiles {
     /// `true` once files of segments have left the log since it was opened. The next start must then look for them in
     /// the log's directory.
     has_retired: AtomicBool,
-    misses: CacheMisses,
+    misses: PageCacheMissCounter,
 }
 
 /// The choice between reads that may block on the disk and reads from the page cache only.
@@ -246,7 +246,7 @@ impl LogFiles {
     /// Returns the shared state for the files of the log in the directory `dir`. Opens none.
     pub(crate) fn new(open_files: &Arc<OpenFiles>, dir: &Path) -> Arc<LogFiles> {
         let (open_files, dir) = (Arc::clone(open_files), Box::from(dir));
-        let (is_deleted, moved, misses) = (AtomicBool::new(false), OnceLock::new(), CacheMisses::default());
+        let (is_deleted, moved, misses) = (AtomicBool::new(false), OnceLock::new(), PageCacheMissCounter::default());
         Arc::new(LogFiles { open_files, dir, is_deleted, moved, has_retired: AtomicBool::new(false), misses })
     }
 
@@ -291,7 +291,7 @@ impl LogFiles {
     }
 
     /// Returns the counter of bytes of this log that were not in the page cache when they were to be sent.
-    pub(crate) fn misses(&self) -> &CacheMisses {
+    pub(crate) fn misses(&self) -> &PageCacheMissCounter {
         &self.misses
     }
 

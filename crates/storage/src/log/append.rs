@@ -13,7 +13,7 @@ use crate::files::io_errors::is_storage_full;
 use crate::files::{self, Durable};
 use crate::log_dir::LogDirFailed;
 use crate::log_position::LogPosition;
-use crate::producers::{SequenceCheck, SequenceError, snapshot};
+use crate::producers::{SequenceCheckResult, SequenceError, snapshot};
 use crate::segment::Segment;
 use crate::segment::active::ActiveSegment;
 use crate::segment::pending_batches::PendingBatches;
@@ -149,14 +149,14 @@ impl Log {
         for batch in batches {
             // Each batch is checked against the state after the one before, although that isn't written yet.
             outcomes.push(match self.check(batch.header()) {
-                SequenceCheck::Next => {
+                SequenceCheckResult::Next => {
                     let base_offset = self.place(batch, epoch, now, &mut group)?;
                     AppendOutcome::Appended { base_offset }
                 }
-                SequenceCheck::Duplicate { base_offset, timestamp } => {
+                SequenceCheckResult::Duplicate { base_offset, timestamp } => {
                     AppendOutcome::Duplicate { base_offset, timestamp }
                 }
-                SequenceCheck::Rejected(error) => AppendOutcome::Rejected(error),
+                SequenceCheckResult::Rejected(error) => AppendOutcome::Rejected(error),
             });
         }
         self.write(&mut group, now)

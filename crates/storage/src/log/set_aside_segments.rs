@@ -25,7 +25,7 @@ const RANGE: &str = "range";
 
 /// The old records in the directory `previous`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct PreviousRange {
+struct PreviousSegmentsRange {
     /// The offset from which the directory has all records that the log had. A crash may have left some more.
     from: Offset,
     /// The end of the old log.
@@ -85,18 +85,20 @@ impl Log {
         let keep = RemovedBatchesDir { dir, has_from: range.from };
         let retired = truncate(self, &keep)?;
         // Without this note the same records may be kept twice, so a full disk is no error.
-        let _ = self.dir.watch(PreviousRange { from: from.min(range.from), ..range }.store(self.dir.disk(), &keep.dir));
+        let _ = self
+            .dir
+            .watch(PreviousSegmentsRange { from: from.min(range.from), ..range }.store(self.dir.disk(), &keep.dir));
         Ok(retired)
     }
 
     /// Creates the directory for old segments durably, and returns the records that it has.
-    fn open_previous(&self, dir: &Path) -> io::Result<PreviousRange> {
+    fn open_previous(&self, dir: &Path) -> io::Result<PreviousSegmentsRange> {
         let (disk, end) = (self.dir.disk(), self.next_offset);
         // An earlier copy was interrupted, and its old records reach further than those in the log.
-        if let Some(range) = PreviousRange::load(disk, dir)?.filter(|range| range.end > end) {
+        if let Some(range) = PreviousSegmentsRange::load(disk, dir)?.filter(|range| range.end > end) {
             return Ok(range);
         }
-        let range = PreviousRange { from: end, end, epoch: self.epochs.at(end + -1) };
+        let range = PreviousSegmentsRange { from: end, end, epoch: self.epochs.at(end + -1) };
         disk.create_dir_all(dir)?;
         // Segments are about to move into the directory, so its name must survive a power failure.
         disk.sync_dir(&self.path())?;
@@ -105,7 +107,7 @@ impl Log {
 
     fn settle_in(&self, dir: &Path, has_all: bool) -> io::Result<PreviousSegments> {
         let disk = self.dir.disk();
-        let is_copied = match PreviousRange::load(disk, dir)? {
+        let is_copied = match PreviousSegmentsRange::load(disk, dir)? {
             Some(old) if self.next_offset < old.end && self.epochs.latest() <= old.epoch && !has_all => {
                 return self.make_room(dir, old).map(|()| PreviousSegments::Needed);
             }
@@ -127,7 +129,7 @@ impl Log {
 
     /// Returns whether the log has the records that `old` describes, as far as the leader hasn't deleted or compacted
     /// them.
-    fn has_copied(&self, old: PreviousRange) -> io::Result<bool> {
+    fn has_copied(&self, old: PreviousSegmentsRange) -> io::Result<bool> {
         let epoch = self.epochs.at(old.end + -1);
         // A compaction may have removed all records of the last epoch.
         let is_compacted = epoch < old.epoch && offset_gaps::are_allowed(self.dir.disk(), &self.path())?;
@@ -136,14 +138,14 @@ impl Log {
     }
 
     /// Removes the old segments that the log has passed, if the disk has no room for another segment.
-    fn make_room(&self, dir: &Path, old: PreviousRange) -> io::Result<()> {
+    fn make_room(&self, dir: &Path, old: PreviousSegmentsRange) -> io::Result<()> {
         if self.dir.take_room(u64::from(self.config.segment_bytes)).is_ok() {
             return Ok(());
         }
         let (disk, segments) = (self.dir.disk(), segments_in(self.dir.disk(), dir)?);
         for pair in segments.windows(2).take_while(|pair| pair[1].1 <= self.next_offset) {
             // The range shrinks first, so that it never claims records that a crash has removed.
-            PreviousRange { from: pair[1].1.max(old.from), ..old }.store(disk, dir)?;
+            PreviousSegmentsRange { from: pair[1].1.max(old.from), ..old }.store(disk, dir)?;
             disk.remove_file(&dir.join(&pair[0].0))?;
         }
         Ok(())
@@ -160,14 +162,15 @@ impl Log {
     }
 }
 
-impl PreviousRange {
+impl PreviousSegmentsRange {
     /// Reads the file in `dir`. Returns `None` if it is missing or damaged.
-    fn load(disk: &Disk, dir: &Path) -> io::Result<Option<PreviousRange>> {
+    fn load(disk: &Disk, dir: &Path) -> io::Result<Option<PreviousSegmentsRange>> {
         let bytes = files::read_if_there(disk, &dir.join(RANGE))?;
         let text = bytes.as_deref().and_then(checkpoint::without_checksum);
         Ok(match text.and_then(|text| checkpoint::decode(text, checkpoint::number::<i64>)).as_deref() {
             Some(&[from, end, epoch]) => {
-                let range = |epoch| PreviousRange { from: Offset(from), end: Offset(end), epoch: LeaderEpoch(epoch) };
+                let range =
+                    |epoch| PreviousSegmentsRange { from: Offset(from), end: Offset(end), epoch: LeaderEpoch(epoch) };
                 i32::try_from(epoch).ok().map(range)
             }
             _ => None,

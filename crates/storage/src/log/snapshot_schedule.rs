@@ -8,7 +8,7 @@ use record::Offset;
 /// The position of the last snapshot of the producers, which decides when the next one is due and which one it
 /// replaces.
 #[derive(Debug)]
-pub(super) struct LastSnapshot {
+pub(super) struct LastProducerSnapshot {
     /// The number of bytes of the active segment that the last snapshot of the producers covers. Another 64 MiB later
     /// the next one is due.
     position: u32,
@@ -21,10 +21,10 @@ pub(super) struct LastSnapshot {
 /// are read again.
 const SNAPSHOT_EVERY_BYTES: u32 = 64 << 20;
 
-impl LastSnapshot {
+impl LastProducerSnapshot {
     /// Returns the state after a snapshot of the producers that covers `position` bytes of the active segment.
-    pub(super) fn at(position: u32) -> LastSnapshot {
-        LastSnapshot { position, replaceable: None }
+    pub(super) fn at(position: u32) -> LastProducerSnapshot {
+        LastProducerSnapshot { position, replaceable: None }
     }
 
     /// Returns the number of bytes of the active segment that the last snapshot covers. After a truncation they may be
@@ -36,7 +36,7 @@ impl LastSnapshot {
     /// Notes that a new segment begins at the offset `base`, with a snapshot of the producers that no later one
     /// replaces.
     pub(super) fn rolled(&mut self, base: Offset) {
-        *self = LastSnapshot { position: 0, replaceable: self.replaceable.filter(|offset| *offset != base) };
+        *self = LastProducerSnapshot { position: 0, replaceable: self.replaceable.filter(|offset| *offset != base) };
     }
 
     /// Returns whether a snapshot of the producers is due when the active segment has `segment_bytes` bytes. If so, the

@@ -12,7 +12,7 @@ use super::append::{AppendError, AppendOutcome, AppendOutcomes};
 use super::writer::Log;
 use crate::files::open_files::ReadMode;
 use crate::log_position::LogPosition;
-use crate::producers::{SequenceCheck, SequenceError, TransactionChange};
+use crate::producers::{SequenceCheckResult, SequenceError, TransactionChange};
 use crate::read_error::ReadError;
 use crate::reader::aborted_transactions;
 use crate::reader::{LogReader, ReadOptions};
@@ -94,10 +94,10 @@ impl Log {
     }
 
     /// Checks whether a batch may be appended now: by its sequence number, and by the transaction that it belongs to.
-    pub(super) fn check(&self, header: &BatchHeader) -> SequenceCheck {
+    pub(super) fn check(&self, header: &BatchHeader) -> SequenceCheckResult {
         let checked = self.producers.check(header);
         let attributes = header.attributes;
-        if checked != SequenceCheck::Next || !attributes.is_transactional() || attributes.is_control() {
+        if checked != SequenceCheckResult::Next || !attributes.is_transactional() || attributes.is_control() {
             return checked;
         }
         let BatchHeader { producer_id, producer_epoch, base_sequence, .. } = *header;
@@ -108,9 +108,9 @@ impl Log {
         // begun with a late copy of such a batch.
         let is_new = self.producers.epoch(producer_id).is_none();
         match self.verifications.first_sequence(header) {
-            None => SequenceCheck::Rejected(SequenceError::NotVerified { producer_id }),
+            None => SequenceCheckResult::Rejected(SequenceError::NotVerified { producer_id }),
             Some(expected) if is_new && base_sequence > expected => {
-                SequenceCheck::Rejected(SequenceError::OutOfOrder { producer_id, base_sequence, expected })
+                SequenceCheckResult::Rejected(SequenceError::OutOfOrder { producer_id, base_sequence, expected })
             }
             Some(_) => checked,
         }

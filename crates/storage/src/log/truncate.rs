@@ -14,15 +14,15 @@ use crate::files::open_files::ReadMode;
 use crate::files::{self, Durable};
 use crate::log_position::LogPosition;
 use crate::producers::ProducerStates;
-use crate::producers::snapshot::NewestSnapshot;
+use crate::producers::snapshot::NewestProducerSnapshot;
 use crate::read_error::ScanError;
 use crate::reader::aborted_transactions;
 use crate::reader::timestamp_lookup;
 use crate::retention::append_times::AppendTimes;
 use crate::segment::active::ActiveSegment;
 use crate::segment::header_scan::{HeaderScan, LocatedBatch};
-use crate::segment::index::TimeEntry;
-use crate::segment::indexer::Indexer;
+use crate::segment::index::TimeIndexEntry;
+use crate::segment::indexer::SegmentIndexer;
 use crate::segment::removed_batches::RemovedBatchesDir;
 use crate::segment::rename_for_deletion::{RetiredSegmentRange, retire_keeping};
 use crate::segment::{Damage, Segment};
@@ -31,7 +31,7 @@ use crate::transactions::is_loss;
 
 /// The place at which a log is truncated. `index` is the number of the segment that is cut, from 0 for the oldest one.
 /// `end` is the new end of the log: its offset, and its position in bytes in that segment.
-struct CutPoint {
+struct TruncationPoint {
     index: usize,
     end: LogPosition,
 }
@@ -92,11 +92,17 @@ impl Log {
         let (offset, start) = (self.refusable(end)?, self.shared.log_start_offset());
         self.keeping_previous(offset, |log, keep| match offset < start {
             true => log.restart_keeping(start, Some(keep)),
-            false => log.truncate_at(CutPoint { index, end: LogPosition { offset, segment, position } }, Some(keep)),
+            false => {
+                log.truncate_at(TruncationPoint { index, end: LogPosition { offset, segment, position } }, Some(keep))
+            }
         })
     }
 
-    fn truncate_at(&mut self, cut: CutPoint, keep: Option<&RemovedBatchesDir>) -> Result<Vec<PathBuf>, AppendError> {
+    fn truncate_at(
+        &mut self,
+        cut: TruncationPoint,
+        keep: Option<&RemovedBatchesDir>,
+    ) -> Result<Vec<PathBuf>, AppendError> {
         // The copy is durable before anything is removed, so a crash loses no batch.
         if let Some(keep) = keep {
             self.copy_behind(&cut, keep)?;
@@ -120,7 +126,7 @@ impl Log {
     }
 
     /// Copies the batches behind `cut` in the segment that is cut to `keep`.
-    fn copy_behind(&self, cut: &CutPoint, keep: &RemovedBatchesDir) -> Result<(), AppendError> {
+    fn copy_behind(&self, cut: &TruncationPoint, keep: &RemovedBatchesDir) -> Result<(), AppendError> {
         let list = self.shared.segments.load();
         let segment = &list.all()[cut.index];
         let size = segment.sealed_size().unwrap_or_else(|| self.active.end(self.next_offset).position);
@@ -200,7 +206,7 @@ impl Log {
 
     /// Returns the position at which the log must be cut to remove the record at `offset`: the start of the batch that
     /// holds it.
-    fn locate(&self, offset: Offset) -> io::Result<CutPoint> {
+    fn locate(&self, offset: Offset) -> io::Result<TruncationPoint> {
         let list = self.shared.segments.load();
         let index = list.all().partition_point(|segment| segment.base_offset <= offset).saturating_sub(1);
         let segment = &list.all()[index];
@@ -211,22 +217,22 @@ impl Log {
             Err(ScanError::NoBatch { position }) => (offset, position),
             Err(ScanError::Io(error)) => return Err(error),
         };
-        Ok(CutPoint { index, end: LogPosition { offset: end, segment: segment.base_offset, position } })
+        Ok(TruncationPoint { index, end: LogPosition { offset: end, segment: segment.base_offset, position } })
     }
 
     /// Returns `cut` with the end offset of the last batch before it. After a crash, recovery finds that end, too.
-    fn without_gap(&self, cut: CutPoint) -> io::Result<CutPoint> {
+    fn without_gap(&self, cut: TruncationPoint) -> io::Result<TruncationPoint> {
         let list = self.shared.segments.load();
         let segment = &list.all()[cut.index];
         let scan = segment.scan_for(cut.end.offset + -1, cut.end.position, ReadMode::MayBlock)?;
         let end = end_of_batches(segment.base_offset, scan)?;
-        Ok(CutPoint { end: LogPosition { offset: end.min(cut.end.offset), ..cut.end }, ..cut })
+        Ok(TruncationPoint { end: LogPosition { offset: end.min(cut.end.offset), ..cut.end }, ..cut })
     }
 
     /// Truncates the log at `cut`. Readers first see the lower end, then the shorter list of segments; only then do the
     /// files change.
-    fn cut(&mut self, cut: CutPoint, keep: Option<&RemovedBatchesDir>) -> io::Result<Vec<PathBuf>> {
-        let CutPoint { index, end } = cut;
+    fn cut(&mut self, cut: TruncationPoint, keep: Option<&RemovedBatchesDir>) -> io::Result<Vec<PathBuf>> {
+        let TruncationPoint { index, end } = cut;
         let (dir, path, shared) = (Arc::clone(&self.dir), self.path(), Arc::clone(&self.shared));
         // Held to the end. A running compaction sees the new count, and gives up before it replaces a segment.
         let mut sealed = shared.sealed();
@@ -294,7 +300,8 @@ impl Log {
         let (disk, path) = (self.dir.disk(), self.path());
         let list = self.shared.segments.load();
         let snapshots = files::offsets(disk, &path, files::SNAPSHOT)?.into_iter();
-        let NewestSnapshot { mut producers, from, without_windows } = NewestSnapshot::load(disk, &path, snapshots)?;
+        let NewestProducerSnapshot { mut producers, from, without_windows } =
+            NewestProducerSnapshot::load(disk, &path, snapshots)?;
         for segment in list.from(from) {
             let end = segment.sealed_size().unwrap_or_else(|| self.active.end(from).position);
             scan(segment, end, |batch| {
@@ -394,8 +401,8 @@ fn shorten_indexes(segments: &[Arc<Segment>], segment: &Segment, end: LogPositio
 
 /// Returns the indexer that chooses the next index entries of `segment`. The batches of the segment end at the position
 /// `end`. Rebuilds the indexes if they don't agree with the batches.
-fn resume(segment: &Segment, end: u32, interval_bytes: u32) -> io::Result<Indexer> {
-    let indexer = Indexer::new(segment.base_offset, interval_bytes);
+fn resume(segment: &Segment, end: u32, interval_bytes: u32) -> io::Result<SegmentIndexer> {
+    let indexer = SegmentIndexer::new(segment.base_offset, interval_bytes);
     let last = segment.offset_index.last()?;
     let from = last.map_or(0, |entry| entry.position);
     let fits = match last {
@@ -411,7 +418,7 @@ fn resume(segment: &Segment, end: u32, interval_bytes: u32) -> io::Result<Indexe
     match largest {
         Ok(Some(batch)) if fits && batch.header.max_timestamp >= indexed => {
             let relative_offset = u32::try_from(batch.header.last_offset() - segment.base_offset).unwrap_or(u32::MAX);
-            let largest = TimeEntry { timestamp: batch.header.max_timestamp, relative_offset };
+            let largest = TimeIndexEntry { timestamp: batch.header.max_timestamp, relative_offset };
             Ok(indexer.resume(end - from, largest, indexed))
         }
         Err(ScanError::Io(error)) => Err(error),
@@ -419,7 +426,7 @@ fn resume(segment: &Segment, end: u32, interval_bytes: u32) -> io::Result<Indexe
     }
 }
 
-fn index_again(segment: &Segment, end: u32, mut indexer: Indexer) -> io::Result<Indexer> {
+fn index_again(segment: &Segment, end: u32, mut indexer: SegmentIndexer) -> io::Result<SegmentIndexer> {
     let (mut offsets, mut times) = (Vec::new(), Vec::new());
     scan(segment, end, |batch| {
         let (offset, time) = indexer.pass(&batch.header, batch.position);

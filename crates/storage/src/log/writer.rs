@@ -6,7 +6,7 @@ use std::sync::Arc;
 use record::{LeaderEpoch, Offset, Timestamp};
 
 use super::flush_tracking::UnflushedState;
-use super::snapshot_schedule::LastSnapshot;
+use super::snapshot_schedule::LastProducerSnapshot;
 use crate::compaction::Compaction;
 use crate::config::LogConfig;
 use crate::files::open_files::LogFiles;
@@ -37,7 +37,7 @@ pub struct Log {
     pub(super) verifications: TransactionVerifications,
     pub(super) epochs: LeaderEpochs,
     pub(super) unflushed: UnflushedState,
-    pub(super) last_snapshot: LastSnapshot,
+    pub(super) last_snapshot: LastProducerSnapshot,
     /// `true` while files of segments that left the log may still have their old names, because an error has
     /// interrupted their renaming.
     pub(super) is_retiring: bool,
@@ -68,7 +68,7 @@ impl Log {
             Durability::Closed | Durability::All | Durability::AfterSync => UnflushedState::none(),
         };
         let (is_retiring, durable_start) = (false, Offset(0));
-        let last_snapshot = LastSnapshot::at(snapshot_position);
+        let last_snapshot = LastProducerSnapshot::at(snapshot_position);
         let closed_at = if durability == Durability::Closed { next_offset } else { Offset(-1) };
         let producer_ids = LogProducerIdCount::new(dir.producer_ids(), producers.len());
         let log = Log {

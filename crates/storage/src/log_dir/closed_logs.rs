@@ -22,7 +22,7 @@ use record::{LeaderEpoch, Offset, Timestamp, Uuid};
 use crate::files;
 use crate::leader_epochs::EpochStart;
 use crate::segment::ClosedSegment;
-use crate::segment::index::TimeEntry;
+use crate::segment::index::TimeIndexEntry;
 
 /// The name of the file in a log directory that describes all logs which a clean stop has closed.
 pub(crate) const CLOSED_LOGS: &str = ".ottla-closed-logs";
@@ -43,7 +43,7 @@ pub(crate) struct ClosedLog {
     /// `index.interval.bytes`.
     pub(crate) unindexed_bytes: u32,
     /// The largest timestamp in the last segment, as an entry of its time index.
-    pub(crate) largest: TimeEntry,
+    pub(crate) largest: TimeIndexEntry,
     /// The largest timestamp of the last segment's first batch. `segment.ms` counts from there.
     pub(crate) first_timestamp: Option<Timestamp>,
     /// The number of bytes of the last segment that the newest snapshot of the producers covers. When 64 MiB more are
@@ -56,10 +56,10 @@ pub(crate) struct ClosedLog {
 
 /// The descriptions of the logs that the last process closed, by name. Each stays here until its log is opened.
 #[derive(Debug, Default)]
-pub(crate) struct ClosedLogs(Mutex<HashMap<String, ClosedEntry>>);
+pub(crate) struct ClosedLogs(Mutex<HashMap<String, ClosedLogEntry>>);
 
 #[derive(Debug)]
-struct ClosedEntry {
+struct ClosedLogEntry {
     log: ClosedLog,
     /// `true` if the log's files were already found to be unchanged since the description was written.
     is_checked: bool,
@@ -82,14 +82,14 @@ impl ClosedLogs {
     pub(crate) fn topic_id(&self, disk: &Disk, dir: &Path, name: &str) -> Option<Uuid> {
         let log = self.take(disk, dir, name)?;
         let id = log.topic_id;
-        self.lock().insert(name.to_owned(), ClosedEntry { log, is_checked: true });
+        self.lock().insert(name.to_owned(), ClosedLogEntry { log, is_checked: true });
         id
     }
 
     /// Removes the description of the log `name`, and returns it if the log's files are unchanged. It can't be used
     /// again, because the caller opens the log and changes it.
     pub(crate) fn take(&self, disk: &Disk, dir: &Path, name: &str) -> Option<ClosedLog> {
-        let ClosedEntry { log, is_checked } = self.lock().remove(name)?;
+        let ClosedLogEntry { log, is_checked } = self.lock().remove(name)?;
         let bases = log.segments.iter().map(|segment| segment.base_offset);
         let holds = is_checked || fingerprint(disk, &dir.join(name), bases).is_ok_and(|found| found == log.fingerprint);
         holds.then_some(log)
@@ -99,7 +99,7 @@ impl ClosedLogs {
         *self.lock() = HashMap::new();
     }
 
-    fn lock(&self) -> MutexGuard<'_, HashMap<String, ClosedEntry>> {
+    fn lock(&self) -> MutexGuard<'_, HashMap<String, ClosedLogEntry>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -125,11 +125,11 @@ pub(crate) fn encode<'a>(logs: impl Iterator<Item = (&'a str, &'a ClosedLog)>) -
     crate::files::checkpoint::with_checksum(&out)
 }
 
-fn decode(bytes: &[u8]) -> Option<HashMap<String, ClosedEntry>> {
+fn decode(bytes: &[u8]) -> Option<HashMap<String, ClosedLogEntry>> {
     let (mut fields, mut logs) = (FieldReader(bytes), HashMap::new());
     while !fields.0.is_empty() {
         let name = String::from_utf8(fields.bytes()?.to_vec()).ok()?;
-        logs.insert(name, ClosedEntry { log: ClosedLog::decode(&mut fields)?, is_checked: false });
+        logs.insert(name, ClosedLogEntry { log: ClosedLog::decode(&mut fields)?, is_checked: false });
     }
     Some(logs)
 }
@@ -171,7 +171,7 @@ impl ClosedLog {
             })?,
             next_offset: Offset(fields.number()?),
             unindexed_bytes: fields.small()?,
-            largest: TimeEntry { timestamp: Timestamp(fields.number()?), relative_offset: fields.small()? },
+            largest: TimeIndexEntry { timestamp: Timestamp(fields.number()?), relative_offset: fields.small()? },
             first_timestamp: Some(Timestamp(fields.number()?)).filter(|timestamp| *timestamp > Timestamp::NONE),
             snapshot_position: fields.small()?,
             epochs: fields.list(|fields| {
@@ -243,7 +243,7 @@ mod tests {
             segments: vec![segment(0), segment(1 << 40)],
             next_offset: Offset(i64::MAX - 1),
             unindexed_bytes: 127,
-            largest: TimeEntry { timestamp: Timestamp(-1), relative_offset: 128 },
+            largest: TimeIndexEntry { timestamp: Timestamp(-1), relative_offset: 128 },
             first_timestamp: None,
             snapshot_position: 64,
             epochs: vec![EpochStart { epoch: LeaderEpoch(0), start_offset: Offset(3) }],

@@ -29,7 +29,7 @@ pub struct LeftoverDir {
 /// The names of the logs in a log directory, and the directories beside them that hold deleted logs, unfinished copies
 /// or strays. Each list is sorted by name.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct DirContents {
+pub struct LogDirContents {
     /// The names of the logs, `<topic>-<partition>`.
     pub logs: Vec<String>,
     /// The directories of deleted logs, unfinished copies and strays in the log directory.
@@ -52,8 +52,8 @@ impl LeftoverDir {
 impl LogDir {
     /// Returns the names of all logs in the log directory, and the directories beside them that are no logs any more or
     /// not yet.
-    pub fn contents(&self) -> io::Result<DirContents> {
-        let mut contents = DirContents::default();
+    pub fn contents(&self) -> io::Result<LogDirContents> {
+        let mut contents = LogDirContents::default();
         for entry in self.disk.read_dir(&self.path)?.into_iter().filter(|entry| entry.is_dir) {
             if leftover_names::is_log(&entry.name) {
                 contents.logs.push(entry.name);

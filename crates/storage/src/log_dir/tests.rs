@@ -126,8 +126,10 @@ fn a_flipped_bit_never_changes_a_log_start_offset() {
 
 #[test]
 fn a_full_disk_leaves_the_old_checkpoints_and_the_directory_works_on() {
-    use host::sim::{Fault, InjectedFailure, OpKind};
-    for kind in [OpKind::Open, OpKind::Write, OpKind::SetLen, OpKind::Rename] {
+    use host::sim::{DiskOperationKind, Fault, InjectedFailure};
+    for kind in
+        [DiskOperationKind::Open, DiskOperationKind::Write, DiskOperationKind::SetLen, DiskOperationKind::Rename]
+    {
         let sim = SimDisk::new();
         let disk = Disk::sim(sim.clone());
         disk.create_dir_all(Path::new("/data")).unwrap();

@@ -12,7 +12,7 @@ fn nth(n: i64) -> LogPosition {
 #[test]
 fn no_load_mixes_two_stores_or_returns_an_older_one() {
     const LAST: i64 = 200_000;
-    let cell = Arc::new(PositionCell::new(nth(0)));
+    let cell = Arc::new(AtomicLogPosition::new(nth(0)));
     let readers: Vec<_> = (0..3)
         .map(|_| {
             let cell = Arc::clone(&cell);

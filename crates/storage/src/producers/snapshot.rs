@@ -22,7 +22,7 @@ use std::path::Path;
 use host::{Disk, OpenMode};
 use record::{Offset, ProducerEpoch, ProducerId, Timestamp, crc32c};
 
-use super::{AppendedBatch, BatchWindow, ProducerState, ProducerStates, WINDOW_BATCHES};
+use super::{AppendedBatch, ProducerState, ProducerStates, RecentProducerBatches, WINDOW_BATCHES};
 use crate::files::{self, Durable};
 
 /// Returns the contents of both files of a producer snapshot, `.snapshot` and `.windows`. They are empty if there are
@@ -71,7 +71,7 @@ pub(crate) fn sync(disk: &Disk, dir: &Path, offset: Offset) -> io::Result<()> {
 /// The producers' state in the newest snapshots of a log. The headers of the batches that follow the snapshots are
 /// still to be added.
 #[derive(Default)]
-pub(crate) struct NewestSnapshot {
+pub(crate) struct NewestProducerSnapshot {
     /// The producers in the newest snapshot that has the last batches of each producer.
     pub(crate) producers: ProducerStates,
     /// The offset up to which the snapshot in `producers` covers the log. The headers of later batches must be read.
@@ -81,18 +81,18 @@ pub(crate) struct NewestSnapshot {
     pub(crate) without_windows: ProducerStates,
 }
 
-impl NewestSnapshot {
+impl NewestProducerSnapshot {
     /// Loads the newest producer snapshots among those at `offsets`, which must ascend.
     pub(crate) fn load(
         disk: &Disk,
         dir: &Path,
         offsets: impl DoubleEndedIterator<Item = Offset>,
-    ) -> io::Result<NewestSnapshot> {
-        let mut newest = NewestSnapshot::default();
+    ) -> io::Result<NewestProducerSnapshot> {
+        let mut newest = NewestProducerSnapshot::default();
         for offset in offsets.rev() {
             match load(disk, dir, offset)? {
                 Some(ProducerSnapshot { producers, has_windows: true }) => {
-                    return Ok(NewestSnapshot { producers, from: offset, ..newest });
+                    return Ok(NewestProducerSnapshot { producers, from: offset, ..newest });
                 }
                 Some(ProducerSnapshot { producers, .. }) => newest.without_windows.adopt(producers),
                 None => {}
@@ -125,7 +125,7 @@ pub(crate) fn load(disk: &Disk, dir: &Path, offset: Offset) -> io::Result<Option
 /// with the same batch of the producer.
 fn with_windows(
     mut producers: BTreeMap<ProducerId, ProducerState>,
-    windows: BTreeMap<ProducerId, (ProducerEpoch, BatchWindow)>,
+    windows: BTreeMap<ProducerId, (ProducerEpoch, RecentProducerBatches)>,
 ) -> BTreeMap<ProducerId, ProducerState> {
     for (id, (epoch, window)) in windows {
         // The two files are replaced one after the other, so a crash may leave them from different moments.
@@ -184,7 +184,10 @@ fn take_producer(fields: &mut FieldReader<'_>) -> Option<(ProducerId, ProducerSt
     let window = if last.last_sequence < 0 { vec![] } else { vec![last] };
     let transaction_start = (transaction_start >= 0).then_some(Offset(transaction_start));
     let timestamp = last.timestamp;
-    Some((id, ProducerState { epoch, timestamp, coordinator_epoch, transaction_start, window: BatchWindow(window) }))
+    Some((
+        id,
+        ProducerState { epoch, timestamp, coordinator_epoch, transaction_start, window: RecentProducerBatches(window) },
+    ))
 }
 
 fn put_window(out: &mut Vec<u8>, id: ProducerId, producer: &ProducerState) {
@@ -198,11 +201,11 @@ fn put_window(out: &mut Vec<u8>, id: ProducerId, producer: &ProducerState) {
     }
 }
 
-fn take_window(fields: &mut FieldReader<'_>) -> Option<(ProducerId, (ProducerEpoch, BatchWindow))> {
+fn take_window(fields: &mut FieldReader<'_>) -> Option<(ProducerId, (ProducerEpoch, RecentProducerBatches))> {
     let (id, epoch) = take_identity(fields)?;
     let count = usize::from(fields.u8()?);
     let batches: Option<Vec<AppendedBatch>> = (0..count).map(|_| take_batch(fields)).collect();
-    let window = BatchWindow(batches.filter(|batches| batches.len() <= WINDOW_BATCHES)?);
+    let window = RecentProducerBatches(batches.filter(|batches| batches.len() <= WINDOW_BATCHES)?);
     Some((id, (epoch, window)))
 }
 

@@ -26,7 +26,7 @@ fn seven_batches() -> ProducerStates {
     let mut producers = ProducerStates::default();
     for index in 0..7 {
         let next = header(7, 3, index * 2, 2);
-        assert_eq!(producers.check(&next), SequenceCheck::Next);
+        assert_eq!(producers.check(&next), SequenceCheckResult::Next);
         producers.update(&next, Offset(100 + 10 * i64::from(index)));
     }
     producers
@@ -34,15 +34,15 @@ fn seven_batches() -> ProducerStates {
 
 fn verdict(producers: &ProducerStates, epoch: i16, base_sequence: i32, records: i32) -> String {
     match producers.check(&header(7, epoch, base_sequence, records)) {
-        SequenceCheck::Next => "next".to_owned(),
-        SequenceCheck::Duplicate { base_offset, .. } => format!("duplicate of {base_offset}"),
-        SequenceCheck::Rejected(SequenceError::OutOfOrder { expected, .. }) => {
+        SequenceCheckResult::Next => "next".to_owned(),
+        SequenceCheckResult::Duplicate { base_offset, .. } => format!("duplicate of {base_offset}"),
+        SequenceCheckResult::Rejected(SequenceError::OutOfOrder { expected, .. }) => {
             format!("out of order, {expected} expected")
         }
-        SequenceCheck::Rejected(SequenceError::StaleEpoch { current, .. }) => {
+        SequenceCheckResult::Rejected(SequenceError::StaleEpoch { current, .. }) => {
             format!("stale epoch, {current} is current")
         }
-        SequenceCheck::Rejected(other) => other.to_string(),
+        SequenceCheckResult::Rejected(other) => other.to_string(),
     }
 }
 
@@ -62,10 +62,10 @@ fn sequence_numbers_decide_which_batch_is_accepted() {
     assert_eq!(check(2, 14, 2), "stale epoch, 3 is current");
     assert_eq!(
         producers.check(&header(8, 0, 77, 1)),
-        SequenceCheck::Next,
+        SequenceCheckResult::Next,
         "an unknown producer may begin with any number"
     );
-    assert_eq!(producers.check(&header(-1, -1, -1, 1)), SequenceCheck::Next, "not idempotent");
+    assert_eq!(producers.check(&header(-1, -1, -1, 1)), SequenceCheckResult::Next, "not idempotent");
 }
 
 #[test]

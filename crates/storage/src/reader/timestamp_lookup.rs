@@ -23,7 +23,7 @@ use crate::log_position::LogPosition;
 use crate::read_error::{ReadError, ScanError};
 use crate::retention::RetentionCutoff;
 use crate::segment::header_scan::LocatedBatch;
-use crate::segment::index::TimeEntry;
+use crate::segment::index::TimeIndexEntry;
 use crate::segment::{LargestTimestamp, Segment};
 
 type OffsetAndTimestamp = Option<(Offset, Timestamp)>;
@@ -307,7 +307,7 @@ fn start_where(
 }
 
 /// Returns the position of the batch that `entry` of the time index describes, if the segment has that batch.
-fn indexed_batch(segment: &Segment, entry: TimeEntry, end: u32) -> Result<Option<u32>, ScanError> {
+fn indexed_batch(segment: &Segment, entry: TimeIndexEntry, end: u32) -> Result<Option<u32>, ScanError> {
     let offset = segment.base_offset + i64::from(entry.relative_offset);
     let is_it =
         |batch: &LocatedBatch| batch.header.last_offset() == offset && batch.header.max_timestamp == entry.timestamp;

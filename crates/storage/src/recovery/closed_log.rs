@@ -7,7 +7,7 @@ use crate::leader_epochs::LeaderEpochs;
 use crate::log_dir::closed_logs::ClosedLog;
 use crate::producers::snapshot;
 use crate::segment::active::ActiveSegment;
-use crate::segment::indexer::Indexer;
+use crate::segment::indexer::SegmentIndexer;
 use crate::segment::{ClosedSegment, Segment};
 
 use super::context::RecoveryContext;
@@ -28,7 +28,7 @@ pub(super) fn resume(opening: RecoveryContext<'_>, closed: ClosedLog) -> Option<
         opened.seal(segment.size);
         segments.push(opened);
     }
-    let indexer = Indexer::new(last.base_offset, opening.config.index_interval_bytes);
+    let indexer = SegmentIndexer::new(last.base_offset, opening.config.index_interval_bytes);
     let indexer = indexer.resume(closed.unindexed_bytes, closed.largest, closed.largest.timestamp);
     let active = ActiveSegment::new(open(last), last.size, indexer, closed.first_timestamp);
     segments.push(Arc::clone(active.segment()));

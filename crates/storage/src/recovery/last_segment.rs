@@ -14,21 +14,21 @@ use crate::files;
 use crate::read_error::ScanError;
 use crate::reader::timestamp_lookup;
 use crate::segment::Segment;
-use crate::segment::index::TimeEntry;
-use crate::segment::indexer::Indexer;
+use crate::segment::index::TimeIndexEntry;
+use crate::segment::indexer::SegmentIndexer;
 
 /// The last segment of a log, with its end and the state of its indexes.
 pub(super) struct LastSegment {
     pub(super) segment: Segment,
     pub(super) size: u32,
     pub(super) next_offset: Offset,
-    pub(super) indexer: Indexer,
+    pub(super) indexer: SegmentIndexer,
 }
 
 impl LastSegment {
     pub(super) fn empty(segment: Segment, config: &LogConfig) -> LastSegment {
         let (next_offset, indexer) =
-            (segment.base_offset, Indexer::new(segment.base_offset, config.index_interval_bytes));
+            (segment.base_offset, SegmentIndexer::new(segment.base_offset, config.index_interval_bytes));
         LastSegment { segment, size: 0, next_offset, indexer }
     }
 }
@@ -113,7 +113,7 @@ pub(super) fn resume(
     let segment = segment.with_damage(known);
     match find_end(&segment, size).and_then(|end| Ok((end, largest(&segment, size)?))) {
         Ok((Some((next_offset, unindexed_bytes)), Some(largest))) => {
-            let indexer = Indexer::new(base_offset, opening.config.index_interval_bytes);
+            let indexer = SegmentIndexer::new(base_offset, opening.config.index_interval_bytes);
             let indexer = indexer.resume(unindexed_bytes, largest, largest.timestamp);
             Ok(Some(LastSegment { segment, size, next_offset, indexer }))
         }
@@ -142,9 +142,9 @@ pub(super) fn find_end(segment: &Segment, size: u32) -> Result<Option<(Offset, u
 
 /// Returns the entry of the time index for the segment's largest timestamp, which closing a log writes. Returns `None`
 /// if the index lacks it.
-fn largest(segment: &Segment, size: u32) -> Result<Option<TimeEntry>, ScanError> {
+fn largest(segment: &Segment, size: u32) -> Result<Option<TimeIndexEntry>, ScanError> {
     let indexed = segment.time_index.last()?;
-    let start = TimeEntry { timestamp: record::Timestamp::NONE, relative_offset: 0 };
+    let start = TimeIndexEntry { timestamp: record::Timestamp::NONE, relative_offset: 0 };
     let Some(largest) = timestamp_lookup::find_largest(segment, Offset(i64::MAX), size)? else {
         return Ok(Some(start));
     };

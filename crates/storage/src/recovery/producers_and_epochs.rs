@@ -13,7 +13,7 @@ use super::transaction_index;
 use crate::files::io_errors::is_storage_full;
 use crate::files::{self, Durable};
 use crate::leader_epochs::LeaderEpochs;
-use crate::producers::snapshot::NewestSnapshot;
+use crate::producers::snapshot::NewestProducerSnapshot;
 use crate::producers::{ProducerStates, snapshot};
 use crate::read_error::ScanError;
 use crate::segment::Segment;
@@ -73,8 +73,8 @@ fn closed_without(
     if listing.snapshots.last().is_some_and(|newest| *newest > end) {
         return Ok(None);
     }
-    let NewestSnapshot { mut producers, from, without_windows } =
-        NewestSnapshot::load(opening.disk(), opening.path, listing.snapshots.iter().copied())?;
+    let NewestProducerSnapshot { mut producers, from, without_windows } =
+        NewestProducerSnapshot::load(opening.disk(), opening.path, listing.snapshots.iter().copied())?;
     let Some(snapshot_position) = position_in_last(segments, last_size, from)? else { return Ok(None) };
     if !needs_none_to_close(last_size, snapshot_position) {
         return Ok(None);
@@ -116,8 +116,8 @@ pub(super) fn rebuild(
     transaction_index::check_all(opening, listing, segments, last_size, ends.end)?;
     // A snapshot above the end describes batches that the crash has taken.
     let snapshots = listing.snapshots.iter().copied().filter(|offset| *offset <= ends.end);
-    let NewestSnapshot { mut producers, from: producers_from, without_windows } =
-        NewestSnapshot::load(opening.disk(), opening.path, snapshots)?;
+    let NewestProducerSnapshot { mut producers, from: producers_from, without_windows } =
+        NewestProducerSnapshot::load(opening.disk(), opening.path, snapshots)?;
     let loaded = load_epochs(opening, segments, last_size, ends.clone())?;
     // The checkpoint is not synced when an epoch begins, so a power failure may have left an older one.
     let loaded = match loaded {

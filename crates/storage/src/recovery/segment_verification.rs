@@ -9,8 +9,8 @@ use super::context::RecoveryContext;
 use super::file_listing::LogFileListing;
 use super::stored_damage;
 use super::verification_start::{TrustedPrefix, VerificationStart};
-use crate::segment::index::{IndexEntry, OffsetEntry, SparseIndex, TimeEntry};
-use crate::segment::indexer::Indexer;
+use crate::segment::index::{IndexEntry, OffsetIndexEntry, SparseIndex, TimeIndexEntry};
+use crate::segment::indexer::SegmentIndexer;
 use crate::segment::{Damage, Segment};
 
 /// A segment whose valid batches and damage are known, and the entries that its indexes lack.
@@ -19,11 +19,11 @@ pub(super) struct VerifiedSegment {
     pub(super) len: u32,
     pub(super) extent: ValidBatchExtent,
     pub(super) found: Vec<Damage>,
-    pub(super) indexer: Indexer,
+    pub(super) indexer: SegmentIndexer,
     offsets_kept: u32,
     times_kept: u32,
-    offsets: Vec<OffsetEntry>,
-    times: Vec<TimeEntry>,
+    offsets: Vec<OffsetIndexEntry>,
+    times: Vec<TimeIndexEntry>,
 }
 
 /// Finds the valid batches in the part of the segment that `trusted` doesn't exempt from verification. Their offsets
@@ -73,7 +73,7 @@ impl VerifiedSegment {
         self,
         opening: RecoveryContext<'_>,
         listing: &LogFileListing,
-    ) -> io::Result<(Segment, Indexer)> {
+    ) -> io::Result<(Segment, SegmentIndexer)> {
         // The damage is stored first. The new index entries lie behind it, and the next start trusts what they cover.
         stored_damage::remember(opening, listing, &self.segment, &self.found)?;
         complete(&self.segment.offset_index, self.offsets_kept, &self.offsets)?;

@@ -9,7 +9,7 @@ use record::Offset;
 
 use super::context::RecoveryContext;
 use super::file_listing::LogFileListing;
-use crate::producers::snapshot::NewestSnapshot;
+use crate::producers::snapshot::NewestProducerSnapshot;
 use crate::reader::aborted_transactions::{self, TransactionReplay};
 use crate::segment::Segment;
 use crate::segment::header_replay::replay;
@@ -77,7 +77,8 @@ pub(super) fn restore(
 ) -> io::Result<()> {
     let known = durable.min(ends.end);
     let snapshots = listing.snapshots.iter().copied().filter(|offset| *offset <= known);
-    let NewestSnapshot { producers, from, .. } = NewestSnapshot::load(opening.disk(), opening.path, snapshots)?;
+    let NewestProducerSnapshot { producers, from, .. } =
+        NewestProducerSnapshot::load(opening.disk(), opening.path, snapshots)?;
     let first = segments.partition_point(|segment| segment.base_offset <= from).saturating_sub(1);
     // Entries behind the snapshot may be missing or torn, so all of them are written again from the batches.
     for segment in &segments[first..] {

@@ -7,8 +7,8 @@ use record::{Offset, Timestamp};
 use super::context::RecoveryContext;
 use crate::read_error::ScanError;
 use crate::segment::Segment;
-use crate::segment::index::{OffsetEntry, TimeEntry};
-use crate::segment::indexer::Indexer;
+use crate::segment::index::{OffsetIndexEntry, TimeIndexEntry};
+use crate::segment::indexer::SegmentIndexer;
 
 /// The position from which a segment is verified, and the state of its indexes up to there.
 #[derive(Debug)]
@@ -16,13 +16,13 @@ pub(super) struct VerificationStart {
     pub(super) position: u32,
     /// The offset of the first batch that is verified.
     pub(super) offset: Offset,
-    pub(super) indexer: Indexer,
+    pub(super) indexer: SegmentIndexer,
     /// The number of entries at the start of the offset index that are correct and stay.
     pub(super) offsets_kept: u32,
     pub(super) times_kept: u32,
     /// The entries to add to the offset index after those that stay.
-    pub(super) offsets: Vec<OffsetEntry>,
-    pub(super) times: Vec<TimeEntry>,
+    pub(super) offsets: Vec<OffsetIndexEntry>,
+    pub(super) times: Vec<TimeIndexEntry>,
 }
 
 /// The part of a segment that needs no verification.
@@ -40,7 +40,7 @@ pub(super) enum TrustedPrefix {
 impl VerificationStart {
     /// Returns the start of the segment, so that all of it is verified and its indexes are rebuilt.
     fn whole(opening: RecoveryContext<'_>, segment: &Segment) -> VerificationStart {
-        let indexer = Indexer::new(segment.base_offset, opening.config.index_interval_bytes);
+        let indexer = SegmentIndexer::new(segment.base_offset, opening.config.index_interval_bytes);
         let (offsets, times) = (Vec::new(), Vec::new());
         VerificationStart {
             position: 0,
@@ -114,7 +114,8 @@ fn from_indexes(
     let (times_kept, largest) = largest_before(segment, &times, entry.position, len)?;
     let indexed = times[..times_kept].last().map_or(Timestamp::NONE, |time| time.timestamp);
     // The batch of this entry is read again, and gets no second entry.
-    let indexer = Indexer::new(segment.base_offset, opening.config.index_interval_bytes).resume(0, largest, indexed);
+    let indexer =
+        SegmentIndexer::new(segment.base_offset, opening.config.index_interval_bytes).resume(0, largest, indexed);
     Ok(Some(VerificationStart {
         position: entry.position,
         offset: batch.header.base_offset,
@@ -128,7 +129,11 @@ fn from_indexes(
 
 /// Returns the last one of `entries` that describes an existing batch, and the number of entries up to it. `entries`
 /// are those of the segment's offset index. Returns `None` if none of the last 64 does.
-fn last_agreeing(segment: &Segment, entries: &[OffsetEntry], len: u32) -> io::Result<Option<(usize, OffsetEntry)>> {
+fn last_agreeing(
+    segment: &Segment,
+    entries: &[OffsetIndexEntry],
+    len: u32,
+) -> io::Result<Option<(usize, OffsetIndexEntry)>> {
     for (index, entry) in entries.iter().enumerate().rev().take(ENTRIES_TRIED) {
         if segment.agrees(*entry, len)? {
             return Ok(Some((index + 1, *entry)));
@@ -142,12 +147,12 @@ fn last_agreeing(segment: &Segment, entries: &[OffsetEntry], len: u32) -> io::Re
 /// batch, so the search for a larger one begins at that batch.
 fn largest_before(
     segment: &Segment,
-    times: &[TimeEntry],
+    times: &[TimeIndexEntry],
     position: u32,
     len: u32,
-) -> Result<(usize, TimeEntry), ScanError> {
+) -> Result<(usize, TimeIndexEntry), ScanError> {
     let mut kept = 0;
-    let mut largest = TimeEntry { timestamp: Timestamp::NONE, relative_offset: 0 };
+    let mut largest = TimeIndexEntry { timestamp: Timestamp::NONE, relative_offset: 0 };
     let mut from = 0;
     for (index, entry) in times.iter().enumerate().rev().take(ENTRIES_TRIED) {
         let offset = segment.base_offset + i64::from(entry.relative_offset);
@@ -164,7 +169,7 @@ fn largest_before(
         if batch.header.max_timestamp > largest.timestamp {
             let relative_offset = u32::try_from(batch.header.last_offset() - segment.base_offset)
                 .map_err(|_| ScanError::NoBatch { position: batch.position })?;
-            largest = TimeEntry { timestamp: batch.header.max_timestamp, relative_offset };
+            largest = TimeIndexEntry { timestamp: batch.header.max_timestamp, relative_offset };
         }
     }
     Ok((kept, largest))

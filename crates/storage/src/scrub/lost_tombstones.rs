@@ -32,7 +32,7 @@ pub(super) struct LastOffsetsByKey {
 
 /// The committed records with keys that the other replica has in place of the lost ones.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct ReplacementCounts {
+pub(super) struct ReplacementRecordCounts {
     /// The number of lost offsets for which the other replica has no such record.
     pub(super) missing: u64,
     /// The number of tombstones among the records.
@@ -103,10 +103,13 @@ impl LastOffsetsByKey {
     }
 }
 
-impl ReplacementCounts {
+impl ReplacementRecordCounts {
     /// Counts the records that the other replica has at the offsets `lost`.
-    pub(super) fn count(run: &RepairOptions<'_>, lost: &[Range<Offset>]) -> Result<ReplacementCounts, RepairError> {
-        let mut counted = ReplacementCounts::default();
+    pub(super) fn count(
+        run: &RepairOptions<'_>,
+        lost: &[Range<Offset>],
+    ) -> Result<ReplacementRecordCounts, RepairError> {
+        let mut counted = ReplacementRecordCounts::default();
         for offsets in lost {
             counted.missing += u64::try_from(offsets.end - offsets.start).unwrap_or_default();
             ReplicaBatchReader::new(run.replica, offsets.clone()).visit_keys(|record| {

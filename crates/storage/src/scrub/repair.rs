@@ -10,7 +10,7 @@ use super::abort_markers::AbortMarkers;
 use super::damaged_ranges::LostRecords;
 use super::error::RepairError;
 use super::intact_records::IntactRecords;
-use super::lost_tombstones::{DeletedKeySearch, LastOffsetsByKey, ReplacementCounts};
+use super::lost_tombstones::{DeletedKeySearch, LastOffsetsByKey, ReplacementRecordCounts};
 use super::repair_options::RepairOptions;
 use super::replica_reader::unreadable;
 use super::restore_records::RecordRestorer;
@@ -52,14 +52,15 @@ impl SegmentRepair<'_> {
     /// Repairs the segment, and returns the path at which the damaged file is kept.
     pub(super) fn run(&self) -> Result<PathBuf, RepairError> {
         let uncompacted = self.uncompacted_losses();
-        let before = ReplacementCounts::count(self.run, &uncompacted)?;
+        let before = ReplacementRecordCounts::count(self.run, &uncompacted)?;
         let deleted = self.deleted_keys(&uncompacted, before)?;
         // The oldest values go first, so that a crash leaves no key with an older value than it had.
         self.remove_from_older_segments(&deleted)?;
         let kept = self.replace(self.segment, |output| {
             self.restore(&deleted, output)?;
             // The search for deleted keys has relied on these tombstones.
-            if before.tombstones > 0 && ReplacementCounts::count(self.run, &uncompacted)?.tombstones < before.tombstones
+            if before.tombstones > 0
+                && ReplacementRecordCounts::count(self.run, &uncompacted)?.tombstones < before.tombstones
             {
                 return Err(RepairError::Replica("it has removed tombstones during the repair".to_owned()));
             }
@@ -77,7 +78,11 @@ impl SegmentRepair<'_> {
 
     /// Returns the last values of the keys that the records at the offsets `lost` deleted, if the other replica no
     /// longer tells that.
-    fn deleted_keys(&self, lost: &[Range<Offset>], found: ReplacementCounts) -> Result<LastOffsetsByKey, RepairError> {
+    fn deleted_keys(
+        &self,
+        lost: &[Range<Offset>],
+        found: ReplacementRecordCounts,
+    ) -> Result<LastOffsetsByKey, RepairError> {
         if found.missing == 0 {
             return Ok(LastOffsetsByKey::new(&self.run.secret));
         }

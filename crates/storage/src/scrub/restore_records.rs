@@ -17,7 +17,7 @@ use super::error::RepairError;
 use super::repair_options::RepairOptions;
 use super::replica_reader::{KeyedRecord, ReplicaBatchReader, unreadable};
 use crate::compaction::key_map::{KeyMap, KeyMapLimits};
-use crate::compaction::record_filter::{BatchDecision, MappedKeys, RecordFilter};
+use crate::compaction::record_filter::{BatchRetentionDecision, CompactionRecordFilter, MappedKeys};
 use crate::compaction::segment_writer::CleanedSegmentWriter;
 use crate::compaction::transactions::TransactionTracker;
 use crate::producers::LastProducerBatches;
@@ -62,17 +62,18 @@ impl RecordRestorer<'_> {
                         "its batch from offset {from} to {to} belongs elsewhere"
                     )));
                 }
-                let verdict =
-                    filter.as_mut().map_or(Ok(BatchDecision::Keep), |filter| judge(filter, &batch, &mut scratch))?;
+                let verdict = filter
+                    .as_mut()
+                    .map_or(Ok(BatchRetentionDecision::Keep), |filter| judge(filter, &batch, &mut scratch))?;
                 self.markers.write_below(header.base_offset, output)?;
                 if self.markers.is_emptied(&batch) {
                     continue;
                 }
                 self.markers.skip_to(header.next_offset());
                 match verdict {
-                    BatchDecision::Keep => output.keep(&batch)?,
-                    BatchDecision::Replace(bytes) => output.replace(&bytes)?,
-                    BatchDecision::Drop => continue,
+                    BatchRetentionDecision::Keep => output.keep(&batch)?,
+                    BatchRetentionDecision::Replace(bytes) => output.replace(&bytes)?,
+                    BatchRetentionDecision::Drop => continue,
                 }
                 self.has_gaps |= header.base_offset > written_to;
                 written_to = header.next_offset();
@@ -105,8 +106,8 @@ fn filter<'m>(
     run: &RepairOptions<'_>,
     last_batches: &'m LastProducerBatches,
     mapped: &'m MappedKeys,
-) -> RecordFilter<'m> {
-    RecordFilter {
+) -> CompactionRecordFilter<'m> {
+    CompactionRecordFilter {
         mapped,
         now: run.now,
         delete_retention_ms: run.delete_retention_ms,
@@ -119,14 +120,14 @@ fn filter<'m>(
 
 /// Decides on a batch in the compacted part of the log.
 fn judge(
-    filter: &mut RecordFilter<'_>,
+    filter: &mut CompactionRecordFilter<'_>,
     batch: &Batch<'_>,
     scratch: &mut Vec<u8>,
-) -> Result<BatchDecision, RepairError> {
+) -> Result<BatchRetentionDecision, RepairError> {
     if !batch.header().attributes.is_control() {
         return Ok(filter.judge(batch, scratch)?);
     }
     // The marker may end a transaction whose records are elsewhere in this log.
     let seen = filter.transactions.see_control(batch);
-    seen.map(|_| BatchDecision::Keep).map_err(unreadable)
+    seen.map(|_| BatchRetentionDecision::Keep).map_err(unreadable)
 }

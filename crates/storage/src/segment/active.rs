@@ -8,8 +8,8 @@ use record::{BatchHeader, Offset, Timestamp};
 use smallvec::SmallVec;
 
 use super::Segment;
-use super::index::{OffsetEntry, TimeEntry};
-use super::indexer::Indexer;
+use super::index::{OffsetIndexEntry, TimeIndexEntry};
+use super::indexer::SegmentIndexer;
 use super::roll::{self, SegmentStartTime};
 use crate::config::LogConfig;
 use crate::files::io_errors::{is_out_of_descriptors, is_storage_full};
@@ -23,7 +23,7 @@ pub(crate) struct ActiveSegment {
     position: u32,
     /// The position in the segment's file up to which disk space is reserved.
     reserved: u32,
-    indexer: Indexer,
+    indexer: SegmentIndexer,
     birth: SegmentStartTime,
     /// The seed of the jitter that shortens `segment.ms` for this segment, derived from the log's name and the base
     /// offset.
@@ -39,7 +39,7 @@ impl ActiveSegment {
     pub(crate) fn new(
         segment: Arc<Segment>,
         position: u32,
-        indexer: Indexer,
+        indexer: SegmentIndexer,
         first_timestamp: Option<Timestamp>,
     ) -> ActiveSegment {
         let birth = SegmentStartTime { first_timestamp, first_append: None };
@@ -49,7 +49,7 @@ impl ActiveSegment {
 
     /// Returns `segment`, which has no batches yet, as the active one.
     pub(crate) fn empty(segment: Arc<Segment>, config: &LogConfig) -> ActiveSegment {
-        let indexer = Indexer::new(segment.base_offset, config.index_interval_bytes);
+        let indexer = SegmentIndexer::new(segment.base_offset, config.index_interval_bytes);
         ActiveSegment::new(segment, 0, indexer, None)
     }
 
@@ -68,7 +68,7 @@ impl ActiveSegment {
 
     /// Returns the number of bytes since the last entry of the segment's offset index, and the segment's largest
     /// timestamp. Both are stored when the log is closed. Returns `None` if the time index lacks that timestamp.
-    pub(crate) fn state_when_indexed(&self) -> Option<(u32, TimeEntry)> {
+    pub(crate) fn state_when_indexed(&self) -> Option<(u32, TimeIndexEntry)> {
         self.indexer.when_indexed()
     }
 
@@ -172,8 +172,8 @@ impl ActiveSegment {
 
     /// Writes the index entries of the batches that were just written. Returns the position at which these batches end.
     fn write_index(&mut self, headers: impl Iterator<Item = BatchHeader>) -> io::Result<u32> {
-        let mut offsets: SmallVec<[OffsetEntry; 4]> = SmallVec::new();
-        let mut times: SmallVec<[TimeEntry; 4]> = SmallVec::new();
+        let mut offsets: SmallVec<[OffsetIndexEntry; 4]> = SmallVec::new();
+        let mut times: SmallVec<[TimeIndexEntry; 4]> = SmallVec::new();
         let mut position = self.position;
         for header in headers {
             let (offset, time) = self.indexer.pass(&header, position);
@@ -189,7 +189,7 @@ impl ActiveSegment {
 
     /// Appends `times` to the segment's time index. If that fails because the disk is full, for example, no error is
     /// returned, and the next entry of the index replaces the missing ones.
-    fn append_times(&mut self, times: &[TimeEntry]) -> io::Result<()> {
+    fn append_times(&mut self, times: &[TimeIndexEntry]) -> io::Result<()> {
         let written = self.segment.time_index.append(times);
         if written.is_err() {
             self.indexer.time_entry_was_lost();

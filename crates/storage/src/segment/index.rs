@@ -32,7 +32,7 @@ pub(crate) use search::NeighbourEntries;
 
 /// An entry of a segment's offset index: the last offset of a batch, and the position at which the batch begins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct OffsetEntry {
+pub(crate) struct OffsetIndexEntry {
     pub(crate) relative_offset: u32,
     pub(crate) position: u32,
 }
@@ -40,7 +40,7 @@ pub(crate) struct OffsetEntry {
 /// An entry of a segment's time index: the largest timestamp up to some batch, and the last offset of the first batch
 /// that has it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct TimeEntry {
+pub(crate) struct TimeIndexEntry {
     pub(crate) timestamp: Timestamp,
     pub(crate) relative_offset: u32,
 }
@@ -62,12 +62,12 @@ pub(crate) trait IndexEntry: Copy {
     fn is_above(&self, before: &Self) -> bool;
 }
 
-impl IndexEntry for OffsetEntry {
+impl IndexEntry for OffsetIndexEntry {
     const LEN: usize = 8;
     const KIND: SegmentFileKind = SegmentFileKind::OffsetIndex;
 
-    fn decode(bytes: &[u8]) -> OffsetEntry {
-        OffsetEntry { relative_offset: u32_at(bytes, 0), position: u32_at(bytes, 4) }
+    fn decode(bytes: &[u8]) -> OffsetIndexEntry {
+        OffsetIndexEntry { relative_offset: u32_at(bytes, 0), position: u32_at(bytes, 4) }
     }
 
     fn encode(self, out: &mut EncodedEntries) {
@@ -75,18 +75,18 @@ impl IndexEntry for OffsetEntry {
         out.extend_from_slice(&self.position.to_be_bytes());
     }
 
-    fn is_above(&self, before: &OffsetEntry) -> bool {
+    fn is_above(&self, before: &OffsetIndexEntry) -> bool {
         self.relative_offset > before.relative_offset && self.position > before.position
     }
 }
 
-impl IndexEntry for TimeEntry {
+impl IndexEntry for TimeIndexEntry {
     const LEN: usize = 12;
     const KIND: SegmentFileKind = SegmentFileKind::TimeIndex;
 
-    fn decode(bytes: &[u8]) -> TimeEntry {
+    fn decode(bytes: &[u8]) -> TimeIndexEntry {
         let timestamp = u64::from(u32_at(bytes, 0)) << 32 | u64::from(u32_at(bytes, 4));
-        TimeEntry { timestamp: Timestamp(timestamp as i64), relative_offset: u32_at(bytes, 8) }
+        TimeIndexEntry { timestamp: Timestamp(timestamp as i64), relative_offset: u32_at(bytes, 8) }
     }
 
     fn encode(self, out: &mut EncodedEntries) {
@@ -94,7 +94,7 @@ impl IndexEntry for TimeEntry {
         out.extend_from_slice(&self.relative_offset.to_be_bytes());
     }
 
-    fn is_above(&self, before: &TimeEntry) -> bool {
+    fn is_above(&self, before: &TimeIndexEntry) -> bool {
         self.timestamp > before.timestamp && self.relative_offset > before.relative_offset
     }
 }

@@ -7,7 +7,7 @@ use record::{Offset, Timestamp};
 
 use super::Segment;
 use super::header_scan::{HeaderScan, LocatedBatch};
-use super::index::{NeighbourEntries, OffsetEntry};
+use super::index::{NeighbourEntries, OffsetIndexEntry};
 use crate::files::open_files::ReadMode;
 use crate::read_error::ScanError;
 
@@ -63,14 +63,14 @@ impl Segment {
     }
 
     /// Returns whether the segment has the batch that `entry` of its offset index describes, before the position `end`.
-    pub(crate) fn agrees(&self, entry: OffsetEntry, end: u32) -> io::Result<bool> {
+    pub(crate) fn agrees(&self, entry: OffsetIndexEntry, end: u32) -> io::Result<bool> {
         let mut scan = self.scan(entry.position, end);
         self.batch_of(entry, &mut scan).map(|batch| batch.is_some())
     }
 
     /// Returns the batch that `entry` of the offset index describes, if the segment has it. `scan` must begin at the
     /// entry's position.
-    fn batch_of(&self, entry: OffsetEntry, scan: &mut HeaderScan) -> io::Result<Option<LocatedBatch>> {
+    fn batch_of(&self, entry: OffsetIndexEntry, scan: &mut HeaderScan) -> io::Result<Option<LocatedBatch>> {
         let last_offset = self.base_offset + i64::from(entry.relative_offset);
         match scan.next() {
             Ok(batch) => Ok(batch.filter(|batch| !batch.after_damage && batch.header.last_offset() == last_offset)),

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use host::sim::{Fault, InjectedFailure, OpKind, SurvivingChanges};
+use host::sim::{DiskOperationKind, Fault, InjectedFailure, SurvivingChanges};
 use host::{Disk, SimDisk};
 use record::Compression;
 
@@ -65,9 +65,9 @@ fn closing_an_untouched_log_writes_nothing() {
     let wanted: Vec<_> = wanted().into_iter().map(|new| (new.name, new.config)).collect();
     let logs = dir.open_logs(&wanted, LastShutdown::Clean, 1, &|_| {});
     let logs: Vec<Log> = logs.into_iter().map(Result::unwrap).collect();
-    let before = sim.call_count(OpKind::Write);
+    let before = sim.call_count(DiskOperationKind::Write);
     assert!(dir.close_logs(logs, 2).iter().all(Result::is_ok));
-    assert_eq!(sim.call_count(OpKind::Write), before);
+    assert_eq!(sim.call_count(DiskOperationKind::Write), before);
 }
 
 #[test]
@@ -75,7 +75,7 @@ fn logs_whose_sync_fails_are_not_closed() {
     let sim = SimDisk::new();
     let dir = log_dir(&sim);
     let logs = written(&dir);
-    sim.inject(Fault::next(OpKind::SyncFilesystem, InjectedFailure::Io));
+    sim.inject(Fault::next(DiskOperationKind::SyncFilesystem, InjectedFailure::Io));
     assert!(dir.close_logs(logs, 2).iter().all(Result::is_err));
     assert!(dir.failed() && dir.mark_clean_shutdown().is_err());
 }
@@ -135,7 +135,10 @@ fn after_a_clean_stop_opening_a_log_reads_none_of_its_files() {
     dir.log_start_offset("none-0").unwrap();
     dir.recovery_point("none-0").unwrap();
     for round in 1..4 {
-        let calls = || [OpKind::Open, OpKind::Read, OpKind::Write].map(|kind| sim.call_count(kind));
+        let calls = || {
+            [DiskOperationKind::Open, DiskOperationKind::Read, DiskOperationKind::Write]
+                .map(|kind| sim.call_count(kind))
+        };
         let before = calls();
         let ids = wanted().iter().map(|new| dir.settled_topic_id(&new.name, |_| true).unwrap()).collect::<Vec<_>>();
         assert_eq!(ids, wanted().iter().map(|new| Some(new.topic_id)).collect::<Vec<_>>());

@@ -1,16 +1,22 @@
 //! Tests that starts, stops and first appends make few calls of the disk, because thousands of logs make each of them.
 
-use host::sim::{OpKind, SurvivingChanges};
+use host::sim::{DiskOperationKind, SurvivingChanges};
 use host::{Disk, OpenMode, SimDisk};
 use record::{Compression, LeaderEpoch, Offset};
 
 use super::support::*;
 use crate::{AppendOutcome, AppendOutcomes, LastShutdown, Log, LogConfig};
 
-const CHANGES: [OpKind; 6] =
-    [OpKind::Write, OpKind::SetLen, OpKind::Rename, OpKind::Remove, OpKind::Sync, OpKind::SyncDir];
+const CHANGES: [DiskOperationKind; 6] = [
+    DiskOperationKind::Write,
+    DiskOperationKind::SetLen,
+    DiskOperationKind::Rename,
+    DiskOperationKind::Remove,
+    DiskOperationKind::Sync,
+    DiskOperationKind::SyncDir,
+];
 
-fn calls(sim: &SimDisk, kinds: &[OpKind]) -> u64 {
+fn calls(sim: &SimDisk, kinds: &[DiskOperationKind]) -> u64 {
     kinds.iter().map(|kind| sim.call_count(*kind)).sum()
 }
 
@@ -38,7 +44,7 @@ fn a_start_after_a_process_crash_writes_nothing_after_a_short_replay() {
     dir.write_checkpoints().unwrap();
     let crashed = sim.fork_after_process_crash();
     let dir = log_dir(&crashed);
-    let before = (calls(&crashed, &CHANGES), crashed.call_count(OpKind::Open));
+    let before = (calls(&crashed, &CHANGES), crashed.call_count(DiskOperationKind::Open));
     let config = std::sync::Arc::new(LogConfig::default());
     let mut wanted: Vec<_> = vec![(NAME.to_owned(), config.clone())];
     // The other logs make this one of many, which are opened in another way.
@@ -46,7 +52,7 @@ fn a_start_after_a_process_crash_writes_nothing_after_a_short_replay() {
     let log = dir.open_logs(&wanted, LastShutdown::ProcessCrash, 1, &|_| {}).remove(0).unwrap();
     let away = 2 * 5;
     assert_eq!(calls(&crashed, &CHANGES), before.0, "there is nothing to repair");
-    let opens = crashed.call_count(OpKind::Open) - before.1;
+    let opens = crashed.call_count(DiskOperationKind::Open) - before.1;
     assert!(opens <= 4 + away, "{opens} files were opened for the log, its epochs and the checkpoints");
     assert_eq!(log.reader().end().offset, Offset(2));
     assert!(files(&crashed, ".snapshot").is_empty());
@@ -69,9 +75,9 @@ fn the_replay_after_a_second_crash_is_bounded() {
     assert_eq!(files(&sim, ".snapshot").len(), 1, "more than a MiB");
     append(&mut log, &[sequenced(7, 0, 1, 1)]);
     let second = sim.fork_after_process_crash();
-    let before = second.call_count(OpKind::Read);
+    let before = second.call_count(DiskOperationKind::Read);
     let mut log = open(&second, config, LastShutdown::ProcessCrash);
-    let reads = second.call_count(OpKind::Read) - before;
+    let reads = second.call_count(DiskOperationKind::Read) - before;
     assert!(reads < 50, "{reads} reads: the headers before the snapshot are not read");
     let outcomes = try_append(&mut log, &[sequenced(7, 0, 0, 1), sequenced(7, 0, 2, 1)]).unwrap();
     assert_eq!(outcomes[0], AppendOutcome::Duplicate { base_offset: Offset(0), timestamp: NOW });
@@ -103,9 +109,13 @@ fn a_log_that_was_never_written_is_opened_and_closed_without_a_change() {
     create(&sim, LogConfig::default()).close().unwrap();
     for stop in [LastShutdown::Clean, LastShutdown::ProcessCrash] {
         let copy = sim.fork_after_process_crash();
-        let before = calls(&copy, &[OpKind::Write, OpKind::Rename, OpKind::Remove]);
+        let before = calls(&copy, &[DiskOperationKind::Write, DiskOperationKind::Rename, DiskOperationKind::Remove]);
         open(&copy, LogConfig::default(), stop).close().unwrap();
-        assert_eq!(calls(&copy, &[OpKind::Write, OpKind::Rename, OpKind::Remove]), before, "{stop:?}");
+        assert_eq!(
+            calls(&copy, &[DiskOperationKind::Write, DiskOperationKind::Rename, DiskOperationKind::Remove]),
+            before,
+            "{stop:?}"
+        );
     }
 }
 
@@ -113,7 +123,7 @@ fn a_log_that_was_never_written_is_opened_and_closed_without_a_change() {
 fn the_first_append_of_an_epoch_waits_for_no_sync() {
     let sim = SimDisk::new();
     let mut log = create(&sim, LogConfig::default());
-    let syncs = [OpKind::Sync, OpKind::SyncDir];
+    let syncs = [DiskOperationKind::Sync, DiskOperationKind::SyncDir];
     let before = calls(&sim, &syncs);
     in_epoch(&mut log, &at_one(), 1);
     in_epoch(&mut log, &at_one(), 2);

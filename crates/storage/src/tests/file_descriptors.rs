@@ -5,7 +5,7 @@ use std::mem::{size_of, size_of_val};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use host::sim::OpKind;
+use host::sim::DiskOperationKind;
 use host::{Disk, SimDisk};
 use record::{Compression, Offset, Timestamp};
 
@@ -199,8 +199,8 @@ fn opening_an_untouched_log_again_opens_few_files() {
     // The checkpoints of all logs are read only once.
     dir.log_start_offset(NAME).unwrap();
     dir.recovery_point(NAME).unwrap();
-    let before = sim.call_count(OpKind::Open);
+    let before = sim.call_count(DiskOperationKind::Open);
     Log::open(&dir, NAME, small(), LastShutdown::Clean).unwrap();
-    let opened = sim.call_count(OpKind::Open) - before;
+    let opened = sim.call_count(DiskOperationKind::Open) - before;
     assert!(opened <= 6, "{opened}");
 }

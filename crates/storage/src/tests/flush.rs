@@ -1,6 +1,6 @@
 //! Tests what a flush makes durable, and when one is due.
 
-use host::sim::{Fault, InjectedFailure, OpKind, SurvivingChanges};
+use host::sim::{DiskOperationKind, Fault, InjectedFailure, SurvivingChanges};
 use host::{Disk, SimDisk};
 use record::{Compression, Offset, Timestamp};
 
@@ -57,7 +57,7 @@ fn an_append_never_syncs_and_a_roll_is_known_until_it_is_flushed() {
     let sim = SimDisk::new();
     let mut log = create(&sim, small());
     append(&mut log, &one());
-    for kind in [OpKind::Sync, OpKind::SyncDir] {
+    for kind in [DiskOperationKind::Sync, DiskOperationKind::SyncDir] {
         sim.inject(Fault::next(kind, InjectedFailure::Io).times(u64::MAX));
     }
     while files(&sim, ".log").len() < 2 {
@@ -112,7 +112,7 @@ fn a_failed_sync_fails_the_log_directory_even_on_a_full_disk() {
         let mut log = create(&sim, LogConfig::default());
         append(&mut log, &one());
         let flush = log.begin_flush().unwrap();
-        sim.inject(Fault::next(OpKind::Sync, failure));
+        sim.inject(Fault::next(DiskOperationKind::Sync, failure));
         assert!(matches!(flush.run(), Err(CloseError::Io(_))));
         assert!(matches!(flush.run(), Err(CloseError::Failed(_))), "no sync is tried again");
         assert!(matches!(log.flush(), Err(CloseError::Failed(_))));

@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use host::sim::{Fault, InjectedFailure, OpKind, SurvivingChanges};
+use host::sim::{DiskOperationKind, Fault, InjectedFailure, SurvivingChanges};
 use host::{Disk, SimDisk};
 use record::{Compression, Offset};
 
@@ -97,9 +97,9 @@ fn a_log_opened_while_a_directory_is_missing_is_marked_once() {
     let log = Log::open(&dir, NAME, small(), LastShutdown::Unknown).unwrap();
     assert!(log_dir(&sim.power_failure(SurvivingChanges::None)).was_moved_here(NAME).unwrap());
     drop(log);
-    let creations = sim.call_count(OpKind::SyncDir);
+    let creations = sim.call_count(DiskOperationKind::SyncDir);
     drop(Log::open(&dir, NAME, small(), LastShutdown::Clean).unwrap());
-    assert_eq!(sim.call_count(OpKind::SyncDir), creations, "the mark is there");
+    assert_eq!(sim.call_count(DiskOperationKind::SyncDir), creations, "the mark is there");
 }
 
 #[test]
@@ -108,7 +108,7 @@ fn a_log_that_cannot_be_marked_is_not_opened() {
     let dir = log_dir(&sim);
     written(&dir).0.close().unwrap();
     dir.claim_logs();
-    sim.inject(Fault::next(OpKind::SyncDir, InjectedFailure::Io));
+    sim.inject(Fault::next(DiskOperationKind::SyncDir, InjectedFailure::Io));
     assert!(Log::open(&dir, NAME, small(), LastShutdown::Clean).is_err() && dir.failed());
 }
 
@@ -174,7 +174,13 @@ fn a_power_failure_during_a_move_leaves_one_log_that_counts() {
 #[test]
 fn a_failed_move_leaves_the_log_in_use_where_it_was() {
     let mut claimed = 0;
-    for kind in [OpKind::Open, OpKind::Write, OpKind::Sync, OpKind::SyncDir, OpKind::Rename] {
+    for kind in [
+        DiskOperationKind::Open,
+        DiskOperationKind::Write,
+        DiskOperationKind::Sync,
+        DiskOperationKind::SyncDir,
+        DiskOperationKind::Rename,
+    ] {
         for after in 0.. {
             let (sim, other) = (SimDisk::new(), SimDisk::new());
             let (from, to) = (log_dir(&sim), other_dir(&other));
@@ -221,7 +227,7 @@ fn the_durable_end_after_a_failed_move_survives_a_power_failure() {
     let (mut log, _) = written(&from);
     append(&mut log, &batches(50));
     let future = FutureLog::begin(&from, &to, NAME, log.reader()).unwrap();
-    other.inject(Fault::next(OpKind::Rename, InjectedFailure::Io));
+    other.inject(Fault::next(DiskOperationKind::Rename, InjectedFailure::Io));
     let replaced = future.replace_log(log, &small().into());
     assert!(replaced.error.is_some());
     let durable = replaced.log.unwrap().reader().durable_end().offset;

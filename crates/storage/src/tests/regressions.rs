@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use host::sim::{Fault, InjectedFailure, OpKind, SurvivingChanges};
+use host::sim::{DiskOperationKind, Fault, InjectedFailure, SurvivingChanges};
 use host::{Disk, OpenMode, SimDisk};
 use record::{BatchBuilder, Compression, Offset, Timestamp, Uuid};
 
@@ -25,7 +25,7 @@ fn a_new_log_never_inherits_the_start_of_a_deleted_one() {
             append(&mut log, &at(&[1; 20]));
             log.flush().unwrap();
             log.advance_start(Offset(30), NOW).unwrap();
-            sim.inject(Fault::next(OpKind::Open, failure).after(nth));
+            sim.inject(Fault::next(DiskOperationKind::Open, failure).after(nth));
             if log.mark_deleted().is_err() {
                 assert!(!dir.failed());
                 dir.set_aside(NAME).unwrap();
@@ -148,7 +148,7 @@ fn without_descriptors(files_max: usize, nth: u64, times: u64) -> Option<(SimDis
     let mut log = Log::create(&dir, NAME, TOPIC_ID, small()).unwrap();
     append(&mut log, &[sequenced(5, 0, 0, 20)]);
     let turn: Vec<_> = (0..6).map(|index| sequenced(5, 0, 20 + index * 10, 10)).collect();
-    sim.inject(Fault::next(OpKind::Open, InjectedFailure::NoDescriptors).after(nth).times(times));
+    sim.inject(Fault::next(DiskOperationKind::Open, InjectedFailure::NoDescriptors).after(nth).times(times));
     let refused = try_append(&mut log, &turn).is_err();
     (refused && !dir.failed()).then_some((sim, log, turn))
 }
@@ -223,7 +223,7 @@ fn a_start_reads_few_headers_to_restore_the_producers() {
     append(&mut log, &[sequenced(7, 0, 3, 1)]);
     let crashed = sim.fork_after_process_crash();
     let mut log = open(&crashed, config, LastShutdown::ProcessCrash);
-    let read = crashed.call_count(OpKind::Read);
+    let read = crashed.call_count(DiskOperationKind::Read);
     assert!(read < 140, "{read} reads for three times 140 batches");
     let outcomes = try_append(&mut log, &[sequenced(7, 0, 0, 1), sequenced(7, 0, 4, 1)]).unwrap();
     let known = AppendOutcome::Duplicate { base_offset: Offset(0), timestamp: NOW };

@@ -3,7 +3,7 @@
 
 mod by_time;
 
-use host::sim::{Fault, InjectedFailure, OpKind, SurvivingChanges};
+use host::sim::{DiskOperationKind, Fault, InjectedFailure, SurvivingChanges};
 use host::{Disk, SimDisk};
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -114,7 +114,7 @@ fn a_log_start_offset_that_cannot_be_stored_is_not_raised() {
     let dir = log_dir(&sim);
     let mut log = Log::create(&dir, NAME, TOPIC_ID, small()).unwrap();
     append(&mut log, &at(&[1; 20]));
-    sim.inject(Fault::next(OpKind::Write, InjectedFailure::NoSpace));
+    sim.inject(Fault::next(DiskOperationKind::Write, InjectedFailure::NoSpace));
     assert!(matches!(log.advance_start(Offset(11), NOW), Err(AppendError::StorageFull)));
     assert_eq!(log.reader().log_start_offset(), Offset(0));
     dir.write_checkpoints().unwrap();

@@ -9,7 +9,7 @@ use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use host::sim::{CrashModel, Fault, InjectedFailure, OpKind, SurvivingChanges};
+use host::sim::{CrashModel, DiskOperationKind, Fault, InjectedFailure, SurvivingChanges};
 use host::{Disk, OpenMode, SimDisk};
 use record::{Compression, Offset, STAMP_LEN, Timestamp};
 
@@ -189,7 +189,7 @@ fn a_segment_that_only_the_disk_has_lost_is_written_anew() {
     let (log, batches) = filled(&sim);
     // The first read finds out whether the file can be read past the page cache. Then the read of the whole segment
     // fails, and that of its only page.
-    sim.inject(Fault::next(OpKind::Read, InjectedFailure::Io).times(3));
+    sim.inject(Fault::next(DiskOperationKind::Read, InjectedFailure::Io).times(3));
     assert_eq!(check_all(&log), [(Offset(0), vec![])]);
     assert_lost(&log.reader(), &batches, &(0..0));
     let nobody = |_| panic!("no records are lost");
@@ -319,7 +319,7 @@ fn no_crash_of_a_repair_loses_a_record_or_the_damaged_bytes() {
 /// Fails each call of a repair once. Whatever it was, the log has all its records afterwards, or can be recovered.
 #[test]
 fn no_failed_call_of_a_repair_loses_a_record() {
-    use OpKind::{CreateDir, Open as OpenFile, Read, Remove, Rename, SetLen, Sync, SyncDir, Write};
+    use DiskOperationKind::{CreateDir, Open as OpenFile, Read, Remove, Rename, SetLen, Sync, SyncDir, Write};
     for kind in [OpenFile, Read, Write, SetLen, Sync, SyncDir, Rename, Remove, CreateDir] {
         for after in 0..12 {
             let sim = SimDisk::new();

@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use host::sim::{CrashModel, Fault, InjectedFailure, OpKind, SurvivingChanges};
+use host::sim::{CrashModel, DiskOperationKind, Fault, InjectedFailure, SurvivingChanges};
 use host::{Disk, OpenMode, SimDisk};
 use record::{Compression, Offset};
 
@@ -326,7 +326,14 @@ fn damage_is_copied_and_remembered() {
 #[test]
 fn a_full_disk_at_any_write_of_a_start_is_told_and_never_becomes_a_clean_stop() {
     let source = written();
-    let kinds = [OpKind::Open, OpKind::Write, OpKind::SetLen, OpKind::Rename, OpKind::CreateDir, OpKind::Remove];
+    let kinds = [
+        DiskOperationKind::Open,
+        DiskOperationKind::Write,
+        DiskOperationKind::SetLen,
+        DiskOperationKind::Rename,
+        DiskOperationKind::CreateDir,
+        DiskOperationKind::Remove,
+    ];
     for kind in kinds {
         for after in 0..40 {
             let sim = source.power_failure(SurvivingChanges::Random(after)).fork_after_process_crash();
@@ -468,7 +475,7 @@ fn a_failed_sync_fails_the_directory_and_a_bad_log_only_itself() {
     Disk::sim(copy.clone()).remove_dir_all(Path::new("/data/t-3")).unwrap();
     let logs = opened(&copy, 6, LastShutdown::PowerFailure);
     assert_eq!(logs.iter().map(Result::is_ok).collect::<Vec<_>>(), [true, true, true, false, true, true]);
-    sim.inject(Fault::next(OpKind::SyncFilesystem, InjectedFailure::NoSpace));
+    sim.inject(Fault::next(DiskOperationKind::SyncFilesystem, InjectedFailure::NoSpace));
     let failed = log_dir(&sim);
     let wanted: Vec<_> = wanted_logs(6).into_iter().map(|new| (new.name, new.config)).collect();
     let logs = failed.open_logs(&wanted, LastShutdown::PowerFailure, 2, &|_| {});

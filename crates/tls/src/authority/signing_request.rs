@@ -29,7 +29,7 @@ use crate::certificate::signature::key_parts;
 use crate::certificate::{Certificate, SubjectAltName};
 use crate::der::Malformed;
 use crate::settings::Settings;
-use crate::store_formats::entries::StorePasswords;
+use crate::store_formats::entries::KeystorePasswords;
 use crate::store_formats::pem;
 
 /// The text before the signed bytes, so that the signature is worth nothing elsewhere.
@@ -105,7 +105,7 @@ impl CertificateRequest {
 
 /// Returns the certificate of the authority that made the `invitation`, which is given in PEM.
 pub fn inviting_authority(invitation: &[u8]) -> Result<Certificate, AuthorityError> {
-    let contents = pem::read(invitation, StorePasswords::default());
+    let contents = pem::read(invitation, KeystorePasswords::default());
     let last = contents.ok().and_then(|contents| Certificate::parse(&contents.certificates.last()?.der).ok());
     let authority = last.filter(|last| last.is_authority);
     authority.ok_or_else(|| refused("the file is no invitation: `ottla cert node` makes one"))
@@ -132,7 +132,7 @@ impl Authority {
     /// # Errors
     /// The request is damaged, or comes from somebody who was neither invited nor is a node.
     pub fn check_request(&self, request: &[u8], now_ms: i64) -> Result<CheckedCertificateRequest, AuthorityError> {
-        let contents = pem::read(request, StorePasswords::default()).map_err(|_| refused("it is damaged"))?;
+        let contents = pem::read(request, KeystorePasswords::default()).map_err(|_| refused("it is damaged"))?;
         let [wanted, proof] = &*contents.certificates else { return Err(refused("it is damaged")) };
         let signature = pem::find(request, SIGNATURE).ok_or_else(|| refused("it has no signature"))?;
         let proof = Certificate::parse(&proof.der).map_err(|Malformed| refused("it is damaged"))?;
@@ -261,7 +261,7 @@ fn refused(reason: &str) -> AuthorityError {
 }
 
 fn first_certificate(bytes: &[u8]) -> Option<Certificate> {
-    let contents = pem::read(bytes, StorePasswords::default()).ok()?;
+    let contents = pem::read(bytes, KeystorePasswords::default()).ok()?;
     Certificate::parse(&contents.certificates.first()?.der).ok()
 }
 

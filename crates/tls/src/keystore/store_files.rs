@@ -1,4 +1,4 @@
-//! [`StoreFiles`]: the bytes of a keystore and a truststore, from files or from the values of settings.
+//! [`KeystoreFiles`]: the bytes of a keystore and a truststore, from files or from the values of settings.
 
 use std::path::Path;
 
@@ -9,7 +9,7 @@ use crate::certificate::Certificate;
 use crate::keystore::Keystore;
 use crate::settings::Settings;
 use crate::settings::config_error::ConfigError;
-use crate::store_formats::entries::StorePasswords;
+use crate::store_formats::entries::KeystorePasswords;
 use crate::store_formats::store_error::StoreError;
 
 const KEYSTORE: &str = "ssl.keystore.location";
@@ -32,21 +32,21 @@ const SYSTEM_AUTHORITIES: &[&str] = &[
 ];
 
 /// The bytes of the keystore and the truststore that settings name, not decoded yet.
-pub(crate) struct StoreFiles {
-    keystore: Option<StoreBytes>,
-    truststore: Option<StoreBytes>,
+pub(crate) struct KeystoreFiles {
+    keystore: Option<KeystoreBytes>,
+    truststore: Option<KeystoreBytes>,
 }
 
 /// The bytes of one store, with the key of the setting and the file that they come from.
-struct StoreBytes {
+struct KeystoreBytes {
     key: &'static str,
     file: Option<String>,
     bytes: Vec<u8>,
 }
 
-impl StoreFiles {
+impl KeystoreFiles {
     /// Reads the bytes of the keystore and the truststore that `settings` name.
-    pub(crate) fn read(settings: &Settings, disk: &Disk) -> Result<StoreFiles, ConfigError> {
+    pub(crate) fn read(settings: &Settings, disk: &Disk) -> Result<KeystoreFiles, ConfigError> {
         let key = match (&settings.keystore_key, &settings.keystore_certificate_chain) {
             (Some(key), Some(chain)) => Some([key.reveal(), "\n", chain.reveal()].concat()),
             (None, None) => None,
@@ -54,7 +54,7 @@ impl StoreFiles {
             (None, Some(_)) => return Err(ConfigError::Missing(CHAIN, KEY)),
         };
         let trusted = settings.truststore_certificates.as_ref().map(|trusted| trusted.reveal().to_owned());
-        Ok(StoreFiles {
+        Ok(KeystoreFiles {
             keystore: source(disk, (KEYSTORE, settings.keystore_location.as_deref()), (KEY, key))?,
             truststore: source(disk, (TRUSTSTORE, settings.truststore_location.as_deref()), (TRUSTED, trusted))?,
         })
@@ -76,14 +76,14 @@ impl StoreFiles {
     /// Returns the content of the keystore, or `None` if the settings name none.
     pub(crate) fn keystore(&self, settings: &Settings) -> Result<Option<Keystore>, ConfigError> {
         let passwords =
-            StorePasswords { store: settings.keystore_password.as_ref(), key: settings.key_password.as_ref() };
+            KeystorePasswords { store: settings.keystore_password.as_ref(), key: settings.key_password.as_ref() };
         let store = self.keystore.as_ref().map(|source| source.open(|bytes| Keystore::read_keystore(bytes, passwords)));
         store.transpose()
     }
 
     /// Returns the trusted certificates, or `None` if the settings name no truststore.
     pub(crate) fn trusted(&self, settings: &Settings) -> Result<Option<Vec<Certificate>>, ConfigError> {
-        let passwords = StorePasswords { store: settings.truststore_password.as_ref(), key: None };
+        let passwords = KeystorePasswords { store: settings.truststore_password.as_ref(), key: None };
         let trusted =
             self.truststore.as_ref().map(|source| source.open(|bytes| Keystore::read_truststore(bytes, passwords)));
         trusted.transpose()
@@ -94,10 +94,10 @@ impl StoreFiles {
 pub(crate) fn system_authorities(disk: &Disk) -> Result<Vec<Certificate>, ConfigError> {
     let bytes = SYSTEM_AUTHORITIES.iter().find_map(|file| read_file(disk, Path::new(file)).ok());
     let bytes = bytes.ok_or(ConfigError::NoSystemAuthorities)?;
-    Keystore::read_truststore(&bytes, StorePasswords::default()).map_err(|_| ConfigError::NoSystemAuthorities)
+    Keystore::read_truststore(&bytes, KeystorePasswords::default()).map_err(|_| ConfigError::NoSystemAuthorities)
 }
 
-impl StoreBytes {
+impl KeystoreBytes {
     fn open<T>(&self, read: impl Fn(&[u8]) -> Result<T, StoreError>) -> Result<T, ConfigError> {
         read(&self.bytes).map_err(|error| ConfigError::Store { key: self.key, file: self.file.clone(), error })
     }
@@ -108,15 +108,15 @@ fn source(
     disk: &Disk,
     (location_key, location): (&'static str, Option<&Path>),
     (value_key, value): (&'static str, Option<String>),
-) -> Result<Option<StoreBytes>, ConfigError> {
+) -> Result<Option<KeystoreBytes>, ConfigError> {
     match (location, value) {
         (None, None) => Ok(None),
         (Some(_), Some(_)) => Err(ConfigError::Conflict(location_key, value_key)),
-        (None, Some(value)) => Ok(Some(StoreBytes { key: value_key, file: None, bytes: value.into_bytes() })),
+        (None, Some(value)) => Ok(Some(KeystoreBytes { key: value_key, file: None, bytes: value.into_bytes() })),
         (Some(path), None) => {
             let file = path.display().to_string();
             match read_file(disk, path) {
-                Ok(bytes) => Ok(Some(StoreBytes { key: location_key, file: Some(file), bytes })),
+                Ok(bytes) => Ok(Some(KeystoreBytes { key: location_key, file: Some(file), bytes })),
                 Err(error) => Err(ConfigError::Store { key: location_key, file: Some(file), error }),
             }
         }

@@ -3,7 +3,7 @@
 
 use super::Keystore;
 use crate::secret::Secret;
-use crate::store_formats::entries::StorePasswords;
+use crate::store_formats::entries::KeystorePasswords;
 use crate::store_formats::store_error::StoreError;
 use crate::test_keystores::{PASSWORD, TestKeystores};
 
@@ -27,10 +27,10 @@ const TRUSTSTORE: &[u8] = include_bytes!("../../golden/trust.p12");
 
 /// Calls `read` with `store` as the password of the golden store `name`, and with the password of its private key,
 /// which is another one only in the JKS store.
-fn with_passwords<T>(name: &str, store: &str, read: impl Fn(StorePasswords<'_>) -> T) -> T {
+fn with_passwords<T>(name: &str, store: &str, read: impl Fn(KeystorePasswords<'_>) -> T) -> T {
     let key = Secret::new(if name.ends_with("jks") { "other-word" } else { store });
     let store = Secret::new(store);
-    read(StorePasswords { store: Some(&store).filter(|_| !name.ends_with("pem")), key: Some(&key) })
+    read(KeystorePasswords { store: Some(&store).filter(|_| !name.ends_with("pem")), key: Some(&key) })
 }
 
 #[test]
@@ -50,7 +50,7 @@ fn a_wrong_password_is_named_as_the_cause() {
     for (name, bytes) in GOLDEN.iter().filter(|(name, _)| *name != "p12-plain.p12") {
         let store = with_passwords(name, "wrong", |passwords| Keystore::read_keystore(bytes, passwords));
         assert_eq!(store.unwrap_err(), StoreError::WrongPassword, "{name}");
-        let store = Keystore::read_keystore(bytes, StorePasswords::default());
+        let store = Keystore::read_keystore(bytes, KeystorePasswords::default());
         assert_eq!(store.unwrap_err(), StoreError::NoPassword, "{name}");
     }
 }
@@ -58,7 +58,7 @@ fn a_wrong_password_is_named_as_the_cause() {
 #[test]
 fn truststores_are_read_as_in_java() {
     let password = Secret::new(PASSWORD);
-    let read = |bytes, store| Keystore::read_truststore(bytes, StorePasswords { store, key: None });
+    let read = |bytes, store| Keystore::read_truststore(bytes, KeystorePasswords { store, key: None });
     let subject = |bytes, store| read(bytes, store).map(|trusted| trusted[0].subject.clone());
     assert_eq!(subject(TRUSTSTORE, Some(&password)).unwrap(), r"CN=golden,O=Example\, Inc.,C=DE");
     assert_eq!(subject(TRUSTSTORE, None), Err(StoreError::NoPassword));
@@ -68,7 +68,7 @@ fn truststores_are_read_as_in_java() {
 
 #[test]
 fn what_is_no_store_is_named() {
-    let read = |bytes: &[u8]| Keystore::read_keystore(bytes, StorePasswords::default()).unwrap_err();
+    let read = |bytes: &[u8]| Keystore::read_keystore(bytes, KeystorePasswords::default()).unwrap_err();
     assert_eq!(read(b"hello"), StoreError::UnknownFormat);
     assert_eq!(read(b""), StoreError::UnknownFormat);
     assert_eq!(read(&[0xce, 0xce, 0xce, 0xce, 0, 0]), StoreError::Jceks);
@@ -100,7 +100,7 @@ fn stores_of_keytool_and_openssl_are_read() {
         "#,
     );
     let password = Secret::new(PASSWORD);
-    let passwords = StorePasswords { store: Some(&password), key: None };
+    let passwords = KeystorePasswords { store: Some(&password), key: None };
     for name in
         ["rsa.p12", "old.p12", "key.jks", "plain.pem", "pkcs1.pem", "encrypted.pem", "openssl.p12", "legacy.p12"]
     {

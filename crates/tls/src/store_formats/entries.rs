@@ -1,5 +1,5 @@
-//! [`StoreEntries`]: the private keys and certificates of a keystore or truststore, before each key is paired with its
-//! certificate.
+//! [`KeystoreEntries`]: the private keys and certificates of a keystore or truststore, before each key is paired with
+//! its certificate.
 
 use rustls::pki_types::PrivateKeyDer;
 
@@ -7,7 +7,7 @@ use crate::secret::Secret;
 
 /// The passwords with which a keystore or truststore is read.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct StorePasswords<'a> {
+pub(crate) struct KeystorePasswords<'a> {
     pub(crate) store: Option<&'a Secret>,
     /// The password of the private keys, if it is not that of the store.
     pub(crate) key: Option<&'a Secret>,
@@ -15,7 +15,7 @@ pub(crate) struct StorePasswords<'a> {
 
 /// The private keys and certificates that were read from a keystore or truststore.
 #[derive(Debug, Default)]
-pub(crate) struct StoreEntries {
+pub(crate) struct KeystoreEntries {
     pub(crate) keys: Vec<KeyEntry>,
     pub(crate) certificates: Vec<CertificateEntry>,
 }

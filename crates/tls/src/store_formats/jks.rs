@@ -14,7 +14,7 @@ use rustls::pki_types::PrivatePkcs8KeyDer;
 
 use crate::der::{self, Reader};
 use crate::secret::Secret;
-use crate::store_formats::entries::{CertificateEntry, KeyEntry, StoreEntries, StorePasswords};
+use crate::store_formats::entries::{CertificateEntry, KeyEntry, KeystoreEntries, KeystorePasswords};
 use crate::store_formats::store_error::StoreError;
 
 /// The first bytes of a JKS store.
@@ -23,7 +23,7 @@ pub(crate) const MAGIC: [u8; 4] = [0xfe, 0xed, 0xfe, 0xed];
 const HASH_LEN: usize = 20;
 
 /// Reads a JKS store. Without a password the hash over the content is not checked, as in Java.
-pub(crate) fn read(bytes: &[u8], passwords: StorePasswords<'_>) -> Result<StoreEntries, StoreError> {
+pub(crate) fn read(bytes: &[u8], passwords: KeystorePasswords<'_>) -> Result<KeystoreEntries, StoreError> {
     let (content, hash) = bytes.split_last_chunk::<HASH_LEN>().ok_or(StoreError::Damaged)?;
     if let Some(password) = passwords.store {
         let expected = sha1(&[&utf16(password), b"Mighty Aphrodite", content]);
@@ -32,7 +32,7 @@ pub(crate) fn read(bytes: &[u8], passwords: StorePasswords<'_>) -> Result<StoreE
     let mut input = JksReader(content.get(MAGIC.len()..).ok_or(StoreError::Damaged)?);
     let version = input.number()?;
     let entries = input.number()?;
-    let mut contents = StoreEntries::default();
+    let mut contents = KeystoreEntries::default();
     for _ in 0..entries {
         let tag = input.number()?;
         let alias = input.text()?;
@@ -59,7 +59,7 @@ pub(crate) fn read(bytes: &[u8], passwords: StorePasswords<'_>) -> Result<StoreE
 
 /// Decrypts a private key: salt, the key XORed with a chain of hashes that starts from password and salt, and a hash of
 /// the key.
-fn decrypt_key(encrypted: &[u8], passwords: StorePasswords<'_>) -> Result<Vec<u8>, StoreError> {
+fn decrypt_key(encrypted: &[u8], passwords: KeystorePasswords<'_>) -> Result<Vec<u8>, StoreError> {
     let mut info = Reader::new(encrypted).sequence()?;
     let algorithm = der::dotted(info.sequence()?.oid()?);
     if algorithm != "1.3.6.1.4.1.42.2.17.1.1" {

@@ -4,7 +4,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use rustls::pki_types::{PrivateKeyDer, PrivatePkcs1KeyDer, PrivatePkcs8KeyDer, PrivateSec1KeyDer};
 
-use crate::store_formats::entries::{CertificateEntry, KeyEntry, StoreEntries, StorePasswords};
+use crate::store_formats::entries::{CertificateEntry, KeyEntry, KeystoreEntries, KeystorePasswords};
 use crate::store_formats::pkcs12;
 use crate::store_formats::store_error::StoreError;
 
@@ -24,9 +24,9 @@ pub(crate) fn is_pem(bytes: &[u8]) -> bool {
 ///
 /// Text may stand between the blocks, and white space of any kind inside them: a value in a properties file has lost
 /// its line ends.
-pub(crate) fn read(bytes: &[u8], passwords: StorePasswords<'_>) -> Result<StoreEntries, StoreError> {
+pub(crate) fn read(bytes: &[u8], passwords: KeystorePasswords<'_>) -> Result<KeystoreEntries, StoreError> {
     let text = String::from_utf8_lossy(bytes);
-    let mut contents = StoreEntries::default();
+    let mut contents = KeystoreEntries::default();
     let mut rest = &*text;
     while let Some((_, after)) = rest.split_once(BEGIN) {
         let (label, after) = after.split_once(DASHES).ok_or(StoreError::Damaged)?;
@@ -64,7 +64,11 @@ pub(crate) fn write(label: &str, der: &[u8]) -> String {
     text
 }
 
-fn private_key(label: &str, body: &str, passwords: StorePasswords<'_>) -> Result<PrivateKeyDer<'static>, StoreError> {
+fn private_key(
+    label: &str,
+    body: &str,
+    passwords: KeystorePasswords<'_>,
+) -> Result<PrivateKeyDer<'static>, StoreError> {
     if body.contains("ENCRYPTED") {
         return Err(StoreError::TraditionalEncryption);
     }

@@ -7,7 +7,7 @@ use aws_lc_rs::{digest, hmac};
 use rustls::pki_types::PrivatePkcs8KeyDer;
 
 use crate::der::{self, Element, Reader};
-use crate::store_formats::entries::{CertificateEntry, KeyEntry, StoreEntries, StorePasswords};
+use crate::store_formats::entries::{CertificateEntry, KeyEntry, KeystoreEntries, KeystorePasswords};
 use crate::store_formats::password_encryption;
 use crate::store_formats::store_error::StoreError;
 
@@ -26,7 +26,7 @@ const DEPTH_MAX: u32 = 4;
 
 /// Reads a PKCS#12 store. Without a password the MAC is not checked and encrypted certificates are passed over, as in
 /// Java.
-pub(crate) fn read(bytes: &[u8], passwords: StorePasswords<'_>) -> Result<StoreEntries, StoreError> {
+pub(crate) fn read(bytes: &[u8], passwords: KeystorePasswords<'_>) -> Result<KeystoreEntries, StoreError> {
     let mut store = Reader::new(bytes).sequence()?;
     // The version, which changes nothing here.
     store.small_integer()?;
@@ -42,7 +42,7 @@ pub(crate) fn read(bytes: &[u8], passwords: StorePasswords<'_>) -> Result<StoreE
         verify_mac(store.sequence()?, password.reveal(), &safes)?;
     }
 
-    let mut contents = StoreEntries::default();
+    let mut contents = KeystoreEntries::default();
     let mut is_certificate_hidden = false;
     let mut safes = Reader::new(&safes).sequence()?;
     while !safes.is_empty() {
@@ -95,7 +95,7 @@ fn verify_mac(mut mac: Reader<'_>, password: &str, content: &[u8]) -> Result<(),
     }
 }
 
-fn decrypt_safe(content: Element<'_>, passwords: StorePasswords<'_>) -> Result<Vec<u8>, StoreError> {
+fn decrypt_safe(content: Element<'_>, passwords: KeystorePasswords<'_>) -> Result<Vec<u8>, StoreError> {
     let mut encrypted = content.inside().sequence()?;
     encrypted.small_integer()?;
     let mut info = encrypted.sequence()?;
@@ -108,8 +108,8 @@ fn decrypt_safe(content: Element<'_>, passwords: StorePasswords<'_>) -> Result<V
 
 fn read_bags(
     bytes: &[u8],
-    passwords: StorePasswords<'_>,
-    contents: &mut StoreEntries,
+    passwords: KeystorePasswords<'_>,
+    contents: &mut KeystoreEntries,
     depth: u32,
 ) -> Result<(), StoreError> {
     let mut bags = Reader::new(bytes).sequence()?;
@@ -142,7 +142,7 @@ fn read_bags(
 }
 
 /// Decrypts a private key in the form `EncryptedPrivateKeyInfo`, which PKCS#12 stores and encrypted PEM keys have.
-pub(crate) fn decrypt_key(info: &[u8], passwords: StorePasswords<'_>) -> Result<Vec<u8>, StoreError> {
+pub(crate) fn decrypt_key(info: &[u8], passwords: KeystorePasswords<'_>) -> Result<Vec<u8>, StoreError> {
     let mut info = Reader::new(info).sequence()?;
     let algorithm = info.expect(der::SEQUENCE)?;
     let data = info.octets()?;

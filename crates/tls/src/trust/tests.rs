@@ -17,7 +17,7 @@ use crate::listener::in_memory_handshake::handshake;
 use crate::server_config::Server;
 use crate::settings::config_warning::Warning;
 use crate::settings::{ClientAuth, Settings};
-use crate::store_formats::entries::StorePasswords;
+use crate::store_formats::entries::KeystorePasswords;
 use crate::test_keystores::{TestKeystores, now_ms};
 
 /// A function of the shell that makes NAME.crt, and NAME.pem with the key and the chain. Its arguments are the name,
@@ -65,7 +65,7 @@ fn stores(lines: &str) -> TestKeystores {
 }
 
 fn identity(stores: &TestKeystores, name: &str) -> KeyWithChain {
-    let store = Keystore::read_keystore(&stores.read(&format!("{name}.pem")), StorePasswords::default());
+    let store = Keystore::read_keystore(&stores.read(&format!("{name}.pem")), KeystorePasswords::default());
     store.unwrap().identities.remove(0)
 }
 

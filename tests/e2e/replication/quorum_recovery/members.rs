@@ -10,7 +10,7 @@ use serde_json::json;
 
 use super::voters;
 use crate::cluster::{shown, until};
-use crate::harness::{Broker, NEEDS_OPERATOR, PATIENCE, BrokerPlacement, lines_of, serve, unused_address};
+use crate::harness::{Broker, BrokerPlacement, NEEDS_OPERATOR, PATIENCE, lines_of, serve, unused_address};
 use crate::operations::http::{address_in, get};
 use crate::replication::{Nodes, options, signal};
 use crate::tools::{output_of, run};

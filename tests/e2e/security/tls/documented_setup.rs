@@ -60,7 +60,8 @@ impl Operator {
             let node = node_of(line);
             self.stop(node);
             let (command, address) = (self.command(&format!("exec {line}")), self.addresses[node - 1].clone());
-            let mut broker = Broker::of_program(&command, address, tempfile::tempdir().unwrap(), BrokerPlacement::default());
+            let mut broker =
+                Broker::of_program(&command, address, tempfile::tempdir().unwrap(), BrokerPlacement::default());
             broker.start_again();
             self.nodes.insert(node, broker);
             return Some(node);

@@ -2,10 +2,12 @@
 
 use std::sync::Arc;
 
-use broker::simulated::{JoinRequest, LeaderAnswer, Membership, NodeState, PartitionKey};
+use broker::simulated::{FollowerFetchResponse, JoinRequest, Membership, NodeState, PartitionKey};
 use controller::RequestError;
 use metadata::{Intent, LogEnd};
-use observer::{ControllerAddress, FetchAnswer, FetchResult, NextMetadataFetch, ReportedLeader, SnapshotAnswer};
+use observer::{
+    ControllerAddress, FetchResult, NextMetadataFetch, ObserverFetchResponse, ReportedLeader, SnapshotChunkResponse,
+};
 use quorum::Roster;
 use record::{Offset, ProducerId, TransactionResult, Uuid};
 use wire::messages::fetch::FetchRequest;
@@ -99,7 +101,7 @@ pub(crate) enum Response {
     /// The offset of the record, which all replicas in sync have; `None` if the node refuses it.
     Produce(Option<Offset>),
     /// The response of a leader to a follower.
-    Replicate(LeaderAnswer),
+    Replicate(FollowerFetchResponse),
     /// The state of a node, with its greeting if it has a cluster.
     State(NodeState, Option<RosterGreeting>),
     /// The answer to a probe: `true` from a process, `false` if the machine refuses the connection.
@@ -147,7 +149,7 @@ impl MetadataFetchResponse {
     /// Returns the response in the type of the observer.
     pub(crate) fn answer(&self) -> FetchResult<'_> {
         let (error_code, leader) = (self.error_code, self.leader.clone());
-        let mut fetched = FetchAnswer {
+        let mut fetched = ObserverFetchResponse {
             error_code,
             leader: leader.clone(),
             high_watermark: Offset(-1),
@@ -163,7 +165,7 @@ impl MetadataFetchResponse {
             MetadataLogPart::Checkpoint(id) => fetched.snapshot_id = Some(*id),
             MetadataLogPart::Part { id, size, position, bytes } => {
                 let (id, size, position) = (*id, *size, *position);
-                return FetchResult::Snapshot(SnapshotAnswer { error_code, leader, id, size, position, bytes });
+                return FetchResult::Snapshot(SnapshotChunkResponse { error_code, leader, id, size, position, bytes });
             }
         }
         FetchResult::Fetch(fetched)

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use broker::simulated::LeaderAnswer;
+use broker::simulated::FollowerFetchResponse;
 use controller::{Answer, Heartbeat, RequestError};
 use metadata::decide::{AssignReplicasToDirs, DirAssignment, RecoverPartitions, RegisterBroker};
 use metadata::{Image, Intent, Refusal, Reply, directory_ids};
@@ -182,7 +182,7 @@ impl SimBroker {
     }
 
     /// Takes the response of a leader to the fetch with the number `id`.
-    pub(crate) fn fetched(&mut self, id: u64, answer: &LeaderAnswer) {
+    pub(crate) fn fetched(&mut self, id: u64, answer: &FollowerFetchResponse) {
         self.replication.fetched(&mut self.logs, id, answer);
     }
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use controller::{Controller, Effects, Now, Request, RequestTicket};
+use controller::{Controller, ControllerEffects, Now, Request, RequestTicket};
 use host::Rng;
 use metadata::Intent;
 use quorum::RaftMessage;
@@ -50,9 +50,9 @@ impl ControllerThread {
         controller: &mut Controller,
         (now, rng): (Now, &Rng),
         out: &mut Outbox,
-    ) -> Result<Effects, ProcessExit> {
+    ) -> Result<ControllerEffects, ProcessExit> {
         if now.monotonic < self.busy_until {
-            return Ok(Effects::default());
+            return Ok(ControllerEffects::default());
         }
         if self.costly.is_empty() || !protocol_rules::is_broken(ProtocolRule::TicksWaitForNoRequest) {
             // The time-out comes from the seed, so that elections repeat with it.

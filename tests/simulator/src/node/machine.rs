@@ -4,7 +4,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
 use std::time::Duration;
 
-use config::StartupSources;
+use config::StartupConfigSources;
 use host::{Disk, SimDisk};
 use record::BrokerId;
 
@@ -90,7 +90,7 @@ impl Machine {
 
 impl NodeSettings {
     /// Returns the options of `ottla serve` for a node with these settings at the address `node`.
-    pub(crate) fn sources(&self, node: MachineId) -> StartupSources {
+    pub(crate) fn sources(&self, node: MachineId) -> StartupConfigSources {
         let address = |node: &MachineId| socket_address(*node).to_string();
         let voters: Vec<String> = self.voters.iter().map(|(id, node)| format!("{id}@{}", address(node))).collect();
         let overrides = [
@@ -100,13 +100,13 @@ impl NodeSettings {
             ("broker.rack", self.rack.map(|rack| format!("rack-{rack}"))),
             ("controller.quorum.voters", (!voters.is_empty()).then(|| voters.join(","))),
         ];
-        StartupSources {
+        StartupConfigSources {
             overrides: overrides.into_iter().filter_map(|(key, value)| Some((key.to_owned(), value?))).collect(),
             data_dirs: vec![DATA.into()],
             listen: Some(address(&node)),
             join: self.join.iter().map(address).collect(),
             takes_nodes: true,
-            ..StartupSources::default()
+            ..StartupConfigSources::default()
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use controller::{Controller, FetchPositionCheck};
 use metadata::LogEnd;
-use observer::{FetchTarget, NextMetadataFetch, ReportedLeader};
+use observer::{MetadataFetchTarget, NextMetadataFetch, ReportedLeader};
 use record::{BrokerId, Offset};
 
 use crate::network::packet::{MetadataFetchResponse, MetadataLogPart, address};
@@ -38,11 +38,11 @@ pub(crate) fn fetch(controller: &Controller, position: &NextMetadataFetch) -> (M
         return (MetadataFetchResponse { error_code, leader, content }, true);
     }
     let (error_code, content, is_news) = match position.wanted {
-        FetchTarget::Log { end, high_watermark } => {
+        MetadataFetchTarget::Log { end, high_watermark } => {
             let (content, is_news) = log(controller, end, high_watermark);
             (NONE, content, is_news)
         }
-        FetchTarget::Snapshot { id, position } => {
+        MetadataFetchTarget::Snapshot { id, position } => {
             let (error_code, content) = part(controller, id, position);
             (error_code, content, true)
         }

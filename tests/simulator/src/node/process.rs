@@ -6,10 +6,10 @@ use std::time::Duration;
 use broker::simulated::StartedNode;
 use controller::{Answer, Controller, Now, Options, PartitionUpkeepOptions, Request as ControllerRequest};
 use host::{Disk, Rng, SimDisk};
-use metadata::decide::ReplicaDefaults;
+use metadata::decide::TopicReplicationDefaults;
 use metadata::{Intent, Refusal};
 use observer::{FetchResult as ObserverAnswer, LifecycleTimeouts, NextMetadataFetch, Observer};
-use quorum::{MemberId, MembershipChange, Quorum, QuorumReplica, RaftMessage, StartMode};
+use quorum::{MemberId, MembershipChange, Quorum, QuorumBootstrapMode, QuorumReplica, RaftMessage};
 use record::{BrokerId, Offset, Uuid};
 
 use super::broker::SimBroker;
@@ -397,8 +397,11 @@ impl Process {
 }
 
 fn open_controller(node: MachineId, disk: &Disk, boot: u64, now: Now) -> Result<Controller, ProcessExit> {
-    let options =
-        quorum::Options { compact_after_bytes: 6_000, start: StartMode::Join, ..preformed_cluster::options(node) };
+    let options = quorum::Options {
+        compact_after_bytes: 6_000,
+        start: QuorumBootstrapMode::Join,
+        ..preformed_cluster::options(node)
+    };
     // A node needs a new directory id only after it has lost the directory.
     let new_id = || match protocol_rules::is_broken(ProtocolRule::ALostDirectoryMakesANewMember) {
         true => preformed_cluster::directory(node),
@@ -407,7 +410,8 @@ fn open_controller(node: MachineId, disk: &Disk, boot: u64, now: Now) -> Result<
     disk.create_dir_all(Path::new(preformed_cluster::DATA))?;
     disk.sync_dir(Path::new("/"))?;
     let quorum = Quorum::open(disk, &Path::new(preformed_cluster::DATA).join("cluster-metadata"), &options, new_id)?;
-    let replicas = ReplicaDefaults { node: BrokerId(node), min_insync_replicas: MIN_IN_SYNC, ..Default::default() };
+    let replicas =
+        TopicReplicationDefaults { node: BrokerId(node), min_insync_replicas: MIN_IN_SYNC, ..Default::default() };
     let upkeep = PartitionUpkeepOptions { balance_interval: Some(BALANCE_INTERVAL), ..Default::default() };
     let options = Options { session_timeout: Duration::from_secs(9), replicas, upkeep };
     Ok(Controller::open(disk, Path::new(preformed_cluster::DATA), quorum, BrokerId(node), &options, now)?)

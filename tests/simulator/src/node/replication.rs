@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use broker::simulated::{LeaderAnswer, ParkedFetch, PartitionKey, UnacknowledgedBatch};
+use broker::simulated::{FollowerFetchResponse, ParkedFetch, PartitionKey, UnacknowledgedBatch};
 use controller::{Answer, Request as ControllerRequest, RequestError};
 use host::Rng;
 use metadata::{Intent, Reply};
@@ -89,7 +89,7 @@ impl Replication {
     }
 
     /// Takes the response of a leader.
-    pub(crate) fn fetched(&mut self, logs: &mut HostedLogs, id: u64, answer: &LeaderAnswer) {
+    pub(crate) fn fetched(&mut self, logs: &mut HostedLogs, id: u64, answer: &FollowerFetchResponse) {
         logs.replicas.fetched(id, answer);
     }
 

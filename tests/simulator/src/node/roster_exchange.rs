@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use broker::simulated::{NodeState, SimulatedOrigin, worth_asking};
+use broker::simulated::{NodeState, SimulatedRosterContext, worth_asking};
 use controller::Controller;
 use quorum::{RaftMessage, Roster, RosterVerdict};
 use record::Uuid;
@@ -25,7 +25,7 @@ const LONG_PAUSE: Duration = Duration::from_secs(5);
 /// The side of one process in exchanges of rosters, and its connections to other members of the quorum.
 pub(crate) struct RosterExchange {
     cluster: Uuid,
-    origin: SimulatedOrigin,
+    origin: SimulatedRosterContext,
     has_vacated: bool,
     /// The addresses that have answered a call of this process, so that they get its messages.
     connected: BTreeSet<MachineId>,
@@ -40,7 +40,7 @@ pub(crate) struct RosterExchange {
 }
 
 impl RosterExchange {
-    pub(crate) fn new(cluster: Uuid, origin: SimulatedOrigin) -> RosterExchange {
+    pub(crate) fn new(cluster: Uuid, origin: SimulatedRosterContext) -> RosterExchange {
         RosterExchange {
             cluster,
             origin,

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use host::Disk;
-use host::sim::{Fault, InjectedFailure, OpKind, SurvivingChanges};
+use host::sim::{DiskOperationKind, Fault, InjectedFailure, SurvivingChanges};
 
 use crate::client::any;
 use crate::invariants::unclean_stops::RecordLoss;
@@ -71,7 +71,7 @@ impl World {
                 "cluster metadata lost on one disk"
             }
             89..94 if self.is_survived(node, RecordLoss::Nothing) => {
-                let fault = Fault::next(OpKind::Sync, InjectedFailure::Io).after(self.rng.below(5));
+                let fault = Fault::next(DiskOperationKind::Sync, InjectedFailure::Io).after(self.rng.below(5));
                 self.machine(node).disk.inject(fault);
                 "sync failed"
             }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use config::client_metrics::{ClientProperty, patterns};
-use metadata::{Configs, NamedConfigs};
+use metadata::{Configs, ConfigsByResourceName};
 use record::Uuid;
 use regex::Regex;
 
@@ -89,7 +89,7 @@ impl Subscription {
 /// All metrics subscriptions that operators have configured, with compiled patterns.
 #[derive(Debug, Default)]
 pub struct Subscriptions {
-    configs: Arc<NamedConfigs>,
+    configs: Arc<ConfigsByResourceName>,
     all: Vec<ConfiguredSubscription>,
 }
 
@@ -103,13 +103,13 @@ struct ConfiguredSubscription {
 impl Subscriptions {
     /// Compiles the patterns of the metrics subscriptions in `configs`. A subscription with an invalid pattern matches
     /// no client.
-    pub fn new(configs: &Arc<NamedConfigs>) -> Subscriptions {
+    pub fn new(configs: &Arc<ConfigsByResourceName>) -> Subscriptions {
         let all = configs.iter().filter_map(|(_, configs)| ConfiguredSubscription::new(configs)).collect();
         Subscriptions { configs: Arc::clone(configs), all }
     }
 
     /// Returns whether these metrics subscriptions were compiled from `configs`, so that they are up to date.
-    pub fn are_from(&self, configs: &Arc<NamedConfigs>) -> bool {
+    pub fn are_from(&self, configs: &Arc<ConfigsByResourceName>) -> bool {
         Arc::ptr_eq(&self.configs, configs)
     }
 }

@@ -6,8 +6,13 @@ fn at(seconds: u64) -> Duration {
     Duration::from_secs(seconds)
 }
 
-fn push() -> PushedMetrics {
-    PushedMetrics { subscription_id: Subscription::none().id(CLIENT), terminating: false, compression_type: 4, len: 10 }
+fn push() -> PushTelemetryFields {
+    PushTelemetryFields {
+        subscription_id: Subscription::none().id(CLIENT),
+        terminating: false,
+        compression_type: 4,
+        len: 10,
+    }
 }
 
 #[test]
@@ -28,10 +33,10 @@ fn a_client_may_subscribe_and_push_once_an_interval() {
 fn a_push_against_the_subscription_is_rejected_and_the_client_may_subscribe_again() {
     let none = Subscription::none();
     for (wrong, error, may_subscribe) in [
-        (PushedMetrics { subscription_id: 1, ..push() }, ErrorCode::UNKNOWN_SUBSCRIPTION_ID, true),
-        (PushedMetrics { compression_type: 5, ..push() }, ErrorCode::UNSUPPORTED_COMPRESSION_TYPE, true),
-        (PushedMetrics { compression_type: -1, ..push() }, ErrorCode::UNSUPPORTED_COMPRESSION_TYPE, true),
-        (PushedMetrics { len: MAX_BYTES + 1, ..push() }, ErrorCode::TELEMETRY_TOO_LARGE, false),
+        (PushTelemetryFields { subscription_id: 1, ..push() }, ErrorCode::UNKNOWN_SUBSCRIPTION_ID, true),
+        (PushTelemetryFields { compression_type: 5, ..push() }, ErrorCode::UNSUPPORTED_COMPRESSION_TYPE, true),
+        (PushTelemetryFields { compression_type: -1, ..push() }, ErrorCode::UNSUPPORTED_COMPRESSION_TYPE, true),
+        (PushTelemetryFields { len: MAX_BYTES + 1, ..push() }, ErrorCode::TELEMETRY_TOO_LARGE, false),
     ] {
         let telemetry = Telemetry::default();
         assert_eq!(telemetry.subscribe(CLIENT, &none, at(0)), Ok(()));
@@ -45,7 +50,7 @@ fn a_push_against_the_subscription_is_rejected_and_the_client_may_subscribe_agai
 fn a_terminating_client_may_push_early_but_only_once() {
     let (telemetry, none) = (Telemetry::default(), Subscription::none());
     assert_eq!(telemetry.push(CLIENT, push(), &none, at(0)), Ok(()));
-    let last = PushedMetrics { terminating: true, ..push() };
+    let last = PushTelemetryFields { terminating: true, ..push() };
     assert_eq!(telemetry.push(CLIENT, last, &none, at(1)), Ok(()));
     assert_eq!(telemetry.push(CLIENT, last, &none, at(1000)), Err(ErrorCode::INVALID_REQUEST));
 }
@@ -75,7 +80,7 @@ fn the_subscription_id_depends_on_the_metrics_and_the_client() {
 #[test]
 fn subscriptions_are_compiled_once_for_each_change() {
     let telemetry = Telemetry::default();
-    let (before, after) = (Arc::new(NamedConfigs::default()), Arc::new(NamedConfigs::default()));
+    let (before, after) = (Arc::new(ConfigsByResourceName::default()), Arc::new(ConfigsByResourceName::default()));
     let first = telemetry.subscriptions(&before);
     assert!(Arc::ptr_eq(&first, &telemetry.subscriptions(&before)));
     assert!(!Arc::ptr_eq(&first, &telemetry.subscriptions(&after)), "other configs");

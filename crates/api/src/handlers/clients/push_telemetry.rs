@@ -8,11 +8,11 @@ use wire::messages::push_telemetry::{PushTelemetryRequest, PushTelemetryResponse
 
 use super::get_telemetry_subscriptions::subscription;
 use crate::call::{Call, HandlerResult};
-use crate::clients::telemetry::PushedMetrics;
+use crate::clients::telemetry::PushTelemetryFields;
 
 /// Checks the size, the compression and the interval of pushed metrics, without decompressing them.
 pub fn handle(call: &Call<'_>, request: PushTelemetryRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
-    let push = PushedMetrics {
+    let push = PushTelemetryFields {
         subscription_id: request.subscription_id,
         terminating: request.terminating,
         compression_type: request.compression_type,

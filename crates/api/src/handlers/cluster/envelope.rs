@@ -9,7 +9,7 @@ use security::authentication::LoginState;
 use wire::ErrorCode;
 use wire::messages::envelope::{DefaultPrincipalData, EnvelopeRequest, EnvelopeResponse};
 
-use crate::call::{Api, Call, CallAuthorization, Connection, Handler, HandlerResult, Responder};
+use crate::call::{Api, Call, Connection, Handler, HandlerResult, LazyClientAuthorization, Responder};
 use crate::cluster_authorization;
 
 /// Handles the request in the envelope as if its client had sent it here, and responds with the whole response in an
@@ -52,7 +52,7 @@ pub fn handle(call: &Call<'_>, request: EnvelopeRequest<'_>, outbox: &mut Outbox
         is_forwarded: true,
         is_exempt: Cell::new(false),
         // The authorization of `call` is that of the forwarding node. The ACLs must decide for its client.
-        authorization: CallAuthorization::default(),
+        authorization: LazyClientAuthorization::default(),
         ..*call
     };
     let mut inner = Outbox::default();

@@ -1,6 +1,6 @@
 //! NodeState (key 20003), version 0: the cluster of this node, for nodes that look for one. Only Ottla has this API.
 
-use cluster::membership::foreign_cluster::ForeignCall;
+use cluster::membership::foreign_cluster::ForeignClusterCall;
 use cluster::membership::join_decision::PROTOCOL_VERSIONS;
 use cluster::peers::is_client_id;
 use metadata::Voter;
@@ -74,7 +74,7 @@ fn note_foreign_call(call: &Call<'_>, cluster: Uuid, theirs: Option<&Roster>) {
     let endpoint = theirs.and_then(|theirs| theirs.own.endpoints.first());
     let address = endpoint.map(|endpoint| Address { host: endpoint.host.to_string(), port: endpoint.port }.to_string());
     let is_here = |member: &&Voter| is_same_place(member, &own);
-    let foreign = ForeignCall {
+    let foreign = ForeignClusterCall {
         cluster,
         address: address.unwrap_or_else(|| format!("{}:PORT", call.connection.peer.ip())),
         node: theirs.and_then(|theirs| theirs.members().find(is_here)).map(|member| member.node.0),

@@ -11,7 +11,7 @@ use access::Operation;
 use cluster::peers::ForwardedClient;
 use config::dynamic;
 use metadata::ConfigResource;
-use metadata::decide::{AlterConfigs, ConfigChange, ConfigOperation, ResourceChanges};
+use metadata::decide::{AlterConfigs, ConfigChange, ConfigOperation, ResourceConfigChanges};
 use net::Outbox;
 use partitions::error_codes::refusal_error;
 use record::BrokerId;
@@ -34,25 +34,25 @@ const GROUP: i8 = 32;
 /// Changes the configs of the requested resources, and responds when the changes are in force.
 pub fn handle(call: &Call<'_>, request: AlterConfigsRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
     let resources = request.resources.iter().map(|resource| requested_changes(&resource)).collect();
-    let options = AlterationOptions { replaces_all: true, validate_only: request.validate_only };
+    let options = AlterConfigsOptions { replaces_all: true, validate_only: request.validate_only };
     let alteration = ConfigAlteration::new(call, resources, options);
     let responder = call.responder();
     HandlerResult::later(async move {
         let results = alteration.apply().await;
         move |outbox: &mut Outbox| {
-            let responses = results.iter().map(AlterationResult::response).collect();
+            let responses = results.iter().map(AlterConfigsResult::response).collect();
             responder.respond(outbox, &AlterConfigsResponse { responses, ..Default::default() });
         }
     })
 }
 
-fn requested_changes(resource: &AlterConfigsResource<'_>) -> RequestedChanges {
+fn requested_changes(resource: &AlterConfigsResource<'_>) -> RequestedConfigChanges {
     let changes = resource.configs.iter().map(|config| ConfigChange {
         key: config.name.to_owned(),
         operation: ConfigOperation::Set,
         value: config.value.map(str::to_owned),
     });
-    RequestedChanges {
+    RequestedConfigChanges {
         resource_type: resource.resource_type,
         resource_name: resource.resource_name.to_owned(),
         changes: changes.collect(),
@@ -60,7 +60,7 @@ fn requested_changes(resource: &AlterConfigsResource<'_>) -> RequestedChanges {
 }
 
 /// The config changes that a request contains for one resource, such as a topic or a broker.
-pub struct RequestedChanges {
+pub struct RequestedConfigChanges {
     /// The number that Apache Kafka gives to the type of the resource, for example 2 for a topic.
     pub resource_type: i8,
     /// The name of the resource, for example that of a topic or the id of a broker.
@@ -70,7 +70,7 @@ pub struct RequestedChanges {
 }
 
 /// The options of a request that changes configs.
-pub struct AlterationOptions {
+pub struct AlterConfigsOptions {
     /// `true` to reset all configs that the request doesn't name to their defaults, as AlterConfigs does.
     pub replaces_all: bool,
     /// `true` to check the config changes without applying them.
@@ -78,14 +78,14 @@ pub struct AlterationOptions {
 }
 
 /// The result of changing the configs of one resource.
-pub struct AlterationResult {
+pub struct AlterConfigsResult {
     resource_type: i8,
     resource_name: String,
     /// The reason why no config of the resource was changed; `None` after a success.
     error: Option<KafkaError>,
 }
 
-impl AlterationResult {
+impl AlterConfigsResult {
     /// Returns the result for the resource as a part of the response.
     pub fn response(&self) -> AlterConfigsResourceResponse<'_> {
         AlterConfigsResourceResponse {
@@ -103,7 +103,7 @@ pub struct ConfigAlteration {
     node: Arc<Node>,
     /// The results for the resources, in the order of the request. Those that the controller still has to decide have
     /// no error yet.
-    results: Vec<AlterationResult>,
+    results: Vec<AlterConfigsResult>,
     /// The config changes that the controller has to make in the cluster metadata.
     for_controller: AlterConfigs,
     /// The index in `results` of each resource whose changes the controller makes.
@@ -116,19 +116,23 @@ pub struct ConfigAlteration {
 impl ConfigAlteration {
     /// Changes the levels of loggers at once, and checks the types and names of all other resources in `requested`.
     /// Refuses resources whose configs the client may not alter.
-    pub fn new(call: &Call<'_>, requested: Vec<RequestedChanges>, options: AlterationOptions) -> ConfigAlteration {
-        let AlterationOptions { replaces_all: replace, validate_only } = options;
+    pub fn new(
+        call: &Call<'_>,
+        requested: Vec<RequestedConfigChanges>,
+        options: AlterConfigsOptions,
+    ) -> ConfigAlteration {
+        let AlterConfigsOptions { replaces_all: replace, validate_only } = options;
         let (mut results, mut result_indexes, mut resources) = (Vec::new(), Vec::new(), Vec::new());
         let authorization = call.authorization();
-        for RequestedChanges { resource_type, resource_name, changes } in requested {
+        for RequestedConfigChanges { resource_type, resource_name, changes } in requested {
             if let Err(error) = authorization.check_configs(Operation::AlterConfigs, resource_type, &resource_name) {
-                results.push(AlterationResult { resource_type, resource_name, error: Some(error) });
+                results.push(AlterConfigsResult { resource_type, resource_name, error: Some(error) });
                 continue;
             }
             // Only IncrementalAlterConfigs changes the levels of loggers (KIP-412).
             if resource_type == BROKER_LOGGER && !replace {
                 let altered = super::broker_loggers::alter(call.node, &resource_name, &changes, validate_only);
-                results.push(AlterationResult { resource_type, resource_name, error: altered.err() });
+                results.push(AlterConfigsResult { resource_type, resource_name, error: altered.err() });
                 continue;
             }
             // Another node has compared the id of the broker with its own.
@@ -137,9 +141,9 @@ impl ConfigAlteration {
             let found = found.and_then(|resource| check_protection(call, &resource, &changes).map(|()| resource));
             let checked = found.map(|resource| {
                 result_indexes.push(results.len());
-                resources.push(ResourceChanges { resource, changes });
+                resources.push(ResourceConfigChanges { resource, changes });
             });
-            results.push(AlterationResult { resource_type, resource_name, error: checked.err() });
+            results.push(AlterConfigsResult { resource_type, resource_name, error: checked.err() });
         }
         let (bounds, log_dirs) = (call.node.config.groups.consumer_bounds, call.node.config.log_dirs.clone());
         let rules = Arc::new(dynamic::DynamicConfigValidator { bounds, log_dirs });
@@ -157,7 +161,7 @@ impl ConfigAlteration {
 
     /// Sends the config changes to the controller and waits for them. Returns one result for each resource, in the
     /// order of the request.
-    pub async fn apply(mut self) -> Vec<AlterationResult> {
+    pub async fn apply(mut self) -> Vec<AlterConfigsResult> {
         // Before the controller stores the configs: with an unusable certificate the listener would not open at the
         // next start.
         let changes_certificates = self.check_certificates().await;

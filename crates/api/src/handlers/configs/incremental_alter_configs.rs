@@ -6,31 +6,31 @@ use wire::messages::incremental_alter_configs::{
     AlterConfigsResource, IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse,
 };
 
-use super::alter_configs::{AlterationOptions, AlterationResult, ConfigAlteration, RequestedChanges};
+use super::alter_configs::{AlterConfigsOptions, AlterConfigsResult, ConfigAlteration, RequestedConfigChanges};
 use crate::call::{Call, HandlerResult};
 
 /// Changes single configs of the requested resources, and responds when the changes are in force.
 pub fn handle(call: &Call<'_>, request: IncrementalAlterConfigsRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
     let resources = request.resources.iter().map(|resource| requested_changes(&resource)).collect();
-    let options = AlterationOptions { replaces_all: false, validate_only: request.validate_only };
+    let options = AlterConfigsOptions { replaces_all: false, validate_only: request.validate_only };
     let alteration = ConfigAlteration::new(call, resources, options);
     let responder = call.responder();
     HandlerResult::later(async move {
         let results = alteration.apply().await;
         move |outbox: &mut Outbox| {
-            let responses = results.iter().map(AlterationResult::response).collect();
+            let responses = results.iter().map(AlterConfigsResult::response).collect();
             responder.respond(outbox, &IncrementalAlterConfigsResponse { responses, ..Default::default() });
         }
     })
 }
 
-fn requested_changes(resource: &AlterConfigsResource<'_>) -> RequestedChanges {
+fn requested_changes(resource: &AlterConfigsResource<'_>) -> RequestedConfigChanges {
     let changes = resource.configs.iter().map(|config| ConfigChange {
         key: config.name.to_owned(),
         operation: ConfigOperation::from_code(config.config_operation),
         value: config.value.map(str::to_owned),
     });
-    RequestedChanges {
+    RequestedConfigChanges {
         resource_type: resource.resource_type,
         resource_name: resource.resource_name.to_owned(),
         changes: changes.collect(),

@@ -31,7 +31,7 @@ const MANY_KEYS_FROM: i16 = 4;
 /// Responds with the broker that coordinates each requested group or transactional id. Creates the internal topic that
 /// stores them first, if it is missing.
 pub fn handle(call: &Call<'_>, request: FindCoordinatorRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
-    let query = CoordinatorQuery::new(call, &request);
+    let query = FindCoordinatorQuery::new(call, &request);
     if let Some((error_code, message)) = key_type_error(call.version(), request.key_type) {
         query.respond(outbox, |_| Err((error_code, message)));
         return HandlerResult::Done;
@@ -62,7 +62,7 @@ fn key_type_error(version: i16, key_type: i8) -> Option<(ErrorCode, &'static str
 
 /// The parts of a FindCoordinator request that its response depends on. They are copies, because the request is gone
 /// when `__consumer_offsets` has been created.
-struct CoordinatorQuery {
+struct FindCoordinatorQuery {
     responder: Responder,
     /// `true` if the keys are transactional ids, `false` if they are groups.
     is_for_transactions: bool,
@@ -72,8 +72,8 @@ struct CoordinatorQuery {
     listener: usize,
 }
 
-impl CoordinatorQuery {
-    fn new(call: &Call<'_>, request: &FindCoordinatorRequest<'_>) -> CoordinatorQuery {
+impl FindCoordinatorQuery {
+    fn new(call: &Call<'_>, request: &FindCoordinatorRequest<'_>) -> FindCoordinatorQuery {
         let authorization = call.authorization();
         let key = |key: &str| (key.into(), check(&authorization, request.key_type, key));
         let keys = match call.version() {
@@ -81,7 +81,12 @@ impl CoordinatorQuery {
             _ => vec![key(request.key)],
         };
         let is_for_transactions = request.key_type == TRANSACTION;
-        CoordinatorQuery { responder: call.responder(), is_for_transactions, keys, listener: call.connection.listener }
+        FindCoordinatorQuery {
+            responder: call.responder(),
+            is_for_transactions,
+            keys,
+            listener: call.connection.listener,
+        }
     }
 
     /// Returns the topic that stores the requested groups or transactional ids.

@@ -3,7 +3,7 @@
 //! topic ids.
 
 use access::{Operation, Resource};
-use coordinator_runtime::shards::StepOutcome;
+use coordinator_runtime::shards::CoordinatorStepResult;
 use net::Outbox;
 use record::Uuid;
 use security::authorization::ClientAuthorization;
@@ -28,7 +28,7 @@ pub fn handle(call: &Call<'_>, request: OffsetCommitRequest<'_>, outbox: &mut Ou
     let existing: Array<'_, _> =
         request.topics.iter().zip(&topics).filter_map(|(topic, checked)| checked.existing(&topic)).collect();
     if existing.is_empty() {
-        let nothing = StepOutcome { value: (), commit: None };
+        let nothing = CoordinatorStepResult { value: (), commit: None };
         return super::respond(call, outbox, Ok(nothing), move |responder, _, outbox| {
             responder.respond(outbox, &response(&topics, &Ok(Vec::new())));
         });

@@ -6,7 +6,7 @@ mod response;
 use std::collections::HashSet;
 
 use access::{Operation, Resource};
-use coordinator_runtime::shards::StepOutcome;
+use coordinator_runtime::shards::CoordinatorStepResult;
 use net::Outbox;
 use record::Uuid;
 use wire::ErrorCode;
@@ -42,7 +42,7 @@ pub fn handle(call: &Call<'_>, request: OffsetFetchRequest<'_>, outbox: &mut Out
 }
 
 /// A group of an OffsetFetch request, with its committed offsets or the error code.
-type GroupResult = (RequestedGroup, Result<StepOutcome<CommittedOffsets>, ErrorCode>);
+type GroupResult = (RequestedGroup, Result<CoordinatorStepResult<CommittedOffsets>, ErrorCode>);
 
 fn fetch_only_group(call: &Call<'_>, request: &OffsetFetchRequest<'_>, items_left: &mut usize) -> GroupResult {
     let counts = request.topics.iter().flat_map(|topics| topics.iter()).map(|topic| topic.partition_indexes.len());
@@ -102,7 +102,7 @@ fn fetch(
     group: &RequestedGroup,
     member: Option<(&str, i32)>,
     require_stable: bool,
-) -> Result<StepOutcome<CommittedOffsets>, ErrorCode> {
+) -> Result<CoordinatorStepResult<CommittedOffsets>, ErrorCode> {
     let authorization = call.authorization();
     authorization.check(Operation::Describe, Resource::group(&group.name))?;
     let partitions = group.known_partitions();

@@ -39,10 +39,10 @@ pub fn handle(call: &Call<'_>, request: DeleteRecordsRequest<'_>, _outbox: &mut 
     let authorization = call.authorization();
     let topics = request.topics.iter().map(|topic| {
         let checked = authorization.check(Operation::Delete, Resource::topic(topic.name));
-        let deletion = |partition: &_| PartitionDeletion::new(call, topic.name, checked, partition);
-        TopicDeletion { name: topic.name.to_owned(), partitions: unique(&topic).iter().map(deletion).collect() }
+        let deletion = |partition: &_| PartitionRecordsDeletion::new(call, topic.name, checked, partition);
+        TopicRecordsDeletion { name: topic.name.to_owned(), partitions: unique(&topic).iter().map(deletion).collect() }
     });
-    let mut topics: Vec<TopicDeletion> = topics.collect();
+    let mut topics: Vec<TopicRecordsDeletion> = topics.collect();
     let (node, responder, pool) = (Arc::clone(call.node), call.responder(), call.node.pools.blocking_work.clone());
     let deadline = Instant::now() + Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0));
     let deleting = Arc::clone(&node);
@@ -73,12 +73,12 @@ fn unique(topic: &DeleteRecordsTopic<'_>) -> Vec<DeleteRecordsPartition> {
 
 /// Deletes records in three steps: stores the new log start offsets, writes one checkpoint file for each log directory,
 /// and applies the offsets. After the checkpoint no crash brings the records back.
-fn delete(topics: &mut [TopicDeletion], node: &Node) {
-    let mut deletions: Vec<&mut PartitionDeletion> =
+fn delete(topics: &mut [TopicRecordsDeletion], node: &Node) {
+    let mut deletions: Vec<&mut PartitionRecordsDeletion> =
         topics.iter_mut().flat_map(|topic| &mut topic.partitions).collect();
     deletions.iter_mut().for_each(|deletion| deletion.note());
     for dir in node.partitions.log_dirs.all() {
-        let is_in_checkpoint = |deletion: &PartitionDeletion| {
+        let is_in_checkpoint = |deletion: &PartitionRecordsDeletion| {
             deletion.result.is_ok()
                 && deletion.partition.as_ref().is_some_and(|partition| Arc::ptr_eq(partition.dir(), dir))
         };
@@ -93,13 +93,13 @@ fn delete(topics: &mut [TopicDeletion], node: &Node) {
     deletions.iter_mut().for_each(|deletion| deletion.apply(node));
 }
 
-struct TopicDeletion {
+struct TopicRecordsDeletion {
     name: String,
-    partitions: Vec<PartitionDeletion>,
+    partitions: Vec<PartitionRecordsDeletion>,
 }
 
 /// The deletion of the records below an offset from one partition, as a DeleteRecords request wants it.
-struct PartitionDeletion {
+struct PartitionRecordsDeletion {
     index: i32,
     /// The offset below which the client wants the records deleted, or [`HIGH_WATERMARK`].
     before: i64,
@@ -109,7 +109,7 @@ struct PartitionDeletion {
     result: Result<Offset, ErrorCode>,
 }
 
-impl PartitionDeletion {
+impl PartitionRecordsDeletion {
     /// Finds the partition that the client `requested`, unless `checked` says that the client may not delete its
     /// records.
     fn new(
@@ -117,7 +117,7 @@ impl PartitionDeletion {
         topic: &str,
         checked: Result<(), ErrorCode>,
         requested: &DeleteRecordsPartition,
-    ) -> PartitionDeletion {
+    ) -> PartitionRecordsDeletion {
         let (index, before) = (requested.partition_index, requested.offset);
         let unknown = ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
         let found = checked.and_then(|()| call.view.topic(topic).ok_or(unknown)).and_then(|hosted| {
@@ -125,7 +125,7 @@ impl PartitionDeletion {
             check_allowed(topic, partition).map(|()| Arc::clone(partition))
         });
         let result = found.as_ref().map(|partition| partition.log_start_offset()).map_err(|error| *error);
-        PartitionDeletion { index, before, partition: found.ok(), result }
+        PartitionRecordsDeletion { index, before, partition: found.ok(), result }
     }
 
     /// Stores the new log start offset that the deletion leads to in the partition, so that the next checkpoint file
@@ -235,10 +235,10 @@ fn check_allowed(topic: &str, partition: &Partition) -> Result<(), ErrorCode> {
     }
 }
 
-fn respond(responder: Responder, topics: &[TopicDeletion], outbox: &mut Outbox) {
+fn respond(responder: Responder, topics: &[TopicRecordsDeletion], outbox: &mut Outbox) {
     let topics = topics.iter().map(|topic| DeleteRecordsTopicResult {
         name: &topic.name,
-        partitions: topic.partitions.iter().map(PartitionDeletion::response).collect(),
+        partitions: topic.partitions.iter().map(PartitionRecordsDeletion::response).collect(),
     });
     responder.respond(outbox, &DeleteRecordsResponse { topics: topics.collect(), ..Default::default() });
 }

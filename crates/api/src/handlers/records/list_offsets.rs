@@ -42,20 +42,20 @@ const LATEST_TIERED: i64 = -5;
 const EARLIEST_PENDING_UPLOAD: i64 = -6;
 
 /// One topic of a ListOffsets request, with its partitions.
-struct TopicLookup {
+struct ListOffsetsTopicLookup {
     name: String,
-    partitions: Vec<PartitionLookup>,
+    partitions: Vec<PartitionOffsetLookup>,
 }
 
 /// One partition of a ListOffsets request, with the lookup of its offset.
-struct PartitionLookup {
+struct PartitionOffsetLookup {
     index: i32,
-    state: Result<LookupState, ErrorCode>,
+    state: Result<OffsetLookupState, ErrorCode>,
 }
 
 /// The result of looking up an offset, or the lookup that is still to be made. `Done(None)` says that there is no such
 /// offset.
-enum LookupState {
+enum OffsetLookupState {
     Done(Option<FoundOffset>),
     /// The lookup, still to be made, of the partition's first record that isn't older than the timestamp.
     Timestamp(Arc<Partition>, ReadUpperBound, Timestamp),
@@ -108,17 +108,23 @@ pub fn handle(call: &Call<'_>, request: ListOffsetsRequest<'_>, outbox: &mut Out
         let checked = authorization.check(Operation::Describe, Resource::topic(topic.name));
         let lookup = |(index, partition): (i32, Option<ListOffsetsPartition>)| {
             let valid = checked.and_then(|()| partition.filter(|_| is_level_valid).ok_or(ErrorCode::INVALID_REQUEST));
-            PartitionLookup { index, state: valid.and_then(|partition| look_up(call, &reader, topic.name, &partition)) }
+            PartitionOffsetLookup {
+                index,
+                state: valid.and_then(|partition| look_up(call, &reader, topic.name, &partition)),
+            }
         };
-        TopicLookup { name: topic.name.to_owned(), partitions: unique(&topic).into_iter().map(lookup).collect() }
+        ListOffsetsTopicLookup {
+            name: topic.name.to_owned(),
+            partitions: unique(&topic).into_iter().map(lookup).collect(),
+        }
     });
-    let (mut topics, responder): (Vec<TopicLookup>, _) = (topics.collect(), call.responder());
-    if topics.iter().all(|topic| topic.partitions.iter().all(PartitionLookup::is_done)) {
+    let (mut topics, responder): (Vec<ListOffsetsTopicLookup>, _) = (topics.collect(), call.responder());
+    if topics.iter().all(|topic| topic.partitions.iter().all(PartitionOffsetLookup::is_done)) {
         respond(responder, &topics, outbox);
         return HandlerResult::Done;
     }
     let work = move || {
-        topics.iter_mut().flat_map(|topic| &mut topic.partitions).for_each(PartitionLookup::run);
+        topics.iter_mut().flat_map(|topic| &mut topic.partitions).for_each(PartitionOffsetLookup::run);
         topics
     };
     HandlerResult::Later(
@@ -151,7 +157,7 @@ fn look_up(
     reader: &ListOffsetsSender,
     topic: &str,
     requested: &ListOffsetsPartition,
-) -> Result<LookupState, ErrorCode> {
+) -> Result<OffsetLookupState, ErrorCode> {
     let topic = call.view.topic(topic).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)?;
     let partition = topic.replica(PartitionIndex(requested.partition_index)).map_err(|error| error.code)?;
     let epoch = LeaderEpoch(requested.current_leader_epoch);
@@ -159,7 +165,7 @@ fn look_up(
     let end = reader.end();
     let version = call.version();
     let found = |offset, leader_epoch| {
-        Ok(LookupState::Done(Some(FoundOffset { offset, timestamp: Timestamp::NONE, leader_epoch })))
+        Ok(OffsetLookupState::Done(Some(FoundOffset { offset, timestamp: Timestamp::NONE, leader_epoch })))
     };
     let earliest = || {
         let start = partition.log_start_offset();
@@ -168,37 +174,37 @@ fn look_up(
     match requested.timestamp {
         LATEST => found(partition.latest_offset(end)?, partition.leader_epoch()),
         EARLIEST => earliest(),
-        MAX_TIMESTAMP if version >= 7 => Ok(LookupState::MaxTimestamp(Arc::clone(partition), end)),
+        MAX_TIMESTAMP if version >= 7 => Ok(OffsetLookupState::MaxTimestamp(Arc::clone(partition), end)),
         // Without tiered storage, the whole log is local.
         EARLIEST_LOCAL if version >= 8 => earliest(),
         // The broker has no tiered storage.
-        LATEST_TIERED if version >= 9 => Ok(LookupState::Done(None)),
-        EARLIEST_PENDING_UPLOAD if version >= 11 => Ok(LookupState::Done(None)),
-        0.. => Ok(LookupState::Timestamp(Arc::clone(partition), end, Timestamp(requested.timestamp))),
+        LATEST_TIERED if version >= 9 => Ok(OffsetLookupState::Done(None)),
+        EARLIEST_PENDING_UPLOAD if version >= 11 => Ok(OffsetLookupState::Done(None)),
+        0.. => Ok(OffsetLookupState::Timestamp(Arc::clone(partition), end, Timestamp(requested.timestamp))),
         // Apache Kafka's error for a special timestamp that the request's version doesn't have.
         _ => Err(ErrorCode::UNSUPPORTED_VERSION),
     }
 }
 
-impl PartitionLookup {
+impl PartitionOffsetLookup {
     fn is_done(&self) -> bool {
-        matches!(self.state, Ok(LookupState::Done(_)) | Err(_))
+        matches!(self.state, Ok(OffsetLookupState::Done(_)) | Err(_))
     }
 
     /// Makes the partition's lookup by timestamp, if there is one to make. May block on the disk.
     fn run(&mut self) {
         let found = match &self.state {
-            Ok(LookupState::Timestamp(partition, end, timestamp)) => {
+            Ok(OffsetLookupState::Timestamp(partition, end, timestamp)) => {
                 let upper = partition.read_end(*end).offset;
                 finish(partition, *end, partition.reader().offset_for_timestamp(*timestamp, upper))
             }
-            Ok(LookupState::MaxTimestamp(partition, end)) => {
+            Ok(OffsetLookupState::MaxTimestamp(partition, end)) => {
                 let upper = partition.read_end(*end).offset;
                 finish(partition, *end, partition.reader().max_timestamp(upper))
             }
-            Ok(LookupState::Done(_)) | Err(_) => return,
+            Ok(OffsetLookupState::Done(_)) | Err(_) => return,
         };
-        self.state = found.map(LookupState::Done);
+        self.state = found.map(OffsetLookupState::Done);
     }
 
     /// Returns the partition's part of the response, which has this version.
@@ -206,14 +212,14 @@ impl PartitionLookup {
         let partition_index = self.index;
         let none = ListOffsetsPartitionResponse { partition_index, timestamp: -1, offset: -1, ..Default::default() };
         match &self.state {
-            Ok(LookupState::Done(Some(found))) => ListOffsetsPartitionResponse {
+            Ok(OffsetLookupState::Done(Some(found))) => ListOffsetsPartitionResponse {
                 offset: found.offset.0,
                 timestamp: found.timestamp.0,
                 leader_epoch: found.leader_epoch.0,
                 ..none
             },
-            Ok(LookupState::Done(None)) => none,
-            Ok(LookupState::Timestamp(..) | LookupState::MaxTimestamp(..)) => {
+            Ok(OffsetLookupState::Done(None)) => none,
+            Ok(OffsetLookupState::Timestamp(..) | OffsetLookupState::MaxTimestamp(..)) => {
                 unreachable!("all lookups are done before the response")
             }
             // Older clients don't know the error.
@@ -239,7 +245,7 @@ fn finish(
     Ok(found.map(|(offset, timestamp)| FoundOffset { offset, timestamp, leader_epoch: partition.epoch_at(offset) }))
 }
 
-fn respond(responder: Responder, topics: &[TopicLookup], outbox: &mut Outbox) {
+fn respond(responder: Responder, topics: &[ListOffsetsTopicLookup], outbox: &mut Outbox) {
     let topics = topics.iter().map(|topic| ListOffsetsTopicResponse {
         name: &topic.name,
         partitions: topic.partitions.iter().map(|partition| partition.response(responder.version())).collect(),

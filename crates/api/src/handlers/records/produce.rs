@@ -33,7 +33,7 @@ use wire::{DecodeError, Reader, RequestHeader};
 
 use crate::node::Node;
 use append::{PartitionAppend, TurnAppends};
-pub use decode::BatchContext;
+pub use decode::ProduceValidationContext;
 use requests::{ProduceRequests, StateAfterAppend, TurnRequest, settle};
 
 /// The Produce requests of one turn. Their batches are appended together.
@@ -48,7 +48,7 @@ impl<'f> ProduceTurn<'f> {
     /// together.
     pub fn add(
         &mut self,
-        context: &BatchContext<'_>,
+        context: &ProduceValidationContext<'_>,
         header: &RequestHeader<'f>,
         body: Reader<'f>,
     ) -> Result<(), DecodeError> {

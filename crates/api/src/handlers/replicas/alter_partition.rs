@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use metadata::decide::{AlterPartitions, AlteredPartition, PartitionAlteration};
+use metadata::decide::{AlterPartitions, AlteredPartition, ProposedIsrChange};
 use metadata::{Intent, Refusal, Reply};
 use net::Outbox;
 use partitions::error_codes::refusal_code;
@@ -32,9 +32,9 @@ pub fn handle(call: &Call<'_>, request: AlterPartitionRequest<'_>, _outbox: &mut
     })
 }
 
-fn alterations(request: &AlterPartitionRequest<'_>) -> Vec<PartitionAlteration> {
+fn alterations(request: &AlterPartitionRequest<'_>) -> Vec<ProposedIsrChange> {
     let of_topic = |topic: request::TopicData<'_>| {
-        let alteration = move |partition: request::PartitionData<'_>| PartitionAlteration {
+        let alteration = move |partition: request::PartitionData<'_>| ProposedIsrChange {
             topic_id: topic.topic_id,
             index: PartitionIndex(partition.partition_index),
             leader_epoch: LeaderEpoch(partition.leader_epoch),
@@ -57,11 +57,11 @@ fn in_sync(partition: &request::PartitionData<'_>) -> Vec<(BrokerId, i64)> {
 
 /// Groups the results by topic, in the order of the request.
 fn by_topic(
-    partitions: &[PartitionAlteration],
+    partitions: &[ProposedIsrChange],
     results: &[Result<AlteredPartition, Refusal>],
 ) -> Vec<TopicData<'static>> {
     let all: Vec<_> = partitions.iter().zip(results).collect();
-    let of_topic = |chunk: &[(&PartitionAlteration, &Result<AlteredPartition, Refusal>)]| TopicData {
+    let of_topic = |chunk: &[(&ProposedIsrChange, &Result<AlteredPartition, Refusal>)]| TopicData {
         topic_id: chunk[0].0.topic_id,
         partitions: chunk.iter().map(|(partition, result)| data(partition.index, result)).collect(),
     };

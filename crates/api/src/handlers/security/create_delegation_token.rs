@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use access::{Operation, Principal, Resource, ResourceType};
-use metadata::decide::TokenChange;
+use metadata::decide::DelegationTokenChange;
 use metadata::records::DelegationTokenRecord;
 use net::Outbox;
 use wire::ErrorCode;
@@ -19,7 +19,8 @@ pub fn handle(call: &Call<'_>, request: CreateDelegationTokenRequest<'_>, _outbo
     let token = new_token(call, &request);
     let (responder, node, authorization) = (call.responder(), Arc::clone(call.node), call.authorization());
     HandlerResult::later(async move {
-        let change = token.as_ref().map(|(token, _)| TokenChange::Create(token.clone())).map_err(|code| *code);
+        let change =
+            token.as_ref().map(|(token, _)| DelegationTokenChange::Create(token.clone())).map_err(|code| *code);
         let created = alter(&node, &authorization, change).await.and(token);
         move |outbox: &mut Outbox| {
             let response = match &created {

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use access::{Operation, Principal, Resource, ResourceType};
-use metadata::decide::{AlterDelegationToken, TokenChange};
+use metadata::decide::{AlterDelegationToken, DelegationTokenChange};
 use metadata::{Intent, Reply};
-use security::authentication::TokenSecrets;
+use security::authentication::DelegationTokenSecrets;
 use security::authorization::ClientAuthorization;
 use wire::ErrorCode;
 
@@ -17,7 +17,7 @@ use crate::node::Node;
 ///
 /// # Errors
 /// Kafka's error for the client.
-pub fn delegation<'c>(call: &Call<'c>) -> Result<&'c TokenSecrets, ErrorCode> {
+pub fn delegation<'c>(call: &Call<'c>) -> Result<&'c DelegationTokenSecrets, ErrorCode> {
     let connection = call.connection;
     // Otherwise the holder of a token could outlast it by making new ones (KIP-48).
     if connection.is_delegated.get() || *connection.principal.borrow() == Principal::anonymous() {
@@ -27,10 +27,10 @@ pub fn delegation<'c>(call: &Call<'c>) -> Result<&'c TokenSecrets, ErrorCode> {
 }
 
 /// Returns the change that moves the end of the token with the secret `hmac`, at the request of the client.
-pub fn moved(call: &Call<'_>, hmac: &[u8], to_ms: Option<i64>) -> Result<TokenChange, ErrorCode> {
+pub fn moved(call: &Call<'_>, hmac: &[u8], to_ms: Option<i64>) -> Result<DelegationTokenChange, ErrorCode> {
     let id = delegation(call)?.find(hmac).cloned();
     let by = call.connection.principal.borrow().as_str().into();
-    Ok(TokenChange::Move { id, by, to_ms })
+    Ok(DelegationTokenChange::Move { id, by, to_ms })
 }
 
 /// Has the controller change a token, and writes that to the audit log. Returns the time at which the
@@ -38,13 +38,13 @@ pub fn moved(call: &Call<'_>, hmac: &[u8], to_ms: Option<i64>) -> Result<TokenCh
 pub async fn alter(
     node: &Node,
     authorization: &ClientAuthorization,
-    change: Result<TokenChange, ErrorCode>,
+    change: Result<DelegationTokenChange, ErrorCode>,
 ) -> Result<i64, ErrorCode> {
     let change = change?;
     let (operation, id) = match &change {
-        TokenChange::Create(token) => (Operation::Create, Some(Arc::clone(&token.token_id))),
-        TokenChange::Move { id, to_ms: Some(_), .. } => (Operation::Alter, id.clone()),
-        TokenChange::Move { id, to_ms: None, .. } => (Operation::Delete, id.clone()),
+        DelegationTokenChange::Create(token) => (Operation::Create, Some(Arc::clone(&token.token_id))),
+        DelegationTokenChange::Move { id, to_ms: Some(_), .. } => (Operation::Alter, id.clone()),
+        DelegationTokenChange::Move { id, to_ms: None, .. } => (Operation::Delete, id.clone()),
     };
     let intent = AlterDelegationToken { change, now_ms: node.clock.now_ms() };
     let altered = match node.cluster.control.ask(Intent::AlterDelegationToken(intent)).await {

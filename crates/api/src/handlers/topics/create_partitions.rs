@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use access::{Operation, Resource};
-use metadata::decide::{CreatePartitions, PartitionCreation, PartitionIncrease};
+use metadata::decide::{CreatePartitions, PartitionCreationResult, PartitionIncrease};
 use net::Outbox;
 use partitions::error_codes::refusal_error;
 use record::BrokerId;
@@ -33,23 +33,23 @@ pub fn handle(call: &Call<'_>, request: CreatePartitionsRequest<'_>, _outbox: &m
     for topic in &request.topics {
         match check(&topic) {
             Ok(()) => topics.push(more_partitions(&topic)),
-            Err(error) => refused.push(TopicResult { name: topic.name.to_owned(), error: Some(error) }),
+            Err(error) => refused.push(CreatePartitionsOutcome { name: topic.name.to_owned(), error: Some(error) }),
         }
     }
     let creation = CreatePartitions { topics, validate_only: request.validate_only };
     let (responder, node) = (call.responder(), Arc::clone(call.node));
     HandlerResult::later(async move {
         let names: Vec<String> = creation.topics.iter().map(|topic| topic.name.clone()).collect();
-        let mut results: Vec<TopicResult> = match node.cluster.control.create_partitions(creation).await {
-            Ok(results) => results.into_iter().map(TopicResult::new).collect(),
+        let mut results: Vec<CreatePartitionsOutcome> = match node.cluster.control.create_partitions(creation).await {
+            Ok(results) => results.into_iter().map(CreatePartitionsOutcome::new).collect(),
             Err(error) => {
                 let failed = KafkaError::new(error.code(), error.to_string());
-                names.into_iter().map(|name| TopicResult { name, error: Some(failed.clone()) }).collect()
+                names.into_iter().map(|name| CreatePartitionsOutcome { name, error: Some(failed.clone()) }).collect()
             }
         };
         results.extend(refused);
         move |outbox: &mut Outbox| {
-            let results = results.iter().map(TopicResult::response).collect();
+            let results = results.iter().map(CreatePartitionsOutcome::response).collect();
             responder.respond(outbox, &CreatePartitionsResponse { results, ..Default::default() });
         }
     })
@@ -62,14 +62,14 @@ fn more_partitions(topic: &CreatePartitionsTopic<'_>) -> PartitionIncrease {
     PartitionIncrease { name: topic.name.to_owned(), count: topic.count, assignments }
 }
 
-struct TopicResult {
+struct CreatePartitionsOutcome {
     name: String,
     error: Option<KafkaError>,
 }
 
-impl TopicResult {
-    fn new(creation: PartitionCreation) -> TopicResult {
-        TopicResult { error: creation.result.err().as_ref().map(refusal_error), name: creation.name }
+impl CreatePartitionsOutcome {
+    fn new(creation: PartitionCreationResult) -> CreatePartitionsOutcome {
+        CreatePartitionsOutcome { error: creation.result.err().as_ref().map(refusal_error), name: creation.name }
     }
 
     fn response(&self) -> CreatePartitionsTopicResult<'_> {

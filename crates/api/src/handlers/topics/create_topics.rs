@@ -6,7 +6,7 @@ use std::sync::Arc;
 use access::{Operation, Resource};
 use cluster::{default_replicas, peers};
 use config::describe::{ConfigLayers, DescribedConfig};
-use metadata::decide::{CreateTopics, CreatedTopic, NewTopic, ReplicaAssignment, TopicCreation};
+use metadata::decide::{CreateTopics, CreatedTopic, NewTopic, ReplicaAssignment, TopicCreationResult};
 use net::Outbox;
 use partitions::error_codes::refusal_error;
 use partitions::internal_topics::is_internal;
@@ -54,17 +54,18 @@ pub fn handle(call: &Call<'_>, request: CreateTopicsRequest<'_>, _outbox: &mut O
         move |outbox: &mut Outbox| {
             let view = node.view();
             let layers = ConfigLayers::new(&node.config, view.image());
-            let mut answers: Vec<TopicResult<'_>> = match &results {
+            let mut answers: Vec<CreateTopicOutcome<'_>> = match &results {
                 Ok(results) => {
-                    let answer = |creation| TopicResult::new(creation, &layers, &authorization, responder.version());
+                    let answer =
+                        |creation| CreateTopicOutcome::new(creation, &layers, &authorization, responder.version());
                     results.iter().map(answer).collect()
                 }
                 Err(error) => {
                     let error = KafkaError::new(error.code(), error.to_string());
-                    names.iter().map(|name| TopicResult { name, result: Err(error.clone()) }).collect()
+                    names.iter().map(|name| CreateTopicOutcome { name, result: Err(error.clone()) }).collect()
                 }
             };
-            answers.extend(refused.iter().map(|(name, error)| TopicResult { name, result: Err(error.clone()) }));
+            answers.extend(refused.iter().map(|(name, error)| CreateTopicOutcome { name, result: Err(error.clone()) }));
             respond(responder, &answers, outbox);
         }
     })
@@ -109,27 +110,30 @@ fn partitions(topic: &NewTopic, node: &Node) -> usize {
     }
 }
 
-struct TopicResult<'r> {
+struct CreateTopicOutcome<'r> {
     name: &'r str,
     /// The new topic with its configs, or the error for the client if it wasn't created. The configs are `None` if the
     /// client may not read them.
     result: Result<(&'r CreatedTopic, Option<Vec<DescribedConfig<'r>>>), KafkaError>,
 }
 
-impl<'r> TopicResult<'r> {
+impl<'r> CreateTopicOutcome<'r> {
     fn new(
-        creation: &'r TopicCreation,
+        creation: &'r TopicCreationResult,
         layers: &ConfigLayers<'r>,
         authorization: &ClientAuthorization,
         version: i16,
-    ) -> TopicResult<'r> {
+    ) -> CreateTopicOutcome<'r> {
         let described = |created: &'r CreatedTopic| {
             // Permission to create a topic doesn't include reading its configs (KIP-525).
             let may_read = authorization.may(Operation::DescribeConfigs, Resource::topic(&creation.name));
             let configs = (version >= CONFIGS_FROM && may_read).then(|| layers.new_topic(&created.configs));
             (created, configs)
         };
-        TopicResult { name: &creation.name, result: creation.result.as_ref().map(described).map_err(refusal_error) }
+        CreateTopicOutcome {
+            name: &creation.name,
+            result: creation.result.as_ref().map(described).map_err(refusal_error),
+        }
     }
 
     fn response(&self) -> CreatableTopicResult<'_> {
@@ -167,7 +171,7 @@ fn config<'r>(described: &'r DescribedConfig<'_>) -> CreatableTopicConfigs<'r> {
     }
 }
 
-fn respond(responder: Responder, results: &[TopicResult<'_>], outbox: &mut Outbox) {
-    let topics = results.iter().map(TopicResult::response).collect();
+fn respond(responder: Responder, results: &[CreateTopicOutcome<'_>], outbox: &mut Outbox) {
+    let topics = results.iter().map(CreateTopicOutcome::response).collect();
     responder.respond(outbox, &CreateTopicsResponse { topics, ..Default::default() });
 }

@@ -37,9 +37,9 @@ pub fn handle(call: &Call<'_>, request: DeleteTopicsRequest<'_>, outbox: &mut Ou
     let (node, authorization, client) =
         (Arc::clone(call.node), call.authorization().clone(), call.connection.forwarded());
     HandlerResult::later(async move {
-        let mut answers: Vec<TopicResult> =
+        let mut answers: Vec<DeleteTopicOutcome> =
             match node.cluster.control.delete_topics(DeleteTopics { topics: selectors.clone() }).await {
-                Ok(deletions) => deletions.into_iter().map(TopicResult::new).collect(),
+                Ok(deletions) => deletions.into_iter().map(DeleteTopicOutcome::new).collect(),
                 Err(error) => fail_all(selectors, &KafkaError::new(error.code(), error.to_string())),
             };
         let deleted = answers.iter().filter(|answer| answer.error.is_none()).map(|answer| &answer.topic);
@@ -54,27 +54,28 @@ pub fn handle(call: &Call<'_>, request: DeleteTopicsRequest<'_>, outbox: &mut Ou
 }
 
 /// The result for one topic of a DeleteTopics request.
-struct TopicResult {
+struct DeleteTopicOutcome {
     /// The topic: deleted, or as the request selects it.
     topic: TopicSelector,
     /// The reason why the topic wasn't deleted.
     error: Option<KafkaError>,
 }
 
-impl TopicResult {
-    fn new(deletion: TopicDeletion) -> TopicResult {
+impl DeleteTopicOutcome {
+    fn new(deletion: TopicDeletion) -> DeleteTopicOutcome {
         match deletion.result {
-            Ok(topic) => {
-                TopicResult { topic: TopicSelector { name: Some((*topic.name).to_owned()), id: topic.id }, error: None }
-            }
-            Err(refusal) => TopicResult { topic: deletion.selector, error: Some(refusal_error(&refusal)) },
+            Ok(topic) => DeleteTopicOutcome {
+                topic: TopicSelector { name: Some((*topic.name).to_owned()), id: topic.id },
+                error: None,
+            },
+            Err(refusal) => DeleteTopicOutcome { topic: deletion.selector, error: Some(refusal_error(&refusal)) },
         }
     }
 }
 
 /// Returns the topics that the client may delete, and answers for the others. They don't tell a client that may not
 /// describe a topic that it exists.
-fn check(call: &Call<'_>, selectors: Vec<TopicSelector>) -> (Vec<TopicSelector>, Vec<TopicResult>) {
+fn check(call: &Call<'_>, selectors: Vec<TopicSelector>) -> (Vec<TopicSelector>, Vec<DeleteTopicOutcome>) {
     let authorization = call.authorization();
     let image = call.view.image();
     let (mut allowed, mut refused) = (Vec::new(), Vec::new());
@@ -101,7 +102,7 @@ fn check(call: &Call<'_>, selectors: Vec<TopicSelector>) -> (Vec<TopicSelector>,
             None => allowed.push(selector),
             Some(code) => {
                 let topic = TopicSelector { name: selector.name.or(known), id: selector.id };
-                refused.push(TopicResult { topic, error: Some(code.into()) });
+                refused.push(DeleteTopicOutcome { topic, error: Some(code.into()) });
             }
         }
     }
@@ -110,14 +111,18 @@ fn check(call: &Call<'_>, selectors: Vec<TopicSelector>) -> (Vec<TopicSelector>,
 
 /// Returns the topics whose deletion fits into the quota of the client. Adds an answer for each of the others to
 /// `refused`.
-fn within_quota(call: &Call<'_>, selectors: Vec<TopicSelector>, refused: &mut Vec<TopicResult>) -> Vec<TopicSelector> {
+fn within_quota(
+    call: &Call<'_>,
+    selectors: Vec<TopicSelector>,
+    refused: &mut Vec<DeleteTopicOutcome>,
+) -> Vec<TopicSelector> {
     let mutations = call.mutations(STRICT_FROM);
     let mut allowed = Vec::with_capacity(selectors.len());
     for topic in selectors {
         let found = find(call.view.image(), &topic);
         match mutations.spend(found.map_or(0, |topic| topic.partitions().count())) {
             Ok(()) => allowed.push(topic),
-            Err(error) => refused.push(TopicResult { topic, error: Some(error) }),
+            Err(error) => refused.push(DeleteTopicOutcome { topic, error: Some(error) }),
         }
     }
     allowed
@@ -131,8 +136,8 @@ fn find<'i>(image: &'i Image, selector: &TopicSelector) -> Option<&'i Arc<Topic>
 }
 
 /// Returns the same error for all topics of a DeleteTopics request.
-fn fail_all(selectors: Vec<TopicSelector>, error: &KafkaError) -> Vec<TopicResult> {
-    selectors.into_iter().map(|topic| TopicResult { topic, error: Some(error.clone()) }).collect()
+fn fail_all(selectors: Vec<TopicSelector>, error: &KafkaError) -> Vec<DeleteTopicOutcome> {
+    selectors.into_iter().map(|topic| DeleteTopicOutcome { topic, error: Some(error.clone()) }).collect()
 }
 
 fn selectors(version: i16, request: &DeleteTopicsRequest<'_>) -> Vec<TopicSelector> {
@@ -148,8 +153,8 @@ fn selectors(version: i16, request: &DeleteTopicsRequest<'_>) -> Vec<TopicSelect
     request.topics.iter().map(selector).collect()
 }
 
-fn respond(responder: Responder, answers: &[TopicResult], outbox: &mut Outbox) {
-    let responses = answers.iter().map(|TopicResult { topic, error }| DeletableTopicResult {
+fn respond(responder: Responder, answers: &[DeleteTopicOutcome], outbox: &mut Outbox) {
+    let responses = answers.iter().map(|DeleteTopicOutcome { topic, error }| DeletableTopicResult {
         name: topic.name.as_deref(),
         topic_id: topic.id,
         error_code: error.as_ref().map_or(ErrorCode::NONE, |error| error.code),

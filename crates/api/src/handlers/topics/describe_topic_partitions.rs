@@ -36,7 +36,7 @@ pub fn handle(call: &Call<'_>, request: DescribeTopicPartitionsRequest<'_>, outb
     let cluster = ListenerView::new(call.view, call.node, call.connection.listener);
     let authorization = call.authorization();
     let mut page =
-        ResponsePage { cluster, authorization: &authorization, topics: Vec::new(), partitions_left, next: None };
+        TopicPartitionsPage { cluster, authorization: &authorization, topics: Vec::new(), partitions_left, next: None };
     let mut names = names(image, &request);
     names.retain(|name| *name >= start.0);
     let refused = refuse(&mut names, &authorization, request.topics.is_empty());
@@ -98,7 +98,7 @@ fn refuse<'n>(
 }
 
 /// The content of one DescribeTopicPartitions response.
-struct ResponsePage<'i> {
+struct TopicPartitionsPage<'i> {
     cluster: ListenerView<'i>,
     authorization: &'i ClientAuthorization,
     topics: Vec<DescribeTopicPartitionsResponseTopic<'i>>,
@@ -108,7 +108,7 @@ struct ResponsePage<'i> {
     next: Option<Cursor<'i>>,
 }
 
-impl<'i> ResponsePage<'i> {
+impl<'i> TopicPartitionsPage<'i> {
     /// Adds the topic's partitions from the index `first` on to the page. Returns `false` and sets `next` when the page
     /// is full.
     fn add(&mut self, name: &'i str, first: i32) -> bool {

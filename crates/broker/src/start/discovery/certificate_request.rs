@@ -32,7 +32,7 @@ const NEEDS_INVITATION: &str = "with --tls, a node needs a certificate from the 
      machine that has the authority, copy node.pem from there, and start this node with --cert node.pem";
 
 /// The options with which a node gets its certificate.
-pub struct InvitationOptions<'a> {
+pub struct CertificateRequestOptions<'a> {
     /// The source of the certificates of the listeners (`--tls`); `None` without the option.
     pub serve: Option<&'a ServeCertificateOptions>,
     /// The file with the invitation (`--cert`); `None` without the option.
@@ -52,7 +52,7 @@ pub fn get_certificate(
     disk: &Disk,
     config: &Config,
     addresses: &[SocketAddr],
-    invited: &InvitationOptions<'_>,
+    invited: &CertificateRequestOptions<'_>,
 ) -> Result<(), StartError> {
     let (dir, now_ms) = (config.log_dirs[0].join(DIR), Clock::real().now_ms());
     if !needs_private_certificate(config, invited.serve)? {

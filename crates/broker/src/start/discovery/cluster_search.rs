@@ -25,7 +25,7 @@ use tokio::time::sleep;
 
 use super::controller_credentials::protection_to_named;
 use super::peer_requests::JoinResult;
-use super::pre_join_service::{InterimServer, InterimService};
+use super::pre_join_service::{PreClusterServer, PreClusterService};
 use super::rejoin::{PATIENCE_OF_MEMBER, ReturningNode};
 use super::seed_nodes::{JoinRefusals, PATIENCE, SeedQuery, address, ask_all, follow, join};
 use crate::start::bootstrap_decision::{
@@ -63,7 +63,7 @@ pub struct ClusterPlacement {
 }
 
 /// The parts of a starting node with which it looks for its cluster.
-pub struct ClusterSearch<'a> {
+pub struct ClusterDiscoveryContext<'a> {
     /// The disk with the data directories.
     pub disk: &'a Disk,
     /// The settings of the node.
@@ -114,7 +114,7 @@ impl ClusterPlacement {
 }
 
 /// Returns the cluster of the starting node. Waits until there is one; a log line says for whom.
-pub fn find(search: ClusterSearch<'_>) -> Result<ClusterPlacement, StartError> {
+pub fn find(search: ClusterDiscoveryContext<'_>) -> Result<ClusterPlacement, StartError> {
     let config = search.config;
     let stored = meta_properties::membership(search.disk, &config.metadata_dir)?;
     let has_begun = meta_properties::has_begun(search.disk, &config.metadata_dir)?;
@@ -198,13 +198,13 @@ fn named_nodes(config: &Config, own: &OwnAddresses) -> Vec<SeedNode> {
 
 /// Returns the members of the quorum that the node has stored in its directory with the id `directory`; `None` if it
 /// has none.
-fn stored_roster(search: &ClusterSearch<'_>, directory: Uuid) -> Option<Roster> {
+fn stored_roster(search: &ClusterDiscoveryContext<'_>, directory: Uuid) -> Option<Roster> {
     let endpoints = voter_endpoints(&endpoints_for_nodes(search.config, search.addresses));
     Roster::stored(search.disk, &search.config.metadata_dir.join(meta_properties::METADATA), endpoints, directory)
 }
 
 /// Returns whether the files of the node name other nodes of its cluster.
-fn knows_others(search: &ClusterSearch<'_>, roster: &Roster) -> bool {
+fn knows_others(search: &ClusterDiscoveryContext<'_>, roster: &Roster) -> bool {
     let marker = outdated_marker::path(&search.config.metadata_dir);
     roster.members().any(|member| member.node != roster.own.node) || search.disk.exists(&marker).unwrap_or(true)
 }
@@ -215,7 +215,7 @@ fn knows_others(search: &ClusterSearch<'_>, roster: &Roster) -> bool {
 async fn check_member(
     seed_query: &SeedQuery<'_>,
     mut starting: BootstrapFacts,
-    search: &ClusterSearch<'_>,
+    search: &ClusterDiscoveryContext<'_>,
     (only_follows, roster): (bool, Option<Roster>),
 ) -> Result<ClusterPlacement, StartError> {
     let controllers = seed_query.config.cluster.named.iter().map(|node| address(&node.address)).collect();
@@ -264,7 +264,7 @@ fn overlook_lost_members(starting: &mut BootstrapFacts, roster: &Roster) {
 async fn wait_for_cluster(
     seed_query: &SeedQuery<'_>,
     mut starting: BootstrapFacts,
-    search: ClusterSearch<'_>,
+    search: ClusterDiscoveryContext<'_>,
     encryption: &Encryption,
 ) -> Result<ClusterPlacement, StartError> {
     let (config, clock) = (seed_query.config, Clock::real());
@@ -276,10 +276,10 @@ async fn wait_for_cluster(
         rng: &Rng::os(),
         image: Arc::default(),
     })?;
-    let waiting = Arc::new(InterimService::new(starting.own_id(), starting.directory, logins, clock.clone()));
+    let waiting = Arc::new(PreClusterService::new(starting.own_id(), starting.directory, logins, clock.clone()));
     let tls = encryption.listeners.iter().map(|listener| listener.as_ref().map(|listener| Arc::clone(&listener.tls)));
     let listeners = search.listeners.into_iter().zip(tls).map(|(listener, tls)| net::Listener { tls, ..listener });
-    let mut interim_server = InterimServer::new(Arc::clone(&waiting), listeners.collect());
+    let mut interim_server = PreClusterServer::new(Arc::clone(&waiting), listeners.collect());
     let (mut pause, mut last_reason, mut refusals) = (FIRST_PAUSE, String::new(), JoinRefusals::default());
     loop {
         interim_server.resume().map_err(StartError::Threads)?;
@@ -351,7 +351,7 @@ pub fn open_quorum(
         kafka_replacement::continue_quorum(disk, config, &options)?;
     }
     if placement.cluster.is_some() {
-        options.start = quorum::StartMode::Join;
+        options.start = quorum::QuorumBootstrapMode::Join;
     }
     // The directory gets the first id, a new cluster the second one.
     let mut ids = Some(placement.directory);

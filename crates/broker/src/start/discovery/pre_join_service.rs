@@ -18,7 +18,7 @@ use host::Clock;
 use metadata::Image;
 use net::{Frames, Outbox, Peer, Server, Service, TurnResult};
 use record::{BrokerId, Uuid};
-use security::authentication::{Authentication, LoginContext, LoginGate, LoginState, SaslListener};
+use security::authentication::{Authentication, LoginContext, LoginGateDecision, LoginState, SaslListener};
 use wire::messages::api_versions::{ApiVersion, ApiVersionsRequest, ApiVersionsResponse};
 use wire::messages::node_state::{NodeStateRequest, NodeStateResponse};
 use wire::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
@@ -26,7 +26,7 @@ use wire::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse
 use wire::{Api as _, ApiKey, Array, ErrorCode, Reader, RequestHeader};
 
 /// A node without a cluster, as other nodes see it.
-pub struct InterimService {
+pub struct PreClusterService {
     id: Option<BrokerId>,
     directory: Uuid,
     /// The `directory.id` of the node that this one expects to found the cluster; `None` while it doesn't know.
@@ -37,15 +37,15 @@ pub struct InterimService {
 }
 
 /// The state of one connection to a node without a cluster.
-pub struct InterimSession {
+pub struct PreClusterSession {
     listener: usize,
     login: LoginState,
 }
 
-impl InterimService {
+impl PreClusterService {
     /// Creates a node with the `directory.id` `directory`, and with the id that the operator set.
-    pub fn new(id: Option<BrokerId>, directory: Uuid, logins: Authentication, clock: Clock) -> InterimService {
-        InterimService { id, directory, founder: Mutex::default(), logins, clock }
+    pub fn new(id: Option<BrokerId>, directory: Uuid, logins: Authentication, clock: Clock) -> PreClusterService {
+        PreClusterService { id, directory, founder: Mutex::default(), logins, clock }
     }
 
     /// Sets the node that this one expects to found the cluster, by its `directory.id`.
@@ -68,16 +68,16 @@ impl InterimService {
 }
 
 /// The server that answers other nodes while this one waits.
-pub struct InterimServer {
-    node: Arc<InterimService>,
+pub struct PreClusterServer {
+    node: Arc<PreClusterService>,
     listeners: Vec<net::Listener>,
     server: Option<Server>,
 }
 
-impl InterimServer {
+impl PreClusterServer {
     /// Prepares answers for `node` on these listeners.
-    pub fn new(node: Arc<InterimService>, listeners: Vec<net::Listener>) -> InterimServer {
-        InterimServer { node, listeners, server: None }
+    pub fn new(node: Arc<PreClusterService>, listeners: Vec<net::Listener>) -> PreClusterServer {
+        PreClusterServer { node, listeners, server: None }
     }
 
     /// Answers other nodes from now on.
@@ -100,27 +100,27 @@ impl InterimServer {
     }
 }
 
-impl Service for InterimService {
-    type Session = InterimSession;
+impl Service for PreClusterService {
+    type Session = PreClusterSession;
 
-    fn connect(&self, peer: Peer) -> InterimSession {
+    fn connect(&self, peer: Peer) -> PreClusterSession {
         let login = if self.logins.at(peer.listener).is_some() { LoginState::Expected } else { LoginState::Unneeded };
-        InterimSession { listener: peer.listener, login }
+        PreClusterSession { listener: peer.listener, login }
     }
 
-    fn is_trusted(&self, session: &InterimSession) -> bool {
+    fn is_trusted(&self, session: &PreClusterSession) -> bool {
         session.login.is_trusted()
     }
 
-    fn turn(&self, session: &mut InterimSession, frames: &mut Frames<'_>, outbox: &mut Outbox) -> TurnResult {
+    fn turn(&self, session: &mut PreClusterSession, frames: &mut Frames<'_>, outbox: &mut Outbox) -> TurnResult {
         while let Some(frame) = frames.next() {
             let (header, body) = match wire::decode_request_header(frame) {
                 Ok(decoded) => decoded,
                 Err(error) => return TurnResult::Close(invalid_header(frame, &error)),
             };
             match session.login.admit(|| Some(header.api_key), self.clock.monotonic()) {
-                Ok(LoginGate::Serve) => {}
-                Ok(LoginGate::Message) => return TurnResult::Parked(Box::pin(pending())),
+                Ok(LoginGateDecision::Serve) => {}
+                Ok(LoginGateDecision::Message) => return TurnResult::Parked(Box::pin(pending())),
                 Err(reason) => return TurnResult::Close(reason),
             }
             let logins = self.logins.at(session.listener);
@@ -151,7 +151,7 @@ impl Service for InterimService {
     }
 }
 
-impl InterimService {
+impl PreClusterService {
     /// Handles a message of another node that logs in. Returns the end of the turn if the login failed, or has to wait:
     /// a client may be a user of the cluster to which this node will belong, so all of them wait.
     fn log_in(

@@ -2,8 +2,8 @@ use record::Uuid;
 
 use super::*;
 
-fn wanted(partition: i32, offset: i64) -> FetchTarget {
-    FetchTarget {
+fn wanted(partition: i32, offset: i64) -> PartitionFetchParams {
+    PartitionFetchParams {
         token: 0,
         topic: "t".into(),
         topic_id: TopicId::ZERO,
@@ -39,7 +39,7 @@ fn within_a_session_only_changed_partitions_are_named() {
     session.answered(7);
     assert_eq!(said(&session.plan(&[wanted(0, 0), wanted(1, 5), wanted(3, 0)])), (7, 2, vec![], vec![]));
     session.answered(7);
-    let moved = FetchTarget { leader_epoch: LeaderEpoch(1), ..wanted(0, 0) };
+    let moved = PartitionFetchParams { leader_epoch: LeaderEpoch(1), ..wanted(0, 0) };
     assert_eq!(said(&session.plan(&[moved])), (7, 3, vec![0], vec![1, 3]));
 }
 
@@ -94,6 +94,6 @@ fn a_topic_with_a_new_id_starts_a_new_session() {
     let mut session = FetchSession::default();
     session.plan(&[wanted(0, 9), wanted(1, 9)]);
     session.answered(7);
-    let again = FetchTarget { topic_id: Uuid([1; 16]), ..wanted(0, 0) };
+    let again = PartitionFetchParams { topic_id: Uuid([1; 16]), ..wanted(0, 0) };
     assert_eq!(said(&session.plan(&[again])), (7, 0, vec![0], vec![]));
 }

@@ -34,9 +34,9 @@ fn push(queues: &mut RecordAccumulator, partition: i32, value: &[u8], now: Insta
     queues.push(&NewRecord { record: &record, timestamp: Timestamp(1), len: record.len(), now }, || 0).unwrap()
 }
 
-fn stored(base_offset: i64) -> Result<StoredBatch, SendError> {
+fn stored(base_offset: i64) -> Result<DeliveredBatchMetadata, SendError> {
     let append_time = Timestamp::NONE;
-    Ok(StoredBatch { partition: PartitionIndex(1), base_offset: Some(Offset(base_offset)), append_time })
+    Ok(DeliveredBatchMetadata { partition: PartitionIndex(1), base_offset: Some(Offset(base_offset)), append_time })
 }
 
 #[test]

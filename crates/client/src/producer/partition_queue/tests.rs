@@ -1,7 +1,7 @@
 use record::{BatchHeader, Offset, PartitionIndex, ProducerEpoch};
 
 use super::*;
-use crate::producer::delivery::StoredBatch;
+use crate::producer::delivery::DeliveredBatchMetadata;
 
 const IDENTITY: ProducerIdentity =
     ProducerIdentity { id: ProducerId(9), epoch: ProducerEpoch(0), is_transactional: false };
@@ -159,7 +159,7 @@ async fn the_parts_of_a_split_batch_keep_its_order_and_its_numbers() {
             assert!(bench.take().is_none(), "the parts go one by one");
             bench.queue.finish(&part, true);
             let (partition, base_offset) = (PartitionIndex(0), Some(Offset(offset)));
-            part.complete(Ok(StoredBatch { partition, base_offset, append_time: Timestamp::NONE }));
+            part.complete(Ok(DeliveredBatchMetadata { partition, base_offset, append_time: Timestamp::NONE }));
             parts.push(part);
         }
         assert_eq!(numbers(&parts), [(0, 0), (0, 2)]);

@@ -15,7 +15,7 @@ fn settings(batch_bytes: usize) -> QueueSettings {
 
 #[test]
 fn round_robin_takes_partitions_in_turn_and_skips_those_without_a_leader() {
-    let mut choice = PartitionChoice::default();
+    let mut choice = StickyPartition::default();
     let load = |index| PartitionLoad { available: index != 2, ..FREE };
     let chosen: Vec<usize> = (0..6).map(|_| choice.choose(&Partitioner::RoundRobin, 4, false, load, || 0)).collect();
     assert_eq!(chosen, [0, 1, 3, 0, 1, 3]);
@@ -23,13 +23,13 @@ fn round_robin_takes_partitions_in_turn_and_skips_those_without_a_leader() {
 
 #[test]
 fn sticky_stays_until_the_batch_is_full_and_then_takes_another() {
-    let mut choice = PartitionChoice::default();
+    let mut choice = StickyPartition::default();
     let first = choice.choose(&Partitioner::Sticky, 3, false, |_| FREE, || 1);
     for random in 0..20 {
         assert_eq!(choice.choose(&Partitioner::Sticky, 3, false, |_| FREE, || random), first);
     }
     for random in 0..20 {
-        let mut one = PartitionChoice { current: Some(1), ..PartitionChoice::default() };
+        let mut one = StickyPartition { current: Some(1), ..StickyPartition::default() };
         assert_ne!(one.choose(&Partitioner::Sticky, 3, true, |_| FREE, || random), 1);
     }
     assert_eq!(choice.choose(&Partitioner::Sticky, 1, true, |_| FREE, || 5), 0, "the topic has only one partition");
@@ -38,8 +38,8 @@ fn sticky_stays_until_the_batch_is_full_and_then_takes_another() {
 #[test]
 fn uniform_sticky_switches_by_bytes_and_at_the_end_of_a_batch() {
     let settings = settings(100);
-    let mut choice = PartitionChoice { current: Some(0), ..PartitionChoice::default() };
-    let choose = |choice: &mut PartitionChoice| choice.choose(&adaptive(false), 2, false, |_| FREE, || 1);
+    let mut choice = StickyPartition { current: Some(0), ..StickyPartition::default() };
+    let choose = |choice: &mut StickyPartition| choice.choose(&adaptive(false), 2, false, |_| FREE, || 1);
     choice.placed(0, 99, true, &settings);
     assert_eq!(choose(&mut choice), 0, "the partition has one byte less than a batch");
     choice.placed(0, 50, false, &settings);
@@ -54,7 +54,7 @@ fn shorter_queues_are_taken_more_often_in_proportion() {
     let load = |index| PartitionLoad { waiting: [0, 3, 1][index], available: true };
     let mut counts = [0; 3];
     for random in 0..800 {
-        let mut choice = PartitionChoice::default();
+        let mut choice = StickyPartition::default();
         counts[choice.choose(&adaptive(true), 3, false, load, || random)] += 1;
     }
     assert_eq!(counts, [400, 100, 300]);
@@ -65,12 +65,12 @@ fn unavailable_partitions_are_skipped_unless_all_are_unavailable() {
     let load = |index| PartitionLoad { available: index == 1, ..FREE };
     for random in 0..10 {
         for partitioner in [adaptive(true), adaptive(false), Partitioner::Sticky] {
-            assert_eq!(PartitionChoice::default().choose(&partitioner, 3, false, load, || random), 1);
+            assert_eq!(StickyPartition::default().choose(&partitioner, 3, false, load, || random), 1);
         }
     }
     let none = |_| PartitionLoad { available: false, ..FREE };
     let chosen: Vec<usize> =
-        (0..3).map(|random| PartitionChoice::default().choose(&adaptive(true), 3, false, none, || random)).collect();
+        (0..3).map(|random| StickyPartition::default().choose(&adaptive(true), 3, false, none, || random)).collect();
     assert_eq!(chosen, [0, 1, 2]);
 }
 

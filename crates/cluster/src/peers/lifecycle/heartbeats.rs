@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 use wire::messages::broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
 use wire::messages::broker_registration::{BrokerRegistrationRequest, BrokerRegistrationResponse};
 
-use super::lifecycle_inputs::{BrokerLifecycle, LifecycleEnd};
+use super::lifecycle_inputs::{BrokerLifecycleContext, LifecycleEnd};
 use super::registration_fields::{features, listeners};
 use crate::peers::Peers;
 
@@ -34,7 +34,7 @@ struct HeartbeatResult {
 
 /// Registers the broker, then sends heartbeats until the node may stop, or until the controllers don't accept the
 /// broker.
-pub async fn keep_alive(peers: &Peers, mut lifecycle: BrokerLifecycle) -> LifecycleEnd {
+pub async fn keep_alive(peers: &Peers, mut lifecycle: BrokerLifecycleContext) -> LifecycleEnd {
     let (id, incarnation) = (lifecycle.registration.id, lifecycle.registration.incarnation);
     let previous_epoch = lifecycle.registration.previous_epoch;
     let mut manager =
@@ -109,7 +109,7 @@ async fn closed(connection: Option<&Connection>) {
 }
 
 /// Returns the time between two heartbeats to the active controller, and the duration of the lease that each one gives.
-fn interval_and_lease(peers: &Peers, lifecycle: &BrokerLifecycle) -> (Duration, Duration) {
+fn interval_and_lease(peers: &Peers, lifecycle: &BrokerLifecycleContext) -> (Duration, Duration) {
     let active = peers.0.active.borrow().as_ref().map(|active| active.node);
     let is_quick = active.is_some_and(|node| lifecycle.images.borrow().is_self_healing(node));
     match peers.0.suspects_silent && is_quick {

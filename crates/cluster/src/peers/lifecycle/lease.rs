@@ -36,7 +36,7 @@ type UnconfirmedAppends = HashMap<(Uuid, PartitionIndex), (Offset, Duration)>;
 
 /// The ends of a partition's log on its leader.
 #[derive(Debug, Clone, Copy)]
-pub struct LogEnds {
+pub struct LeaderLogEnds {
     /// The end that all replicas in sync have.
     pub copied: Offset,
     /// The offset that the next record gets.
@@ -82,7 +82,7 @@ impl Lease {
 
     /// Returns whether a partition takes further records without a lease, because its followers have copied the earlier
     /// ones in time.
-    pub fn is_followed(&self, partition: (Uuid, PartitionIndex), ends: LogEnds, now: Duration) -> bool {
+    pub fn is_followed(&self, partition: (Uuid, PartitionIndex), ends: LeaderLogEnds, now: Duration) -> bool {
         let mut unconfirmed = self.unconfirmed();
         let (oldest, since) = unconfirmed.entry(partition).or_insert((ends.log_end, now));
         // The followers have copied the watched record, or lack none: the time starts again with the next one.
@@ -113,7 +113,7 @@ mod tests {
             (99_000, 9, 10, false),
             (99_001, 10, 10, true),
         ] {
-            let ends = LogEnds { copied: Offset(copied), log_end: Offset(log_end) };
+            let ends = LeaderLogEnds { copied: Offset(copied), log_end: Offset(log_end) };
             let is_followed = lease.is_followed((Uuid([1; 16]), PartitionIndex(0)), ends, Duration::from_millis(ms));
             assert_eq!(is_followed, expected, "at {ms} ms");
         }

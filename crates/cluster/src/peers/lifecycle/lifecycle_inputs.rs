@@ -16,7 +16,7 @@ use crate::peers::reports::replica_dirs::ReplicaDirs;
 pub type LifecycleEnd = LifecycleOutcome;
 
 /// The inputs that the lifecycle of a broker depends on.
-pub struct BrokerLifecycle {
+pub struct BrokerLifecycleContext {
     /// The registration, without the fields that each attempt sets itself.
     pub registration: RegisterBroker,
     /// The times of heartbeats, sessions and attempts to register.

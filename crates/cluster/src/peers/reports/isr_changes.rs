@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use metadata::decide::{AlterPartitions, AlteredPartition, PartitionAlteration};
+use metadata::decide::{AlterPartitions, AlteredPartition, ProposedIsrChange};
 use metadata::{Image, Refusal};
 use partitions::error_codes::refusal_code;
 use partitions::partition::{IsrChangeQueue, Partition};
@@ -79,8 +79,8 @@ pub fn settle(wanted: &[IsrChange], mut outcomes: IsrChangeResults, queue: &IsrC
     is_done
 }
 
-fn proposal(partition: &Partition, alteration: &IsrAlteration) -> PartitionAlteration {
-    PartitionAlteration {
+fn proposal(partition: &Partition, alteration: &IsrAlteration) -> ProposedIsrChange {
+    ProposedIsrChange {
         topic_id: partition.topic_id(),
         index: partition.index(),
         leader_epoch: alteration.leader_epoch,

@@ -17,7 +17,7 @@ const ELECTION_MAX: Duration = Duration::from_secs(6);
 
 /// The latest result of asking one node for its status.
 #[derive(Debug, Clone)]
-pub enum StatusResponse {
+pub enum NodeStatusPollResult {
     /// The node has neither answered nor refused the connection yet.
     Pending,
     /// Nobody answers at the node's address, or a node of another cluster does.
@@ -36,7 +36,7 @@ pub struct PolledNode {
     /// `false` for a fenced broker, for whose answer the command waits only briefly.
     pub is_expected: bool,
     /// The latest answer of the node.
-    pub answer: StatusResponse,
+    pub answer: NodeStatusPollResult,
 }
 
 /// The answers of all nodes, by node id.
@@ -45,7 +45,7 @@ pub struct NodeStatuses(pub BTreeMap<BrokerId, PolledNode>);
 
 /// The state of the quorum, as far as the answers of the nodes tell it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum QuorumVerdict {
+pub enum QuorumHealthVerdict {
     /// More answers are needed, or newer ones.
     Open,
     /// The node is in contact with an active controller, or may be and doesn't tell.
@@ -58,8 +58,8 @@ impl PolledNode {
     /// Returns the node's description of its cluster; `None` if it has given none.
     pub fn description(&self) -> Option<&NodeDescription> {
         match &self.answer {
-            StatusResponse::Described(description) => Some(description),
-            StatusResponse::Pending | StatusResponse::Silent | StatusResponse::Running => None,
+            NodeStatusPollResult::Described(description) => Some(description),
+            NodeStatusPollResult::Pending | NodeStatusPollResult::Silent | NodeStatusPollResult::Running => None,
         }
     }
 
@@ -87,7 +87,9 @@ impl NodeStatuses {
 
     /// Returns whether the node was asked and has not answered.
     pub fn is_silent(&self, id: BrokerId) -> bool {
-        self.0.get(&id).is_some_and(|asked| matches!(asked.answer, StatusResponse::Pending | StatusResponse::Silent))
+        self.0
+            .get(&id)
+            .is_some_and(|asked| matches!(asked.answer, NodeStatusPollResult::Pending | NodeStatusPollResult::Silent))
     }
 
     /// Returns the voters of the quorum with their addresses; none if no node tells them.
@@ -102,22 +104,22 @@ impl NodeStatuses {
     }
 
     /// Decides on the state of the quorum, `elapsed` after the command began to ask.
-    pub fn verdict(&self, elapsed: Duration) -> QuorumVerdict {
+    pub fn verdict(&self, elapsed: Duration) -> QuorumHealthVerdict {
         let is_awaited = |asked: &&PolledNode| asked.is_expected || elapsed < FENCED_SILENT_AFTER;
         // A fenced node is most likely down, and must not delay the command.
         let is_complete =
-            self.0.values().filter(is_awaited).all(|asked| !matches!(asked.answer, StatusResponse::Pending));
+            self.0.values().filter(is_awaited).all(|asked| !matches!(asked.answer, NodeStatusPollResult::Pending));
         let (lack_majority, has_noticed) = (self.lack_majority(), elapsed >= NOTICED_AFTER);
         let untold = self.0.iter().find(|(_, asked)| asked.description().is_some_and(|told| told.status.is_none()));
         let source = self.in_contact().or(untold.map(|(id, _)| *id).filter(|_| !lack_majority));
         match source {
             // The silent voters may have failed a moment ago. Or only this command can't reach them.
-            Some(_) if lack_majority && !has_noticed => QuorumVerdict::Open,
-            Some(id) if is_complete || elapsed >= SILENT_AFTER => QuorumVerdict::AskNode(id),
-            Some(_) => QuorumVerdict::Open,
-            None if lack_majority && is_complete => QuorumVerdict::NoQuorum,
-            None if !has_noticed || (!lack_majority && self.may_be_electing()) => QuorumVerdict::Open,
-            None => QuorumVerdict::NoQuorum,
+            Some(_) if lack_majority && !has_noticed => QuorumHealthVerdict::Open,
+            Some(id) if is_complete || elapsed >= SILENT_AFTER => QuorumHealthVerdict::AskNode(id),
+            Some(_) => QuorumHealthVerdict::Open,
+            None if lack_majority && is_complete => QuorumHealthVerdict::NoQuorum,
+            None if !has_noticed || (!lack_majority && self.may_be_electing()) => QuorumHealthVerdict::Open,
+            None => QuorumHealthVerdict::NoQuorum,
         }
     }
 
@@ -142,18 +144,18 @@ mod tests {
 
     /// Returns the verdict after `millis` in a cluster of three voters. Each node is `pending`, `silent`, `old` (it
     /// tells no status), or its active controller and the age of its metadata in seconds, such as `1/0` and `-/9`.
-    fn verdict(nodes: [&str; 3], millis: u64) -> QuorumVerdict {
+    fn verdict(nodes: [&str; 3], millis: u64) -> QuorumHealthVerdict {
         let address: Address = "host:9092".parse().unwrap();
         let described = |status| {
-            StatusResponse::Described(Box::new(NodeDescription {
+            NodeStatusPollResult::Described(Box::new(NodeDescription {
                 cluster_id: String::new(),
                 brokers: Vec::new(),
                 status,
             }))
         };
         let answer = |id, text: &str| match text.split_once('/') {
-            None if text == "pending" => StatusResponse::Pending,
-            None if text == "silent" => StatusResponse::Silent,
+            None if text == "pending" => NodeStatusPollResult::Pending,
+            None if text == "silent" => NodeStatusPollResult::Silent,
             None => described(None),
             Some((active, age)) => {
                 let mut status = NodeStatus::default();
@@ -170,8 +172,8 @@ mod tests {
 
     #[test]
     fn a_lost_quorum_is_known_within_three_seconds_and_a_working_one_is_never_denied() {
-        use QuorumVerdict::{NoQuorum, Open};
-        let ask = |id| QuorumVerdict::AskNode(BrokerId(id));
+        use QuorumHealthVerdict::{NoQuorum, Open};
+        let ask = |id| QuorumHealthVerdict::AskNode(BrokerId(id));
         for (nodes, millis, expected) in [
             (["2/0", "2/0", "2/0"], 0, ask(2)),
             (["2/0", "2/0", "silent"], 0, ask(2)),

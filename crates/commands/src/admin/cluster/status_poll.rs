@@ -11,7 +11,7 @@ use tokio::sync::mpsc::{self, Sender};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::node_statuses::{NodeStatuses, PolledNode, QuorumVerdict, StatusResponse};
+use super::node_statuses::{NodeStatusPollResult, NodeStatuses, PolledNode, QuorumHealthVerdict};
 use crate::failure::CommandError;
 use crate::output::formatting::{duration, plural};
 
@@ -54,7 +54,7 @@ impl ClusterStatus {
         asking.begin(&address, &first);
         let verdict = loop {
             match asking.answers.verdict(begun.elapsed()) {
-                QuorumVerdict::Open => {}
+                QuorumHealthVerdict::Open => {}
                 verdict => break verdict,
             }
             if let Ok(Some((id, answer))) = timeout(ASK_EVERY / 2, received.recv()).await {
@@ -63,14 +63,15 @@ impl ClusterStatus {
         };
         let answers = asking.answers;
         let source = match verdict {
-            QuorumVerdict::AskNode(id) => Some(id),
-            QuorumVerdict::Open | QuorumVerdict::NoQuorum => answers.newest().map(|status| status.node),
+            QuorumHealthVerdict::AskNode(id) => Some(id),
+            QuorumHealthVerdict::Open | QuorumHealthVerdict::NoQuorum => answers.newest().map(|status| status.node),
         };
         let source = source.and_then(|id| answers.0.get(&id));
         let source = source.and_then(|asked| Some((asked.address.clone(), asked.description()?.clone())));
         let (address, description) = source.unwrap_or((address, first));
         let admin = admin.at(&address);
-        let quorum = if verdict == QuorumVerdict::NoQuorum { QuorumState::Lost } else { describe_quorum(&admin).await };
+        let quorum =
+            if verdict == QuorumHealthVerdict::NoQuorum { QuorumState::Lost } else { describe_quorum(&admin).await };
         Ok(ClusterStatus { admin, description, answers, quorum })
     }
 
@@ -87,7 +88,7 @@ struct StatusPoller {
     cluster: String,
     answers: NodeStatuses,
     tasks: JoinSet<()>,
-    sender: Sender<(BrokerId, StatusResponse)>,
+    sender: Sender<(BrokerId, NodeStatusPollResult)>,
 }
 
 impl StatusPoller {
@@ -97,16 +98,16 @@ impl StatusPoller {
         let id = first.status.as_ref().map(|status| status.node).or(at_address.map(|broker| broker.id));
         let id = id.unwrap_or(BrokerId::NONE);
         self.ask(id, address, true);
-        self.note(id, StatusResponse::Described(Box::new(first.clone())));
+        self.note(id, NodeStatusPollResult::Described(Box::new(first.clone())));
     }
 
     /// Stores the answer of a node, and asks the nodes that are named in it for the first time.
-    fn note(&mut self, id: BrokerId, mut answer: StatusResponse) {
-        if let StatusResponse::Described(told) = &answer {
+    fn note(&mut self, id: BrokerId, mut answer: NodeStatusPollResult) {
+        if let NodeStatusPollResult::Described(told) = &answer {
             // The address may belong to another node by now, or to another cluster.
             let is_other = told.status.as_ref().is_some_and(|status| status.node != id);
             if is_other || told.cluster_id != self.cluster {
-                answer = StatusResponse::Silent;
+                answer = NodeStatusPollResult::Silent;
             } else {
                 self.ask_all(told);
             }
@@ -133,13 +134,13 @@ impl StatusPoller {
         }
         self.answers
             .0
-            .insert(id, PolledNode { address: address.clone(), is_expected, answer: StatusResponse::Pending });
+            .insert(id, PolledNode { address: address.clone(), is_expected, answer: NodeStatusPollResult::Pending });
         let (admin, sender) = (self.admin.at(address), self.sender.clone());
         self.tasks.spawn(async move {
             loop {
                 let answer = answer(admin.describe_node().await);
                 // Each attempt with the wrong protocol puts a warning into the node's log.
-                let is_final = matches!(answer, StatusResponse::Running);
+                let is_final = matches!(answer, NodeStatusPollResult::Running);
                 if sender.send((id, answer)).await.is_err() || is_final {
                     return;
                 }
@@ -167,21 +168,21 @@ async fn first_description(client: &Client) -> Result<(Address, NodeDescription)
     Err(errors.into_iter().min_by_key(|(index, _)| *index).expect("a list of addresses is never empty").1)
 }
 
-fn answer(result: Result<NodeDescription, RequestError>) -> StatusResponse {
+fn answer(result: Result<NodeDescription, RequestError>) -> NodeStatusPollResult {
     match result {
-        Ok(description) => StatusResponse::Described(Box::new(description)),
+        Ok(description) => NodeStatusPollResult::Described(Box::new(description)),
         Err(RequestError::Call(CallError::Connect(error))) => match error {
-            ConnectError::NotABroker { .. } => StatusResponse::Running,
+            ConnectError::NotABroker { .. } => NodeStatusPollResult::Running,
             // The handshake or the login has failed.
             ConnectError::Io { source, .. }
                 if matches!(source.kind(), ErrorKind::InvalidData | ErrorKind::PermissionDenied) =>
             {
-                StatusResponse::Running
+                NodeStatusPollResult::Running
             }
-            _ => StatusResponse::Silent,
+            _ => NodeStatusPollResult::Silent,
         },
-        Err(RequestError::Call(CallError::TimedOut { .. })) => StatusResponse::Silent,
-        Err(_) => StatusResponse::Running,
+        Err(RequestError::Call(CallError::TimedOut { .. })) => NodeStatusPollResult::Silent,
+        Err(_) => NodeStatusPollResult::Running,
     }
 }
 

@@ -11,7 +11,9 @@ use client::{
 use config::text_encoding::decode;
 use serde_json::{Value, json};
 
-use super::reset_plan::{PartitionOffsets, ResetTarget, TopicPartitions, from_file, new_offset, topic_partitions};
+use super::reset_plan::{
+    OffsetResetTarget, PartitionOffsets, TopicPartitions, from_file, new_offset, topic_partitions,
+};
 use crate::failure::CommandError;
 use crate::input::datetime;
 use crate::input::error::InvalidInput;
@@ -73,7 +75,7 @@ struct ResetTargetArgs {
 }
 
 /// The change of a group's committed offset in one partition.
-struct OffsetChange {
+struct CommittedOffsetChange {
     partition: TopicPartition,
     /// The committed offset before the change; `None` if the group has committed none.
     before: Option<Offset>,
@@ -179,7 +181,7 @@ async fn plan(
     chosen: BTreeMap<TopicPartition, Option<Offset>>,
     committed: &BTreeMap<TopicPartition, Offset>,
     admin: &Admin,
-) -> Result<Vec<OffsetChange>, CommandError> {
+) -> Result<Vec<CommittedOffsetChange>, CommandError> {
     let earliest = look_up(&chosen, OffsetSpec::Earliest, admin).await?;
     let latest = look_up(&chosen, OffsetSpec::Latest, admin).await?;
     let since = match (args.to.to_datetime, args.to.by_duration) {
@@ -198,20 +200,20 @@ async fn plan(
         let latest = of(&latest).unwrap_or_default();
         let offsets = PartitionOffsets { earliest: of(&earliest).unwrap_or_default(), latest, committed: before };
         let target = match (&args.to, from_file) {
-            (_, Some(offset)) => ResetTarget::Offset(offset),
-            (ResetTargetArgs { to_offset: Some(offset), .. }, _) => ResetTarget::Offset(Offset(*offset)),
-            (ResetTargetArgs { to_earliest: true, .. }, _) => ResetTarget::Earliest,
-            (ResetTargetArgs { shift_by: Some(by), .. }, _) => ResetTarget::ShiftBy(*by),
+            (_, Some(offset)) => OffsetResetTarget::Offset(offset),
+            (ResetTargetArgs { to_offset: Some(offset), .. }, _) => OffsetResetTarget::Offset(Offset(*offset)),
+            (ResetTargetArgs { to_earliest: true, .. }, _) => OffsetResetTarget::Earliest,
+            (ResetTargetArgs { shift_by: Some(by), .. }, _) => OffsetResetTarget::ShiftBy(*by),
             // Without a record from this time on, the group continues at the end.
             (ResetTargetArgs { to_datetime: Some(_), .. } | ResetTargetArgs { by_duration: Some(_), .. }, _) => {
-                of(&by_time).map_or(ResetTarget::Latest, ResetTarget::Offset)
+                of(&by_time).map_or(OffsetResetTarget::Latest, OffsetResetTarget::Offset)
             }
-            _ => ResetTarget::Latest,
+            _ => OffsetResetTarget::Latest,
         };
         let nothing =
             || CommandError::failed(format!("{partition} has no committed offset that --shift-by could change"));
         let after = new_offset(target, offsets).ok_or_else(nothing)?;
-        changes.push(OffsetChange { partition, before, after, latest });
+        changes.push(CommittedOffsetChange { partition, before, after, latest });
     }
     Ok(changes)
 }
@@ -235,8 +237,12 @@ async fn look_up(
 
 /// Prints the changes of committed offsets: those that were made, or without `outcomes` those that `--execute` would
 /// make.
-fn show(changes: &[OffsetChange], outcomes: Option<&CommitResults>, output: OutputFormat) -> Result<(), CommandError> {
-    let is_done = |change: &OffsetChange| {
+fn show(
+    changes: &[CommittedOffsetChange],
+    outcomes: Option<&CommitResults>,
+    output: OutputFormat,
+) -> Result<(), CommandError> {
+    let is_done = |change: &CommittedOffsetChange| {
         outcomes.is_some_and(|outcomes| matches!(outcomes.get(&change.partition), Some(Ok(()))))
     };
     if output.json {
@@ -244,7 +250,7 @@ fn show(changes: &[OffsetChange], outcomes: Option<&CommitResults>, output: Outp
     }
     let mut table = table(&["TOPIC", "PARTITION", "FROM", "TO", "NEW LAG"], &[1, 2, 3, 4]);
     for change in changes {
-        let OffsetChange { partition, before, after, latest } = change;
+        let CommittedOffsetChange { partition, before, after, latest } = change;
         let fails = outcomes.is_some() && !is_done(change);
         table.add_row([
             partition.topic.clone(),
@@ -262,7 +268,7 @@ fn show(changes: &[OffsetChange], outcomes: Option<&CommitResults>, output: Outp
     Ok(())
 }
 
-fn line(change: &OffsetChange, is_done: bool) -> Value {
+fn line(change: &CommittedOffsetChange, is_done: bool) -> Value {
     json!({
         "topic": change.partition.topic,
         "partition": change.partition.partition.0,
@@ -274,7 +280,7 @@ fn line(change: &OffsetChange, is_done: bool) -> Value {
 }
 
 /// Commits the new offsets of the group. Returns the broker's result for each partition.
-async fn execute(group: &str, changes: &[OffsetChange], admin: &Admin) -> Result<CommitResults, CommandError> {
+async fn execute(group: &str, changes: &[CommittedOffsetChange], admin: &Admin) -> Result<CommitResults, CommandError> {
     let offsets: BTreeMap<TopicPartition, CommittedOffset> =
         changes.iter().map(|change| (change.partition.clone(), change.after.into())).collect();
     let outcomes: CommitResults = admin.alter_group_offsets(group, &offsets).await?.into_iter().collect();

@@ -144,7 +144,7 @@ pub struct PartitionOffsets {
 
 /// The new committed offset that the user asked for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ResetTarget {
+pub enum OffsetResetTarget {
     /// The group goes on at the first record of the partition.
     Earliest,
     /// The group goes on at the end of the partition, after its last record.
@@ -157,13 +157,13 @@ pub enum ResetTarget {
 }
 
 /// Returns the new committed offset that `target` means, limited to the offsets of the partition and its end. Returns
-/// `None` for [`ResetTarget::ShiftBy`] without a committed offset.
-pub fn new_offset(target: ResetTarget, offsets: PartitionOffsets) -> Option<Offset> {
+/// `None` for [`OffsetResetTarget::ShiftBy`] without a committed offset.
+pub fn new_offset(target: OffsetResetTarget, offsets: PartitionOffsets) -> Option<Offset> {
     let offset = match target {
-        ResetTarget::Earliest => offsets.earliest,
-        ResetTarget::Latest => offsets.latest,
-        ResetTarget::Offset(offset) => offset,
-        ResetTarget::ShiftBy(by) => Offset(offsets.committed?.0.saturating_add(by)),
+        OffsetResetTarget::Earliest => offsets.earliest,
+        OffsetResetTarget::Latest => offsets.latest,
+        OffsetResetTarget::Offset(offset) => offset,
+        OffsetResetTarget::ShiftBy(by) => Offset(offsets.committed?.0.saturating_add(by)),
     };
     // Not `clamp`, which panics if `latest` is below `earliest`. Both come from different responses.
     Some(offset.min(offsets.latest).max(offsets.earliest))
@@ -241,15 +241,15 @@ mod tests {
             committed: committed.map(Offset),
         };
         let rows = [
-            (ResetTarget::Earliest, None, Some(10)),
-            (ResetTarget::Latest, Some(50), Some(100)),
-            (ResetTarget::Offset(Offset(42)), None, Some(42)),
-            (ResetTarget::Offset(Offset(5)), None, Some(10)),
-            (ResetTarget::Offset(Offset(500)), None, Some(100)),
-            (ResetTarget::ShiftBy(-5), Some(50), Some(45)),
-            (ResetTarget::ShiftBy(-500), Some(50), Some(10)),
-            (ResetTarget::ShiftBy(i64::MAX), Some(50), Some(100)),
-            (ResetTarget::ShiftBy(5), None, None),
+            (OffsetResetTarget::Earliest, None, Some(10)),
+            (OffsetResetTarget::Latest, Some(50), Some(100)),
+            (OffsetResetTarget::Offset(Offset(42)), None, Some(42)),
+            (OffsetResetTarget::Offset(Offset(5)), None, Some(10)),
+            (OffsetResetTarget::Offset(Offset(500)), None, Some(100)),
+            (OffsetResetTarget::ShiftBy(-5), Some(50), Some(45)),
+            (OffsetResetTarget::ShiftBy(-500), Some(50), Some(10)),
+            (OffsetResetTarget::ShiftBy(i64::MAX), Some(50), Some(100)),
+            (OffsetResetTarget::ShiftBy(5), None, None),
         ];
         for (target, committed, expected) in rows {
             assert_eq!(new_offset(target, known(committed)), expected.map(Offset), "{target:?}");

@@ -43,7 +43,7 @@ pub struct TopicDescribeArgs {
 type OffsetRange = (Option<Offset>, Option<Offset>);
 
 /// Everything that the brokers report about the partitions of the topics.
-struct PartitionDetails {
+struct PartitionReportsByTopic {
     offsets: HashMap<TopicPartition, OffsetRange>,
     /// The leaders of partitions that are replicated or compacted, as far as they report themselves.
     leaders: HashMap<TopicPartition, Replica>,
@@ -62,7 +62,7 @@ pub async fn run(args: &TopicDescribeArgs, admin: &Admin, output: OutputFormat) 
     let known =
         |topic: &Topic| configs.get(&topic.name).and_then(|configs| configs.as_deref().ok()).unwrap_or_default();
     let is_compacted = |topic: &Topic| TopicConfigs { known: known(topic), shown: false }.is_compacted();
-    let partitions = PartitionDetails::load(&topics, is_compacted, has_controller, admin).await?;
+    let partitions = PartitionReportsByTopic::load(&topics, is_compacted, has_controller, admin).await?;
     for topic in &topics {
         let logs = if args.cache { Some(admin.describe_logs(topic).await?) } else { None };
         let configs = configs.get(&topic.name).map_or(Ok(&[][..]), |configs| configs.as_deref().map_err(Clone::clone));
@@ -143,13 +143,13 @@ async fn configs(
     }
 }
 
-impl PartitionDetails {
+impl PartitionReportsByTopic {
     async fn load(
         topics: &[Topic],
         is_compacted: impl Fn(&Topic) -> bool,
         has_controller: bool,
         admin: &Admin,
-    ) -> Result<PartitionDetails, CommandError> {
+    ) -> Result<PartitionReportsByTopic, CommandError> {
         let named = |topic: &Topic, partition: &Partition| topic_partition(topic, partition);
         let all = topics.iter().flat_map(|topic| topic.partitions.iter().map(move |partition| (topic, partition)));
         let led: Vec<_> = all.filter(|(_, partition)| partition.leader != BrokerId::NONE).collect();
@@ -157,7 +157,7 @@ impl PartitionDetails {
         let is_copied = |partition: &Partition| partition.replicas.len() > 1;
         let told: Vec<_> = led.iter().filter(|(topic, one)| is_copied(one) || is_compacted(topic)).collect();
         let mut partitions =
-            PartitionDetails { offsets, leaders: HashMap::new(), moving: HashMap::new(), exempts_adding: false };
+            PartitionReportsByTopic { offsets, leaders: HashMap::new(), moving: HashMap::new(), exempts_adding: false };
         if told.is_empty() {
             return Ok(partitions);
         }
@@ -206,7 +206,7 @@ fn topic_partition(topic: &Topic, partition: &Partition) -> TopicPartition {
 /// A topic with everything that is known about it.
 struct DescribedTopic<'a> {
     topic: &'a Topic,
-    partitions: &'a PartitionDetails,
+    partitions: &'a PartitionReportsByTopic,
     configs: TopicConfigs<'a>,
     logs: Option<&'a page_cache::LogsByPartition>,
 }

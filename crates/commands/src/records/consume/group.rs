@@ -39,7 +39,7 @@ pub async fn run(
     // A signal after the join must not end the process before the member has left the group.
     let mut signals = SignalListener::listen()?;
     consumer.subscribe(&topics);
-    let mut reader = GroupReader {
+    let mut reader = GroupConsumeState {
         out: StdoutWriter::start(),
         left: args.max.unwrap_or(u64::MAX),
         ends: (!args.follow).then(HashMap::new),
@@ -149,7 +149,7 @@ fn config(args: &ConsumeArgs, name: &str) -> Result<GroupConfig, CommandError> {
 }
 
 /// The state of `ottla consume --group` while it reads.
-struct GroupReader<'a> {
+struct GroupConsumeState<'a> {
     out: StdoutWriter,
     /// The number of records that may still be printed, which `--max` limits.
     left: u64,
@@ -161,7 +161,7 @@ struct GroupReader<'a> {
     formatter: &'a RecordFormatter,
 }
 
-impl GroupReader<'_> {
+impl GroupConsumeState<'_> {
     /// Prints records until the end of the partitions, the largest number of records, or a signal.
     async fn read(&mut self, consumer: &mut GroupConsumer, signals: &mut SignalListener) -> Result<(), CommandError> {
         while self.left > 0 {

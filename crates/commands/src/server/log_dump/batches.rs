@@ -32,7 +32,7 @@ pub fn dump(
         match segment.next()? {
             Ok(None) => return Ok(damage),
             Ok(Some(batch)) => {
-                let verdict = BatchCheck::of(&batch, next_offset, &mut printer.scratch);
+                let verdict = BatchCheckResult::of(&batch, next_offset, &mut printer.scratch);
                 next_offset = batch.header().next_offset();
                 printer.write_batch(out, position, &batch, &verdict)?;
                 damage = damage.or(verdict.reason.map(|reason| FileDamage { position, reason }));
@@ -80,14 +80,14 @@ impl<R: Read> SegmentReader<R> {
 }
 
 /// The result of checking a batch: its checksum, offsets and records.
-struct BatchCheck {
+struct BatchCheckResult {
     crc_ok: bool,
     /// A description of the damage; `None` for an intact batch.
     reason: Option<String>,
 }
 
-impl BatchCheck {
-    fn of(batch: &Batch<'_>, next_offset: Offset, scratch: &mut Vec<u8>) -> BatchCheck {
+impl BatchCheckResult {
+    fn of(batch: &Batch<'_>, next_offset: Offset, scratch: &mut Vec<u8>) -> BatchCheckResult {
         let crc_ok = batch.crc_ok();
         let base_offset = batch.header().base_offset;
         let reason = if !crc_ok {
@@ -97,7 +97,7 @@ impl BatchCheck {
         } else {
             check_records(batch, scratch).err().map(|error| error.to_string())
         };
-        BatchCheck { crc_ok, reason }
+        BatchCheckResult { crc_ok, reason }
     }
 }
 
@@ -125,7 +125,7 @@ impl BatchPrinter {
         out: &mut impl Write,
         position: u64,
         batch: &Batch<'_>,
-        verdict: &BatchCheck,
+        verdict: &BatchCheckResult,
     ) -> io::Result<()> {
         if self.json {
             return self.write_json(out, position, batch, verdict);
@@ -164,7 +164,7 @@ impl BatchPrinter {
         out: &mut impl Write,
         position: u64,
         batch: &Batch<'_>,
-        verdict: &BatchCheck,
+        verdict: &BatchCheckResult,
     ) -> io::Result<()> {
         let mut object = header_json(position, batch.header(), verdict);
         if self.records {
@@ -214,7 +214,7 @@ fn write_record(out: &mut impl Write, record: &Record<'_>) -> io::Result<()> {
     writeln!(out)
 }
 
-fn header_json(position: u64, header: &BatchHeader, verdict: &BatchCheck) -> Value {
+fn header_json(position: u64, header: &BatchHeader, verdict: &BatchCheckResult) -> Value {
     let attributes = header.attributes;
     json!({
         "base_offset": header.base_offset.0,

@@ -206,7 +206,8 @@ fn lists_have_the_default_to_which_clients_append() {
 #[test]
 fn configs_of_protection_are_stored_unless_a_listener_would_ignore_them() {
     let file = Some(("f".to_owned(), "listeners=SSL://:1,PLAINTEXT://:2".to_owned()));
-    let config = Config::load(&crate::StartupSources { file, ..crate::StartupSources::default() }).unwrap().config;
+    let config =
+        Config::load(&crate::StartupConfigSources { file, ..crate::StartupConfigSources::default() }).unwrap().config;
     let broker = ConfigResource::Broker(config.node_id);
     for (name, value, is_stored) in [
         ("sasl.enabled.mechanisms", "", true),

@@ -5,14 +5,14 @@ use metadata::records::{ConfigRecord, ConfigResource};
 use super::*;
 use crate::load::LoadedConfig;
 use crate::settings::connection_limits::ConnectionLimits;
-use crate::sources::StartupSources;
+use crate::sources::StartupConfigSources;
 
 const LISTENERS: &str = "listeners=IN://:9092,MY.OUT://:9093,CONTROLLER://:9094\ncontroller.listener.names=CONTROLLER\n\
                          listener.security.protocol.map=IN:PLAINTEXT,MY.OUT:PLAINTEXT,CONTROLLER:PLAINTEXT\n";
 
 fn load(text: &str) -> LoadedConfig {
     let file = Some(("server.properties".to_owned(), format!("{LISTENERS}{text}")));
-    Config::load(&StartupSources { file, ..StartupSources::default() }).unwrap()
+    Config::load(&StartupConfigSources { file, ..StartupConfigSources::default() }).unwrap()
 }
 
 #[test]

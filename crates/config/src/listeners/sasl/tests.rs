@@ -1,9 +1,9 @@
 use crate::settings::Config;
-use crate::sources::StartupSources;
+use crate::sources::StartupConfigSources;
 
 fn load(file: &str) -> Result<Config, String> {
     let file = Some(("server.properties".to_owned(), file.to_owned()));
-    let loaded = Config::load(&StartupSources { file, ..StartupSources::default() });
+    let loaded = Config::load(&StartupConfigSources { file, ..StartupConfigSources::default() });
     loaded.map(|loaded| loaded.config).map_err(|error| error.to_string())
 }
 
@@ -68,7 +68,7 @@ fn keys_that_no_listener_uses_give_warnings() {
         ("allow.everyone.if.no.acl.found=true", "without an authorizer"),
     ] {
         let file = Some(("f".to_owned(), format!("{sasl}{line}")));
-        let loaded = Config::load(&StartupSources { file, ..StartupSources::default() }).expect(line);
+        let loaded = Config::load(&StartupConfigSources { file, ..StartupConfigSources::default() }).expect(line);
         let [warning] = &loaded.warnings[..] else { panic!("{line}: {:?}", loaded.warnings) };
         assert!(warning.contains(reason) && !warning.contains("hunter2"), "{line}: {warning}");
         assert_eq!(loaded.config.sasl_value("SASL_PLAINTEXT", "PLAIN", super::JAAS), None);
@@ -80,7 +80,7 @@ fn keys_that_no_listener_uses_give_warnings() {
 #[test]
 fn the_option_login_adds_logins_to_listeners() {
     let file = Some(("f".to_owned(), "listeners=PLAINTEXT://:1,SSL://:2\n".to_owned()));
-    let mut sources = StartupSources { file, authenticate: true, ..StartupSources::default() };
+    let mut sources = StartupConfigSources { file, authenticate: true, ..StartupConfigSources::default() };
     let config = Config::load(&sources).unwrap().config;
     assert!(config.listeners.iter().all(|listener| listener.has_sasl));
     assert_eq!(config.cluster.listener_between_brokers, "SSL");

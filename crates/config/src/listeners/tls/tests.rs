@@ -2,11 +2,11 @@
 //! is encrypted.
 
 use super::*;
-use crate::sources::StartupSources;
+use crate::sources::StartupConfigSources;
 
 fn load(file: &str, encrypt: bool) -> Result<Config, String> {
     let file = Some(("server.properties".to_owned(), file.to_owned()));
-    let loaded = Config::load(&StartupSources { file, encrypt, ..StartupSources::default() });
+    let loaded = Config::load(&StartupConfigSources { file, encrypt, ..StartupConfigSources::default() });
     loaded.map(|loaded| loaded.config).map_err(|error| error.to_string())
 }
 

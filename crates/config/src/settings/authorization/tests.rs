@@ -3,11 +3,11 @@
 use super::*;
 use crate::load::LoadedConfig;
 use crate::settings::Config;
-use crate::sources::StartupSources;
+use crate::sources::StartupConfigSources;
 
 fn load(lines: &str) -> Result<LoadedConfig, ConfigError> {
     let file = Some(("server.properties".to_owned(), lines.to_owned()));
-    Config::load(&StartupSources { file, ..StartupSources::default() })
+    Config::load(&StartupConfigSources { file, ..StartupConfigSources::default() })
 }
 
 #[test]

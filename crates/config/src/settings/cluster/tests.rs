@@ -3,16 +3,16 @@
 
 use super::*;
 use crate::settings::Config;
-use crate::sources::StartupSources;
+use crate::sources::StartupConfigSources;
 
-fn load_with(file: &str, sources: StartupSources) -> Result<(ClusterConfig, Vec<String>), String> {
+fn load_with(file: &str, sources: StartupConfigSources) -> Result<(ClusterConfig, Vec<String>), String> {
     let file = Some(("server.properties".to_owned(), file.to_owned()));
-    let loaded = Config::load(&StartupSources { file, ..sources });
+    let loaded = Config::load(&StartupConfigSources { file, ..sources });
     loaded.map(|loaded| (loaded.config.cluster, loaded.warnings)).map_err(|error| error.to_string())
 }
 
 fn load(file: &str) -> ClusterConfig {
-    load_with(file, StartupSources::default()).unwrap().0
+    load_with(file, StartupConfigSources::default()).unwrap().0
 }
 
 /// Returns the nodes that `cluster` names, in the form `ID@HOST:PORT` or `HOST:PORT`.
@@ -45,13 +45,14 @@ fn the_voters_and_the_bootstrap_servers_name_each_address_once() {
 fn the_option_join_replaces_the_named_nodes() {
     let join = vec!["b:9092".to_owned(), "c:9092".to_owned()];
     let file = "controller.quorum.voters=1@a:9093\ncontroller.listener.names=SSL\nlisteners=PLAINTEXT://:9092\n";
-    let sources = StartupSources { join, takes_nodes: true, ..StartupSources::default() };
+    let sources = StartupConfigSources { join, takes_nodes: true, ..StartupConfigSources::default() };
     let (cluster, _) = load_with(file, sources).unwrap();
     assert_eq!(named(&cluster), ["b:9092", "c:9092"]);
     assert!(cluster.takes_nodes);
     assert!(!cluster.named_protocol.is_encrypted(), "the option names listeners for clients, not for controllers");
     assert!(load(file).named_protocol.is_encrypted());
-    let error = load_with("", StartupSources { join: vec!["b".to_owned()], ..StartupSources::default() }).unwrap_err();
+    let error = load_with("", StartupConfigSources { join: vec!["b".to_owned()], ..StartupConfigSources::default() })
+        .unwrap_err();
     assert_eq!(error, "--join=b: expected HOST:PORT");
 }
 
@@ -65,7 +66,7 @@ fn wrong_names_of_nodes_are_refused() {
         ("process.roles=", "a role is needed"),
         ("broker.session.timeout.ms=-1", "Value must be at least 0"),
     ] {
-        let error = load_with(line, StartupSources::default()).expect_err(line);
+        let error = load_with(line, StartupConfigSources::default()).expect_err(line);
         assert!(error.starts_with(line) && error.contains(reason), "{line}: {error}");
     }
 }
@@ -105,7 +106,7 @@ fn brokers_connect_to_each_other_at_the_listener_that_the_keys_select() {
     ] {
         assert_eq!(load(&format!("{listeners}{keys}\n")).listener_between_brokers, name, "{keys}");
     }
-    let (_, warnings) = load_with("inter.broker.listener.name=IN\n", StartupSources::default()).unwrap();
+    let (_, warnings) = load_with("inter.broker.listener.name=IN\n", StartupConfigSources::default()).unwrap();
     assert_eq!(warnings, ["inter.broker.listener.name=IN: no listener has this name, so brokers use PLAINTEXT"]);
     let only_encrypted = load("listeners=SSL://:9093\n");
     assert_eq!(
@@ -118,11 +119,11 @@ fn brokers_connect_to_each_other_at_the_listener_that_the_keys_select() {
 fn only_a_node_among_others_needs_its_listener_for_controllers() {
     let unknown = "listeners=PLAINTEXT://:9092,CTRL://:9093\ncontroller.listener.names=CTRL\n\
                 listener.security.protocol.map=CTRL:TLS,PLAINTEXT:PLAINTEXT\n";
-    let (cluster, warnings) = load_with(unknown, StartupSources::default()).unwrap();
+    let (cluster, warnings) = load_with(unknown, StartupConfigSources::default()).unwrap();
     assert_eq!(cluster.controller_listeners, []);
     assert!(warnings[0].starts_with("the listeners for controllers stay closed: listener.security"), "{warnings:?}");
     let several = format!("{unknown}controller.quorum.voters=1@a:9093,2@b:9093\n");
-    assert!(load_with(&several, StartupSources::default()).unwrap_err().contains("map it to PLAINTEXT, SSL"));
+    assert!(load_with(&several, StartupConfigSources::default()).unwrap_err().contains("map it to PLAINTEXT, SSL"));
 }
 
 #[test]
@@ -130,6 +131,6 @@ fn times_between_nodes_are_at_least_a_millisecond() {
     let times = load("controller.quorum.retry.backoff.ms=0\nbroker.session.timeout.ms=6000\n").times;
     assert_eq!(times.metadata_retry_backoff, Duration::from_millis(1));
     assert_eq!(times.session_timeout, Duration::from_secs(6));
-    let (_, warnings) = load_with("broker.heartbeat.interval.ms=5000\n", StartupSources::default()).unwrap();
+    let (_, warnings) = load_with("broker.heartbeat.interval.ms=5000\n", StartupConfigSources::default()).unwrap();
     assert!(warnings[0].contains("one late heartbeat fences the broker"), "{warnings:?}");
 }

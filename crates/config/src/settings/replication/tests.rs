@@ -2,12 +2,12 @@
 
 use super::*;
 use crate::settings::Config;
-use crate::sources::StartupSources;
+use crate::sources::StartupConfigSources;
 
 /// Returns the settings of replication in the configuration file `text`, and the number of warnings.
 fn load(text: &str) -> (ReplicationConfig, usize) {
     let file = Some(("server.properties".to_owned(), text.to_owned()));
-    let loaded = Config::load(&StartupSources { file, ..StartupSources::default() }).unwrap();
+    let loaded = Config::load(&StartupConfigSources { file, ..StartupConfigSources::default() }).unwrap();
     (loaded.config.replication, loaded.warnings.len())
 }
 
@@ -55,5 +55,5 @@ fn consumers_read_from_their_rack_only_with_kafkas_selector() {
     );
     assert!(!load("replica.selector.class=").0.reads_from_closest);
     let file = Some(("server.properties".to_owned(), "replica.selector.class=com.example.Nearest".to_owned()));
-    assert!(Config::load(&StartupSources { file, ..StartupSources::default() }).is_err());
+    assert!(Config::load(&StartupConfigSources { file, ..StartupConfigSources::default() }).is_err());
 }

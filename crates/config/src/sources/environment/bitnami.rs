@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::error::ConfigError;
 use crate::settings::initial_credentials::InitialScramUser;
-use crate::settings::listener::{ListenerKeys, entries};
-use crate::sources::StartupSources;
+use crate::settings::listener::{RawListenerSettings, entries};
+use crate::sources::StartupConfigSources;
 use crate::sources::config_providers::ConfigProviders;
 
 /// The beginning of the variables that set configuration keys.
@@ -52,7 +52,7 @@ pub struct BitnamiSettings {
 type Credentials = (String, String);
 
 /// Returns whether the variables are written for Bitnami's image.
-pub fn is_used(sources: &StartupSources) -> bool {
+pub fn is_used(sources: &StartupConfigSources) -> bool {
     let asks_for_certificates = |name: &str| name.starts_with("KAFKA_TLS_") && name.ends_with("_CLIENT_AUTH");
     sources.environment.iter().any(|(name, _)| name.starts_with(PREFIX) || asks_for_certificates(name))
 }
@@ -63,7 +63,7 @@ pub fn is_variable(name: &str) -> bool {
 }
 
 /// Returns the path of a mounted JAAS file; `None` without one.
-pub fn login_file(sources: &StartupSources) -> Option<String> {
+pub fn login_file(sources: &StartupConfigSources) -> Option<String> {
     (sources.is_container || is_used(sources)).then(|| mounted(sources, "kafka_jaas.conf")).flatten()
 }
 
@@ -72,13 +72,13 @@ pub fn login_file(sources: &StartupSources) -> Option<String> {
 /// # Errors
 /// A file or a placeholder can't be read, or users and passwords don't pair up.
 pub fn derive(
-    sources: &StartupSources,
+    sources: &StartupConfigSources,
     providers: &ConfigProviders<'_>,
     values: &BTreeMap<String, String>,
     has_login_file: bool,
 ) -> Result<BitnamiSettings, ConfigError> {
     let mut script = BitnamiScript { sources, providers, values, has_login_file, derived: BitnamiSettings::default() };
-    let protocols = ListenerKeys::of(values).protocols();
+    let protocols = RawListenerSettings::of(values).protocols();
     let encrypted = protocols.iter().filter(|(_, protocol)| protocol.is_encrypted());
     let encrypted: Vec<&str> = encrypted.map(|(name, _)| name.as_str()).collect();
     if !encrypted.is_empty() {
@@ -96,7 +96,7 @@ pub fn derive(
 }
 
 /// Returns the path of the file `name` in the image's directories for settings; `None` if neither has it.
-fn mounted(sources: &StartupSources, name: &str) -> Option<String> {
+fn mounted(sources: &StartupConfigSources, name: &str) -> Option<String> {
     let dirs =
         [sources.variable("KAFKA_MOUNTED_CONF_DIR").unwrap_or("/bitnami/kafka/config"), "/opt/bitnami/kafka/config"];
     dirs.into_iter().map(|dir| format!("{dir}/{name}")).find(|path| sources.files.exists(path))
@@ -104,7 +104,7 @@ fn mounted(sources: &StartupSources, name: &str) -> Option<String> {
 
 /// The inputs of the image's start script, with its results so far.
 struct BitnamiScript<'s> {
-    sources: &'s StartupSources,
+    sources: &'s StartupConfigSources,
     providers: &'s ConfigProviders<'s>,
     values: &'s BTreeMap<String, String>,
     has_login_file: bool,
@@ -161,7 +161,7 @@ impl<'s> BitnamiScript<'s> {
         let clients = self.clients()?;
         let broker = self.login("KAFKA_INTER_BROKER", "user")?;
         let controller = self.login("KAFKA_CONTROLLER", "controller_user")?;
-        let keys = ListenerKeys::of(self.values);
+        let keys = RawListenerSettings::of(self.values);
         let between = self.value("inter.broker.listener.name").or(self.value("security.inter.broker.protocol"));
         for listener in listeners {
             self.set(MECHANISMS, Some(enabled.to_owned()));

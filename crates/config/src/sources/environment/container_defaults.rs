@@ -6,7 +6,7 @@ use std::path::Path;
 
 use crate::error::ConfigError;
 use crate::settings::listener::entries;
-use crate::sources::StartupSources;
+use crate::sources::StartupConfigSources;
 
 /// The configuration files of the images of Apache Kafka and Bitnami.
 const FILES: [&str; 3] = [
@@ -21,7 +21,7 @@ const OWN_DIR: &str = "/var/lib/ottla";
 const OTHER_DIRS: [&str; 2] = ["/var/lib/kafka/data", "/bitnami/kafka/data"];
 
 /// Returns the path and the text of a mounted configuration file; `None` without one, or with `--config`.
-pub fn mounted_file(sources: &StartupSources) -> Result<Option<(String, String)>, ConfigError> {
+pub fn mounted_file(sources: &StartupConfigSources) -> Result<Option<(String, String)>, ConfigError> {
     let is_wanted = sources.is_container && sources.file.is_none();
     let Some(path) = FILES.into_iter().find(|path| is_wanted && sources.files.exists(path)) else { return Ok(None) };
     Ok(Some((path.to_owned(), sources.files.text(path).map_err(ConfigError::File)?)))
@@ -33,7 +33,7 @@ pub fn replaces_variables(path: &str) -> bool {
 }
 
 /// Sets the listeners and the data directory, unless `values` or options do. Returns a warning for the operator.
-pub fn add_defaults(sources: &StartupSources, values: &mut BTreeMap<String, String>) -> Option<String> {
+pub fn add_defaults(sources: &StartupConfigSources, values: &mut BTreeMap<String, String>) -> Option<String> {
     values.retain(|key, value| {
         !(value.is_empty() && ["listeners", "advertised.listeners", "log.dirs"].contains(&&**key))
     });
@@ -74,7 +74,7 @@ fn on_all_interfaces(advertised: &str) -> String {
 }
 
 /// Returns the data directory of another image if it lies on a volume, which outlives the container.
-fn mounted_dir(sources: &StartupSources) -> Option<&'static str> {
+fn mounted_dir(sources: &StartupConfigSources) -> Option<&'static str> {
     let mounts = sources.files.text("/proc/self/mountinfo").ok()?;
     let points = || mounts.lines().filter_map(|line| line.split(' ').nth(4));
     let is_for_data = |point: &&str| point.contains("kafka") || point.contains("bitnami");

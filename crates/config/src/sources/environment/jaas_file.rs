@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 
 use crate::settings::initial_credentials::JaasFile;
-use crate::sources::StartupSources;
+use crate::sources::StartupConfigSources;
 
 /// The variables with options of Java. A later one takes precedence, as in `kafka-run-class.sh`.
 const VARIABLES: [&str; 3] = ["JAVA_TOOL_OPTIONS", "KAFKA_OPTS", "EXTRA_ARGS"];
 const PROPERTY: &str = "java.security.auth.login.config";
 
 /// Returns the JAAS file that the variables name, or else the one at `default`; `None` without one.
-pub fn login_file(sources: &StartupSources, default: Option<String>) -> Option<JaasFile> {
+pub fn login_file(sources: &StartupConfigSources, default: Option<String>) -> Option<JaasFile> {
     let options = VARIABLES.iter().filter_map(|name| sources.variable(name)).flat_map(str::split_whitespace);
     let properties: BTreeMap<String, String> = options.filter_map(property).collect();
     // A second equals sign tells Java to read no other file.
@@ -21,7 +21,7 @@ pub fn login_file(sources: &StartupSources, default: Option<String>) -> Option<J
 }
 
 /// Returns the name of a variable that names a JAAS file; `None` if none does.
-pub fn naming_variable(sources: &StartupSources) -> Option<&'static str> {
+pub fn naming_variable(sources: &StartupConfigSources) -> Option<&'static str> {
     VARIABLES.into_iter().find(|name| sources.variable(name).is_some_and(|options| options.contains(PROPERTY)))
 }
 

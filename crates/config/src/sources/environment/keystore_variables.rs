@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::error::ConfigError;
-use crate::sources::StartupSources;
+use crate::sources::StartupConfigSources;
 
 /// The directory with the files that the variables name.
 const DIR: &str = "/etc/kafka/secrets";
@@ -27,7 +27,7 @@ pub fn is_variable(name: &str) -> bool {
 ///
 /// # Errors
 /// A password file can't be read.
-pub fn add_stores(sources: &StartupSources, values: &mut BTreeMap<String, String>) -> Result<(), ConfigError> {
+pub fn add_stores(sources: &StartupConfigSources, values: &mut BTreeMap<String, String>) -> Result<(), ConfigError> {
     // The scripts of the images replace other values only in these cases.
     let replaces_keystore = values.get("advertised.listeners").is_some_and(|value| value.contains("SSL://"));
     let replaces_truststore = replaces_keystore && values.get("ssl.client.auth").is_some_and(|value| value != "none");

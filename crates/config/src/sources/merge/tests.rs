@@ -8,11 +8,11 @@ use metadata::Image;
 use crate::describe::ConfigLayers;
 use crate::load::LoadedConfig;
 use crate::settings::Config;
-use crate::sources::StartupSources;
+use crate::sources::StartupConfigSources;
 use crate::sources::file_reader::FileReader;
 
 /// Returns the sources of a container with `variables`, each `NAME=VALUE`, and with `files`.
-fn container(variables: &[&str], files: &[(&str, &str)]) -> StartupSources {
+fn container(variables: &[&str], files: &[(&str, &str)]) -> StartupConfigSources {
     let owned = |(name, value): (&str, &str)| (name.to_owned(), value.to_owned());
     let environment = variables.iter().map(|variable| owned(variable.split_once('=').unwrap())).collect();
     let files: Vec<(String, String)> = files.iter().copied().map(owned).collect();
@@ -20,7 +20,7 @@ fn container(variables: &[&str], files: &[(&str, &str)]) -> StartupSources {
         let found = files.iter().find(|(name, _)| Path::new(name) == path);
         found.map(|(_, text)| text.clone().into_bytes()).ok_or(io::ErrorKind::NotFound.into())
     });
-    StartupSources { environment, files, is_container: true, ..StartupSources::default() }
+    StartupConfigSources { environment, files, is_container: true, ..StartupConfigSources::default() }
 }
 
 fn load(variables: &[&str], files: &[(&str, &str)]) -> Result<LoadedConfig, String> {
@@ -56,7 +56,7 @@ fn variables_set_the_keys_that_they_set_in_the_images() {
 
 #[test]
 fn variables_that_are_not_read_are_named_or_refused() {
-    let unread = |variables| Config::load(&StartupSources { is_container: false, ..container(variables, &[]) });
+    let unread = |variables| Config::load(&StartupConfigSources { is_container: false, ..container(variables, &[]) });
     let loaded = unread(&["KAFKA_NUM_PARTITIONS=3", "KAFKA_SASL_USERNAME=of-an-application"]).unwrap();
     assert_eq!(loaded.warnings, ["variables have no effect without --env: KAFKA_NUM_PARTITIONS"]);
     assert_eq!(loaded.config.num_partitions, 1);
@@ -163,12 +163,12 @@ fn the_only_controller_takes_brokers_unless_that_opens_a_door() {
 
 #[test]
 fn options_and_files_do_not_undo_variables_that_ask_for_protection() {
-    let refusal = |sources: StartupSources| Config::load(&sources).unwrap_err().to_string();
+    let refusal = |sources: StartupConfigSources| Config::load(&sources).unwrap_err().to_string();
     let listen = Some("127.0.0.1:1".to_owned());
-    let only_address = StartupSources { listen, ..container(&["KAFKA_SSL_CLIENT_AUTH=required"], &[]) };
+    let only_address = StartupConfigSources { listen, ..container(&["KAFKA_SSL_CLIENT_AUTH=required"], &[]) };
     assert!(refusal(only_address).contains("no listener is encrypted"));
     let overrides = vec![("listeners".to_owned(), "PLAINTEXT://:1".to_owned())];
-    let replaced = StartupSources { overrides, ..container(&["KAFKA_LISTENERS=SASL_SSL://:1"], &[]) };
+    let replaced = StartupConfigSources { overrides, ..container(&["KAFKA_LISTENERS=SASL_SSL://:1"], &[]) };
     assert!(refusal(replaced).contains("--set would replace"));
     assert!(refusal(container(&["KAFKA_SSL_KEYSTORE_FILENAME=k"], &[])).contains("no listener is encrypted"));
 
@@ -177,7 +177,7 @@ fn options_and_files_do_not_undo_variables_that_ask_for_protection() {
     assert_eq!(value(&["KAFKA_TLS_CLIENT_AUTH=required"], &mounted, "ssl.client.auth"), "required");
     for variable in ["KAFKA_SSL_CLIENT_AUTH=required", "KAFKA_ADVERTISED_LISTENERS=SASL_SSL://a:1"] {
         let file = Some(("f".to_owned(), text.to_owned()));
-        let unread = StartupSources { file, is_container: false, ..container(&[variable], &[]) };
+        let unread = StartupConfigSources { file, is_container: false, ..container(&[variable], &[]) };
         assert!(refusal(unread).contains("only with --env"), "{variable}");
     }
     let empty = ["KAFKA_CFG_LISTENERS=SASL_SSL://:1", "KAFKA_CLIENT_PASSWORDS_FILE=/p"];

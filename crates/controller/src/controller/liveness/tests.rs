@@ -8,7 +8,7 @@ use metadata::Partition;
 use metadata::decide::{CreateTopics, NewTopic, RegisterBroker, ReplicaAssignment, TopicDefaults};
 use metadata::features::{OTTLA_FEATURE, SELF_HEALING};
 use metadata::records::FeatureRange;
-use quorum::{MembershipChange, Quorum, StartMode};
+use quorum::{MembershipChange, Quorum, QuorumBootstrapMode};
 use record::{Offset, PartitionIndex, Uuid};
 
 use super::*;
@@ -146,12 +146,12 @@ impl Cluster {
 
     /// Lets the node `id` run again, and has the leader of the first partition take it into the in-sync set.
     fn bring_back(&mut self, id: i32) {
-        use metadata::decide::{AlterPartitions, PartitionAlteration};
+        use metadata::decide::{AlterPartitions, ProposedIsrChange};
         self.silent.remove(&id);
         self.run_for(250);
         let partition = self.partition(0);
         let leader = self.heartbeat(partition.leader.unwrap().0);
-        let wanted = PartitionAlteration {
+        let wanted = ProposedIsrChange {
             topic_id: Uuid([9; 16]),
             index: PartitionIndex(0),
             leader_epoch: partition.leader_epoch,
@@ -167,7 +167,7 @@ impl Cluster {
 fn open(node: i32, suspects_silent: bool) -> Controller {
     let (disk, data) = (Disk::sim(SimDisk::new()), Path::new("/data"));
     disk.create_dir_all(data).unwrap();
-    let start = if node == 1 { StartMode::Bootstrap } else { StartMode::Join };
+    let start = if node == 1 { QuorumBootstrapMode::Bootstrap } else { QuorumBootstrapMode::Join };
     let options = quorum::Options { start, ..quorum::Options::new(BrokerId(node), Vec::new()) };
     let quorum = Quorum::open(&disk, &data.join("cluster-metadata"), &options, || Uuid([node as u8; 16])).unwrap();
     let upkeep = PartitionUpkeepOptions { suspects_silent, returns_leaders: true, ..PartitionUpkeepOptions::default() };
@@ -344,7 +344,7 @@ fn heartbeats_overtake_clients_and_a_decision_that_is_being_committed() {
     let mut cluster = Cluster::start(4, None, true);
     let (heartbeat, now) = (cluster.heartbeat(4), cluster.now);
     let active = cluster.active();
-    let tickets = |effects: Effects| effects.answers.iter().map(|(ticket, _)| ticket.0).collect::<Vec<_>>();
+    let tickets = |effects: ControllerEffects| effects.answers.iter().map(|(ticket, _)| ticket.0).collect::<Vec<_>>();
     active.request(RequestTicket(1), creation(&[&[1]], true));
     active.request(RequestTicket(2), creation(&[&[1]], false));
     active.request(RequestTicket(3), Request::Heartbeat(heartbeat.clone()));

@@ -65,7 +65,8 @@ fn set(key: &str, value: &str) -> ConfigChange {
 }
 
 fn intent(resources: Vec<(ConfigResource, Vec<ConfigChange>)>) -> AlterConfigs {
-    let resources = resources.into_iter().map(|(resource, changes)| ResourceChanges { resource, changes }).collect();
+    let resources =
+        resources.into_iter().map(|(resource, changes)| ResourceConfigChanges { resource, changes }).collect();
     AlterConfigs { resources, replace: false, validate_only: false, rules: Arc::new(TestConfigRules) }
 }
 

@@ -7,9 +7,9 @@ use record::{BrokerId, Uuid};
 
 use crate::decide::broker_epoch::check_epoch;
 use crate::decide::decision::Decision;
-use crate::decide::leadership::elections::BrokerRestart;
+use crate::decide::leadership::elections::RestartedBrokerLogState;
 use crate::decide::leadership::partition_change;
-use crate::decide::leadership::partition_change::{PartitionChangeRules, ReplicaDefaults};
+use crate::decide::leadership::partition_change::{PartitionChangeRules, TopicReplicationDefaults};
 use crate::decide::leadership::{elections, eligible_leaders};
 use crate::records::{
     BrokerRegistrationChangeRecord, ConfigRecord, Endpoint, FeatureRange, RegisterBrokerRecord, UnregisterBrokerRecord,
@@ -95,7 +95,7 @@ pub struct UnregisterBroker {
 /// every registration has a different epoch.
 pub(crate) fn register(
     image: &Image,
-    defaults: &ReplicaDefaults,
+    defaults: &TopicReplicationDefaults,
     intent: &RegisterBroker,
 ) -> Result<Decision<BrokerEpoch>, Refusal> {
     check_identity(image, intent)?;
@@ -129,16 +129,17 @@ pub(crate) fn register(
             let rules = PartitionChangeRules::new(image, defaults);
             let restart = image.broker(intent.id).map(|known| restart(known, intent));
             // A broker that was never registered has no records to lose.
-            let restart = restart.unwrap_or(BrokerRestart { is_clean: true, ..BrokerRestart::default() });
+            let restart =
+                restart.unwrap_or(RestartedBrokerLogState { is_clean: true, ..RestartedBrokerLogState::default() });
             records.extend(elections::after_restart(rules, image, intent.id, restart));
             Ok(Decision { records, reply })
         }
     }
 }
 
-fn restart(known: &Broker, intent: &RegisterBroker) -> BrokerRestart {
+fn restart(known: &Broker, intent: &RegisterBroker) -> RestartedBrokerLogState {
     let kept = known.log_dirs.iter().filter(|dir| intent.log_dirs.contains(dir)).count();
-    BrokerRestart {
+    RestartedBrokerLogState {
         // Only a clean stop stores the epoch. After a crash the unflushed records may be gone (KIP-966).
         is_clean: known.epoch == intent.previous_epoch,
         is_continued: known.epoch == intent.continued_epoch && kept == known.log_dirs.len(),
@@ -218,7 +219,7 @@ fn check_features(image: &Image, intent: &RegisterBroker) -> Result<(), Refusal>
 /// replicas include it.
 pub(crate) fn unfence(
     image: &Image,
-    defaults: &ReplicaDefaults,
+    defaults: &TopicReplicationDefaults,
     intent: &UnfenceBroker,
 ) -> Result<Decision<()>, Refusal> {
     let broker = check_epoch(image, intent.id, intent.epoch)?;
@@ -233,7 +234,11 @@ pub(crate) fn unfence(
 
 /// Fences a broker, so that it leads no partitions. The broker also leaves the in-sync replicas of every partition that
 /// has others.
-pub(crate) fn fence(image: &Image, defaults: &ReplicaDefaults, intent: &FenceBroker) -> Result<Decision<()>, Refusal> {
+pub(crate) fn fence(
+    image: &Image,
+    defaults: &TopicReplicationDefaults,
+    intent: &FenceBroker,
+) -> Result<Decision<()>, Refusal> {
     let broker = check_epoch(image, intent.id, intent.epoch)?;
     let mut records = Vec::new();
     if !broker.fenced {
@@ -248,7 +253,7 @@ pub(crate) fn fence(image: &Image, defaults: &ReplicaDefaults, intent: &FenceBro
 /// request changes nothing.
 pub(crate) fn shut_down(
     image: &Image,
-    defaults: &ReplicaDefaults,
+    defaults: &TopicReplicationDefaults,
     intent: &ShutDownBroker,
 ) -> Result<Decision<()>, Refusal> {
     let broker = check_epoch(image, intent.id, intent.epoch)?;

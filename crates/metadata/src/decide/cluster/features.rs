@@ -7,7 +7,7 @@ use record::BrokerId;
 
 use crate::decide::decision::Decision;
 use crate::decide::leadership::eligible_leaders;
-use crate::decide::leadership::partition_change::{ELR_FEATURE, ReplicaDefaults};
+use crate::decide::leadership::partition_change::{ELR_FEATURE, TopicReplicationDefaults};
 use crate::records::{FeatureLevelRecord, FeatureRange};
 use crate::{Broker, Image, Refusal};
 
@@ -61,7 +61,7 @@ pub enum UpgradeType {
 
 pub(crate) fn decide(
     image: &Image,
-    defaults: &ReplicaDefaults,
+    defaults: &TopicReplicationDefaults,
     intent: &UpdateFeatures,
 ) -> Result<Decision<()>, Refusal> {
     let mut records = Vec::new();

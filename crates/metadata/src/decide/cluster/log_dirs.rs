@@ -6,7 +6,7 @@ use super::brokers;
 use crate::decide::broker_epoch::check_epoch;
 use crate::decide::decision::Decision;
 use crate::decide::leadership::partition_change::{
-    PartitionChangeRules, PartitionRef, ReplicaDefaults, TargetPartitionState, partitions, without,
+    PartitionChangeRules, PartitionRef, TargetPartitionState, TopicReplicationDefaults, partitions, without,
 };
 use crate::records::PartitionChangeRecord;
 use crate::{Broker, Image, Record, Refusal};
@@ -50,7 +50,7 @@ pub struct ReportLogDirs {
 /// known.
 pub(crate) fn assign(
     image: &Image,
-    defaults: &ReplicaDefaults,
+    defaults: &TopicReplicationDefaults,
     intent: &AssignReplicasToDirs,
 ) -> Result<Decision<Vec<Result<(), Refusal>>>, Refusal> {
     let broker = check_epoch(image, intent.broker, intent.broker_epoch)?;
@@ -105,7 +105,7 @@ fn replacement(
 /// directory has failed.
 pub(crate) fn report(
     image: &Image,
-    defaults: &ReplicaDefaults,
+    defaults: &TopicReplicationDefaults,
     intent: &ReportLogDirs,
 ) -> Result<Decision<()>, Refusal> {
     let broker = check_epoch(image, intent.broker, intent.broker_epoch)?;

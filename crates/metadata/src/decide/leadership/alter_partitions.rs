@@ -8,7 +8,7 @@ use std::collections::HashSet;
 use record::planted::{self, Bug};
 use record::{BrokerId, LeaderEpoch, PartitionIndex, TopicId};
 
-use super::partition_change::{PartitionChangeRules, PartitionRef, ReplicaDefaults, TargetPartitionState};
+use super::partition_change::{PartitionChangeRules, PartitionRef, TargetPartitionState, TopicReplicationDefaults};
 use crate::decide::broker_epoch::check_epoch;
 use crate::decide::decision::Decision;
 use crate::records::PartitionChangeRecord;
@@ -22,12 +22,12 @@ pub struct AlterPartitions {
     /// The epoch that the broker received when it registered. An earlier one is refused.
     pub broker_epoch: i64,
     /// The partitions with their new in-sync replicas.
-    pub partitions: Vec<PartitionAlteration>,
+    pub partitions: Vec<ProposedIsrChange>,
 }
 
 /// The new in-sync replicas of one partition, as its leader proposes them.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct PartitionAlteration {
+pub struct ProposedIsrChange {
     /// The id of the topic that the partition belongs to.
     pub topic_id: TopicId,
     /// The number of the partition in its topic.
@@ -62,13 +62,13 @@ pub struct AlteredPartition {
 /// change may complete a reassignment, which may give the partition another leader.
 pub(crate) fn decide(
     image: &Image,
-    defaults: &ReplicaDefaults,
+    defaults: &TopicReplicationDefaults,
     intent: &AlterPartitions,
 ) -> Result<Decision<Vec<Result<AlteredPartition, Refusal>>>, Refusal> {
     check_epoch(image, intent.broker, intent.broker_epoch)?;
     let rules = PartitionChangeRules::new(image, defaults);
     let (mut records, mut seen) = (Vec::new(), HashSet::new());
-    let alter = |wanted: &PartitionAlteration| {
+    let alter = |wanted: &ProposedIsrChange| {
         // Both entries would pass the check of the partition epoch, because both are decided from one image.
         if !seen.insert((wanted.topic_id, wanted.index)) {
             return Err(Refusal::InvalidRequest("each partition must appear at most once".into()));
@@ -86,9 +86,9 @@ fn alter(
     image: &Image,
     rules: &PartitionChangeRules<'_>,
     broker: BrokerId,
-    wanted: &PartitionAlteration,
+    wanted: &ProposedIsrChange,
 ) -> Result<(Option<PartitionChangeRecord>, Result<AlteredPartition, Refusal>), Refusal> {
-    let PartitionAlteration { topic_id, index, .. } = *wanted;
+    let ProposedIsrChange { topic_id, index, .. } = *wanted;
     let topic = image.topic_by_id(topic_id).ok_or(Refusal::UnknownTopicId(topic_id))?;
     let unknown = || Refusal::UnknownTopicOrPartition(format!("No such partition as {}-{index}", topic.name));
     let partition = topic.partition(index).ok_or_else(unknown)?;
@@ -112,7 +112,7 @@ fn alter(
 }
 
 /// Checks a proposal in the order of Apache Kafka, so that leaders get the errors that they expect.
-fn check(image: &Image, broker: BrokerId, partition: &Partition, wanted: &PartitionAlteration) -> Result<(), Refusal> {
+fn check(image: &Image, broker: BrokerId, partition: &Partition, wanted: &ProposedIsrChange) -> Result<(), Refusal> {
     // The broker has newer metadata than this controller, which has probably been deposed.
     if wanted.leader_epoch > partition.leader_epoch || wanted.partition_epoch > partition.partition_epoch {
         return Err(Refusal::ControllerIsBehind);
@@ -141,7 +141,7 @@ fn invalid(text: &str) -> Result<(), Refusal> {
 }
 
 /// Checks the replicas that a proposal calls in sync.
-fn check_members(image: &Image, partition: &Partition, wanted: &PartitionAlteration) -> Result<(), Refusal> {
+fn check_members(image: &Image, partition: &Partition, wanted: &ProposedIsrChange) -> Result<(), Refusal> {
     let members = |id: &BrokerId| wanted.isr.iter().filter(|(member, _)| member == id).count();
     let in_sync: usize = partition.replicas.iter().map(|id| members(id).min(1)).sum();
     if in_sync != wanted.isr.len() {

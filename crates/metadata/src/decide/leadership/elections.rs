@@ -5,7 +5,7 @@ use std::sync::Arc;
 use record::{BrokerId, PartitionIndex};
 
 use super::partition_change::{
-    PartitionChangeRules, PartitionRef, ReplicaDefaults, TargetPartitionState, partitions, without,
+    PartitionChangeRules, PartitionRef, TargetPartitionState, TopicReplicationDefaults, partitions, without,
 };
 use super::unclean_recovery;
 use super::unclean_recovery::ReplicaLogs;
@@ -74,7 +74,7 @@ pub enum ElectionReason {
 /// those that need no election.
 pub(crate) fn decide(
     image: &Image,
-    defaults: &ReplicaDefaults,
+    defaults: &TopicReplicationDefaults,
     intent: &ElectLeaders,
 ) -> Decision<Vec<ElectionOutcome>> {
     let rules = PartitionChangeRules::new(image, defaults);
@@ -131,7 +131,7 @@ fn elect(rules: &PartitionChangeRules<'_>, known: PartitionRef<'_>, intent: &Ele
 
 /// Elects the leaders that partitions lack. Returns `true` if there may be more partitions than `elections_max` that
 /// need this.
-pub(crate) fn balance(image: &Image, defaults: &ReplicaDefaults, intent: &BalanceLeaders) -> Decision<bool> {
+pub(crate) fn balance(image: &Image, defaults: &TopicReplicationDefaults, intent: &BalanceLeaders) -> Decision<bool> {
     let rules = PartitionChangeRules::new(image, defaults);
     let needs_leader = |known: &PartitionRef<'_>| match intent.imbalance {
         ElectionReason::NoLeader => known.partition.leader.is_none(),
@@ -171,7 +171,7 @@ pub(crate) fn after_fencing<'a>(
 
 /// The state of a broker's logs, as the registration of a new process tells it.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct BrokerRestart {
+pub(crate) struct RestartedBrokerLogState {
     /// `true` if the previous process stopped in order.
     pub(crate) is_clean: bool,
     /// `true` if the broker has the log directories of the previous process, as that process left them.
@@ -186,7 +186,7 @@ pub(crate) fn after_restart<'a>(
     rules: PartitionChangeRules<'a>,
     image: &'a Image,
     broker: BrokerId,
-    restart: BrokerRestart,
+    restart: RestartedBrokerLogState,
 ) -> impl Iterator<Item = Record> {
     let rules = rules.without(broker);
     // Eligible leaders are affected too, although they aren't in sync (KIP-966).

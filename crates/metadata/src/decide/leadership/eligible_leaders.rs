@@ -7,7 +7,7 @@
 use std::collections::HashSet;
 use std::sync::Arc;
 
-use super::partition_change::{ELR_FEATURE, MIN_IN_SYNC, PartitionRef, ReplicaDefaults, partitions};
+use super::partition_change::{ELR_FEATURE, MIN_IN_SYNC, PartitionRef, TopicReplicationDefaults, partitions};
 use crate::records::{ConfigRecord, FeatureLevelRecord, PartitionChangeRecord, RegisterBrokerRecord};
 use crate::{ConfigResource, Image, Record, Refusal};
 
@@ -16,7 +16,11 @@ const ON: i16 = 1;
 
 /// Returns the records that switch the feature on when a cluster gets its second broker, which is `new`. A single
 /// broker has no use for it. Returns none if a broker does not support the feature.
-pub(crate) fn with_second_broker(image: &Image, defaults: &ReplicaDefaults, new: &RegisterBrokerRecord) -> Vec<Record> {
+pub(crate) fn with_second_broker(
+    image: &Image,
+    defaults: &TopicReplicationDefaults,
+    new: &RegisterBrokerRecord,
+) -> Vec<Record> {
     let is_supported = new.features.iter().any(|range| &*range.name == ELR_FEATURE && range.contains(ON));
     let is_second = image.brokers().count() == 1
         && image.brokers().all(|broker| broker.id != new.broker_id && broker.supports(ELR_FEATURE, ON));
@@ -30,7 +34,7 @@ pub(crate) fn with_second_broker(image: &Image, defaults: &ReplicaDefaults, new:
 
 /// Returns the records that give `min.insync.replicas` one value for all brokers. They must come with those that switch
 /// the feature on.
-pub(crate) fn common_min_in_sync(image: &Image, defaults: &ReplicaDefaults) -> Vec<Record> {
+pub(crate) fn common_min_in_sync(image: &Image, defaults: &TopicReplicationDefaults) -> Vec<Record> {
     let all = ConfigResource::DefaultBroker;
     let common = match image.default_broker_configs().value(MIN_IN_SYNC) {
         Some(_) => None,

@@ -3,7 +3,7 @@
 use record::planted::{self, Bug};
 use record::{BrokerId, LeaderEpoch, ProducerId};
 
-use super::partition_change::{PartitionChangeRules, PartitionRef, ReplicaDefaults, partitions};
+use super::partition_change::{PartitionChangeRules, PartitionRef, TopicReplicationDefaults, partitions};
 use crate::image::partition_record;
 use crate::records::{PartitionRecord, ProducerIdsRecord};
 use crate::{Image, Partition, Record};
@@ -19,7 +19,7 @@ const PRODUCER_ID_STEP: i64 = 1_000_000_000;
 /// Logs may have leader epochs and producer ids that `image` doesn't know, so both skip ahead. Replicas that `image`
 /// has in sync may have fallen behind since, so none counts as complete, and leaders are elected by comparing all logs.
 pub fn after_lost_quorum(image: &Image) -> Vec<Record> {
-    let defaults = ReplicaDefaults::default();
+    let defaults = TopicReplicationDefaults::default();
     let rules = PartitionChangeRules::new(image, &defaults);
     let next_producer_id = ProducerId(image.next_producer_id().0.saturating_add(PRODUCER_ID_STEP));
     let producer_ids = ProducerIdsRecord { broker_id: BrokerId::NONE, broker_epoch: -1, next_producer_id };

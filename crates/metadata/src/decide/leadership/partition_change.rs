@@ -26,7 +26,7 @@ const UNCLEAN_ELECTION: &str = "unclean.leader.election.enable";
 
 /// The settings of the controller's node for topics that have no values of their own.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct ReplicaDefaults {
+pub struct TopicReplicationDefaults {
     /// The id of the controller's node, whose configs may have been changed at run time.
     pub node: BrokerId,
     /// `true` if a replica that isn't in sync may lead when no other can (`unclean.leader.election.enable`).
@@ -35,9 +35,9 @@ pub struct ReplicaDefaults {
     pub min_insync_replicas: u32,
 }
 
-impl Default for ReplicaDefaults {
-    fn default() -> ReplicaDefaults {
-        ReplicaDefaults { node: BrokerId::NONE, unclean_leader_election: false, min_insync_replicas: 1 }
+impl Default for TopicReplicationDefaults {
+    fn default() -> TopicReplicationDefaults {
+        TopicReplicationDefaults { node: BrokerId::NONE, unclean_leader_election: false, min_insync_replicas: 1 }
     }
 }
 
@@ -129,7 +129,7 @@ impl TargetPartitionState {
 #[derive(Clone, Copy)]
 pub(crate) struct PartitionChangeRules<'a> {
     image: &'a Image,
-    defaults: &'a ReplicaDefaults,
+    defaults: &'a TopicReplicationDefaults,
     has_elr: bool,
     /// A broker that can't lead from now on. The image doesn't show that yet.
     leaving: Option<BrokerId>,
@@ -138,7 +138,7 @@ pub(crate) struct PartitionChangeRules<'a> {
 }
 
 impl<'a> PartitionChangeRules<'a> {
-    pub(crate) fn new(image: &'a Image, defaults: &'a ReplicaDefaults) -> PartitionChangeRules<'a> {
+    pub(crate) fn new(image: &'a Image, defaults: &'a TopicReplicationDefaults) -> PartitionChangeRules<'a> {
         PartitionChangeRules {
             image,
             defaults,

@@ -7,7 +7,7 @@ use record::BrokerId;
 
 use super::alter_partitions::AlterPartitions;
 use super::partition_change::{
-    PartitionChangeRules, PartitionRef, ReplicaDefaults, TargetPartitionState, partitions, without,
+    PartitionChangeRules, PartitionRef, TargetPartitionState, TopicReplicationDefaults, partitions, without,
 };
 use crate::decide::decision::Decision;
 use crate::records::PartitionChangeRecord;
@@ -25,7 +25,11 @@ pub struct ReplaceSuspectedBrokers {
 
 /// Takes the suspects out of the in-sync replicas of each partition that has another replica in sync, and elects such a
 /// replica where a suspect leads. Returns the number of changed partitions.
-pub(crate) fn decide(image: &Image, defaults: &ReplicaDefaults, intent: &ReplaceSuspectedBrokers) -> Decision<usize> {
+pub(crate) fn decide(
+    image: &Image,
+    defaults: &TopicReplicationDefaults,
+    intent: &ReplaceSuspectedBrokers,
+) -> Decision<usize> {
     let rules = PartitionChangeRules::new(image, defaults);
     let changes = partitions(image).filter_map(|known| without_suspects(&rules, known, &intent.suspects));
     let records: Vec<Record> = changes.map(Record::from).collect();
@@ -74,11 +78,11 @@ mod tests {
 
     use super::*;
     use crate::Refusal;
-    use crate::decide::leadership::alter_partitions::{self, PartitionAlteration};
+    use crate::decide::leadership::alter_partitions::{self, ProposedIsrChange};
     use crate::testing::{add_described, brokers, committed, described, ids, uuid, with_elr};
 
-    const DEFAULTS: ReplicaDefaults =
-        ReplicaDefaults { node: BrokerId::NONE, unclean_leader_election: true, min_insync_replicas: 2 };
+    const DEFAULTS: TopicReplicationDefaults =
+        TopicReplicationDefaults { node: BrokerId::NONE, unclean_leader_election: true, min_insync_replicas: 2 };
 
     #[test]
     fn only_partitions_with_another_replica_in_sync_change_and_never_uncleanly() {
@@ -107,7 +111,7 @@ mod tests {
     fn a_suspect_may_stay_in_sync_but_not_become_so() {
         let mut image = brokers(&[1, 2, 3], &[]);
         add_described(&mut image, &["on 1,2,3 isr 1,2 leader 1", "on 1,2,3 isr 1,3 leader 1"]);
-        let wanted = |index| PartitionAlteration {
+        let wanted = |index| ProposedIsrChange {
             topic_id: uuid(50),
             index: PartitionIndex(index),
             leader_epoch: LeaderEpoch(4),

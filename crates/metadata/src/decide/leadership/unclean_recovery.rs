@@ -19,7 +19,7 @@ use record::planted::{self, Bug};
 use record::{BrokerId, Offset, PartitionIndex, TopicId};
 
 use super::partition_change::{
-    ElectedLeader, PartitionChangeRules, PartitionRef, ReplicaDefaults, TargetPartitionState,
+    ElectedLeader, PartitionChangeRules, PartitionRef, TargetPartitionState, TopicReplicationDefaults,
 };
 use super::replica_log_comparison::ReplicaLog;
 use crate::decide::decision::Decision;
@@ -45,7 +45,7 @@ impl RecoverPartitions {
 }
 
 /// Elects a leader for each partition whose logs allow it. The other partitions stay as they are.
-pub(crate) fn decide(image: &Image, defaults: &ReplicaDefaults, intent: &RecoverPartitions) -> Decision<()> {
+pub(crate) fn decide(image: &Image, defaults: &TopicReplicationDefaults, intent: &RecoverPartitions) -> Decision<()> {
     let rules = PartitionChangeRules::new(image, defaults);
     let recover = |((topic_id, index), logs): (&(TopicId, PartitionIndex), &Vec<ReplicaLog>)| {
         let topic = image.topic_by_id(*topic_id)?;

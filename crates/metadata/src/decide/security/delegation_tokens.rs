@@ -19,14 +19,14 @@ const REMOVED_MAX: usize = 1000;
 #[derive(Debug, Clone)]
 pub struct AlterDelegationToken {
     /// The change of the token.
-    pub change: TokenChange,
+    pub change: DelegationTokenChange,
     /// The present time in milliseconds since 1970.
     pub now_ms: i64,
 }
 
 /// The change of a delegation token.
 #[derive(Debug, Clone)]
-pub enum TokenChange {
+pub enum DelegationTokenChange {
     /// A new token. Its id is unused.
     Create(DelegationTokenRecord),
     /// Another end of a token. It never becomes later than the longest lifetime of the token allows.
@@ -45,8 +45,8 @@ pub enum TokenChange {
 pub(crate) fn decide(image: &Image, intent: &AlterDelegationToken) -> Result<Decision<i64>, Refusal> {
     let now_ms = intent.now_ms;
     match &intent.change {
-        TokenChange::Create(token) => create(image, token, now_ms),
-        TokenChange::Move { id, by, to_ms } => {
+        DelegationTokenChange::Create(token) => create(image, token, now_ms),
+        DelegationTokenChange::Move { id, by, to_ms } => {
             let token = id.as_ref().and_then(|id| image.tokens().get(id)).ok_or(Refusal::UnknownToken)?;
             if token.owner != *by && !token.renewers.contains(by) {
                 return Err(Refusal::TokenOfOthers);
@@ -94,8 +94,8 @@ mod tests {
     use super::*;
     use crate::testing::{brokers, committed, image};
 
-    fn creation(id: &str, end: i64) -> TokenChange {
-        TokenChange::Create(DelegationTokenRecord {
+    fn creation(id: &str, end: i64) -> DelegationTokenChange {
+        DelegationTokenChange::Create(DelegationTokenRecord {
             owner: "User:alice".into(),
             renewers: vec!["User:bob".into()],
             token_id: id.into(),
@@ -105,8 +105,8 @@ mod tests {
         })
     }
 
-    fn move_to(id: &str, by: &str, to_ms: Option<i64>) -> TokenChange {
-        TokenChange::Move { id: Some(id.into()), by: by.into(), to_ms }
+    fn move_to(id: &str, by: &str, to_ms: Option<i64>) -> DelegationTokenChange {
+        DelegationTokenChange::Move { id: Some(id.into()), by: by.into(), to_ms }
     }
 
     #[test]
@@ -142,7 +142,7 @@ mod tests {
             (0..TOKENS_OF_OWNER_MAX).map(|id| token("User:alice", &id.to_string(), "").into()).collect();
         let image = image(&tokens);
         let create = |owner: &str, renewer: &str, now_ms| {
-            let change = TokenChange::Create(token(owner, "new", renewer));
+            let change = DelegationTokenChange::Create(token(owner, "new", renewer));
             decide(&image, &AlterDelegationToken { change, now_ms }).map(|decision| decision.reply)
         };
         assert!(matches!(create("User:alice", "", 100), Err(Refusal::PolicyViolation(_))));
@@ -152,7 +152,7 @@ mod tests {
 
     #[test]
     fn a_requester_cannot_renew_the_token_that_it_made_for_somebody_else() {
-        let TokenChange::Create(token) = creation("t", 100) else { unreachable!("it is a creation") };
+        let DelegationTokenChange::Create(token) = creation("t", 100) else { unreachable!("it is a creation") };
         let image = image(&[DelegationTokenRecord { requester: "User:service".into(), ..token }.into()]);
         let intent = AlterDelegationToken { change: move_to("t", "User:service", Some(500)), now_ms: 0 };
         assert_eq!(decide(&image, &intent).unwrap_err(), Refusal::TokenOfOthers);

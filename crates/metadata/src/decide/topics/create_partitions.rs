@@ -33,14 +33,17 @@ pub struct PartitionIncrease {
 
 /// The result of adding partitions to one topic.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct PartitionCreation {
+pub struct PartitionCreationResult {
     /// The name of the topic, as in the request.
     pub name: String,
     /// Success, or the reason why no partitions were added.
     pub result: Result<(), Refusal>,
 }
 
-pub(crate) fn decide(image: &Image, intent: &CreatePartitions) -> Result<Decision<Vec<PartitionCreation>>, Refusal> {
+pub(crate) fn decide(
+    image: &Image,
+    intent: &CreatePartitions,
+) -> Result<Decision<Vec<PartitionCreationResult>>, Refusal> {
     check_total(image, intent)?;
     let mut occurrences: HashMap<&str, usize> = HashMap::new();
     for topic in &intent.topics {
@@ -56,7 +59,7 @@ pub(crate) fn decide(image: &Image, intent: &CreatePartitions) -> Result<Decisio
             1 => enlarge(image, &mut placement, topic).map(|more| records.extend(more)),
             _ => Err(Refusal::InvalidRequest("Duplicate topic name.".into())),
         };
-        reply.push(PartitionCreation { name: topic.name.clone(), result });
+        reply.push(PartitionCreationResult { name: topic.name.clone(), result });
     }
     // Only now, so that a validation gets the same errors as the real request.
     if intent.validate_only {

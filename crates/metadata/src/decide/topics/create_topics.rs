@@ -74,7 +74,7 @@ pub struct ReplicaAssignment {
 
 /// The result of creating one topic.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct TopicCreation {
+pub struct TopicCreationResult {
     /// The name of the topic, as in the request.
     pub name: String,
     /// The created topic, or the reason why the topic was not created.
@@ -94,13 +94,13 @@ pub struct CreatedTopic {
     pub configs: BTreeMap<String, String>,
 }
 
-pub(crate) fn decide(image: &Image, intent: &CreateTopics) -> Result<Decision<Vec<TopicCreation>>, Refusal> {
+pub(crate) fn decide(image: &Image, intent: &CreateTopics) -> Result<Decision<Vec<TopicCreationResult>>, Refusal> {
     check_total(intent)?;
     let mut request = TopicCreator::new(image, intent);
     let mut reply = Vec::new();
     for topic in &intent.topics {
         if let Some(result) = request.create(topic) {
-            reply.push(TopicCreation { name: topic.name.clone(), result });
+            reply.push(TopicCreationResult { name: topic.name.clone(), result });
         }
     }
     let records = if intent.validate_only { Vec::new() } else { request.records };

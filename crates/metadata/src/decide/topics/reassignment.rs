@@ -19,7 +19,7 @@ use super::replica_placement;
 use super::replica_placement::bad_assignment;
 use crate::decide::decision::Decision;
 use crate::decide::leadership::partition_change::{
-    PartitionChangeRules, PartitionRef, ReplicaDefaults, TargetPartitionState, without,
+    PartitionChangeRules, PartitionRef, TargetPartitionState, TopicReplicationDefaults, without,
 };
 use crate::{Image, MAX_TOPIC_NAME_LEN, Partition, Record, Refusal};
 
@@ -57,7 +57,7 @@ pub struct ReassignmentOutcome {
 
 pub(crate) fn decide(
     image: &Image,
-    defaults: &ReplicaDefaults,
+    defaults: &TopicReplicationDefaults,
     intent: &ReassignReplicas,
 ) -> Decision<Vec<ReassignmentOutcome>> {
     let rules = PartitionChangeRules::new(image, defaults);

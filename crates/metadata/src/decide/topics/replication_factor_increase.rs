@@ -10,7 +10,7 @@ use record::BrokerId;
 use super::reassignment::toward;
 use super::replica_placement::ReplicaPlacer;
 use crate::decide::decision::Decision;
-use crate::decide::leadership::partition_change::{PartitionChangeRules, PartitionRef, ReplicaDefaults};
+use crate::decide::leadership::partition_change::{PartitionChangeRules, PartitionRef, TopicReplicationDefaults};
 use crate::{Broker, Image, Record};
 
 /// A request to give the partitions of a topic more replicas.
@@ -26,7 +26,7 @@ pub struct RaiseReplication {
 
 /// Adds replicas to partitions that have too few, as far as there are active brokers for them. Returns the number of
 /// partitions that still get replicas.
-pub(crate) fn decide(image: &Image, defaults: &ReplicaDefaults, intent: &RaiseReplication) -> Decision<usize> {
+pub(crate) fn decide(image: &Image, defaults: &TopicReplicationDefaults, intent: &RaiseReplication) -> Decision<usize> {
     let mut records = Vec::new();
     let Some(topic) = image.topic(&intent.topic) else { return Decision { records, reply: 0 } };
     let all = topic.partitions().map(|(index, partition)| PartitionRef { topic, index, partition });

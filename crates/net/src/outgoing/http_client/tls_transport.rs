@@ -1,5 +1,5 @@
-//! [`TlsConnector`]: encrypts the connections of `ureq` with [`Tls`], so that the same stores and rules of trust apply
-//! as to all other connections.
+//! [`HttpsConnector`]: encrypts the connections of `ureq` with [`Tls`], so that the same stores and rules of trust
+//! apply as to all other connections.
 
 use std::fmt;
 use std::io::{self, ErrorKind, Read as _, Write as _};
@@ -14,16 +14,16 @@ use ureq::unversioned::transport::{
 use crate::outgoing::tls_client::Tls;
 
 /// The last step of opening a connection. It has no settings for a URL without encryption.
-pub(super) struct TlsConnector(pub(super) Option<Tls>);
+pub(super) struct HttpsConnector(pub(super) Option<Tls>);
 
 /// An encrypted connection to a web server or a proxy.
-pub(super) struct TlsTransport {
+pub(super) struct HttpsTransport {
     buffers: LazyBuffers,
     stream: StreamOwned<ClientConnection, TransportAdapter>,
 }
 
-impl<In: Transport> Connector<In> for TlsConnector {
-    type Out = Either<In, TlsTransport>;
+impl<In: Transport> Connector<In> for HttpsConnector {
+    type Out = Either<In, HttpsTransport>;
 
     fn connect(&self, details: &ConnectionDetails<'_>, opened: Option<In>) -> Result<Option<Self::Out>, Error> {
         let opened = opened.ok_or(Error::ConnectionFailed)?;
@@ -39,11 +39,11 @@ impl<In: Transport> Connector<In> for TlsConnector {
         socket.set_timeout(details.timeout);
         connection.complete_io(&mut socket).map_err(|error| tls.explain(&error).unwrap_or(error))?;
         let buffers = LazyBuffers::new(details.config.input_buffer_size(), details.config.output_buffer_size());
-        Ok(Some(Either::B(TlsTransport { buffers, stream: StreamOwned::new(connection, socket) })))
+        Ok(Some(Either::B(HttpsTransport { buffers, stream: StreamOwned::new(connection, socket) })))
     }
 }
 
-impl Transport for TlsTransport {
+impl Transport for HttpsTransport {
     fn buffers(&mut self) -> &mut dyn Buffers {
         &mut self.buffers
     }
@@ -74,14 +74,14 @@ impl Transport for TlsTransport {
     }
 }
 
-impl fmt::Debug for TlsConnector {
+impl fmt::Debug for HttpsConnector {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("TlsConnector").finish_non_exhaustive()
+        f.debug_struct("HttpsConnector").finish_non_exhaustive()
     }
 }
 
-impl fmt::Debug for TlsTransport {
+impl fmt::Debug for HttpsTransport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("TlsTransport").finish_non_exhaustive()
+        f.debug_struct("HttpsTransport").finish_non_exhaustive()
     }
 }

@@ -1,17 +1,17 @@
 use super::*;
 
-fn size(partitions: usize) -> SessionSize {
-    SessionSize { partitions, bytes: partitions }
+fn size(partitions: usize) -> FetchSessionSize {
+    FetchSessionSize { partitions, bytes: partitions }
 }
 
-fn new_session(partitions: usize) -> RequiredCapacity {
-    RequiredCapacity::by_new(size(partitions))
+fn new_session(partitions: usize) -> RequiredSessionCapacity {
+    RequiredSessionCapacity::by_new(size(partitions))
 }
 
 /// Returns a table of fetch sessions whose sessions are just their ids. Each of `sessions` is an id, a time of creation
 /// in milliseconds and a number of partitions.
-fn table(slots: usize, bytes_max: usize, sessions: &[(i32, i64, usize)]) -> SessionTable<i32> {
-    let mut table = SessionTable::new(slots, bytes_max, bytes_max);
+fn table(slots: usize, bytes_max: usize, sessions: &[(i32, i64, usize)]) -> FetchSessionTable<i32> {
+    let mut table = FetchSessionTable::new(slots, bytes_max, bytes_max);
     sessions.iter().for_each(|&(id, now_ms, partitions)| table.insert(id, id, now_ms, size(partitions)));
     table
 }
@@ -68,8 +68,8 @@ fn a_table_without_slots_takes_no_session() {
 
 #[test]
 fn new_ids_are_positive_and_unique() {
-    for owner in [SessionOwner::Consumer, SessionOwner::Follower] {
-        let mut tables = SessionTables::new(10);
+    for owner in [FetchSessionOwner::Consumer, FetchSessionOwner::Follower] {
+        let mut tables = FetchSessionTables::new(10);
         let taken = tables.new_id(&Rng::seeded(7));
         tables.of(owner).insert(taken, taken, 0, size(1));
         let rng = Rng::seeded(7);
@@ -79,19 +79,19 @@ fn new_ids_are_positive_and_unique() {
 
 #[test]
 fn consumers_evict_no_session_of_a_follower() {
-    let (mut tables, old) = (SessionTables::new(1), EVICTION_MS + 1);
-    for (owner, id) in [(SessionOwner::Consumer, 1), (SessionOwner::Follower, 2)] {
+    let (mut tables, old) = (FetchSessionTables::new(1), EVICTION_MS + 1);
+    for (owner, id) in [(FetchSessionOwner::Consumer, 1), (FetchSessionOwner::Follower, 2)] {
         assert_eq!(tables.of(owner).make_room(0, new_session(5)), Some(vec![]), "{owner:?}");
         tables.of(owner).insert(id, id, 0, size(5));
     }
-    assert_eq!(tables.of(SessionOwner::Consumer).make_room(old, new_session(9)), Some(vec![1]));
+    assert_eq!(tables.of(FetchSessionOwner::Consumer).make_room(old, new_session(9)), Some(vec![1]));
     assert_eq!(tables.with(2).remove_unused(EVICTION_MS), [0; 0]);
     assert_eq!(tables.with(2).remove_unused(old), [2]);
 }
 
 #[test]
 fn one_session_cannot_evict_all_others() {
-    let mut table = SessionTable::new(10, 100, 50);
+    let mut table = FetchSessionTable::new(10, 100, 50);
     [(1, 40), (2, 40)].iter().for_each(|&(id, partitions)| table.insert(id, id, 0, size(partitions)));
     assert_eq!(table.make_room(EVICTION_MS + 1, new_session(51)), None, "too large for one session");
     assert_eq!(table.touch(2, EVICTION_MS + 1, size(51)), [2]);

@@ -50,14 +50,14 @@ fn view(partition: &Arc<Partition>) -> View {
 /// before the session is opened.
 fn session(view: &View, partition: &Arc<Partition>, between: impl FnOnce()) -> SessionPartitions {
     let request = FetchPartition { partition_max_bytes: 1000, ..Default::default() };
-    open(view, partition, PartitionRequest::new(&request, VERSION, false), &consumer(), between)
+    open(view, partition, PartitionFetchRequest::new(&request, VERSION, false), &consumer(), between)
 }
 
 /// Opens a fetch session of `sender` with `partition` as [`session`] does.
 fn open(
     view: &View,
     partition: &Arc<Partition>,
-    request: PartitionRequest,
+    request: PartitionFetchRequest,
     sender: &FetchRequester,
     between: impl FnOnce(),
 ) -> SessionPartitions {
@@ -120,7 +120,7 @@ fn a_follower_learns_of_a_higher_high_watermark_at_once() {
         partition_max_bytes: 1000,
         ..Default::default()
     };
-    let request = PartitionRequest::new(&requested, 18, true);
+    let request = PartitionFetchRequest::new(&requested, 18, true);
     let leader = LeaderFetchContext { id: BrokerId(THIS), clock: Clock::real(), throttles: Arc::default() };
     let sender = FetchRequester::Follower(FollowerBroker { id: BrokerId(2), epoch: 1, leader });
     let mut session = open(&view, &partition, request, &sender, || {});
@@ -140,7 +140,7 @@ fn idle_follower(view: &View, partition: &Arc<Partition>) -> (SessionPartitions,
     let requested = FetchPartition { current_leader_epoch: 1, partition_max_bytes: 1000, ..Default::default() };
     let leader = LeaderFetchContext { id: BrokerId(THIS), clock: Clock::real(), throttles: Arc::default() };
     let sender = FetchRequester::Follower(FollowerBroker { id: BrokerId(2), epoch: 1, leader });
-    let mut session = open(view, partition, PartitionRequest::new(&requested, 18, true), &sender, || {});
+    let mut session = open(view, partition, PartitionFetchRequest::new(&requested, 18, true), &sender, || {});
     respond(&mut session, view, &sender);
     assert!(session.queue.is_empty(), "an idle partition costs nothing");
     (session, sender)

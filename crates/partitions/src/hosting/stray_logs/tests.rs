@@ -57,13 +57,13 @@ fn only_a_recorded_deletion_or_move_deletes() {
     let image = image();
     let known = known(&image, [OTHER]);
     let table = [
-        ("orders-1", ORDERS, LogOwner::Partition),
-        ("orders-2", ORDERS, LogOwner::OtherBrokers),
-        ("orders-3", ORDERS, LogOwner::Unknown),
-        ("renamed-0", ORDERS, LogOwner::Unknown),
-        ("other-0", OTHER, LogOwner::DeletedTopic),
-        ("other-0", Uuid([9; 16]), LogOwner::Unknown),
-        ("orders-0", Uuid([9; 16]), LogOwner::Unknown),
+        ("orders-1", ORDERS, LogOwnership::Partition),
+        ("orders-2", ORDERS, LogOwnership::OtherBrokers),
+        ("orders-3", ORDERS, LogOwnership::Unknown),
+        ("renamed-0", ORDERS, LogOwnership::Unknown),
+        ("other-0", OTHER, LogOwnership::DeletedTopic),
+        ("other-0", Uuid([9; 16]), LogOwnership::Unknown),
+        ("orders-0", Uuid([9; 16]), LogOwnership::Unknown),
     ];
     for (name, id, owner) in table {
         assert_eq!(known.owner(name, id), owner, "{name} of {id}");

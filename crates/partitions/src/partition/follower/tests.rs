@@ -2,7 +2,7 @@ use std::path::Path;
 use std::sync::mpsc;
 
 use config::TopicConfig;
-use host::sim::{Fault, InjectedFailure, OpKind};
+use host::sim::{DiskOperationKind, Fault, InjectedFailure};
 use host::{Disk, OpenMode, Pool, SimDisk};
 use storage::LastShutdown;
 
@@ -26,7 +26,7 @@ fn copies_are_equal_byte_for_byte_and_take_over_the_leaders_offsets() {
     let (leader, follower) = (TestReplica::leading(&[1, 1, 3]), TestReplica::following(3));
     let from = |end, last_epoch| {
         let (end, last_epoch) = (Offset(end), LeaderEpoch(last_epoch));
-        Some(NextMetadataFetch { epoch: LeaderEpoch(3), end, last_epoch, log_start: Offset(0) })
+        Some(FollowerFetchPosition { epoch: LeaderEpoch(3), end, last_epoch, log_start: Offset(0) })
     };
     assert_eq!(follower.fetch_from(), from(0, -1));
     let records = leader.records(Offset(0));
@@ -58,7 +58,7 @@ fn nothing_of_an_earlier_leader_gets_into_the_log() {
 fn a_repeated_response_adds_no_record_twice() {
     let (leader, follower) = (TestReplica::leading(&[1, 1]), TestReplica::following(1));
     let (from, records) = (follower.fetch_from().unwrap(), leader.records(Offset(0)));
-    let append = |from: &NextMetadataFetch| follower.append_copies(from, &records, bounds(&leader), NOW);
+    let append = |from: &FollowerFetchPosition| follower.append_copies(from, &records, bounds(&leader), NOW);
     append(&from).unwrap();
     assert!(matches!(append(&from), Err(FollowerAppendError::OtherEnd { fetched: Offset(0), end: Offset(4) })));
     // A leader that sends other offsets than it was asked for.
@@ -100,7 +100,7 @@ fn a_full_disk_changes_nothing_and_the_copying_continues_later() {
     let leader = TestReplica::leading(&[1]);
     copy(&follower, &leader).unwrap();
     leader.append(3);
-    sim.inject(Fault::next(OpKind::Write, InjectedFailure::NoSpace));
+    sim.inject(Fault::next(DiskOperationKind::Write, InjectedFailure::NoSpace));
     assert!(matches!(copy(&follower, &leader), Err(FollowerAppendError::Log(AppendError::StorageFull))));
     assert_eq!(follower.end(), Offset(2));
     copy(&follower, &leader).unwrap();

@@ -11,7 +11,7 @@ use std::path::PathBuf;
 
 use record::planted::{self, Bug};
 use record::{LeaderEpoch, Offset, ReplicatedBatches, Timestamp};
-use replica::{CopyFromStart, has_gap};
+use replica::{InitialReplicaCopy, has_gap};
 use storage::{AppendError, CompactionSettings, Log, PreviousSegments};
 
 use crate::partition::replication::FollowerState;
@@ -81,7 +81,7 @@ pub fn may_miss_deletions(
     let reader = log.reader();
     let end = reader.end().offset;
     copy.fresh = match end == reader.log_start_offset() {
-        true => Some(CopyFromStart::new(epoch, now)),
+        true => Some(InitialReplicaCopy::new(epoch, now)),
         false if copy.is_in_sync => None,
         false => copy.fresh.map(|fresh| fresh.advance(now)),
     };

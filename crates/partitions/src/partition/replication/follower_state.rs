@@ -1,7 +1,7 @@
 //! Keeps what a follower must remember between two responses of its leader.
 
 use record::Offset;
-use replica::CopyFromStart;
+use replica::InitialReplicaCopy;
 
 /// The state of a replica beside its log. It changes only while the log is locked.
 #[derive(Clone, Copy, Debug)]
@@ -13,7 +13,7 @@ pub struct FollowerState {
     pub is_noted: bool,
     /// The copy that began with an empty log, until the replica is in sync. The leader's high watermark can't tell
     /// when it has caught up: that may be from an old checkpoint.
-    pub fresh: Option<CopyFromStart>,
+    pub fresh: Option<InitialReplicaCopy>,
     /// `true` while the cluster metadata has the replica in the in-sync set.
     pub is_in_sync: bool,
     /// `false` once the log is known to have no old segments that wait for a new copy.

@@ -13,7 +13,7 @@ fn member(node: i32) -> Voter {
     Voter { node: BrokerId(node), directory: Uuid([node as u8; 16]), endpoints, kraft_versions }
 }
 
-fn applied() -> AppliedState {
+fn applied() -> AppliedRaftState {
     let (voter, learner) = (member(1), member(2));
     let [first, second] = [&voter, &learner].map(|member| MemberId::from(member).number());
     let mut members = QuorumMembers::default();
@@ -23,7 +23,7 @@ fn applied() -> AppliedState {
     let mut removed = DeletedTopicIds::default();
     removed.push(Uuid([3; 16]));
     let conf_state = (vec![first], vec![second]).into();
-    AppliedState {
+    AppliedRaftState {
         position: RaftLogPosition { index: 6, term: 2 },
         conf_state,
         members,

@@ -7,7 +7,7 @@ use super::*;
 use crate::batch::malformed_record::MalformedRecord;
 use crate::batch::records::RecordFields;
 use crate::test_batches::{OwnedRecord, any_records, build, with_body};
-use crate::validation::record_checks::CheckedFields;
+use crate::validation::record_checks::CheckedRecordFields;
 use crate::{BatchBuilder, BatchHeader, Compression, HEADER_LEN, InvalidBatch, ProduceRules, Timestamp};
 
 const NOW: Timestamp = Timestamp(1_700_000_000_000);
@@ -19,7 +19,7 @@ fn check_slowly(batch: &[u8], rules: &ProduceRules) -> Result<Timestamp, Invalid
     let mut cursor = ByteCursor::new(&batch[HEADER_LEN..]);
     for index in 0..header.record_count {
         let fields = RecordFields::read(&mut cursor).map_err(|reason| InvalidBatch::Record { index, reason })?;
-        checks.add(index, &CheckedFields::of(&fields))?;
+        checks.add(index, &CheckedRecordFields::of(&fields))?;
     }
     if !cursor.is_empty() {
         return Err(InvalidBatch::Record { index: header.record_count - 1, reason: MalformedRecord::TrailingBytes });

@@ -7,7 +7,7 @@ use storage::LogPosition;
 
 use super::controller::Metadata;
 use super::safety_rules::SafetyRule;
-use crate::leader::{Leader, PendingAlteration};
+use crate::leader::{Leader, PendingIsrAlteration};
 use crate::{EpochEnd, FollowerFetch, IsrAlteration, divergence, truncation};
 
 /// A record with its leader epoch. Its offset is its index in the log.
@@ -115,7 +115,7 @@ impl ModelReplica {
             }
             Some(SafetyRule::RemovedReplicasCountUntilTheAnswer) => {
                 let isr = leader.term.isr.clone();
-                if let Some(PendingAlteration { alteration, .. }) = &leader.request {
+                if let Some(PendingIsrAlteration { alteration, .. }) = &leader.request {
                     leader.term.isr = alteration.isr.iter().map(|(id, _)| *id).collect();
                 }
                 let committed = leader.high_watermark(end, min_in_sync);

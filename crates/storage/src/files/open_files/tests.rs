@@ -1,5 +1,5 @@
 use host::SimDisk;
-use host::sim::{Fault, InjectedFailure, OpKind};
+use host::sim::{DiskOperationKind, Fault, InjectedFailure};
 
 use super::*;
 
@@ -86,9 +86,9 @@ fn indexes_in_use_outlive_logs_that_nobody_uses() {
     let fixture = bounded(40);
     let idle = fixture.files(38);
     let indexes: Vec<_> = (0..4).map(|number| fixture.file_of(SegmentFileKind::OffsetIndex, number)).collect();
-    let opens = fixture.sim.call_count(OpKind::Open);
+    let opens = fixture.sim.call_count(DiskOperationKind::Open);
     (0..10).for_each(|_| indexes.iter().for_each(|index| drop(index.file().unwrap())));
-    assert_eq!(fixture.sim.call_count(OpKind::Open), opens, "no file is opened again");
+    assert_eq!(fixture.sim.call_count(DiskOperationKind::Open), opens, "no file is opened again");
     assert_eq!(idle.iter().filter(|log| is_open(log)).count(), 36);
 }
 
@@ -106,19 +106,19 @@ fn a_closed_file_stays_usable_for_its_holders() {
 fn using_an_open_file_opens_nothing() {
     let fixture = bounded(4);
     let file = fixture.file(1);
-    let opens = fixture.sim.call_count(OpKind::Open);
+    let opens = fixture.sim.call_count(DiskOperationKind::Open);
     (0..100).for_each(|_| drop(file.file().unwrap()));
-    assert_eq!(fixture.sim.call_count(OpKind::Open), opens);
+    assert_eq!(fixture.sim.call_count(DiskOperationKind::Open), opens);
 }
 
 #[test]
 fn a_lack_of_descriptors_closes_other_files() {
     let fixture = bounded(100);
     let mut files = fixture.files(20);
-    fixture.sim.inject(Fault::next(OpKind::Open, InjectedFailure::NoDescriptors));
+    fixture.sim.inject(Fault::next(DiskOperationKind::Open, InjectedFailure::NoDescriptors));
     files.push(fixture.file(20));
     assert_eq!(fixture.open_files.count(), 13);
-    fixture.sim.inject(Fault::next(OpKind::Open, InjectedFailure::NoDescriptors).times(2));
+    fixture.sim.inject(Fault::next(DiskOperationKind::Open, InjectedFailure::NoDescriptors).times(2));
     let unopened = LazyFile::new(&fixture.log, Offset(3), SegmentFileKind::Log);
     assert!(is_out_of_descriptors(&unopened.file().unwrap_err()), "the file is tried only once more");
     assert_eq!(content(&unopened.file().unwrap()), 3);

@@ -1,4 +1,4 @@
-use host::sim::{Fault, InjectedFailure, OpKind};
+use host::sim::{DiskOperationKind, Fault, InjectedFailure};
 use host::{Disk, SimDisk};
 use record::Compression;
 
@@ -97,8 +97,8 @@ fn index_entries_that_find_no_room_fail_no_append() {
         assert_eq!(entries(&log), [(2, 2)]);
         // The first write of an append is the batch itself.
         for bytes in &batches[3..5] {
-            sim.inject(Fault::next(OpKind::Write, failure).after(1));
-            sim.inject(Fault::next(OpKind::Write, InjectedFailure::NoSpace).after(1).times(calls_left));
+            sim.inject(Fault::next(DiskOperationKind::Write, failure).after(1));
+            sim.inject(Fault::next(DiskOperationKind::Write, InjectedFailure::NoSpace).after(1).times(calls_left));
             append(&mut log, std::slice::from_ref(bytes));
         }
         assert_eq!(entries(&log), [(2, 2)], "{failure:?}");
@@ -117,7 +117,7 @@ fn closing_a_log_adds_a_missing_last_time_entry() {
     let sim = SimDisk::new();
     let mut log = create(&sim, LogConfig { index_interval_bytes: 1, ..LogConfig::default() });
     append(&mut log, &[batch(Compression::None, &[1], 50)]);
-    sim.inject(Fault::next(OpKind::Write, InjectedFailure::NoSpace).after(1).times(2));
+    sim.inject(Fault::next(DiskOperationKind::Write, InjectedFailure::NoSpace).after(1).times(2));
     append(&mut log, &[batch(Compression::None, &[2], 50)]);
     assert_eq!(entries(&log), [(0, 0)]);
     log.close().unwrap();
@@ -131,9 +131,9 @@ fn disk_space_is_reserved_at_most_once_per_64_kib() {
     let bytes = [batch(Compression::None, &[1], 4_000)];
     let mut asked_at = vec![];
     for _ in 0..2_000 {
-        let before = sim.call_count(OpKind::Allocate);
+        let before = sim.call_count(DiskOperationKind::Allocate);
         append(&mut log, &bytes);
-        let calls = sim.call_count(OpKind::Allocate) - before;
+        let calls = sim.call_count(DiskOperationKind::Allocate) - before;
         assert!(calls <= 1);
         asked_at.extend((calls == 1).then(|| log.reader().end().position));
     }
@@ -149,7 +149,7 @@ fn an_append_without_descriptors_changes_nothing() {
     log.close().unwrap();
     let mut log = open(&sim, LogConfig::default(), LastShutdown::Clean);
     let before = sim.op_count();
-    sim.inject(Fault::next(OpKind::Open, InjectedFailure::NoDescriptors).times(2));
+    sim.inject(Fault::next(DiskOperationKind::Open, InjectedFailure::NoDescriptors).times(2));
     let two = [sequenced(1, 0, 0, 1), sequenced(1, 0, 1, 1)];
     assert!(try_append(&mut log, &two).is_err());
     assert_eq!(sim.op_count(), before);

@@ -4,7 +4,7 @@
 use std::io;
 use std::ops::Range;
 
-use super::{IndexEntry as _, OffsetEntry, PER_BLOCK, SparseIndex, unless_missing};
+use super::{IndexEntry as _, OffsetIndexEntry, PER_BLOCK, SparseIndex, unless_missing};
 use crate::files::open_files::ReadMode;
 
 /// The number of blocks of index entries that a search chooses by interpolation. After that it halves the remaining
@@ -16,12 +16,12 @@ const GUESSES: u32 = 3;
 pub(crate) struct NeighbourEntries {
     /// The last entry below the offset that is looked up. In a damaged file this may be another entry below it, or
     /// `None`.
-    pub(crate) below: Option<OffsetEntry>,
+    pub(crate) below: Option<OffsetIndexEntry>,
     /// The index entry after `below`, or `None` if there is none or the search has not read it.
-    pub(crate) above: Option<OffsetEntry>,
+    pub(crate) above: Option<OffsetIndexEntry>,
 }
 
-const LEN: usize = OffsetEntry::LEN;
+const LEN: usize = OffsetIndexEntry::LEN;
 
 /// The index entries of one block and the first one after it, as one read returned them.
 struct EntryBlock {
@@ -30,12 +30,12 @@ struct EntryBlock {
 }
 
 impl EntryBlock {
-    fn entry(&self, at: usize) -> OffsetEntry {
-        OffsetEntry::decode(&self.bytes[at * LEN..])
+    fn entry(&self, at: usize) -> OffsetIndexEntry {
+        OffsetIndexEntry::decode(&self.bytes[at * LEN..])
     }
 
     /// Returns the number of entries in the block before the first one for which `is_below` is `false`.
-    fn partition_point(&self, is_below: impl Fn(OffsetEntry) -> bool) -> usize {
+    fn partition_point(&self, is_below: impl Fn(OffsetIndexEntry) -> bool) -> usize {
         let (mut low, mut high) = (0, self.count);
         while low < high {
             let middle = low + (high - low) / 2;
@@ -45,7 +45,7 @@ impl EntryBlock {
     }
 }
 
-impl SparseIndex<OffsetEntry> {
+impl SparseIndex<OffsetIndexEntry> {
     /// Returns the entries of the index on either side of `relative`, an offset relative to the segment's base offset.
     pub(crate) fn neighbours(&self, relative: i64, mode: ReadMode) -> io::Result<NeighbourEntries> {
         let found = self.locate(relative, mode);
@@ -53,12 +53,12 @@ impl SparseIndex<OffsetEntry> {
     }
 
     fn locate(&self, relative: i64, mode: ReadMode) -> io::Result<NeighbourEntries> {
-        let is_below = |entry: OffsetEntry| i64::from(entry.relative_offset) < relative;
+        let is_below = |entry: OffsetIndexEntry| i64::from(entry.relative_offset) < relative;
         let count = self.count();
         if count == 0 {
             return Ok(NeighbourEntries::default());
         }
-        let mut left = BlockSpan { blocks: 0..count.div_ceil(PER_BLOCK), offsets: 0..0 };
+        let mut left = IndexSearchRange { blocks: 0..count.div_ceil(PER_BLOCK), offsets: 0..0 };
         // Most lookups are for entries that were appended lately, in the last block.
         let mut at = left.blocks.end - 1;
         for read in 1.. {
@@ -90,12 +90,12 @@ impl SparseIndex<OffsetEntry> {
 
 /// The blocks of index entries that a search must still consider, at least one, and the relative offsets between which
 /// their entries lie.
-struct BlockSpan {
+struct IndexSearchRange {
     blocks: Range<u32>,
     offsets: Range<i64>,
 }
 
-impl BlockSpan {
+impl IndexSearchRange {
     fn guess(&self, relative: i64) -> u32 {
         let all = (self.offsets.end - self.offsets.start).max(1);
         let share = (relative - self.offsets.start).clamp(0, all - 1);

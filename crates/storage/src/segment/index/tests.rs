@@ -8,24 +8,24 @@ use crate::files::open_files::OpenFiles;
 
 const PATH: &str = "/00000000000000000000.index";
 
-fn index_on(disk: &Disk) -> SparseIndex<OffsetEntry> {
+fn index_on(disk: &Disk) -> SparseIndex<OffsetIndexEntry> {
     let log = LogFiles::new(&Arc::new(OpenFiles::new(disk.clone(), 8)), Path::new("/"));
     SparseIndex::open(&log, Offset(0)).unwrap()
 }
 
 /// Generates ascending lists of index entries in parts. The offsets of each part grow by the same step.
-fn ascending() -> impl Strategy<Value = Vec<OffsetEntry>> {
+fn ascending() -> impl Strategy<Value = Vec<OffsetIndexEntry>> {
     proptest::collection::vec((0..300usize, 1..200u32), 0..4).prop_map(|parts| {
         let steps = parts.into_iter().flat_map(|(count, step)| std::iter::repeat_n(step, count));
         let offsets = steps.scan(0, |offset, step| {
             *offset += step;
             Some(*offset)
         });
-        offsets.zip(0..).map(|(relative_offset, n)| OffsetEntry { relative_offset, position: n * 100 }).collect()
+        offsets.zip(0..).map(|(relative_offset, n)| OffsetIndexEntry { relative_offset, position: n * 100 }).collect()
     })
 }
 
-fn beside(list: &[OffsetEntry], target: u32) -> NeighbourEntries {
+fn beside(list: &[OffsetIndexEntry], target: u32) -> NeighbourEntries {
     let at = list.partition_point(|entry| entry.relative_offset < target);
     NeighbourEntries { below: at.checked_sub(1).map(|at| list[at]), above: list.get(at).copied() }
 }
@@ -33,11 +33,11 @@ fn beside(list: &[OffsetEntry], target: u32) -> NeighbourEntries {
 #[test]
 fn entries_have_kafkas_format() {
     let mut bytes = EncodedEntries::new();
-    OffsetEntry { relative_offset: 1, position: 0x203 }.encode(&mut bytes);
-    TimeEntry { timestamp: Timestamp(-1), relative_offset: 4 }.encode(&mut bytes);
+    OffsetIndexEntry { relative_offset: 1, position: 0x203 }.encode(&mut bytes);
+    TimeIndexEntry { timestamp: Timestamp(-1), relative_offset: 4 }.encode(&mut bytes);
     let wanted = [&[0, 0, 0, 1, 0, 0, 2, 3][..], &[0xFF; 8], &[0, 0, 0, 4]].concat();
     assert_eq!(bytes.as_slice(), wanted);
-    assert_eq!(TimeEntry::decode(&bytes[8..]), TimeEntry { timestamp: Timestamp(-1), relative_offset: 4 });
+    assert_eq!(TimeIndexEntry::decode(&bytes[8..]), TimeIndexEntry { timestamp: Timestamp(-1), relative_offset: 4 });
 }
 
 proptest! {

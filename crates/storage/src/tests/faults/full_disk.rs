@@ -4,7 +4,7 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use host::sim::{Fault, InjectedFailure, OpKind, SurvivingChanges};
+use host::sim::{DiskOperationKind, Fault, InjectedFailure, SurvivingChanges};
 use host::{Disk, SimDisk};
 use record::Offset;
 
@@ -83,12 +83,12 @@ fn a_disk_that_is_full_at_any_byte_refuses_the_turn_and_takes_it_when_there_is_r
 
 #[test]
 fn an_append_is_undone_whichever_call_finds_no_room() {
-    for kind in [OpKind::Write, OpKind::Allocate, OpKind::Open] {
+    for kind in [DiskOperationKind::Write, DiskOperationKind::Allocate, DiskOperationKind::Open] {
         for after in 0..60 {
             let sim = SimDisk::new();
             let (dir, mut log) = reserving(&sim, 0, small());
             // Only the files of a new segment need room to be opened.
-            let times = if kind == OpKind::Allocate { 2 } else { 1 };
+            let times = if kind == DiskOperationKind::Allocate { 2 } else { 1 };
             sim.inject(Fault::next(kind, InjectedFailure::NoSpace).after(after).times(times));
             appends_come_back(&sim, &mut log, || ());
             assert!(!dir.failed(), "{kind:?} after {after}");
@@ -157,7 +157,7 @@ fn a_checkpoint_without_room_leaves_the_old_one() {
     let file = PathBuf::from("/data/log-start-offset-checkpoint");
     let before = dir.disk().read(&file).unwrap();
     log.expire_to(Offset(15), NOW).unwrap();
-    sim.inject(Fault::next(OpKind::Write, InjectedFailure::NoSpace));
+    sim.inject(Fault::next(DiskOperationKind::Write, InjectedFailure::NoSpace));
     dir.write_checkpoints().unwrap_err();
     assert_eq!(dir.disk().read(&file).unwrap(), before);
     assert!(!dir.failed());

@@ -2,7 +2,7 @@
 //! write.
 
 use host::SimDisk;
-use host::sim::{Fault, InjectedFailure, OpKind};
+use host::sim::{DiskOperationKind, Fault, InjectedFailure};
 use record::Compression;
 
 use crate::tests::support::*;
@@ -18,7 +18,7 @@ fn after_a_failed_write_nothing_is_acknowledged_and_nothing_more_is_written() {
     let mut log = create(&sim, LogConfig::default());
     append(&mut log, &one());
     let (reader, before) = (log.reader(), log.reader().end());
-    sim.inject(Fault::next(OpKind::Write, InjectedFailure::Io));
+    sim.inject(Fault::next(DiskOperationKind::Write, InjectedFailure::Io));
     assert!(matches!(try_append(&mut log, &one()), Err(AppendError::Io(_))));
     assert_eq!(reader.end(), before);
     let ops = sim.op_count();
@@ -34,7 +34,14 @@ fn after_a_failed_write_nothing_is_acknowledged_and_nothing_more_is_written() {
 
 #[test]
 fn a_failure_anywhere_in_a_roll_or_a_write_loses_nothing_acknowledged() {
-    let kinds = [OpKind::Open, OpKind::Write, OpKind::SetLen, OpKind::Sync, OpKind::SyncDir, OpKind::Rename];
+    let kinds = [
+        DiskOperationKind::Open,
+        DiskOperationKind::Write,
+        DiskOperationKind::SetLen,
+        DiskOperationKind::Sync,
+        DiskOperationKind::SyncDir,
+        DiskOperationKind::Rename,
+    ];
     for kind in kinds {
         for after in 0..12 {
             let sim = SimDisk::new();
@@ -58,7 +65,7 @@ fn a_full_disk_refuses_an_append_and_takes_the_next_one_when_there_is_room() {
     let sim = SimDisk::new();
     let mut log = create(&sim, LogConfig::default());
     // The first call asks for more space than needed, the second one only for what is needed.
-    sim.inject(Fault::next(OpKind::Allocate, InjectedFailure::NoSpace).times(2));
+    sim.inject(Fault::next(DiskOperationKind::Allocate, InjectedFailure::NoSpace).times(2));
     assert!(matches!(try_append(&mut log, &[sequenced(1, 0, 0, 2)]), Err(AppendError::StorageFull)));
     let outcomes = try_append(&mut log, &[sequenced(1, 0, 0, 2)]).unwrap();
     assert_eq!(outcomes, [AppendOutcome::Appended { base_offset: record::Offset(0) }]);
@@ -69,7 +76,7 @@ fn short_writes_are_continued() {
     let sim = SimDisk::new();
     let mut log = create(&sim, LogConfig::default());
     append(&mut log, &one());
-    sim.inject(Fault::next(OpKind::Write, InjectedFailure::Short(7)).times(5));
+    sim.inject(Fault::next(DiskOperationKind::Write, InjectedFailure::Short(7)).times(5));
     append(&mut log, &one());
     assert_eq!(read_all(&log.reader()).unwrap(), expected(&[one(), one()].concat(), 0));
 }
@@ -79,7 +86,7 @@ fn a_failed_sync_is_not_tried_again() {
     let sim = SimDisk::new();
     let mut log = create(&sim, LogConfig::default());
     append(&mut log, &one());
-    sim.inject(Fault::next(OpKind::Sync, InjectedFailure::Io));
+    sim.inject(Fault::next(DiskOperationKind::Sync, InjectedFailure::Io));
     assert!(matches!(log.flush(), Err(CloseError::Io(_))));
     assert!(matches!(log.flush(), Err(CloseError::Failed(_))));
 }

@@ -3,7 +3,7 @@
 //!
 //! `OTTLA_CRASH_STATES` sets how many states of the disk are recovered.
 
-use host::sim::{CrashModel, Fault, InjectedFailure, OpKind, SurvivingChanges};
+use host::sim::{CrashModel, DiskOperationKind, Fault, InjectedFailure, SurvivingChanges};
 use host::{Disk, Rng, SimDisk};
 use record::{Offset, Timestamp};
 
@@ -372,7 +372,7 @@ fn fail(fault: Fault, label: &str) {
 
 #[test(long)]
 fn no_failing_call_loses_what_was_promised() {
-    use OpKind::{Allocate, Open, Read, Remove, Rename, SetLen, Sync, SyncDir, Write};
+    use DiskOperationKind::{Allocate, Open, Read, Remove, Rename, SetLen, Sync, SyncDir, Write};
     let kinds = [Open, Read, Write, SetLen, Sync, SyncDir, Allocate, Rename, Remove];
     let errors = [InjectedFailure::Io, InjectedFailure::NoSpace]
         .into_iter()
@@ -388,7 +388,7 @@ fn no_failing_call_loses_what_was_promised() {
 
 #[test]
 fn flush_messages_1_shows_and_acknowledges_only_durable_records() {
-    for kind in [OpKind::Sync, OpKind::SyncDir] {
+    for kind in [DiskOperationKind::Sync, DiskOperationKind::SyncDir] {
         for after in 0..30 {
             let sim = SimDisk::new();
             let config = crate::LogConfig { flush_messages: 1, ..small() };

@@ -5,7 +5,7 @@
 
 use std::path::Path;
 
-use host::sim::OpKind;
+use host::sim::DiskOperationKind;
 use host::{Disk, OpenMode, SimDisk};
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -249,9 +249,9 @@ fn reads_of_look_ups(segments: usize) -> Vec<u64> {
     let look_up = |time: i64| reader.offset_for_timestamp(Timestamp(time), end).unwrap();
     assert_eq!(look_up(i64::MAX), None);
     let count = |look_up: &dyn Fn()| {
-        let before = sim.call_count(OpKind::Read);
+        let before = sim.call_count(DiskOperationKind::Read);
         look_up();
-        sim.call_count(OpKind::Read) - before
+        sim.call_count(DiskOperationKind::Read) - before
     };
     let by_time = (0..20).map(|part| count(&|| assert!(look_up(next * part / 20).is_some())));
     let by_offset = (0..20).map(|part| {

@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use host::sim::OpKind;
+use host::sim::DiskOperationKind;
 use host::{Disk, OpenMode, SimDisk};
 use record::TransactionResult::{Abort, Commit};
 
@@ -187,8 +187,8 @@ fn a_log_without_aborted_transactions_has_no_such_files() {
     }
     log.close().unwrap();
     assert_eq!((files(&sim, ".txnindex"), files(&sim, ".aborted")), (vec![], vec![]));
-    let before = sim.call_count(OpKind::Write);
+    let before = sim.call_count(DiskOperationKind::Write);
     let log = open(&sim, small(), LastShutdown::Clean);
     assert_eq!(committed(&log.reader()), model.expected());
-    assert_eq!(sim.call_count(OpKind::Write), before);
+    assert_eq!(sim.call_count(DiskOperationKind::Write), before);
 }

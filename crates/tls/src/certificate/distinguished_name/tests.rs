@@ -1,7 +1,7 @@
 //! Distinguished names of certificates are written exactly as Java writes them.
 
 use crate::certificate::Certificate;
-use crate::store_formats::entries::StorePasswords;
+use crate::store_formats::entries::KeystorePasswords;
 use crate::store_formats::pem;
 use crate::test_keystores::TestKeystores;
 
@@ -52,6 +52,6 @@ fn names_are_written_as_in_java() {
 }
 
 fn subject(text: &[u8]) -> String {
-    let contents = pem::read(text, StorePasswords::default()).expect("PEM");
+    let contents = pem::read(text, KeystorePasswords::default()).expect("PEM");
     Certificate::parse(&contents.certificates[0].der).expect("a certificate").subject.replace('\0', "NUL")
 }

@@ -7,8 +7,8 @@ use std::task::Context;
 use net::Outbox;
 use net::wake::Wake;
 use partitions::fetch::{
-    FetchLimits, FetchRequester, FetchedTopic, NewSessionPartition, PartitionRead, PartitionRequest,
-    ReadAttemptOptions, ReadTotals, SessionOwner, TOPIC_IDS_FROM,
+    FetchLimits, FetchReadTotals, FetchRequester, FetchSessionOwner, FetchedTopic, NewSessionPartition,
+    PartitionFetchRequest, PartitionRead, ReadAttemptOptions, TOPIC_IDS_FROM,
 };
 use partitions::partition::{Partition, ReadUpperBound, WaiterId};
 use smallvec::SmallVec;
@@ -19,7 +19,7 @@ use wire::messages::fetch::{
 use wire::{Array, ErrorCode};
 
 use super::leader_hints;
-use super::park::{ParkableFetch, ReadAttempt};
+use super::park::{FetchAttemptResult, ParkableFetch};
 use crate::call::{Call, Responder};
 use crate::listener_view::ListenerView;
 use crate::node::Node;
@@ -49,7 +49,7 @@ struct TopicFetch {
 }
 
 struct PartitionFetch {
-    request: PartitionRequest,
+    request: PartitionFetchRequest,
     /// The partition to read, or the error code that the client gets instead.
     partition: Result<Arc<Partition>, ErrorCode>,
     /// The file position at which the partition's next record will be written, if an earlier read attempt reached the
@@ -62,7 +62,7 @@ struct PartitionFetch {
 /// The result of one read attempt of a full fetch, with the partitions in the order of the request.
 pub struct FullRead {
     parts: SmallVec<[PartitionRead; 1]>,
-    totals: ReadTotals,
+    totals: FetchReadTotals,
 }
 
 impl FullFetch {
@@ -89,7 +89,7 @@ impl FullFetch {
     /// than every limit (KIP-74).
     fn read(&self, mode: ReadMode) -> Option<FullRead> {
         let parts = SmallVec::with_capacity(self.partitions().count());
-        let mut result = FullRead { parts, totals: ReadTotals::default() };
+        let mut result = FullRead { parts, totals: FetchReadTotals::default() };
         for partition in self.partitions() {
             let max_bytes = self.limits.remaining(result.totals.bytes, partition.request.max_bytes());
             let read = partition.read(&self.sender, max_bytes, result.totals.bytes == 0, mode);
@@ -126,8 +126,8 @@ impl FullFetch {
         let is_other_broker = |id| id != node.config.node_id && node.view().image().broker(id).is_some();
         // Followers have room of their own for sessions, which a client must not get by sending a replica id.
         let owner = match &self.sender {
-            FetchRequester::Follower(follower) if is_other_broker(follower.id) => SessionOwner::Follower,
-            _ => SessionOwner::Consumer,
+            FetchRequester::Follower(follower) if is_other_broker(follower.id) => FetchSessionOwner::Follower,
+            _ => FetchSessionOwner::Consumer,
         };
         node.partitions.fetch_sessions.open(owner, node.clock.now_ms(), &node.rng, uses_topic_ids, partitions)
     }
@@ -142,16 +142,16 @@ impl ParkableFetch for FullFetch {
     type Data = Option<FullRead>;
     type Context = Arc<Node>;
 
-    fn attempt(&self, is_expired: bool, mode: ReadMode) -> ReadAttempt<Option<FullRead>> {
+    fn attempt(&self, is_expired: bool, mode: ReadMode) -> FetchAttemptResult<Option<FullRead>> {
         // Each attempt checks that, because other clients of the same quota may have got records while this one waited.
         if self.responder.is_in_debt() {
-            return ReadAttempt::Complete(None);
+            return FetchAttemptResult::Complete(None);
         }
-        let Some(result) = self.read(mode) else { return ReadAttempt::NeedsDisk };
+        let Some(result) = self.read(mode) else { return FetchAttemptResult::NeedsDisk };
         match is_expired || result.parts.is_empty() || result.totals.is_response_due(&self.limits) {
-            true if !is_expired && result.totals.has_only_offsets(&self.limits) => ReadAttempt::OnlyOffsets,
-            true => ReadAttempt::Complete(Some(result)),
-            false => ReadAttempt::Incomplete,
+            true if !is_expired && result.totals.has_only_offsets(&self.limits) => FetchAttemptResult::OnlyOffsets,
+            true => FetchAttemptResult::Complete(Some(result)),
+            false => FetchAttemptResult::Incomplete,
         }
     }
 
@@ -219,7 +219,7 @@ impl TopicFetch {
         let mut fetched = FetchedTopic::of_request(call.view, call.version(), topic);
         let (checked, is_follower) = (fetched.check_sender(sender), matches!(sender, FetchRequester::Follower(_)));
         let resolve = |partition: FetchPartition| {
-            let request = PartitionRequest::new(&partition, call.version(), is_follower);
+            let request = PartitionFetchRequest::new(&partition, call.version(), is_follower);
             let partition = checked.and_then(|()| fetched.partition(call.view, &request).map(Arc::clone));
             PartitionFetch { request, partition, next_position: Cell::new(None), is_first: Cell::new(true) }
         };

@@ -13,7 +13,7 @@ use wire::messages::fetch::{FetchRequest, FetchResponse, FetchableTopicResponse,
 use wire::{Array, ErrorCode};
 
 use super::leader_hints;
-use super::park::{ParkableFetch, ReadAttempt};
+use super::park::{FetchAttemptResult, ParkableFetch};
 use crate::call::{Call, Responder};
 use crate::listener_view::ListenerView;
 use crate::node::Node;
@@ -87,14 +87,16 @@ impl IncrementalFetch {
         partitions: &mut SessionPartitions,
         is_expired: bool,
         mode: ReadMode,
-    ) -> ReadAttempt<IncrementalResponse> {
+    ) -> FetchAttemptResult<IncrementalResponse> {
         let result = partitions.read(&self.node.view(), &self.sender, &self.limits, mode);
         match is_expired || result.is_response_due(&self.limits) {
-            _ if result.needs_disk => ReadAttempt::NeedsDisk,
-            true if !is_expired && result.has_only_offsets(&self.limits) => ReadAttempt::OnlyOffsets,
+            _ if result.needs_disk => FetchAttemptResult::NeedsDisk,
+            true if !is_expired && result.has_only_offsets(&self.limits) => FetchAttemptResult::OnlyOffsets,
             // Only a completing attempt takes the changes: the session counts them as sent from then on.
-            true => ReadAttempt::Complete(IncrementalResponse::Changes(partitions.take_changes(result, &self.sender))),
-            false => ReadAttempt::Incomplete,
+            true => FetchAttemptResult::Complete(IncrementalResponse::Changes(
+                partitions.take_changes(result, &self.sender),
+            )),
+            false => FetchAttemptResult::Incomplete,
         }
     }
 }
@@ -105,10 +107,10 @@ impl ParkableFetch for IncrementalFetch {
 
     /// Makes one attempt to read the session's partitions: under the lock of the session, or with the partitions
     /// checked out if the read may block on the disk.
-    fn attempt(&self, is_expired: bool, mode: ReadMode) -> ReadAttempt<IncrementalResponse> {
+    fn attempt(&self, is_expired: bool, mode: ReadMode) -> FetchAttemptResult<IncrementalResponse> {
         // Before the read, so that the session keeps its changes for a later fetch.
         if self.responder.is_in_debt() {
-            return ReadAttempt::Complete(IncrementalResponse::InDebt);
+            return FetchAttemptResult::Complete(IncrementalResponse::InDebt);
         }
         let attempt = match mode {
             ReadMode::CachedOnly => {
@@ -121,7 +123,7 @@ impl ParkableFetch for IncrementalFetch {
                 checked_out.map(|mut checked_out| self.read(&mut checked_out.partitions, is_expired, mode))
             }
         };
-        attempt.unwrap_or(ReadAttempt::Complete(IncrementalResponse::Overtaken))
+        attempt.unwrap_or(FetchAttemptResult::Complete(IncrementalResponse::Overtaken))
     }
 
     fn register(&mut self, cx: &Context<'_>) {

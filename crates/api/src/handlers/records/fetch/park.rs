@@ -2,7 +2,7 @@
 //!
 //! An event loop reads only from the page cache. A read attempt that needs the disk runs on a lookup thread, so that no
 //! fetch blocks a loop. A fetch whose first attempt on the loop doesn't complete it goes through these states
-//! ([`WaitState`]):
+//! ([`FetchWaitCondition`]):
 //!
 //! | state | the fetch waits for | next state |
 //! |---|---|---|
@@ -38,7 +38,7 @@ pub trait ParkableFetch: Send + 'static {
 
     /// Makes one attempt to read the partitions. When `is_expired`, the fetch's deadline has passed, and whatever was
     /// found completes the fetch.
-    fn attempt(&self, is_expired: bool, mode: ReadMode) -> ReadAttempt<Self::Data>;
+    fn attempt(&self, is_expired: bool, mode: ReadMode) -> FetchAttemptResult<Self::Data>;
 
     /// Registers the task of `cx`, which the next change of any partition of the fetch wakes. The caller must make
     /// another attempt afterwards, because a partition may have changed before.
@@ -49,7 +49,7 @@ pub trait ParkableFetch: Send + 'static {
 }
 
 /// The result of one attempt to read the partitions of a fetch.
-pub enum ReadAttempt<D> {
+pub enum FetchAttemptResult<D> {
     /// The fetch is complete, and this is the content of its response.
     Complete(D),
     /// The partitions have fewer bytes than the fetch waits for.
@@ -63,10 +63,10 @@ pub enum ReadAttempt<D> {
 
 /// The event that an incomplete fetch waits for, such as a change of its partitions. The module's documentation lists
 /// the transitions.
-enum WaitState {
+enum FetchWaitCondition {
     Parked,
     NeedsDisk,
-    ReadFromDisk(Arc<WakeFlag>),
+    ReadFromDisk(Arc<FetchWakeFlag>),
 }
 
 /// Reads the partitions of a fetch and responds: at once, or when a later read attempt completes the fetch, after at
@@ -80,18 +80,18 @@ pub fn serve<F: ParkableFetch>(
 ) -> HandlerResult {
     let mut longest = max_wait;
     let state = match fetch.attempt(max_wait.is_zero(), ReadMode::CachedOnly) {
-        ReadAttempt::Complete(data) => {
+        FetchAttemptResult::Complete(data) => {
             fetch.respond(data, context, outbox);
             return HandlerResult::Done;
         }
-        ReadAttempt::Incomplete => WaitState::Parked,
-        ReadAttempt::OnlyOffsets => {
+        FetchAttemptResult::Incomplete => FetchWaitCondition::Parked,
+        FetchAttemptResult::OnlyOffsets => {
             longest = max_wait.min(OFFSETS_MAX_WAIT);
-            WaitState::Parked
+            FetchWaitCondition::Parked
         }
-        ReadAttempt::NeedsDisk => WaitState::NeedsDisk,
+        FetchAttemptResult::NeedsDisk => FetchWaitCondition::NeedsDisk,
     };
-    let (deadline, context, lookups) = (Deadline::after(longest), context.clone(), lookups.clone());
+    let (deadline, context, lookups) = (FetchDeadline::after(longest), context.clone(), lookups.clone());
     HandlerResult::Later(Box::pin(async move {
         match complete(fetch, state, deadline, lookups).await {
             Ok((fetch, data)) => LateResponse::write(move |outbox| fetch.respond(data, &context, outbox)),
@@ -104,24 +104,24 @@ pub fn serve<F: ParkableFetch>(
 /// content of its response, because the caller needs it to respond.
 async fn complete<F: ParkableFetch>(
     mut fetch: F,
-    mut state: WaitState,
-    mut deadline: Deadline,
+    mut state: FetchWaitCondition,
+    mut deadline: FetchDeadline,
     lookups: BlockingPool,
 ) -> Result<(F, F::Data), BlockingWorkFailed> {
     let mut parked = None;
     loop {
         state = match state {
-            WaitState::Parked => {
+            FetchWaitCondition::Parked => {
                 // The metric counts the fetch once, however often it returns to this state.
                 parked.get_or_insert_with(|| WaitingRequest::begin(ApiKey::FETCH));
                 match poll_fn(|cx| poll_cached(&mut fetch, &mut deadline, cx)).await {
                     Some(data) => return Ok((fetch, data)),
-                    None => WaitState::NeedsDisk,
+                    None => FetchWaitCondition::NeedsDisk,
                 }
             }
-            WaitState::NeedsDisk => {
+            FetchWaitCondition::NeedsDisk => {
                 let (changed, is_expired) =
-                    poll_fn(|cx| Poll::Ready((WakeFlag::new(cx), deadline.is_expired(cx)))).await;
+                    poll_fn(|cx| Poll::Ready((FetchWakeFlag::new(cx), deadline.is_expired(cx)))).await;
                 // Registers before it reads, so that no change is missed.
                 fetch.register(&Context::from_waker(&Waker::from(Arc::clone(&changed))));
                 // Boxed, because most parked fetches never need the disk and should not reserve memory for this future.
@@ -131,14 +131,14 @@ async fn complete<F: ParkableFetch>(
                 }));
                 let (returned, attempt) = reading.await?;
                 match attempt {
-                    ReadAttempt::Complete(data) => return Ok((returned, data)),
-                    ReadAttempt::OnlyOffsets => deadline.bring_forward(),
-                    ReadAttempt::Incomplete | ReadAttempt::NeedsDisk => {}
+                    FetchAttemptResult::Complete(data) => return Ok((returned, data)),
+                    FetchAttemptResult::OnlyOffsets => deadline.bring_forward(),
+                    FetchAttemptResult::Incomplete | FetchAttemptResult::NeedsDisk => {}
                 }
                 fetch = returned;
-                WaitState::ReadFromDisk(changed)
+                FetchWaitCondition::ReadFromDisk(changed)
             }
-            WaitState::ReadFromDisk(changed) => {
+            FetchWaitCondition::ReadFromDisk(changed) => {
                 // What the attempt read may have left the page cache again. Without this wait, a fetch could alternate
                 // between loop and disk for ever.
                 poll_fn(|cx| match deadline.is_expired(cx) || changed.is_woken() {
@@ -146,7 +146,7 @@ async fn complete<F: ParkableFetch>(
                     false => Poll::Pending,
                 })
                 .await;
-                WaitState::Parked
+                FetchWaitCondition::Parked
             }
         }
     }
@@ -156,7 +156,7 @@ async fn complete<F: ParkableFetch>(
 /// attempt completes the fetch, or `None` when the attempt needs the disk.
 fn poll_cached<F: ParkableFetch>(
     fetch: &mut F,
-    deadline: &mut Deadline,
+    deadline: &mut FetchDeadline,
     cx: &mut Context<'_>,
 ) -> Poll<Option<F::Data>> {
     // Before the attempt, so that an expired fetch completes with whatever it finds.
@@ -166,9 +166,9 @@ fn poll_cached<F: ParkableFetch>(
         fetch.register(cx);
     }
     match fetch.attempt(is_expired, ReadMode::CachedOnly) {
-        ReadAttempt::Complete(data) => Poll::Ready(Some(data)),
-        ReadAttempt::NeedsDisk => Poll::Ready(None),
-        ReadAttempt::OnlyOffsets => {
+        FetchAttemptResult::Complete(data) => Poll::Ready(Some(data)),
+        FetchAttemptResult::NeedsDisk => Poll::Ready(None),
+        FetchAttemptResult::OnlyOffsets => {
             deadline.bring_forward();
             // Has the deadline wake the task at its new time.
             if deadline.is_expired(cx) {
@@ -176,21 +176,21 @@ fn poll_cached<F: ParkableFetch>(
             }
             Poll::Pending
         }
-        ReadAttempt::Incomplete => Poll::Pending,
+        FetchAttemptResult::Incomplete => Poll::Pending,
     }
 }
 
 /// The end of the time for which a fetch may wait for records.
-struct Deadline {
+struct FetchDeadline {
     sleep: Pin<Box<Sleep>>,
     is_expired: bool,
     /// `true` once the fetch has new offsets to return, for which it waits no longer than [`OFFSETS_MAX_WAIT`].
     is_near: bool,
 }
 
-impl Deadline {
-    fn after(max_wait: Duration) -> Deadline {
-        Deadline {
+impl FetchDeadline {
+    fn after(max_wait: Duration) -> FetchDeadline {
+        FetchDeadline {
             sleep: Box::pin(tokio::time::sleep(max_wait)),
             is_expired: max_wait.is_zero(),
             is_near: max_wait <= OFFSETS_MAX_WAIT,
@@ -215,14 +215,14 @@ impl Deadline {
 
 /// A flag that is set when a partition of a fetch changes, which also wakes the task of the fetch. The task checks the
 /// flag, because something else may have woken it.
-struct WakeFlag {
+struct FetchWakeFlag {
     is_woken: AtomicBool,
     waker: Waker,
 }
 
-impl WakeFlag {
-    fn new(cx: &Context<'_>) -> Arc<WakeFlag> {
-        Arc::new(WakeFlag { is_woken: AtomicBool::new(false), waker: cx.waker().clone() })
+impl FetchWakeFlag {
+    fn new(cx: &Context<'_>) -> Arc<FetchWakeFlag> {
+        Arc::new(FetchWakeFlag { is_woken: AtomicBool::new(false), waker: cx.waker().clone() })
     }
 
     fn is_woken(&self) -> bool {
@@ -230,7 +230,7 @@ impl WakeFlag {
     }
 }
 
-impl Wake for WakeFlag {
+impl Wake for FetchWakeFlag {
     fn wake(self: Arc<Self>) {
         self.is_woken.store(true, Ordering::Release);
         self.waker.wake_by_ref();

@@ -50,7 +50,7 @@ struct PartitionBatches<'f> {
 }
 
 /// The offset and time of a batch in the log, as the Produce response reports them.
-pub struct StoredBatch {
+pub struct AppendedOffsetAndTime {
     /// The offset of the first record in the batch.
     pub base_offset: Offset,
     /// The time of the append in milliseconds since 1970 if the topic has `message.timestamp.type=LogAppendTime`,
@@ -235,7 +235,7 @@ where
 
 impl PartitionAppend {
     /// Returns the offset and time of the batch at `position` in the log, or the reason why it isn't there.
-    pub fn outcome(&self, position: BatchPosition) -> Result<StoredBatch, BatchError> {
+    pub fn outcome(&self, position: BatchPosition) -> Result<AppendedOffsetAndTime, BatchError> {
         let refused_before = self.refused.partition_point(|(index, _)| *index < position.batch);
         // A batch's own error comes before that of the append, in which it had no part.
         if let Some((_, refusal)) = self.refused.get(refused_before).filter(|(index, _)| *index == position.batch) {
@@ -250,12 +250,12 @@ impl PartitionAppend {
                 // With `CreateTime` the response must have -1, or the producer would report this time for its records.
                 let pool_append_time = self.pool_append_time.filter(|_| position.append_time != Timestamp::NONE);
                 let append_time = pool_append_time.unwrap_or(position.append_time);
-                Ok(StoredBatch { base_offset: *base_offset, append_time })
+                Ok(AppendedOffsetAndTime { base_offset: *base_offset, append_time })
             }
             // For a duplicate, Apache Kafka returns the timestamp of the batch in the log, whatever
             // `message.timestamp.type` is.
             AppendOutcome::Duplicate { base_offset, timestamp } => {
-                Ok(StoredBatch { base_offset: *base_offset, append_time: *timestamp })
+                Ok(AppendedOffsetAndTime { base_offset: *base_offset, append_time: *timestamp })
             }
             AppendOutcome::Rejected(error) => Err(BatchError::out_of_sequence(error, &self.partition)),
         }

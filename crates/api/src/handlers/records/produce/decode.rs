@@ -17,7 +17,7 @@ use super::append::TurnAppends;
 use super::batch_error::BatchError;
 use super::batch_position::BatchPosition;
 use super::pending_verifications::TransactionalProducer;
-use super::requests::{BatchState, TurnPartition, TurnRequest, TurnTopic};
+use super::requests::{ProducedBatchState, TurnPartition, TurnRequest, TurnTopic};
 use super::required_acks::RequiredAcks;
 use super::transactional;
 use crate::call::Responder;
@@ -27,7 +27,7 @@ use crate::node::Node;
 const TOPIC_IDS_FROM: i16 = 13;
 
 /// The facts about a turn and its connection on which the checks of produced batches depend.
-pub struct BatchContext<'t> {
+pub struct ProduceValidationContext<'t> {
     /// The state that all handlers share.
     pub node: &'t Node,
     /// The cluster metadata and the open partitions when the requests were read from the connection.
@@ -48,7 +48,7 @@ pub struct BatchContext<'t> {
 /// Decodes a Produce request and adds its valid batches to `appends`. The result has the reason for each batch that was
 /// refused.
 pub fn request<'f>(
-    context: &BatchContext<'_>,
+    context: &ProduceValidationContext<'_>,
     header: &RequestHeader<'f>,
     body: Reader<'f>,
     appends: &mut TurnAppends<'f>,
@@ -56,14 +56,14 @@ pub fn request<'f>(
     let version = header.api_version;
     let request: ProduceRequest<'f> = wire::decode_request(body, version)?;
     let transaction = transactional::check(&request, &context.authorization);
-    let fields = RequestFields::new(&request, version, RequiredAcks::of(request.acks, context.node));
+    let fields = ProduceRequestFields::new(&request, version, RequiredAcks::of(request.acks, context.node));
     let topics = request.topic_data.iter().map(|data| {
         let topic = transaction.clone().and_then(|()| find_topic(context, &data, version));
         let topic = topic.and_then(|topic| check_acks(request.acks).map(|()| topic));
         let topic = topic.and_then(|topic| check_writable(topic, header.client_id, &context.authorization));
         let partitions = data.partition_data.iter().map(|data| {
             let gathered = gather(context, &fields, &topic, &data, appends);
-            let batch = gathered.map_or_else(BatchState::Refused, BatchState::Gathered);
+            let batch = gathered.map_or_else(ProducedBatchState::Refused, ProducedBatchState::Gathered);
             TurnPartition { index: data.index, batch }
         });
         TurnTopic { partitions: partitions.collect(), name: Cow::Borrowed(data.name), id: data.topic_id }
@@ -75,8 +75,8 @@ pub fn request<'f>(
 }
 
 fn gather<'f>(
-    context: &BatchContext<'_>,
-    fields: &RequestFields<'_>,
+    context: &ProduceValidationContext<'_>,
+    fields: &ProduceRequestFields<'_>,
     topic: &Result<&HostedTopic, KafkaError>,
     data: &PartitionProduceData<'f>,
     appends: &mut TurnAppends<'f>,
@@ -106,15 +106,15 @@ fn gather<'f>(
 }
 
 /// The fields of a Produce request on which the checks of its batches depend.
-struct RequestFields<'r> {
+struct ProduceRequestFields<'r> {
     version: i16,
     required_acks: RequiredAcks,
     transactional_id: Option<&'r str>,
 }
 
-impl<'r> RequestFields<'r> {
-    fn new(request: &ProduceRequest<'r>, version: i16, required_acks: RequiredAcks) -> RequestFields<'r> {
-        RequestFields { version, required_acks, transactional_id: request.transactional_id }
+impl<'r> ProduceRequestFields<'r> {
+    fn new(request: &ProduceRequest<'r>, version: i16, required_acks: RequiredAcks) -> ProduceRequestFields<'r> {
+        ProduceRequestFields { version, required_acks, transactional_id: request.transactional_id }
     }
 
     fn check_attributes(&self, attributes: Attributes) -> Result<(), KafkaError> {
@@ -160,7 +160,7 @@ fn check_writable<'v>(
 
 /// Returns the topic of which the client sends records. The client must be allowed to write to it.
 fn find_topic<'v>(
-    BatchContext { view, authorization, .. }: &BatchContext<'v>,
+    ProduceValidationContext { view, authorization, .. }: &ProduceValidationContext<'v>,
     data: &TopicProduceData<'_>,
     version: i16,
 ) -> Result<&'v HostedTopic, KafkaError> {
@@ -182,7 +182,7 @@ mod tests {
     #[test]
     fn transactions_and_zstd_are_checked_against_the_request() {
         let refused = |attributes, version, transactional_id| {
-            let fields = RequestFields { version, required_acks: RequiredAcks::InSync, transactional_id };
+            let fields = ProduceRequestFields { version, required_acks: RequiredAcks::InSync, transactional_id };
             fields.check_attributes(Attributes(attributes)).err().map(|error| error.code)
         };
         let code = |attributes, version| refused(attributes, version, None);

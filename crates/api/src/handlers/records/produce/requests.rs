@@ -10,7 +10,7 @@ use smallvec::SmallVec;
 use wire::messages::produce::{PartitionProduceResponse, ProduceResponse, TopicProduceResponse};
 use wire::{ApiKey, Array, ErrorCode, KafkaError};
 
-use super::append::{PartitionAppend, StoredBatch};
+use super::append::{AppendedOffsetAndTime, PartitionAppend};
 use super::batch_error::BatchError;
 use super::batch_position::BatchPosition;
 use super::required_acks::RequiredAcks;
@@ -55,17 +55,17 @@ pub struct TurnPartition {
     /// The index of the partition that the client sent. There may be no such partition.
     pub index: i32,
     /// The state of the batch that the producer sent for the partition.
-    pub batch: BatchState,
+    pub batch: ProducedBatchState,
 }
 
 /// The state of one produced batch on its way to the log.
-pub enum BatchState {
+pub enum ProducedBatchState {
     /// The batch is valid, and waits to be appended together with the others of its turn.
     Gathered(BatchPosition),
     /// The batch is in the log of its partition.
     Stored {
         /// The offset and time of the batch, for the response.
-        batch: StoredBatch,
+        batch: AppendedOffsetAndTime,
         /// The index of the batch's partition among all partitions that got batches in the same turn.
         append: usize,
     },
@@ -108,11 +108,11 @@ pub fn refuse_unsafe(requests: &mut [TurnRequest<'_>], appended: &[PartitionAppe
 impl TurnRequest<'_> {
     fn settle(&mut self, appended: &[PartitionAppend]) {
         for state in self.batches_mut() {
-            if let BatchState::Gathered(position) = *state {
+            if let ProducedBatchState::Gathered(position) = *state {
                 let append = position.append;
                 *state = match appended[append].outcome(position) {
-                    Ok(batch) => BatchState::Stored { batch, append },
-                    Err(refusal) => BatchState::Refused(refusal),
+                    Ok(batch) => ProducedBatchState::Stored { batch, append },
+                    Err(refusal) => ProducedBatchState::Refused(refusal),
                 };
             }
         }
@@ -123,14 +123,18 @@ impl TurnRequest<'_> {
         let (required_acks, mut all_decided) = (self.required_acks, true);
         let timed_out = || is_over.then_some(Err(PartitionAppendError::TimedOut));
         for state in self.batches_mut() {
-            let BatchState::Stored { append, batch } = state else { continue };
+            let ProducedBatchState::Stored { append, batch } = state else { continue };
             let PartitionAppend { partition, .. } = &appended[*append];
             match appended[*append].acknowledgement(required_acks).or_else(timed_out) {
                 Some(Ok(())) => {}
                 Some(Err(failure)) => {
                     let (base_offset, append_time) = (batch.base_offset, batch.append_time);
-                    *state =
-                        BatchState::Refused(BatchError::unsafe_batch(&failure, partition, base_offset, append_time));
+                    *state = ProducedBatchState::Refused(BatchError::unsafe_batch(
+                        &failure,
+                        partition,
+                        base_offset,
+                        append_time,
+                    ));
                 }
                 None => all_decided = false,
             }
@@ -142,7 +146,7 @@ impl TurnRequest<'_> {
     /// requests.
     fn unanswerable_error(&self) -> Option<&KafkaError> {
         let mut errors = self.batches().filter_map(|state| match state {
-            BatchState::Refused(refusal) => Some(&refusal.error),
+            ProducedBatchState::Refused(refusal) => Some(&refusal.error),
             _ => None,
         });
         errors.next().filter(|_| self.acks == 0)
@@ -157,8 +161,8 @@ impl TurnRequest<'_> {
     /// of the turn. There are none if the request has `acks=0`, and so no response.
     pub fn appends(&self) -> impl Iterator<Item = usize> {
         let stored = self.batches().filter_map(|state| match state {
-            BatchState::Stored { append, .. } => Some(*append),
-            BatchState::Gathered(_) | BatchState::Refused(_) => None,
+            ProducedBatchState::Stored { append, .. } => Some(*append),
+            ProducedBatchState::Gathered(_) | ProducedBatchState::Refused(_) => None,
         });
         stored.filter(|_| self.acks != 0)
     }
@@ -175,7 +179,7 @@ impl TurnRequest<'_> {
         let view;
         let mut node_endpoints = Array::EMPTY;
         // The latest view, because that of the turn may still name this node as the leader.
-        if self.batches().any(BatchState::is_for_other_leader) {
+        if self.batches().any(ProducedBatchState::is_for_other_leader) {
             view = node.view();
             let mut leaders = CurrentLeaders::new(ListenerView::new(&view, node, self.listener));
             topics().zip(&mut partitions).for_each(|(topic, responses)| topic.add_leaders(responses, &mut leaders));
@@ -199,11 +203,11 @@ impl TurnRequest<'_> {
         TurnRequest { responder, listener, acks, required_acks, timeout, topics }
     }
 
-    fn batches(&self) -> impl Iterator<Item = &BatchState> {
+    fn batches(&self) -> impl Iterator<Item = &ProducedBatchState> {
         self.topics.iter().flat_map(|topic| &topic.partitions).map(|partition| &partition.batch)
     }
 
-    fn batches_mut(&mut self) -> impl Iterator<Item = &mut BatchState> {
+    fn batches_mut(&mut self) -> impl Iterator<Item = &mut ProducedBatchState> {
         self.topics.iter_mut().flat_map(|topic| &mut topic.partitions).map(|partition| &mut partition.batch)
     }
 }
@@ -221,25 +225,25 @@ impl TurnTopic<'_> {
     }
 }
 
-impl BatchState {
+impl ProducedBatchState {
     /// Returns whether the batch was refused because this node doesn't lead its partition.
     fn is_for_other_leader(&self) -> bool {
-        matches!(self, BatchState::Refused(refusal) if refusal.error.code == ErrorCode::NOT_LEADER_OR_FOLLOWER)
+        matches!(self, ProducedBatchState::Refused(refusal) if refusal.error.code == ErrorCode::NOT_LEADER_OR_FOLLOWER)
     }
 }
 
 impl TurnPartition {
     fn response(&self, appended: &[PartitionAppend]) -> PartitionProduceResponse<'_> {
         match &self.batch {
-            BatchState::Stored { batch, append } => PartitionProduceResponse {
+            ProducedBatchState::Stored { batch, append } => PartitionProduceResponse {
                 index: self.index,
                 base_offset: batch.base_offset.0,
                 log_append_time_ms: batch.append_time.0,
                 log_start_offset: appended[*append].partition.log_start_offset().0,
                 ..Default::default()
             },
-            BatchState::Refused(refusal) => refusal.response(self.index),
-            BatchState::Gathered(_) => unreachable!("`settle` runs before the responses"),
+            ProducedBatchState::Refused(refusal) => refusal.response(self.index),
+            ProducedBatchState::Gathered(_) => unreachable!("`settle` runs before the responses"),
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use cluster::peers::LogEnds;
+use cluster::peers::LeaderLogEnds;
 use metadata::Image;
 use partitions::partition::{AckPoint, Partition};
 use record::Offset;
@@ -82,7 +82,7 @@ fn may_be_replaced(partition: &Partition, image: &Image, node: &Node) -> bool {
             let in_sync = partition.followers().into_iter().filter(|follower| follower.is_in_sync);
             let copied = in_sync.map(|follower| follower.end.unwrap_or(Offset(-1))).min().unwrap_or(log_end);
             let key = (partition.topic_id(), partition.index());
-            !node.cluster.peers.lease().is_followed(key, LogEnds { copied, log_end }, now)
+            !node.cluster.peers.lease().is_followed(key, LeaderLogEnds { copied, log_end }, now)
         }
     }
 }

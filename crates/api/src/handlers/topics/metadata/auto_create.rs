@@ -6,7 +6,7 @@ use net::Outbox;
 use partitions::internal_topics::is_internal;
 use wire::{ErrorCode, KafkaError};
 
-use super::response::{CreationFailure, MetadataQuery};
+use super::response::{AutoTopicCreationFailure, MetadataQuery};
 use crate::call::{Call, HandlerResult};
 use crate::node::Node;
 use crate::topic_creation::{self, create_internal_topic};
@@ -29,7 +29,7 @@ pub fn create_then_respond(
     call: &Call<'_>,
     query: MetadataQuery,
     missing: Vec<String>,
-    refused: Vec<CreationFailure>,
+    refused: Vec<AutoTopicCreationFailure>,
 ) -> HandlerResult {
     let node = Arc::clone(call.node);
     HandlerResult::later(async move {
@@ -40,7 +40,7 @@ pub fn create_then_respond(
     })
 }
 
-async fn create(node: &Node, missing: Vec<String>) -> Vec<CreationFailure> {
+async fn create(node: &Node, missing: Vec<String>) -> Vec<AutoTopicCreationFailure> {
     // Internal topics have their own partition counts and configs, not the broker's defaults.
     let (internal, missing): (Vec<_>, Vec<_>) = missing.into_iter().partition(|name| is_internal(name));
     let mut failures = Vec::new();
@@ -49,7 +49,7 @@ async fn create(node: &Node, missing: Vec<String>) -> Vec<CreationFailure> {
             // The other internal topics belong to features that are not served yet. Apache Kafka creates them, and
             // rejects writes of clients with this error. The error for a missing topic would make clients retry until
             // they give up.
-            failures.push(CreationFailure { name, error: ErrorCode::INVALID_TOPIC_EXCEPTION.into() });
+            failures.push(AutoTopicCreationFailure { name, error: ErrorCode::INVALID_TOPIC_EXCEPTION.into() });
         }
     }
     if !missing.is_empty() {
@@ -58,11 +58,11 @@ async fn create(node: &Node, missing: Vec<String>) -> Vec<CreationFailure> {
     failures
 }
 
-async fn create_client_topics(node: &Node, missing: Vec<String>) -> Vec<CreationFailure> {
+async fn create_client_topics(node: &Node, missing: Vec<String>) -> Vec<AutoTopicCreationFailure> {
     let topics = missing.iter().map(|name| node.new_topic(name)).collect();
     let failed = topic_creation::create(node, topics).await.into_iter();
     failed
-        .filter_map(|failed| Some(CreationFailure { name: failed.name, error: client_error(failed.error)? }))
+        .filter_map(|failed| Some(AutoTopicCreationFailure { name: failed.name, error: client_error(failed.error)? }))
         .collect()
 }
 

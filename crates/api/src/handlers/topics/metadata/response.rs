@@ -25,7 +25,7 @@ pub enum RequestedTopic {
 }
 
 /// A topic that could not be created for a Metadata request, with the error for the client.
-pub struct CreationFailure {
+pub struct AutoTopicCreationFailure {
     /// The name of the topic that could not be created.
     pub name: String,
     /// The reason why the topic could not be created, as an error for the client.
@@ -70,7 +70,7 @@ impl MetadataQuery {
 
     /// Splits the names of `missing` topics into those that the client may create, and failures for the others. Names
     /// that the client may not describe are in neither, because the response doesn't tell that the topics are missing.
-    pub fn creatable(&self, mut missing: Vec<String>) -> (Vec<String>, Vec<CreationFailure>) {
+    pub fn creatable(&self, mut missing: Vec<String>) -> (Vec<String>, Vec<AutoTopicCreationFailure>) {
         missing.retain(|name| self.authorization.may(Operation::Describe, Resource::topic(name)));
         if self.authorization.may(Operation::Create, Resource::CLUSTER) {
             return (missing, Vec::new());
@@ -79,7 +79,7 @@ impl MetadataQuery {
         for name in missing {
             match self.authorization.check(Operation::Create, Resource::topic(&name)) {
                 Ok(()) => creatable.push(name),
-                Err(error) => refused.push(CreationFailure { name, error: error.into() }),
+                Err(error) => refused.push(AutoTopicCreationFailure { name, error: error.into() }),
             }
         }
         (creatable, refused)
@@ -87,7 +87,7 @@ impl MetadataQuery {
 
     /// Responds with the brokers and the requested topics in `view`. `failures` are the topics that could not be
     /// created.
-    pub fn respond(&self, node: &Node, view: &View, failures: &[CreationFailure], outbox: &mut Outbox) {
+    pub fn respond(&self, node: &Node, view: &View, failures: &[AutoTopicCreationFailure], outbox: &mut Outbox) {
         let cluster = ListenerView::new(view, node, self.listener);
         let cluster_id = view.image().cluster_id().to_string();
         let response = MetadataResponse {
@@ -104,7 +104,7 @@ impl MetadataQuery {
     fn topics<'v>(
         &'v self,
         cluster: ListenerView<'v>,
-        failures: &'v [CreationFailure],
+        failures: &'v [AutoTopicCreationFailure],
     ) -> Array<'v, MetadataResponseTopic<'v>> {
         match &self.topics {
             None => {
@@ -123,7 +123,7 @@ impl MetadataQuery {
         &'v self,
         cluster: ListenerView<'v>,
         requested: &'v RequestedTopic,
-        failures: &[CreationFailure],
+        failures: &[AutoTopicCreationFailure],
     ) -> MetadataResponseTopic<'v> {
         let image = cluster.view().image();
         let check = |name| self.authorization.check(Operation::Describe, Resource::topic(name));
@@ -183,7 +183,7 @@ fn brokers(cluster: ListenerView<'_>) -> Array<'_, MetadataResponseBroker<'_>> {
     brokers.collect()
 }
 
-fn missing_name_error(name: &str, failures: &[CreationFailure]) -> ErrorCode {
+fn missing_name_error(name: &str, failures: &[AutoTopicCreationFailure]) -> ErrorCode {
     if metadata::check_topic_name(name).is_err() {
         return ErrorCode::INVALID_TOPIC_EXCEPTION;
     }

@@ -180,7 +180,7 @@ fn a_cluster_gets_eligible_leaders_with_its_second_broker() {
         features: vec![range("metadata.version", 7, 30), range("eligible.leader.replicas.version", 0, max)],
         ..registration(id, 9)
     };
-    let defaults = ReplicaDefaults { min_insync_replicas: 2, ..DEFAULTS };
+    let defaults = TopicReplicationDefaults { min_insync_replicas: 2, ..DEFAULTS };
     let level = |image: &Image| image.feature("eligible.leader.replicas.version");
     let first = committed(&brokers(&[], &[]), &register(&brokers(&[], &[]), &defaults, &supports(0, 1)).unwrap());
     assert_eq!(level(&first), 0, "a single broker has no use for them");

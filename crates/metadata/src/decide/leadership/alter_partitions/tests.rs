@@ -5,8 +5,8 @@ use crate::testing::{DEFAULTS, add_described, brokers, committed, described, uui
 
 /// Returns a proposal for partition 0 of topic `t` that is accepted if its members are eligible. Their broker epochs
 /// are right.
-fn proposal(isr: &[i32]) -> PartitionAlteration {
-    PartitionAlteration {
+fn proposal(isr: &[i32]) -> ProposedIsrChange {
+    ProposedIsrChange {
         topic_id: uuid(50),
         index: PartitionIndex(0),
         leader_epoch: LeaderEpoch(4),
@@ -17,7 +17,7 @@ fn proposal(isr: &[i32]) -> PartitionAlteration {
 }
 
 /// Sends a proposal of broker `from` for the partition that `before` describes. Returns the new state, or the refusal.
-fn altered(before: &str, from: i32, wanted: PartitionAlteration) -> String {
+fn altered(before: &str, from: i32, wanted: ProposedIsrChange) -> String {
     let mut image = brokers(&[0, 1, 2], &[3]);
     add_described(&mut image, &[before]);
     let broker_epoch = i64::from(from) + 100;
@@ -47,12 +47,12 @@ fn each_proposal_has_kafkas_result() {
     let table = [
         (before, 0, proposal(&[0]), "on 0,1,3 isr 0 leader 0 @4/10"),
         (before, 0, proposal(&[0, 1]), "on 0,1,3 isr 0,1 leader 0 @4/9"),
-        (before, 0, PartitionAlteration { topic_id: uuid(51), ..proposal(&[0]) }, "UnknownTopicId"),
-        (before, 0, PartitionAlteration { index: PartitionIndex(1), ..proposal(&[0]) }, "UnknownTopicOrPartition"),
-        (before, 0, PartitionAlteration { leader_epoch: LeaderEpoch(5), ..proposal(&[0]) }, "ControllerIsBehind"),
-        (before, 0, PartitionAlteration { partition_epoch: 10, ..proposal(&[0]) }, "ControllerIsBehind"),
-        (before, 0, PartitionAlteration { leader_epoch: LeaderEpoch(3), ..proposal(&[0]) }, "FencedLeaderEpoch"),
-        (before, 0, PartitionAlteration { partition_epoch: 8, ..proposal(&[0]) }, "InvalidUpdateVersion"),
+        (before, 0, ProposedIsrChange { topic_id: uuid(51), ..proposal(&[0]) }, "UnknownTopicId"),
+        (before, 0, ProposedIsrChange { index: PartitionIndex(1), ..proposal(&[0]) }, "UnknownTopicOrPartition"),
+        (before, 0, ProposedIsrChange { leader_epoch: LeaderEpoch(5), ..proposal(&[0]) }, "ControllerIsBehind"),
+        (before, 0, ProposedIsrChange { partition_epoch: 10, ..proposal(&[0]) }, "ControllerIsBehind"),
+        (before, 0, ProposedIsrChange { leader_epoch: LeaderEpoch(3), ..proposal(&[0]) }, "FencedLeaderEpoch"),
+        (before, 0, ProposedIsrChange { partition_epoch: 8, ..proposal(&[0]) }, "InvalidUpdateVersion"),
         (before, 1, proposal(&[1]), "InvalidRequest"),
         (before, 0, proposal(&[1]), "NewLeaderElected: on 0,1,3 isr 1 leader 1 @5/10"),
         (before, 0, proposal(&[]), "InvalidRequest"),
@@ -62,18 +62,18 @@ fn each_proposal_has_kafkas_result() {
         (
             before,
             0,
-            PartitionAlteration { isr: vec![(BrokerId(0), 100), (BrokerId(1), 7)], ..proposal(&[]) },
+            ProposedIsrChange { isr: vec![(BrokerId(0), 100), (BrokerId(1), 7)], ..proposal(&[]) },
             "IneligibleReplica",
         ),
         (
             before,
             0,
-            PartitionAlteration { isr: vec![(BrokerId(0), -1)], ..proposal(&[]) },
+            ProposedIsrChange { isr: vec![(BrokerId(0), -1)], ..proposal(&[]) },
             "on 0,1,3 isr 0 leader 0 @4/10",
         ),
-        (before, 0, PartitionAlteration { leader_recovery_state: 1, ..proposal(&[0]) }, "InvalidRequest"),
-        (before, 0, PartitionAlteration { leader_recovery_state: 5, ..proposal(&[0]) }, "InvalidRequest"),
-        (recovering, 0, PartitionAlteration { leader_recovery_state: 1, ..proposal(&[0, 1]) }, "InvalidRequest"),
+        (before, 0, ProposedIsrChange { leader_recovery_state: 1, ..proposal(&[0]) }, "InvalidRequest"),
+        (before, 0, ProposedIsrChange { leader_recovery_state: 5, ..proposal(&[0]) }, "InvalidRequest"),
+        (recovering, 0, ProposedIsrChange { leader_recovery_state: 1, ..proposal(&[0, 1]) }, "InvalidRequest"),
         (recovering, 0, proposal(&[0, 1]), "on 0,1 isr 0,1 leader 0 @4/10"),
         (
             "on 1,2,0 isr 0,1 leader 0 adding 1 removing 0",

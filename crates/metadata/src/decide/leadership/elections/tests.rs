@@ -144,13 +144,17 @@ fn a_broker_that_crashed_is_no_eligible_leader_any_more() {
         ("on 0 isr 0 leader 0", "on 0 isr - leader - elr 0 last 0 @5/10"),
         ("on 1,2 isr 1,2 leader 1", "on 1,2 isr 1,2 leader 1 @4/9"),
     ];
-    let defaults = ReplicaDefaults { min_insync_replicas: 2, ..DEFAULTS };
+    let defaults = TopicReplicationDefaults { min_insync_replicas: 2, ..DEFAULTS };
     for (before, expected) in table {
         let mut image = with_elr(&brokers(&[0, 1, 2], &[]));
         add_described(&mut image, &[before]);
-        let records =
-            after_restart(PartitionChangeRules::new(&image, &defaults), &image, BrokerId(0), BrokerRestart::default())
-                .collect();
+        let records = after_restart(
+            PartitionChangeRules::new(&image, &defaults),
+            &image,
+            BrokerId(0),
+            RestartedBrokerLogState::default(),
+        )
+        .collect();
         assert_eq!(described(&after(&image, records).topic("t").unwrap().partitions[0]), expected, "{before}");
     }
 }
@@ -184,7 +188,7 @@ fn partitions_without_a_leader_get_one_when_their_topic_accepts_loss() {
     add_described(&mut image, &["on 0,1 isr 0", "on 0 isr 0"]);
     let intent = BalanceLeaders { imbalance: ElectionReason::NoLeader, elections_max: 10 };
     assert_eq!(balance(&image, &DEFAULTS, &intent).records, []);
-    let accepting = ReplicaDefaults { unclean_leader_election: true, ..DEFAULTS };
+    let accepting = TopicReplicationDefaults { unclean_leader_election: true, ..DEFAULTS };
     let decision = balance(&image, &accepting, &intent);
     let unclean: Vec<_> = unclean_elections(&image, &decision.records).collect();
     assert_eq!(unclean, [ElectionTarget { topic: "t".into(), index: PartitionIndex(0) }]);

@@ -14,7 +14,8 @@ fn config(resource: &ConfigResource, value: Option<&str>) -> Record {
 fn all_brokers_get_one_value() {
     let one = ConfigResource::Broker(BrokerId(1));
     let image = after(&brokers(&[0, 1], &[]), vec![config(&one, Some("3"))]);
-    let image = after(&image, common_min_in_sync(&image, &ReplicaDefaults { min_insync_replicas: 2, ..DEFAULTS }));
+    let image =
+        after(&image, common_min_in_sync(&image, &TopicReplicationDefaults { min_insync_replicas: 2, ..DEFAULTS }));
     assert_eq!(image.default_broker_configs().value(MIN_IN_SYNC), Some("2"));
     assert!(image.broker_configs(BrokerId(1)).is_none());
     assert_eq!(common_min_in_sync(&image, &DEFAULTS), [], "nothing is left to do");

@@ -8,7 +8,7 @@ use crate::testing::{DEFAULTS, add_described, after, brokers, described, ids, wi
 fn changed(
     before: &str,
     fenced: &[i32],
-    defaults: &ReplicaDefaults,
+    defaults: &TopicReplicationDefaults,
     change: impl FnOnce(&mut TargetPartitionState),
 ) -> String {
     let active: Vec<i32> = (0..5).filter(|id| !fenced.contains(id)).collect();
@@ -23,7 +23,7 @@ fn changed(
 
 #[test]
 fn replicas_that_leave_too_few_behind_stay_eligible_leaders() {
-    let two = ReplicaDefaults { min_insync_replicas: 2, ..DEFAULTS };
+    let two = TopicReplicationDefaults { min_insync_replicas: 2, ..DEFAULTS };
     // Columns: the partition, its new in-sync replicas, the fenced brokers, and the partition afterwards.
     let table: [(&str, &[i32], &[i32], &str); 9] = [
         ("on 0,1,2 isr 0,1,2 leader 0", &[0, 1], &[], "on 0,1,2 isr 0,1 leader 0 @4/10"),
@@ -44,7 +44,7 @@ fn replicas_that_leave_too_few_behind_stay_eligible_leaders() {
 /// The leader commits records alone then, which the replica that leaves doesn't get.
 #[test]
 fn replicas_that_are_being_added_do_not_raise_the_number_that_must_be_in_sync() {
-    let two = ReplicaDefaults { min_insync_replicas: 2, ..DEFAULTS };
+    let two = TopicReplicationDefaults { min_insync_replicas: 2, ..DEFAULTS };
     for (adding, is_eligible) in [(&[1, 2][..], false), (&[2], true)] {
         let change = |wanted: &mut TargetPartitionState| (wanted.isr, wanted.adding) = (ids(&[0]), ids(adding));
         let after = changed("on 0,1,2 isr 0,1 leader 0", &[], &two, change);
@@ -54,7 +54,7 @@ fn replicas_that_are_being_added_do_not_raise_the_number_that_must_be_in_sync() 
 
 #[test]
 fn any_replica_leads_only_where_loss_is_accepted() {
-    let accepting = ReplicaDefaults { unclean_leader_election: true, ..DEFAULTS };
+    let accepting = TopicReplicationDefaults { unclean_leader_election: true, ..DEFAULTS };
     let before = "on 0,1,2 isr 0 leader 0";
     let leave = |wanted: &mut TargetPartitionState| wanted.isr.clear();
     assert_eq!(changed(before, &[0, 1], &DEFAULTS, leave), "on 0,1,2 isr - leader - elr 0 last 0 @5/10");
@@ -96,11 +96,11 @@ fn configs_of_the_topic_count_before_those_of_brokers() {
     };
     let mut image = brokers(&[0], &[]);
     add_described(&mut image, &["on 0 isr 0 leader 0"]);
-    let permits = |image: &Image, defaults: &ReplicaDefaults| {
+    let permits = |image: &Image, defaults: &TopicReplicationDefaults| {
         PartitionChangeRules::new(image, defaults).permits_unclean_election(image.topic("t").unwrap())
     };
     assert!(!permits(&image, &DEFAULTS));
-    assert!(permits(&image, &ReplicaDefaults { unclean_leader_election: true, ..DEFAULTS }));
+    assert!(permits(&image, &TopicReplicationDefaults { unclean_leader_election: true, ..DEFAULTS }));
     for (resource, value, expected) in [
         (ConfigResource::DefaultBroker, "true", true),
         (ConfigResource::Broker(DEFAULTS.node), "false", false),

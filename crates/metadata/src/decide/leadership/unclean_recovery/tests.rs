@@ -12,7 +12,7 @@ use crate::records::{FeatureRange, RegisterBrokerRecord};
 use crate::testing::{DEFAULTS, add_described, after, described, ids, image, uuid, with_elr};
 use crate::{Endpoint, SecurityProtocol};
 
-const TWO_IN_SYNC: ReplicaDefaults = ReplicaDefaults { min_insync_replicas: 2, ..DEFAULTS };
+const TWO_IN_SYNC: TopicReplicationDefaults = TopicReplicationDefaults { min_insync_replicas: 2, ..DEFAULTS };
 
 fn features() -> Vec<FeatureRange> {
     let range = |(name, max): (&str, i16)| FeatureRange {
@@ -55,11 +55,11 @@ fn cluster_with(partition: &str, texts: [&str; 3]) -> Image {
     cluster(&format!("on 0,1,2 {partition}"), &down)
 }
 
-fn commit(image: &Image, defaults: &ReplicaDefaults, intent: &Intent) -> Image {
+fn commit(image: &Image, defaults: &TopicReplicationDefaults, intent: &Intent) -> Image {
     after(image, decide(image, defaults, intent).unwrap().records)
 }
 
-fn recovered(image: &Image, defaults: &ReplicaDefaults, texts: [&str; 3], starting: &[i32]) -> String {
+fn recovered(image: &Image, defaults: &TopicReplicationDefaults, texts: [&str; 3], starting: &[i32]) -> String {
     let intent = Intent::RecoverPartitions(RecoverPartitions { logs: logs(texts), starting: ids(starting) });
     state(&commit(image, defaults, &intent))
 }
@@ -136,7 +136,7 @@ fn logs_of_earlier_epochs_do_not_count() {
 fn an_unclean_election_takes_the_best_live_log() {
     let texts = [NEW_DISK, SHORT_DOUBTFUL, "down"];
     let image = with_elr(&cluster_with("elr 2", texts));
-    let unclean = ReplicaDefaults { unclean_leader_election: true, ..TWO_IN_SYNC };
+    let unclean = TopicReplicationDefaults { unclean_leader_election: true, ..TWO_IN_SYNC };
     assert_eq!(recovered(&image, &unclean, texts, &[]), "isr 1 leader 1 recovers");
     assert_eq!(recovered(&image, &unclean, texts, &[2]), "isr - leader - elr 2");
 

@@ -16,7 +16,7 @@ fn more(name: &str, count: i32, assignments: Option<&[&[i32]]>) -> PartitionIncr
     PartitionIncrease { name: name.to_owned(), count, assignments }
 }
 
-fn decided(topics: Vec<PartitionIncrease>) -> Decision<Vec<PartitionCreation>> {
+fn decided(topics: Vec<PartitionIncrease>) -> Decision<Vec<PartitionCreationResult>> {
     decide(&cluster(), &CreatePartitions { topics, validate_only: false }).unwrap()
 }
 

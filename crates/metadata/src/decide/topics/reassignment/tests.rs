@@ -5,7 +5,12 @@ use crate::testing::{DEFAULTS, add_described, after, brokers, described, ids};
 
 /// Requests other replicas for the partition that `before` describes; none cancel the reassignment. Returns the new
 /// state, or the refusal.
-fn reassigned(before: &str, replicas: Option<&[i32]>, may_change_factor: bool, defaults: &ReplicaDefaults) -> String {
+fn reassigned(
+    before: &str,
+    replicas: Option<&[i32]>,
+    may_change_factor: bool,
+    defaults: &TopicReplicationDefaults,
+) -> String {
     let mut image = brokers(&[0, 1, 2, 3, 4], &[]);
     add_described(&mut image, &[before]);
     let reassignment = Reassignment { topic: "t".into(), index: PartitionIndex(0), replicas: replicas.map(ids) };
@@ -58,7 +63,7 @@ fn the_number_of_replicas_can_be_held_fixed() {
 
 #[test]
 fn a_reassignment_is_cancelled() {
-    let accepting = ReplicaDefaults { unclean_leader_election: true, ..DEFAULTS };
+    let accepting = TopicReplicationDefaults { unclean_leader_election: true, ..DEFAULTS };
     let only_new_in_sync = "on 2,0,1 isr 2 leader 2 adding 2 removing 0,1";
     for (before, defaults, expected) in [
         ("on 2,0,1 isr 0,1 leader 0 adding 2 removing 0,1", &DEFAULTS, "on 0,1 isr 0,1 leader 0 @5/10"),

@@ -16,9 +16,9 @@ const LONG: Duration = Duration::from_secs(60);
 /// The scripted results of the coming read attempts of a test's fetch, and a record of the past attempts.
 struct Script {
     /// The results of the coming read attempts from the page cache.
-    cached: Vec<ReadAttempt<u32>>,
+    cached: Vec<FetchAttemptResult<u32>>,
     /// The results of the coming read attempts that may block on the disk.
-    from_disk: Vec<ReadAttempt<u32>>,
+    from_disk: Vec<FetchAttemptResult<u32>>,
     /// `true` when a partition changes during every read attempt that may block on the disk.
     changes_while_reading: bool,
     /// The threads on which the attempts that may block on the disk ran.
@@ -31,7 +31,7 @@ struct Script {
 struct ScriptedFetch(Arc<Mutex<Script>>);
 
 impl ScriptedFetch {
-    fn new(cached: Vec<ReadAttempt<u32>>, from_disk: Vec<ReadAttempt<u32>>) -> ScriptedFetch {
+    fn new(cached: Vec<FetchAttemptResult<u32>>, from_disk: Vec<FetchAttemptResult<u32>>) -> ScriptedFetch {
         let (blocked_threads, registered) = Default::default();
         let script = Script { cached, from_disk, changes_while_reading: false, blocked_threads, registered };
         ScriptedFetch(Arc::new(Mutex::new(script)))
@@ -54,7 +54,7 @@ impl ParkableFetch for ScriptedFetch {
     type Data = u32;
     type Context = ();
 
-    fn attempt(&self, is_expired: bool, mode: ReadMode) -> ReadAttempt<u32> {
+    fn attempt(&self, is_expired: bool, mode: ReadMode) -> FetchAttemptResult<u32> {
         let mut script = self.0.lock().unwrap();
         let attempt = match mode {
             ReadMode::CachedOnly => script.cached.remove(0),
@@ -66,7 +66,11 @@ impl ParkableFetch for ScriptedFetch {
         if mode == ReadMode::MayBlock && script.changes_while_reading {
             script.registered.take().expect("a fetch registers before it reads").wake();
         }
-        if is_expired && matches!(attempt, ReadAttempt::Incomplete) { ReadAttempt::Complete(0) } else { attempt }
+        if is_expired && matches!(attempt, FetchAttemptResult::Incomplete) {
+            FetchAttemptResult::Complete(0)
+        } else {
+            attempt
+        }
     }
 
     fn register(&mut self, cx: &Context<'_>) {
@@ -85,9 +89,9 @@ impl Wake for Sender {
     }
 }
 
-async fn completed(fetch: &ScriptedFetch, state: WaitState, max_wait: Duration) -> Option<u32> {
+async fn completed(fetch: &ScriptedFetch, state: FetchWaitCondition, max_wait: Duration) -> Option<u32> {
     let lookups = BlockingPool::new(&Arc::new(Pool::new("lookups", 1).unwrap()), 8);
-    let completed = complete(fetch.clone(), state, Deadline::after(max_wait), lookups).await;
+    let completed = complete(fetch.clone(), state, FetchDeadline::after(max_wait), lookups).await;
     completed.ok().map(|(_, data)| data)
 }
 
@@ -98,10 +102,12 @@ fn on_a_loop<T>(work: impl Future<Output = T>) -> T {
 
 #[test]
 fn a_parked_fetch_that_needs_the_disk_reads_on_another_thread() {
-    let fetch =
-        ScriptedFetch::new(vec![ReadAttempt::Incomplete, ReadAttempt::NeedsDisk], vec![ReadAttempt::Complete(7)]);
+    let fetch = ScriptedFetch::new(
+        vec![FetchAttemptResult::Incomplete, FetchAttemptResult::NeedsDisk],
+        vec![FetchAttemptResult::Complete(7)],
+    );
     on_a_loop(async {
-        let mut completed = pin!(completed(&fetch, WaitState::Parked, LONG));
+        let mut completed = pin!(completed(&fetch, FetchWaitCondition::Parked, LONG));
         assert!(completed.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_pending(), "too few records");
         fetch.change_partition();
         assert_eq!(completed.await, Some(7));
@@ -112,19 +118,21 @@ fn a_parked_fetch_that_needs_the_disk_reads_on_another_thread() {
 
 #[test]
 fn a_change_during_a_read_from_the_disk_is_not_missed() {
-    let fetch =
-        ScriptedFetch::new(vec![ReadAttempt::NeedsDisk, ReadAttempt::Complete(2)], vec![ReadAttempt::Incomplete]);
+    let fetch = ScriptedFetch::new(
+        vec![FetchAttemptResult::NeedsDisk, FetchAttemptResult::Complete(2)],
+        vec![FetchAttemptResult::Incomplete],
+    );
     fetch.0.lock().unwrap().changes_while_reading = true;
-    assert_eq!(on_a_loop(completed(&fetch, WaitState::Parked, LONG)), Some(2));
+    assert_eq!(on_a_loop(completed(&fetch, FetchWaitCondition::Parked, LONG)), Some(2));
 }
 
 #[test]
 fn after_a_read_from_the_disk_only_a_change_leads_to_another_attempt() {
-    let fetch = ScriptedFetch::new(vec![ReadAttempt::Complete(3)], vec![ReadAttempt::Incomplete]);
+    let fetch = ScriptedFetch::new(vec![FetchAttemptResult::Complete(3)], vec![FetchAttemptResult::Incomplete]);
     let (sender, woken) = mpsc::sync_channel(16);
     let waker = Arc::new(Sender(sender)).into();
     on_a_loop(async {
-        let mut completed = pin!(completed(&fetch, WaitState::NeedsDisk, LONG));
+        let mut completed = pin!(completed(&fetch, FetchWaitCondition::NeedsDisk, LONG));
         let mut cx = Context::from_waker(&waker);
         while fetch.attempts_left() == (1, 1) {
             assert!(completed.as_mut().poll(&mut cx).is_pending());
@@ -139,29 +147,31 @@ fn after_a_read_from_the_disk_only_a_change_leads_to_another_attempt() {
 
 #[test]
 fn at_the_deadline_a_read_from_the_disk_completes_the_fetch() {
-    let fetch = ScriptedFetch::new(Vec::new(), vec![ReadAttempt::Incomplete]);
-    assert_eq!(on_a_loop(completed(&fetch, WaitState::NeedsDisk, Duration::ZERO)), Some(0));
-    let fetch =
-        ScriptedFetch::new(vec![ReadAttempt::NeedsDisk], vec![ReadAttempt::Incomplete, ReadAttempt::Incomplete]);
-    let completed = on_a_loop(completed(&fetch, WaitState::NeedsDisk, Duration::from_millis(1)));
+    let fetch = ScriptedFetch::new(Vec::new(), vec![FetchAttemptResult::Incomplete]);
+    assert_eq!(on_a_loop(completed(&fetch, FetchWaitCondition::NeedsDisk, Duration::ZERO)), Some(0));
+    let fetch = ScriptedFetch::new(
+        vec![FetchAttemptResult::NeedsDisk],
+        vec![FetchAttemptResult::Incomplete, FetchAttemptResult::Incomplete],
+    );
+    let completed = on_a_loop(completed(&fetch, FetchWaitCondition::NeedsDisk, Duration::from_millis(1)));
     assert_eq!(completed, Some(0), "the deadline leads to another attempt");
 }
 
 #[test]
 fn new_offsets_wait_for_records_but_only_for_a_moment() {
-    let fetch = ScriptedFetch::new(vec![ReadAttempt::OnlyOffsets, ReadAttempt::Complete(4)], Vec::new());
+    let fetch = ScriptedFetch::new(vec![FetchAttemptResult::OnlyOffsets, FetchAttemptResult::Complete(4)], Vec::new());
     on_a_loop(async {
-        let mut completed = pin!(completed(&fetch, WaitState::Parked, LONG));
+        let mut completed = pin!(completed(&fetch, FetchWaitCondition::Parked, LONG));
         assert!(completed.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_pending());
         fetch.change_partition();
         assert_eq!(completed.await, Some(4), "the records bring the offsets");
     });
-    let fetch = ScriptedFetch::new(vec![ReadAttempt::OnlyOffsets, ReadAttempt::Incomplete], Vec::new());
-    assert_eq!(on_a_loop(completed(&fetch, WaitState::Parked, LONG)), Some(0), "no records came");
+    let fetch = ScriptedFetch::new(vec![FetchAttemptResult::OnlyOffsets, FetchAttemptResult::Incomplete], Vec::new());
+    assert_eq!(on_a_loop(completed(&fetch, FetchWaitCondition::Parked, LONG)), Some(0), "no records came");
 }
 
 #[test]
 fn a_fetch_whose_attempt_panics_stays_unfinished() {
     let fetch = ScriptedFetch::new(Vec::new(), Vec::new());
-    assert_eq!(on_a_loop(completed(&fetch, WaitState::NeedsDisk, LONG)), None);
+    assert_eq!(on_a_loop(completed(&fetch, FetchWaitCondition::NeedsDisk, LONG)), None);
 }
