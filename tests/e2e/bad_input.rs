@@ -1,6 +1,6 @@
-//! Tests with frames, headers and bodies that no correct client sends. Each test sends bytes and asserts the response or the
-//! closed connection. [`BadInputFixture::end`] then asserts that the broker lives, that it stored nothing, that no topic was created or
-//! deleted, and that a well-behaved client on another connection saw no error.
+//! Tests with frames, headers and bodies that no correct client sends. Each test sends bytes and asserts the response
+//! or the closed connection. [`BadInputFixture::end`] then asserts that the broker lives, that it stored nothing, that
+//! no topic was created or deleted, and that a well-behaved client on another connection saw no error.
 
 mod bodies;
 mod frames;
@@ -26,8 +26,8 @@ const FETCH_KEY: i16 = 1;
 const METADATA_KEY: i16 = 3;
 const API_VERSIONS_KEY: i16 = 18;
 
-/// A broker that gets invalid requests, a topic that must stay empty, the topics that exist, and a well-behaved client that works
-/// meanwhile on another connection.
+/// A broker that gets invalid requests, a topic that must stay empty, the topics that exist, and a well-behaved client
+/// that works meanwhile on another connection.
 struct BadInputFixture {
     broker: Broker,
     topic: String,
@@ -58,8 +58,8 @@ impl BadInputFixture {
         topic
     }
 
-    /// Sends `bytes` on a new connection, and fails unless the broker closes the connection without a response. `what` describes
-    /// the bytes in the failure message.
+    /// Sends `bytes` on a new connection, and fails unless the broker closes the connection without a response. `what`
+    /// describes the bytes in the failure message.
     fn closes(&self, what: &str, bytes: &[u8]) {
         let mut connection = Connection::open(&self.broker);
         // The broker may close the connection before it has read everything, which is fine.
@@ -98,8 +98,8 @@ fn frame(header: Vec<u8>, body: &[u8]) -> Vec<u8> {
     sized(&[&header, body].concat())
 }
 
-/// Returns a valid Produce request as a frame, with its size. Tests damage the frame before they send it, so its record must
-/// never be stored in `topic`.
+/// Returns a valid Produce request as a frame, with its size. Tests damage the frame before they send it, so its record
+/// must never be stored in `topic`.
 fn whole_produce(topic: &str) -> Vec<u8> {
     let batch = batch::encode(Identity::NONE, &[Record::of("never stored")]);
     framed(PRODUCE, 7, &produce_request(topic, 0, batch))

@@ -1,6 +1,6 @@
-//! Tests of the command line against a running broker: produce and consume, output for scripts, and exit codes. The codes are 0
-//! for success, 1 if the broker refused or data is damaged, 2 for wrong usage, 3 if no broker responds, and 4 if something is not
-//! found or exists already.
+//! Tests of the command line against a running broker: produce and consume, output for scripts, and exit codes. The
+//! codes are 0 for success, 1 if the broker refused or data is damaged, 2 for wrong usage, 3 if no broker responds, and
+//! 4 if something is not found or exists already.
 
 mod describe;
 mod groups;

@@ -42,7 +42,8 @@ pub async fn try_read_all(client: &Client, topic: &str) -> Result<Vec<ConsumerRe
     try_read(client, topic, Isolation::ReadUncommitted).await
 }
 
-/// Returns all records that a topic holds now and a consumer with this isolation level gets, or the error of the consumer.
+/// Returns all records that a topic holds now and a consumer with this isolation level gets, or the error of the
+/// consumer.
 pub async fn try_read(client: &Client, topic: &str, isolation: Isolation) -> Result<Vec<ConsumerRecord>, PollError> {
     let mut consumer = client.consumer(ConsumerConfig { until_end: true, isolation, ..ConsumerConfig::default() });
     consumer.assign(topic, None, Start::Beginning).await.unwrap();

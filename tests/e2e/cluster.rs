@@ -1,4 +1,5 @@
-//! Tests of clusters whose nodes are processes of their own: how nodes found a cluster, join it, come back, and are refused.
+//! Tests of clusters whose nodes are processes of their own: how nodes found a cluster, join it, come back, and are
+//! refused.
 
 mod bad_requests;
 mod bootstrap;

@@ -1,5 +1,5 @@
-//! Tests that send random requests, most of them damaged, to a broker that serves a well-behaved client meanwhile. The broker
-//! must neither panic nor lose records, nor use too much memory.
+//! Tests that send random requests, most of them damaged, to a broker that serves a well-behaved client meanwhile. The
+//! broker must neither panic nor lose records, nor use too much memory.
 //!
 //! `OTTLA_FUZZ_CASES` sets the number of cases, and `OTTLA_SEED` the seed of the first one; see docs/testing.md.
 
@@ -23,7 +23,8 @@ mod values;
 use crate::bad_input::WellBehavedClient;
 use crate::harness::Broker;
 
-/// The number of random requests that the test sends before it restarts the broker, which must then still have its data.
+/// The number of random requests that the test sends before it restarts the broker, which must then still have its
+/// data.
 const CASES_PER_BROKER: usize = 1_000;
 /// The maximum resident memory that the broker may use, in bytes.
 const MEMORY_BYTES: u64 = 256 << 20;
@@ -41,8 +42,8 @@ impl FuzzFixture {
         FuzzFixture { broker, neighbour }
     }
 
-    /// Asserts that the broker still runs, logged no panic and stayed below [`MEMORY_BYTES`], and that its client saw no error.
-    /// The client's records must be there, also after a restart. Returns the restarted broker.
+    /// Asserts that the broker still runs, logged no panic and stayed below [`MEMORY_BYTES`], and that its client saw
+    /// no error. The client's records must be there, also after a restart. Returns the restarted broker.
     fn end(self) -> Broker {
         let FuzzFixture { mut broker, neighbour } = self;
         let stored = neighbour.finish();

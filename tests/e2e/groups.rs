@@ -147,8 +147,8 @@ fn members_and_committed_offsets_survive_kill_9() {
     assert_eq!(member.sync(&[]), Ok("mine".to_owned()));
 }
 
-/// A member can commit offsets and leave its group while the broker stops. Ctrl-C in a terminal stops a consumer and its broker
-/// at once, and so does stopping all containers.
+/// A member can commit offsets and leave its group while the broker stops. Ctrl-C in a terminal stops a consumer and
+/// its broker at once, and so does stopping all containers.
 #[test]
 fn a_member_can_commit_and_leave_while_the_broker_stops() {
     let topic = unique("stops");

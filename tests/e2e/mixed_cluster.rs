@@ -24,12 +24,13 @@ const TOPICS: &str = "org.apache.kafka.tools.TopicCommand";
 const CONSUMER: &str = "org.apache.kafka.tools.consumer.ConsoleConsumer";
 const GROUPS: &str = "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand";
 const RECORDS: usize = 100_000;
-/// The setting with which controllers of both kinds write checkpoints of the metadata so often that every node that starts reads one.
+/// The setting with which controllers of both kinds write checkpoints of the metadata so often that every node that
+/// starts reads one.
 pub const MANY_CHECKPOINTS: &str = "metadata.log.max.record.bytes.between.snapshots=500";
 
-/// Creates a topic with 50 partitions, writes 100,000 records to it, and reads them as a group. Checks that each node leads its share, and
-/// that all replicas have the same bytes. `one` and `other` are nodes of different kinds: they answer the admin requests, and forward those
-/// that only a controller decides.
+/// Creates a topic with 50 partitions, writes 100,000 records to it, and reads them as a group. Checks that each node
+/// leads its share, and that all replicas have the same bytes. `one` and `other` are nodes of different kinds: they
+/// answer the admin requests, and forward those that only a controller decides.
 fn share_the_work(nodes: &Nodes, one: &Broker, other: &Broker) {
     let topic = unique("mixed");
     ask(one, TOPICS, &["--create", "--topic", &topic, "--partitions", "50"]);
@@ -57,8 +58,8 @@ fn share_the_work(nodes: &Nodes, one: &Broker, other: &Broker) {
     eventually("the topic is gone", || !ask(one, TOPICS, &["--list"]).contains(&*topic));
 }
 
-/// Waits until `is_reached` returns true. `what` describes the expected state, such as metadata that a node learns a moment after the
-/// controller has stored them.
+/// Waits until `is_reached` returns true. `what` describes the expected state, such as metadata that a node learns a
+/// moment after the controller has stored them.
 #[track_caller]
 fn eventually(what: &str, is_reached: impl Fn() -> bool) {
     assert_eventually!(is_reached(), "not reached in time: {what}");

@@ -1,5 +1,5 @@
-//! Tests of everything that operators of a broker use: packages, the start of the broker, metrics, health checks, log levels and
-//! `ottla doctor`.
+//! Tests of everything that operators of a broker use: packages, the start of the broker, metrics, health checks, log
+//! levels and `ottla doctor`.
 
 mod container;
 mod deployments;

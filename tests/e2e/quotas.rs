@@ -38,8 +38,8 @@ fn throttled_seconds(address: &str) -> f64 {
     scrape(address).value("ottla_throttled_seconds_total", &[]).unwrap()
 }
 
-/// Sends requests by `call`, which returns the throttle time in milliseconds, until the client must pause. Asserts that the connection
-/// serves nothing in this time.
+/// Sends requests by `call`, which returns the throttle time in milliseconds, until the client must pause. Asserts that
+/// the connection serves nothing in this time.
 fn assert_pauses(connection: &mut Connection, mut call: impl FnMut(&mut Connection) -> i32) {
     let calls = std::iter::repeat_with(|| (Instant::now(), call(connection)));
     let (sent, pause) = calls.take(20).find(|(_, pause)| *pause > 0).expect("the client never pauses");
@@ -218,7 +218,8 @@ fn requests_decide_whether_a_node_has_sent_them() {
     assert_eq!(pauses, [0, 0, 0, 0, 0, 10_000], "only the last one is from a client");
 }
 
-/// Clients of CreateTopics before version 6 don't know the error for a used-up quota, so that only the pause limits them (KIP-599).
+/// Clients of CreateTopics before version 6 don't know the error for a used-up quota, so that only the pause limits
+/// them (KIP-599).
 #[test]
 fn a_client_pauses_at_its_node_when_the_controller_demands_it() {
     let first = Broker::own(&WINDOWS);

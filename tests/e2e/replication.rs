@@ -1,4 +1,5 @@
-//! Tests of partitions with several replicas. The nodes are processes of their own, which the tests kill, stop and start again.
+//! Tests of partitions with several replicas. The nodes are processes of their own, which the tests kill, stop and
+//! start again.
 
 mod acks;
 mod admin_load;
@@ -91,7 +92,8 @@ impl Nodes {
         Nodes(nodes)
     }
 
-    /// Starts `count` nodes like [`Nodes::start`]. `place` returns the place of the node with an id, and more options for it.
+    /// Starts `count` nodes like [`Nodes::start`]. `place` returns the place of the node with an id, and more options
+    /// for it.
     pub fn start_at(count: i32, place: impl Fn(i32) -> (BrokerPlacement, Vec<String>)) -> Nodes {
         let mut nodes = Nodes(Vec::new());
         for id in 1..=count {
@@ -117,7 +119,8 @@ impl Nodes {
         self.add(joined);
     }
 
-    /// Adds a node that has joined. If it is the third, waits until the cluster has three controllers, so that each node may fail.
+    /// Adds a node that has joined. If it is the third, waits until the cluster has three controllers, so that each
+    /// node may fail.
     pub fn add(&mut self, node: Broker) {
         self.0.push(node);
         if self.0.len() == 3 {
@@ -178,7 +181,8 @@ impl Nodes {
         String::from_utf8(output_of(&mut ottla(self.running(), args), input.as_bytes())).unwrap()
     }
 
-    /// Creates a topic with a unique name and with `options` of `ottla topic create`. Waits until all its replicas are in sync.
+    /// Creates a topic with a unique name and with `options` of `ottla topic create`. Waits until all its replicas are
+    /// in sync.
     pub fn create(&self, prefix: &str, options: &[&str]) -> String {
         let topic = unique(prefix);
         self.ottla(&[&["topic", "create", &topic], options].concat(), "");
@@ -218,7 +222,8 @@ impl Nodes {
         partitions
     }
 
-    /// Waits until `is_reached` accepts the partitions of a topic, and returns them. `what` describes the expected state.
+    /// Waits until `is_reached` accepts the partitions of a topic, and returns them. `what` describes the expected
+    /// state.
     #[track_caller]
     pub fn until(
         &self,
@@ -235,8 +240,8 @@ impl Nodes {
         })
     }
 
-    /// Waits until each partition of a topic has a leader and all its replicas are in sync. All running nodes must say so: one that
-    /// was cut off may still have the metadata from before.
+    /// Waits until each partition of a topic has a leader and all its replicas are in sync. All running nodes must say
+    /// so: one that was cut off may still have the metadata from before.
     #[track_caller]
     pub fn until_in_sync(&self, topic: &str) {
         testkit::wait_for_ok(|| {
@@ -257,7 +262,8 @@ impl Nodes {
         self.until(topic, &format!("node {old} no longer leads partition {partition}"), is_moved)[partition].leader
     }
 
-    /// Asserts that all replicas that are in sync have the same bytes in their logs. Nobody may write to the topic meanwhile.
+    /// Asserts that all replicas that are in sync have the same bytes in their logs. Nobody may write to the topic
+    /// meanwhile.
     #[track_caller]
     pub fn assert_equal_logs(&self, topic: &str) {
         let mut is_empty = true;
@@ -294,8 +300,8 @@ fn options() -> Vec<&'static str> {
     SETTINGS.iter().flat_map(|setting| ["--set", setting]).collect()
 }
 
-/// Returns the content of all segments in the directory of a partition, in the order of their offsets. Nodes may divide a log into
-/// segments at different offsets.
+/// Returns the content of all segments in the directory of a partition, in the order of their offsets. Nodes may divide
+/// a log into segments at different offsets.
 pub fn log_bytes(partition: &Path) -> Vec<u8> {
     let entries = std::fs::read_dir(partition).unwrap_or_else(|error| panic!("{}: {error}", partition.display()));
     let paths = entries.map(|entry| entry.unwrap().path());

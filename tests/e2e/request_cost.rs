@@ -1,5 +1,5 @@
-//! Tests of the system calls that requests cause, traced by strace: a request wakes no other thread, the requests that arrive
-//! together cause at most one write for each partition, and large fetches use `sendfile`.
+//! Tests of the system calls that requests cause, traced by strace: a request wakes no other thread, the requests that
+//! arrive together cause at most one write for each partition, and large fetches use `sendfile`.
 
 mod cold_reads;
 mod instructions;
@@ -13,8 +13,8 @@ use crate::harness::{Broker, unique};
 use crate::raw::{Connection, framed};
 use strace::{Tracer, require_strace};
 
-/// The maximum number of wake-ups between threads that the test allows during a trace, because timers cause some. The tests send
-/// many more requests, so a wake-up for each request would exceed it.
+/// The maximum number of wake-ups between threads that the test allows during a trace, because timers cause some. The
+/// tests send many more requests, so a wake-up for each request would exceed it.
 const BACKGROUND_CALLS: usize = 5;
 
 #[test(needs_tools)]
@@ -91,8 +91,8 @@ fn a_fetch_in_a_long_log_finds_its_position_with_three_reads() {
     let (broker, _, mut connection) = warm_broker();
     let topic = unique("long");
     connection.create_topic(&topic, 1);
-    // Each batch is larger than `index.interval.bytes`, so that it gets an index entry. The index has many more entries than one
-    // read returns.
+    // Each batch is larger than `index.interval.bytes`, so that it gets an index entry. The index has many more entries
+    // than one read returns.
     let batch = batch::encode(Identity::NONE, &[Record::of(vec![b'x'; 5_000])]);
     (0..600).for_each(|_| assert!(connection.produce(&topic, 0, batch.clone()).is_ok()));
 
@@ -109,11 +109,12 @@ fn a_fetch_in_a_long_log_finds_its_position_with_three_reads() {
     assert!(reads_of(".log") <= 2 * offsets.len(), "{trace}");
 }
 
-/// The number of batches that [`warm_broker`] produces before the trace begins, so that the trace has no one-time costs.
+/// The number of batches that [`warm_broker`] produces before the trace begins, so that the trace has no one-time
+/// costs.
 const WARM_UP: i64 = 50;
 
-/// Starts a broker and sends produces and fetches on the returned connection, so that the trace has no one-time costs. Returns
-/// `None` if strace doesn't work.
+/// Starts a broker and sends produces and fetches on the returned connection, so that the trace has no one-time costs.
+/// Returns `None` if strace doesn't work.
 fn warm_broker() -> (Broker, String, Connection) {
     require_strace();
     let broker = Broker::own(&[]);
@@ -128,8 +129,8 @@ fn warm_broker() -> (Broker, String, Connection) {
     (broker, topic, connection)
 }
 
-/// Fails if an event loop has woken another thread or waited for a lock during the trace: every request must be served by the
-/// thread that received it.
+/// Fails if an event loop has woken another thread or waited for a lock during the trace: every request must be served
+/// by the thread that received it.
 fn assert_no_hand_off(trace: &strace::Trace) {
     let wakes = |call: &&strace::Call| call.name == "futex" || call.is_write_to("[eventfd]");
     assert_eq!(trace.serving().filter(wakes).count(), 0, "{trace}");

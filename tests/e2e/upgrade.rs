@@ -1,4 +1,5 @@
-//! Tests of upgrades: the present binary opens the directories that an earlier revision wrote, and loses nothing of them.
+//! Tests of upgrades: the present binary opens the directories that an earlier revision wrote, and loses nothing of
+//! them.
 //!
 //! `tests/golden/format1` has directories of data format 1. A test that needs another revision's binary builds it:
 //!
@@ -39,8 +40,9 @@ fn opens_golden(name: &str) {
     upgrade(&home);
 }
 
-/// Fills directories with the revision that `OTTLA_UPGRADE_FROM` names, and opens them with the present binary. Afterwards the
-/// earlier binary must refuse them and change nothing, if their format is a newer one; otherwise it must serve all of them.
+/// Fills directories with the revision that `OTTLA_UPGRADE_FROM` names, and opens them with the present binary.
+/// Afterwards the earlier binary must refuse them and change nothing, if their format is a newer one; otherwise it must
+/// serve all of them.
 #[test]
 fn directories_of_an_earlier_revision_are_upgraded() {
     let earlier = revision::program();
@@ -71,8 +73,8 @@ fn directories_of_an_earlier_revision_are_upgraded() {
     }
 }
 
-/// Opens the directories of `home` with the present binary, and checks that they are complete: at once, after a kill, and after a
-/// clean stop. Then clients continue where they were.
+/// Opens the directories of `home` with the present binary, and checks that they are complete: at once, after a kill,
+/// and after a clean stop. Then clients continue where they were.
 fn upgrade(home: &NodeDirectory) {
     let partitions = home.partitions();
     assert!(!partitions.is_empty(), "the directories have no partitions");

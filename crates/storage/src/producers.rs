@@ -168,8 +168,8 @@ impl ProducerStates {
     pub(crate) fn check(&self, header: &BatchHeader) -> SequenceCheckResult {
         match self.0.get(&header.producer_id) {
             Some(producer) if !header.attributes.is_control() => producer.check(header),
-            // Kafka accepts any sequence number from a producer that the log doesn't know (KIP-360), and markers have
-            // none.
+            // Outside transactions, Kafka accepts any sequence number from a producer that the log doesn't know
+            // (KIP-360). `log/transactions.rs` checks the first batch of a transaction. Markers have none.
             _ => SequenceCheckResult::Next,
         }
     }

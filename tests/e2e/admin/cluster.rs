@@ -1,5 +1,5 @@
-//! Tests of requests about the cluster: a broker cannot be unregistered (KIP-746), the resources with configs are listed
-//! (KIP-1142), and a new broker lists no groups (KIP-40).
+//! Tests of requests about the cluster: a broker cannot be unregistered (KIP-746), the resources with configs are
+//! listed (KIP-1142), and a new broker lists no groups (KIP-40).
 
 use kafka_protocol::messages::{
     BrokerId, ListConfigResourcesRequest, ListGroupsRequest, MetadataRequest, UnregisterBrokerRequest,
@@ -17,8 +17,8 @@ fn a_missing_broker_cannot_be_unregistered() {
     assert_eq!(response.error_message.as_deref(), Some("Broker ID 77 is not currently registered"));
 }
 
-/// The broker refuses to unregister itself (UnregisterBroker) with INVALID_REQUEST. Apache Kafka unregisters the broker, which
-/// then registers again.
+/// The broker refuses to unregister itself (UnregisterBroker) with INVALID_REQUEST. Apache Kafka unregisters the
+/// broker, which then registers again.
 #[test]
 fn the_broker_that_gets_the_request_cannot_be_unregistered() {
     let broker = Broker::own(&[]);

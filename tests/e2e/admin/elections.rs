@@ -1,5 +1,5 @@
-//! Tests of elections and reassignments on a single broker: the preferred replica leads already (KIP-183, KIP-460), and a
-//! partition can only be assigned to the broker that has it (KIP-455).
+//! Tests of elections and reassignments on a single broker: the preferred replica leads already (KIP-183, KIP-460), and
+//! a partition can only be assigned to the broker that has it (KIP-455).
 
 use kafka_protocol::messages::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
 use kafka_protocol::messages::elect_leaders_request::TopicPartitions;

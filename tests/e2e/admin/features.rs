@@ -1,5 +1,5 @@
-//! Tests of the quorum and of features: DescribeQuorum describes a quorum of one broker (KIP-595), and UpdateFeatures refuses
-//! levels that the broker does not support (KIP-584).
+//! Tests of the quorum and of features: DescribeQuorum describes a quorum of one broker (KIP-595), and UpdateFeatures
+//! refuses levels that the broker does not support (KIP-584).
 
 use kafka_protocol::messages::describe_quorum_request::{PartitionData, TopicData};
 use kafka_protocol::messages::update_features_request::FeatureUpdateKey;

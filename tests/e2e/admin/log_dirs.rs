@@ -1,5 +1,5 @@
-//! Tests that DescribeLogDirs returns the sizes of partitions, and that AlterReplicaLogDirs moves a replica only to a log
-//! directory that the broker knows (KIP-113).
+//! Tests that DescribeLogDirs returns the sizes of partitions, and that AlterReplicaLogDirs moves a replica only to a
+//! log directory that the broker knows (KIP-113).
 
 use kafka_protocol::messages::alter_replica_log_dirs_request::{AlterReplicaLogDir, AlterReplicaLogDirTopic};
 use kafka_protocol::messages::describe_log_dirs_request::DescribableLogDirTopic;
@@ -16,8 +16,8 @@ fn requested(topic: &str, partitions: &[i32]) -> DescribableLogDirTopic {
     DescribableLogDirTopic::default().with_topic(topic_name(topic)).with_partitions(partitions.to_vec())
 }
 
-/// Returns the partitions of `topic` with their sizes in bytes, from a DescribeLogDirs response that must have exactly one log
-/// directory.
+/// Returns the partitions of `topic` with their sizes in bytes, from a DescribeLogDirs response that must have exactly
+/// one log directory.
 fn sizes(response: &DescribeLogDirsResponse, topic: &str) -> Vec<(i32, i64)> {
     assert_eq!((response.error_code, response.results.len()), (0, 1));
     let dir = &response.results[0];
@@ -83,8 +83,8 @@ fn page_cache_figures_are_returned_only_to_requests_with_our_tagged_field() {
         assert_eq!((reported.partition_size, reported.partition_index), (partition.partition_size, 0));
         let tags: Vec<_> = reported.unknown_tagged_fields.keys().copied().collect();
         assert_eq!(tags, [TAG]);
-        // The tag holds four 64-bit numbers: cached bytes, the position of the first one, fetched bytes, and those read from the
-        // disk.
+        // The tag holds four 64-bit numbers: cached bytes, the position of the first one, fetched bytes, and those read
+        // from the disk.
         let numbers = reported.unknown_tagged_fields[&TAG].chunks_exact(8).map(|eight| eight.try_into().unwrap());
         let numbers: Vec<i64> = numbers.map(i64::from_be_bytes).collect();
         assert!(numbers[..2] == [batch.len() as i64, 0] || numbers[..2] == [-1, -1], "{numbers:?}");

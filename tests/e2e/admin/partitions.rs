@@ -1,5 +1,5 @@
-//! Tests of CreatePartitions (KIP-195): a topic in use gets more partitions and keeps its records, and a count that is no
-//! increase is refused.
+//! Tests of CreatePartitions (KIP-195): a topic in use gets more partitions and keeps its records, and a count that is
+//! no increase is refused.
 
 use std::process::Command;
 
@@ -28,8 +28,8 @@ fn request(topics: Vec<CreatePartitionsTopic>) -> CreatePartitionsRequest {
     CreatePartitionsRequest::default().with_topics(topics).with_timeout_ms(30_000)
 }
 
-/// Returns the error of each topic in a CreatePartitions response by Kafka's name, in the order of the response; the text `None`
-/// stands for success.
+/// Returns the error of each topic in a CreatePartitions response by Kafka's name, in the order of the response; the
+/// text `None` stands for success.
 fn errors(response: &CreatePartitionsResponse) -> Vec<String> {
     response.results.iter().map(|result| error_name(result.error_code)).collect()
 }
@@ -38,8 +38,8 @@ fn record(value: &str) -> Vec<u8> {
     batch::encode(Identity::NONE, &[Record::of(value)])
 }
 
-/// Waits until a new partition has a leader. Apache Kafka responds before its broker leads the new partitions, so clients have to
-/// repeat the request.
+/// Waits until a new partition has a leader. Apache Kafka responds before its broker leads the new partitions, so
+/// clients have to repeat the request.
 fn await_leader(connection: &mut Connection, topic: &str, partition: i32) {
     assert_eventually!(connection.latest_offset(topic, partition).is_ok(), "{topic}-{partition} has no leader");
 }
@@ -64,8 +64,8 @@ fn a_topic_keeps_its_records_when_partitions_are_added() {
     assert_eq!(batch::split(&connection.fetch_all(&topic, 0)).len(), 2);
 }
 
-/// Adding partitions to a topic must not close its open logs: a parked fetch of an old partition stays parked, and returns the
-/// next batch.
+/// Adding partitions to a topic must not close its open logs: a parked fetch of an old partition stays parked, and
+/// returns the next batch.
 #[test]
 fn a_parked_fetch_survives_new_partitions_of_its_topic() {
     let broker = Broker::start();

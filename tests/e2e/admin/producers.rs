@@ -1,5 +1,5 @@
-//! Tests of DescribeProducers (KIP-664): the broker returns the last sequence number of each idempotent producer of a partition,
-//! until the idle producer id expires.
+//! Tests of DescribeProducers (KIP-664): the broker returns the last sequence number of each idempotent producer of a
+//! partition, until the idle producer id expires.
 
 use kafka_protocol::messages::DescribeProducersRequest;
 use kafka_protocol::messages::describe_producers_request::TopicRequest;

@@ -1,5 +1,5 @@
-//! Tests of client metrics (KIP-714): GetTelemetrySubscriptions returns the metrics that the broker wants, and PushTelemetry is
-//! checked against them.
+//! Tests of client metrics (KIP-714): GetTelemetrySubscriptions returns the metrics that the broker wants, and
+//! PushTelemetry is checked against them.
 
 use kafka_protocol::messages::alter_configs_request::{AlterConfigsRequest, AlterConfigsResource, AlterableConfig};
 use kafka_protocol::messages::{
@@ -37,8 +37,8 @@ fn a_new_client_gets_an_instance_id_and_an_empty_subscription() {
     assert_eq!(error_name(again.error_code), "ThrottlingQuotaExceeded");
 }
 
-/// The broker lists the telemetry APIs in ApiVersions only while a subscription exists. Otherwise clients would log a line about
-/// their metrics at each start.
+/// The broker lists the telemetry APIs in ApiVersions only while a subscription exists. Otherwise clients would log a
+/// line about their metrics at each start.
 #[test]
 fn telemetry_apis_are_announced_once_a_subscription_exists() {
     let broker = Broker::own(&[]);

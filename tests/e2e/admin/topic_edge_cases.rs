@@ -1,5 +1,5 @@
-//! Tests of deleted topics whose log is still on disk, of requests that name one partition very often, and of topics that cannot
-//! be created automatically.
+//! Tests of deleted topics whose log is still on disk, of requests that name one partition very often, and of topics
+//! that cannot be created automatically.
 
 use std::process::Command;
 
@@ -9,7 +9,8 @@ use crate::raw::{Connection, error_name};
 use kafka_protocol::messages::metadata_request::{MetadataRequest, MetadataRequestTopic};
 use kafka_protocol::messages::{ListOffsetsRequest, list_offsets_request};
 
-/// If the broker crashes after a topic was deleted, but before the topic's log was renamed, the next start deletes the log.
+/// If the broker crashes after a topic was deleted, but before the topic's log was renamed, the next start deletes the
+/// log.
 #[test]
 fn a_log_that_outlived_its_topic_is_deleted_at_the_next_start() {
     let mut broker = Broker::own(&[]);
@@ -34,8 +35,8 @@ fn a_log_that_outlived_its_topic_is_deleted_at_the_next_start() {
     broker.assert_alive();
 }
 
-/// The broker refuses a request that names one partition a hundred thousand times, and does so quickly: the time must grow with
-/// the size of the request. If it grew with the square of the size, the response would take minutes.
+/// The broker refuses a request that names one partition a hundred thousand times, and does so quickly: the time must
+/// grow with the size of the request. If it grew with the square of the size, the response would take minutes.
 #[test]
 fn a_partition_named_a_hundred_thousand_times_is_refused_quickly() {
     let broker = Broker::start();
@@ -52,8 +53,8 @@ fn a_partition_named_a_hundred_thousand_times_is_refused_quickly() {
 }
 
 /// A Metadata request for a topic that cannot be created automatically gets the error that Apache Kafka returns. For
-/// `__consumer_offsets` and `__transaction_state` it succeeds. Apache Kafka too creates internal topics on such a request, and refuses what clients write
-/// to them.
+/// `__consumer_offsets` and `__transaction_state` it succeeds. Apache Kafka too creates internal topics on such a
+/// request, and refuses what clients write to them.
 #[test]
 fn a_topic_that_cannot_be_created_automatically_gets_kafkas_error() {
     let broker = Broker::own(&[]);

@@ -1,6 +1,6 @@
-//! Tests with a topic that is deleted and created again without a pause, while clients write to it. A flush, a retention check or
-//! a Produce request that meets deleted files may cost a client an error, but never the whole log directory (KAFKA-15391,
-//! KAFKA-16157).
+//! Tests with a topic that is deleted and created again without a pause, while clients write to it. A flush, a
+//! retention check or a Produce request that meets deleted files may cost a client an error, but never the whole log
+//! directory (KAFKA-15391, KAFKA-16157).
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
@@ -89,8 +89,8 @@ fn one(value: &str) -> Vec<u8> {
     batch::encode(Identity::NONE, &[Record::of(value)])
 }
 
-/// A guard for a flag that ends the clients of a test. When the value is dropped, the flag becomes true, so that the clients end
-/// even if the test fails.
+/// A guard for a flag that ends the clients of a test. When the value is dropped, the flag becomes true, so that the
+/// clients end even if the test fails.
 pub struct SetOnDrop<'a>(pub &'a AtomicBool);
 
 impl Drop for SetOnDrop<'_> {

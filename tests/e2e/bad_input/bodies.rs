@@ -24,8 +24,8 @@ fn a_body_cut_short_closes_the_connection() {
     scene.end();
 }
 
-/// The broker ignores bytes after the body of a request, as Apache Kafka does. confluent-kafka sends some when it lists all
-/// topics.
+/// The broker ignores bytes after the body of a request, as Apache Kafka does. confluent-kafka sends some when it lists
+/// all topics.
 #[test]
 fn bytes_after_the_body_are_ignored() {
     let scene = BadInputFixture::start();
@@ -53,7 +53,8 @@ fn a_length_beyond_the_frame_closes_the_connection() {
     scene.end();
 }
 
-/// Returns a Produce request as a frame. Its field for the length of the records says `len` bytes, whatever their real length is.
+/// Returns a Produce request as a frame. Its field for the length of the records says `len` bytes, whatever their real
+/// length is.
 fn with_records_len(topic: &str, len: u64) -> Vec<u8> {
     let mut body = vec![0]; // No transactional id.
     body.extend((-1_i16).to_be_bytes());
@@ -100,8 +101,8 @@ fn a_count_beyond_the_frame_closes_the_connection() {
     scene.end();
 }
 
-/// A request with millions of elements that are small on the wire and large in memory gets a response, and costs little more
-/// memory than its frame (CVE-2026-111108).
+/// A request with millions of elements that are small on the wire and large in memory gets a response, and costs little
+/// more memory than its frame (CVE-2026-111108).
 #[test(long)]
 fn many_tiny_elements_cost_little_more_memory_than_their_frame() {
     const COUNT: u64 = 4 << 20;
@@ -146,8 +147,8 @@ fn ten_million_unknown_tagged_fields_are_skipped() {
     scene.end();
 }
 
-/// Sends the request `bytes`. Fails if the broker does not respond, or if its memory grows by more than twice the size of the
-/// request plus 16 MiB.
+/// Sends the request `bytes`. Fails if the broker does not respond, or if its memory grows by more than twice the size
+/// of the request plus 16 MiB.
 fn answered_in_bounded_memory(scene: &BadInputFixture, bytes: &[u8]) {
     let before = scene.broker.is_ours().then(|| scene.broker.peak_memory_bytes());
     let mut connection = Connection::open(&scene.broker);
@@ -174,9 +175,9 @@ fn a_varint_without_end_closes_the_connection() {
     scene.end();
 }
 
-/// The broker refuses topic names and group ids that are not UTF-8. It replaces invalid bytes in names by U+FFFD, which no topic
-/// name may contain. Apache Kafka does so with group ids too. Ottla closes the connection there, because two different ids could
-/// become equal.
+/// The broker refuses topic names and group ids that are not UTF-8. It replaces invalid bytes in names by U+FFFD, which
+/// no topic name may contain. Apache Kafka does so with group ids too. Ottla closes the connection there, because two
+/// different ids could become equal.
 #[test]
 fn topic_names_and_group_ids_that_are_not_utf_8_are_refused() {
     let scene = BadInputFixture::start();

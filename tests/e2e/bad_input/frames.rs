@@ -33,8 +33,8 @@ fn a_header_cut_short_closes_the_connection() {
     scene.end();
 }
 
-/// The broker closes a connection with an incomplete frame after `connections.max.idle.ms`, as Apache Kafka does. This test does
-/// not run against Apache Kafka, because it cannot change the setting there.
+/// The broker closes a connection with an incomplete frame after `connections.max.idle.ms`, as Apache Kafka does. This
+/// test does not run against Apache Kafka, because it cannot change the setting there.
 #[test]
 fn a_frame_that_never_ends_closes_the_connection() {
     let broker = Broker::own(&["--set", "connections.max.idle.ms=1000"]);
@@ -96,8 +96,8 @@ fn the_log_names_a_refused_version_and_its_client() {
     assert!(log.lines().any(|line| line.contains(cause) && line.contains(r#"client id "old\nclient""#)), "{log}");
 }
 
-/// An ApiVersions request in a version that the broker does not know gets a response in version 0, with the supported versions.
-/// So a client newer than the broker can choose an older version (KIP-511).
+/// An ApiVersions request in a version that the broker does not know gets a response in version 0, with the supported
+/// versions. So a client newer than the broker can choose an older version (KIP-511).
 #[test]
 fn api_versions_of_an_unsupported_version_is_answered_in_version_0() {
     let scene = BadInputFixture::start();
@@ -125,8 +125,8 @@ fn an_invalid_client_software_name_is_refused() {
     scene.end();
 }
 
-/// The broker closes the connection after a Vote, BeginQuorumEpoch or EndQuorumEpoch request. Only the controllers of Apache Kafka
-/// have these APIs.
+/// The broker closes the connection after a Vote, BeginQuorumEpoch or EndQuorumEpoch request. Only the controllers of
+/// Apache Kafka have these APIs.
 #[test]
 fn apis_of_the_controller_close_the_connection() {
     let scene = BadInputFixture::start();
@@ -178,8 +178,8 @@ fn requests_before_an_invalid_one_are_answered() {
     scene.end();
 }
 
-/// The broker allocates memory for the bytes of a request that arrive, not for the announced size. This test does not run against
-/// Apache Kafka, which runs out of memory and then serves no client.
+/// The broker allocates memory for the bytes of a request that arrive, not for the announced size. This test does not
+/// run against Apache Kafka, which runs out of memory and then serves no client.
 #[test]
 fn an_announced_frame_size_reserves_no_memory() {
     const PEERS: u64 = 300;

@@ -1,4 +1,5 @@
-//! Tests with strings of the protocol's greatest length. The error messages that repeat them must still fit into a response.
+//! Tests with strings of the protocol's greatest length. The error messages that repeat them must still fit into a
+//! response.
 
 use kafka_protocol::messages::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
 use kafka_protocol::messages::create_topics_request::CreatableTopic;
@@ -24,8 +25,8 @@ fn text() -> StrBytes {
     StrBytes::from_string("x".repeat(LONGEST))
 }
 
-/// The broker refuses names of the greatest length (32,767 bytes) with an error in its response. It does not close the connection
-/// instead.
+/// The broker refuses names of the greatest length (32,767 bytes) with an error in its response. It does not close the
+/// connection instead.
 #[test]
 fn names_of_the_greatest_length_are_refused_with_an_answer() {
     let scene = BadInputFixture::start();

@@ -1,5 +1,5 @@
-//! Tests that the broker uses no more than a fixed amount of memory, whatever sizes clients announce and however many responses
-//! they leave unread, and that clients can change the limits on connections.
+//! Tests that the broker uses no more than a fixed amount of memory, whatever sizes clients announce and however many
+//! responses they leave unread, and that clients can change the limits on connections.
 
 use kafka_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use kafka_protocol::messages::{IncrementalAlterConfigsRequest, MetadataRequest};
@@ -12,12 +12,12 @@ use crate::raw::{Connection, framed};
 
 const LIMIT_BYTES: u64 = 256 << 20;
 const PEERS: usize = 1_000;
-/// The broker's setting that limits the memory for all incomplete requests together to 64 MiB. The default would allow as much as
-/// [`LIMIT_BYTES`].
+/// The broker's setting that limits the memory for all incomplete requests together to 64 MiB. The default would allow
+/// as much as [`LIMIT_BYTES`].
 const BUDGET: &str = "queued.max.request.bytes=67108864";
 
-/// The broker serves others in 256 MiB of memory while a thousand clients announce huge requests and a thousand are idle. The
-/// limit is `RLIMIT_DATA`: the kernel refuses more private writable memory, and the broker would abort.
+/// The broker serves others in 256 MiB of memory while a thousand clients announce huge requests and a thousand are
+/// idle. The limit is `RLIMIT_DATA`: the kernel refuses more private writable memory, and the broker would abort.
 #[test(long)]
 fn a_thousand_huge_frames_and_a_thousand_idle_connections_fit_in_256_mib() {
     // Two thousand connections need two thousand sockets in each of the two processes.
@@ -27,8 +27,8 @@ fn a_thousand_huge_frames_and_a_thousand_idle_connections_fit_in_256_mib() {
     let neighbour = WellBehavedClient::start(&broker);
     let idle: Vec<_> = (0..PEERS).map(|_| Connection::open(&broker)).collect();
     let mut greedy: Vec<_> = (0..PEERS).map(|_| Connection::open(&broker)).collect();
-    // Each client announces a Produce request of 100 MiB and sends 12 KB of it. Some send 100 KB more. The broker may close the
-    // slowest connections meanwhile.
+    // Each client announces a Produce request of 100 MiB and sends 12 KB of it. Some send 100 KB more. The broker may
+    // close the slowest connections meanwhile.
     let declared = (100_i32 << 20).to_be_bytes();
     for peer in &mut greedy {
         peer.send_some(&[&declared[..], &[0; 12_000]].concat());
@@ -44,8 +44,8 @@ fn a_thousand_huge_frames_and_a_thousand_idle_connections_fit_in_256_mib() {
     drop((idle, greedy));
 }
 
-/// The broker's memory stays limited while ten clients each request a response of half a megabyte two hundred times, and read
-/// none of them.
+/// The broker's memory stays limited while ten clients each request a response of half a megabyte two hundred times,
+/// and read none of them.
 #[test(long)]
 fn unread_responses_do_not_fill_the_memory() {
     let mut broker = limited();

@@ -1,6 +1,6 @@
-//! Tests with strings that are not UTF-8, such as a `client.id` in Latin-1 or binary data as the metadata of a commit. The broker
-//! accepts them, except in strings that identify something, such as group ids. It returns U+FFFD in the place of invalid bytes,
-//! as Apache Kafka does, because Java decodes them so.
+//! Tests with strings that are not UTF-8, such as a `client.id` in Latin-1 or binary data as the metadata of a commit.
+//! The broker accepts them, except in strings that identify something, such as group ids. It returns U+FFFD in the
+//! place of invalid bytes, as Apache Kafka does, because Java decodes them so.
 
 use bytes::Bytes;
 use kafka_protocol::messages::join_group_request::JoinGroupRequestProtocol;
@@ -18,11 +18,11 @@ use crate::groups::find_coordinator;
 use crate::harness::{Broker, unique};
 use crate::raw::{Connection, error_name, framed};
 
-/// The text that stands in a request for a string that is not UTF-8. After the encoding, the test replaces it by [`BYTES`],
-/// because the library encodes only valid strings.
+/// The text that stands in a request for a string that is not UTF-8. After the encoding, the test replaces it by
+/// [`BYTES`], because the library encodes only valid strings.
 const PLACEHOLDER: &str = "%%%%";
-/// The bytes that the test sends in the place of [`PLACEHOLDER`], which has the same length: `Né!` in Latin-1 with an invalid
-/// byte before the `!`.
+/// The bytes that the test sends in the place of [`PLACEHOLDER`], which has the same length: `Né!` in Latin-1 with an
+/// invalid byte before the `!`.
 const BYTES: &[u8] = b"N\xe9\xff!";
 const AS_JAVA_READS_IT: &str = "N\u{fffd}\u{fffd}!";
 

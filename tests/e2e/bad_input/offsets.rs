@@ -1,5 +1,5 @@
-//! Tests of Fetch and ListOffsets requests for missing topics, offsets out of range, and leader epochs that differ from the
-//! broker's. The clients must get the errors of Apache Kafka.
+//! Tests of Fetch and ListOffsets requests for missing topics, offsets out of range, and leader epochs that differ from
+//! the broker's. The clients must get the errors of Apache Kafka.
 
 use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
@@ -28,8 +28,8 @@ fn an_offset_outside_the_log_is_out_of_range() {
     scene.end();
 }
 
-/// A Fetch request may contain the leader epoch of the last record that the reader has. If the broker's log differs before the
-/// requested offset, the response contains the offset to which the reader must truncate its log (KIP-595).
+/// A Fetch request may contain the leader epoch of the last record that the reader has. If the broker's log differs
+/// before the requested offset, the response contains the offset to which the reader must truncate its log (KIP-595).
 #[test]
 fn a_fetch_from_a_diverging_log_returns_the_offset_to_truncate_to() {
     let scene = BadInputFixture::start();
@@ -73,9 +73,9 @@ fn newer_leader_epochs_are_unknown_and_negative_ones_mean_none() {
     scene.end();
 }
 
-/// The broker refuses a ListOffsets request that names a partition twice with INVALID_REQUEST. Apache Kafka returns one result
-/// for both entries.
-/// Apache Kafka answers UNKNOWN_SERVER_ERROR, which doesn't tell the client's author what to correct.
+/// The broker refuses a ListOffsets request that names a partition twice with INVALID_REQUEST. Apache Kafka returns one
+/// result for both entries. Apache Kafka answers UNKNOWN_SERVER_ERROR, which doesn't tell the client's author what to
+/// correct.
 #[test]
 fn an_unknown_isolation_level_and_a_negative_size_are_invalid() {
     let scene = BadInputFixture::start();

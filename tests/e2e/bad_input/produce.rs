@@ -1,5 +1,5 @@
-//! Tests of Produce requests with invalid fields outside their batches, and of batches whose sequence numbers do not follow their
-//! producer's last one. The broker must refuse them, and recognize repeated batches.
+//! Tests of Produce requests with invalid fields outside their batches, and of batches whose sequence numbers do not
+//! follow their producer's last one. The broker must refuse them, and recognize repeated batches.
 
 use kafka_protocol::messages::{ProduceRequest, TransactionalId};
 use kafka_protocol::protocol::StrBytes;
@@ -70,8 +70,8 @@ fn a_transactional_batch_without_a_transaction_is_refused() {
     scene.end();
 }
 
-/// The broker refuses batches of an idempotent producer after a gap in the sequence numbers. It returns the old offset if the
-/// producer repeats one of its last five batches, and a new epoch must begin with sequence number 0.
+/// The broker refuses batches of an idempotent producer after a gap in the sequence numbers. It returns the old offset
+/// if the producer repeats one of its last five batches, and a new epoch must begin with sequence number 0.
 #[test]
 fn batches_out_of_sequence_are_refused_and_repeated_ones_recognized() {
     let mut scene = BadInputFixture::start();

@@ -133,8 +133,8 @@ fn inconsistent_header_fields_are_refused() {
     scene.end();
 }
 
-/// The broker refuses batches with a malformed record. The batches claim to hold two records: the first is valid, and the second
-/// is malformed.
+/// The broker refuses batches with a malformed record. The batches claim to hold two records: the first is valid, and
+/// the second is malformed.
 #[test]
 fn malformed_records_are_invalid() {
     let mut scene = BadInputFixture::start();
@@ -212,8 +212,8 @@ fn zstd_in_an_old_request_is_unsupported() {
     scene.end();
 }
 
-/// The broker refuses batches that cannot be decompressed, and survives decompression bombs. The topic has another codec than the
-/// batches, so the broker has to decompress them.
+/// The broker refuses batches that cannot be decompressed, and survives decompression bombs. The topic has another
+/// codec than the batches, so the broker has to decompress them.
 #[test]
 fn streams_that_cannot_be_decompressed_are_refused() {
     let mut scene = BadInputFixture::start();
@@ -228,8 +228,8 @@ fn streams_that_cannot_be_decompressed_are_refused() {
         assert_eq!(connection.produce(&topic, 0, broken), Err("CorruptMessage".to_owned()), "codec {codec}");
     }
     let before = scene.broker.peak_memory_bytes();
-    // The first bomb has 1 GiB, above the limit. The second has 100 MiB, which the broker decompresses and finds to hold no
-    // record.
+    // The first bomb has 1 GiB, above the limit. The second has 100 MiB, which the broker decompresses and finds to
+    // hold no record.
     let bomb = codecs::with_body(codecs::ZSTD, &good(), &codecs::zstd_bomb(8 << 10));
     assert_eq!(connection.produce(&topic, 0, bomb), Err("InvalidRecord".to_owned()));
     let small_bomb = codecs::with_body(codecs::ZSTD, &good(), &codecs::zstd_bomb(800));

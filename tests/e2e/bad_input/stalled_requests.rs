@@ -1,5 +1,5 @@
-//! Tests with clients that announce large requests, send a small part and stall, as correct clients do when the network hangs.
-//! The memory for their requests must not be missing for other clients.
+//! Tests with clients that announce large requests, send a small part and stall, as correct clients do when the network
+//! hangs. The memory for their requests must not be missing for other clients.
 
 use std::thread;
 use std::time::{Duration, Instant};
@@ -26,8 +26,8 @@ fn stall(broker: &Broker, peers: usize, declared: usize) -> Vec<Connection> {
     peers
 }
 
-/// Produces `batches` batches one after the other, and fetches each of them back. Returns the longest time that a single produce
-/// or fetch took.
+/// Produces `batches` batches one after the other, and fetches each of them back. Returns the longest time that a
+/// single produce or fetch took.
 fn work(broker: &Broker, topic: &str, batches: usize) -> Duration {
     let mut connection = Connection::open(broker);
     let batch = batch::encode(Identity::NONE, &[Record::of(vec![b'x'; BATCH_BYTES])]);
@@ -43,8 +43,8 @@ fn work(broker: &Broker, topic: &str, batches: usize) -> Duration {
     longest
 }
 
-/// Produces a batch over a slow connection, on which the request takes four seconds to arrive. Returns an error if the broker
-/// closes the connection meanwhile.
+/// Produces a batch over a slow connection, on which the request takes four seconds to arrive. Returns an error if the
+/// broker closes the connection meanwhile.
 fn work_slowly(broker: &Broker, topic: &str) -> Result<(), &'static str> {
     let mut connection = Connection::open(broker);
     let batch = batch::encode(Identity::NONE, &[Record::of(vec![b'y'; 4 * SLOW_BYTES_PER_SECOND])]);
@@ -79,8 +79,8 @@ fn assert_others_are_served(peers: usize, declared: usize, patience: Duration) {
     drop(stalled);
 }
 
-/// A thousand clients that announce requests of 100 MiB and stall do not delay others, because large requests have their own
-/// share of the memory.
+/// A thousand clients that announce requests of 100 MiB and stall do not delay others, because large requests have
+/// their own share of the memory.
 #[test(long)]
 fn a_thousand_stalled_requests_of_100_mib_do_not_delay_others() {
     // A thousand connections need a thousand sockets in each of the two processes.
@@ -89,8 +89,8 @@ fn a_thousand_stalled_requests_of_100_mib_do_not_delay_others() {
     assert_others_are_served(1_000, 100 << 20, Duration::from_secs(5));
 }
 
-/// The broker closes the connections of stalled requests of an ordinary size when others need their memory. Unlike large
-/// requests, such requests use the same part of the memory as those of other clients.
+/// The broker closes the connections of stalled requests of an ordinary size when others need their memory. Unlike
+/// large requests, such requests use the same part of the memory as those of other clients.
 #[test(long)]
 fn stalled_requests_of_an_ordinary_size_are_closed_when_others_need_their_memory() {
     assert_others_are_served(400, BATCH_BYTES, Duration::from_secs(20));

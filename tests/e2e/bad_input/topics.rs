@@ -1,4 +1,5 @@
-//! Tests of CreateTopics and DeleteTopics requests with invalid names, counts, assignments and configs, or for missing topics.
+//! Tests of CreateTopics and DeleteTopics requests with invalid names, counts, assignments and configs, or for missing
+//! topics.
 
 use kafka_protocol::messages::create_topics_request::{
     CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig,
@@ -20,8 +21,8 @@ fn creatable(name: &str) -> CreatableTopic {
     CreatableTopic::default().with_name(topic_name(name)).with_num_partitions(1).with_replication_factor(1)
 }
 
-/// Sends a CreateTopics request and returns Kafka's names of the errors, in the order in which the request first names the
-/// topics.
+/// Sends a CreateTopics request and returns Kafka's names of the errors, in the order in which the request first names
+/// the topics.
 fn create(scene: &BadInputFixture, topics: Vec<CreatableTopic>) -> Vec<String> {
     let mut connection = Connection::open(&scene.broker);
     let request = CreateTopicsRequest::default().with_topics(topics).with_timeout_ms(30_000);

@@ -1,5 +1,5 @@
-//! A well-behaved client that works while a test sends invalid requests to the broker on other connections. It must not see any
-//! error.
+//! A well-behaved client that works while a test sends invalid requests to the broker on other connections. It must not
+//! see any error.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -9,8 +9,8 @@ use crate::batch::{self, Identity, Record, STAMP_LEN};
 use crate::harness::{Broker, unique};
 use crate::raw::Connection;
 
-/// A well-behaved client that produces a record and fetches it back, again and again, on its own connection and topic, while a
-/// test sends invalid requests.
+/// A well-behaved client that produces a record and fetches it back, again and again, on its own connection and topic,
+/// while a test sends invalid requests.
 pub struct WellBehavedClient {
     enough: Arc<AtomicBool>,
     thread: JoinHandle<WrittenRecords>,
@@ -37,8 +37,8 @@ impl WellBehavedClient {
         WellBehavedClient { enough, thread }
     }
 
-    /// Waits until the client has finished one more round, and returns the records that it wrote. Panics if the client saw an
-    /// error in any round.
+    /// Waits until the client has finished one more round, and returns the records that it wrote. Panics if the client
+    /// saw an error in any round.
     pub fn finish(self) -> WrittenRecords {
         self.enough.store(true, Ordering::Release);
         self.thread.join().expect("the well-behaved client saw an error")

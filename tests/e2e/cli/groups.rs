@@ -1,5 +1,5 @@
-//! Tests of `ottla group`, which lists, describes, resets and deletes groups, and of `ottla consume --group`, which continues
-//! after the last printed record.
+//! Tests of `ottla group`, which lists, describes, resets and deletes groups, and of `ottla consume --group`, which
+//! continues after the last printed record.
 
 use serde_json::Value;
 
@@ -7,7 +7,8 @@ use crate::cli::{json_lines, ottla};
 use crate::harness::{Broker, unique};
 use crate::tools::{output_of, run};
 
-/// Creates a topic of one partition with four records. Returns the topic's name, and the id of a group that does not exist yet.
+/// Creates a topic of one partition with four records. Returns the topic's name, and the id of a group that does not
+/// exist yet.
 fn prepared(broker: &Broker) -> (String, String) {
     let topic = unique("group");
     output_of(&mut ottla(broker, &["topic", "create", &topic, "--partitions", "1"]), b"");

@@ -1,5 +1,5 @@
-//! Tests in which futures of the client library are dropped at random moments, as a time-out does. A record whose `send` returned
-//! must be stored once, and one whose `send` was dropped never.
+//! Tests in which futures of the client library are dropped at random moments, as a time-out does. A record whose
+//! `send` returned must be stored once, and one whose `send` was dropped never.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

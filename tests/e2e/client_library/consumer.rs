@@ -1,5 +1,5 @@
-//! Tests of the client library's consumer without a group: it seeks, pauses and unassigns partitions, keeps the order of records
-//! with small buffers, and reports deleted offsets.
+//! Tests of the client library's consumer without a group: it seeks, pauses and unassigns partitions, keeps the order
+//! of records with small buffers, and reports deleted offsets.
 
 use std::time::Duration;
 
@@ -11,8 +11,8 @@ use client::{
 use super::{block_on, connect, number, read_rest, topic};
 use crate::harness::Broker;
 
-/// Creates a topic of two partitions with `count` records. Record `i` is in partition `i % 2`, with timestamp `1000 + i` and
-/// value `i`.
+/// Creates a topic of two partitions with `count` records. Record `i` is in partition `i % 2`, with timestamp
+/// `1000 + i` and value `i`.
 async fn filled(client: &Client, count: u32) -> String {
     let topic = topic(client, "consumed", 2).await;
     let producer = client.producer(ProducerConfig { batch_bytes: 1 << 10, ..ProducerConfig::default() });

@@ -1,4 +1,5 @@
-//! Tests in which connections break while a producer of the client library writes. Every record must be stored once and in order.
+//! Tests in which connections break while a producer of the client library writes. Every record must be stored once and
+//! in order.
 
 use std::time::Duration;
 
@@ -17,8 +18,8 @@ fn behind(proxy: &Proxy) -> Broker {
     Broker::own(&["--set", &format!("advertised.listeners=PLAINTEXT://{}", proxy.address())])
 }
 
-/// Returns a producer's config with batches of 256 bytes, so that the producer sends many requests for the proxy to disturb. At
-/// most `max_in_flight` requests wait for responses at the same time.
+/// Returns a producer's config with batches of 256 bytes, so that the producer sends many requests for the proxy to
+/// disturb. At most `max_in_flight` requests wait for responses at the same time.
 fn config(max_in_flight: usize) -> ProducerConfig {
     ProducerConfig { batch_bytes: 256, linger: Duration::from_millis(1), max_in_flight, ..ProducerConfig::default() }
 }
@@ -54,7 +55,8 @@ fn ten_thousand_records_are_stored_once_and_in_order_despite_twenty_faults() {
                 next[partition] += PARTITIONS as u32;
                 let reported = reported[number as usize];
                 assert_eq!(reported.partition, record.partition);
-                // For a repeated batch, the broker returns the timestamp of the batch's last record for all of its records.
+                // For a repeated batch, the broker returns the timestamp of the batch's last record for all of its
+                // records.
                 assert!(reported.timestamp >= record.timestamp, "seed {seed}: {reported:?} for {}", record.timestamp);
                 assert!(reported.offset.is_none_or(|offset| offset == record.offset), "seed {seed}: {reported:?}");
             }
@@ -65,8 +67,8 @@ fn ten_thousand_records_are_stored_once_and_in_order_despite_twenty_faults() {
     }
 }
 
-/// A producer can write on after a power failure has removed the end of a log, whose records were acknowledged from the page
-/// cache. The broker then expects the sequence numbers of the lost records, which the producer no longer has.
+/// A producer can write on after a power failure has removed the end of a log, whose records were acknowledged from the
+/// page cache. The broker then expects the sequence numbers of the lost records, which the producer no longer has.
 #[test]
 fn a_producer_continues_after_a_power_failure_lost_acknowledged_records() {
     let mut broker = Broker::own(&[]);
@@ -92,8 +94,8 @@ fn a_producer_continues_after_a_power_failure_lost_acknowledged_records() {
     });
 }
 
-/// A new coordinator of Apache Kafka answers EndTxn with PRODUCER_FENCED until all partitions have the markers of the producer's previous
-/// transaction. The producer must then send EndTxn again.
+/// A new coordinator of Apache Kafka answers EndTxn with PRODUCER_FENCED until all partitions have the markers of the
+/// producer's previous transaction. The producer must then send EndTxn again.
 #[test]
 fn a_producer_goes_on_unless_another_one_has_replaced_it() {
     end_transactions_despite(ErrorCode::PRODUCER_FENCED);

@@ -1,5 +1,5 @@
-//! Tests of the client library's group members in both protocols: shared topics, handover, fencing, slow callers, and random
-//! changes of membership.
+//! Tests of the client library's group members in both protocols: shared topics, handover, fencing, slow callers, and
+//! random changes of membership.
 
 mod churn;
 mod scenarios;
@@ -11,12 +11,14 @@ use crate::harness::{Broker, unique};
 
 const BOTH: [GroupProtocol; 2] = [GroupProtocol::Classic, GroupProtocol::Consumer];
 
-/// Starts a broker whose groups rebalance without delay. If `OTTLA_TEST_BOOTSTRAP` is set, returns that broker as it is.
+/// Starts a broker whose groups rebalance without delay. If `OTTLA_TEST_BOOTSTRAP` is set, returns that broker as it
+/// is.
 fn broker() -> Broker {
     broker_of(6000)
 }
 
-/// Starts a broker like [`broker`], where members of consumer groups have a session timeout of `session_ms` milliseconds.
+/// Starts a broker like [`broker`], where members of consumer groups have a session timeout of `session_ms`
+/// milliseconds.
 fn broker_of(session_ms: u32) -> Broker {
     let session = format!("group.consumer.session.timeout.ms={session_ms}");
     let settings = [

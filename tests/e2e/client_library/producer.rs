@@ -1,5 +1,5 @@
-//! Tests of the client library's producer: it chooses the expected partitions, splits batches that are too large for their topic,
-//! and refuses invalid records before it sends them.
+//! Tests of the client library's producer: it chooses the expected partitions, splits batches that are too large for
+//! their topic, and refuses invalid records before it sends them.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -20,8 +20,8 @@ enum Keys {
     Decide,
 }
 
-/// Produces 600 records of about 70 bytes to a topic of three partitions. Returns how many records each partition got from
-/// `partitioner`.
+/// Produces 600 records of about 70 bytes to a topic of three partitions. Returns how many records each partition got
+/// from `partitioner`.
 async fn spread(client: &Client, partitioner: Partitioner, keys: Keys) -> BTreeMap<i32, usize> {
     let topic = topic(client, "spread", 3).await;
     let config = ProducerConfig { partitioner, batch_bytes: 1 << 10, ..ProducerConfig::default() };
@@ -60,8 +60,8 @@ fn each_partitioner_chooses_the_expected_partitions() {
                 "50 keys must reach all partitions"
             );
             let sticky = spread(&client, partitioner, Keys::Absent).await;
-            // The producer spreads nearly 40 batches of about 16 records at random. They miss a partition with a probability of
-            // 10^-6.
+            // The producer spreads nearly 40 batches of about 16 records at random. They miss a partition with a
+            // probability of 10^-6.
             assert_eq!(sticky.len(), 3, "{sticky:?}");
         }
         let ignoring = Partitioner::Adaptive(Adaptive { ignore_keys: true, ..Adaptive::default() });

@@ -18,16 +18,16 @@ const PIPELINED_MAX: usize = 64;
 pub enum Fault {
     /// The proxy closes the connection before it passes on the Produce request, so the broker never gets the batches.
     Lost,
-    /// The proxy passes on the Produce request and closes the connection before the response. The broker has stored the batches,
-    /// but the client does not know that.
+    /// The proxy passes on the Produce request and closes the connection before the response. The broker has stored the
+    /// batches, but the client does not know that.
     Unanswered,
-    /// The proxy closes the client's connection, and passes on the Produce request only after the client has connected again. So
-    /// the old request can arrive after its repetition.
+    /// The proxy closes the client's connection, and passes on the Produce request only after the client has connected
+    /// again. So the old request can arrive after its repetition.
     Late,
     /// The proxy keeps the connection open, but passes no more of the broker's responses to the client.
     Silent,
-    /// The proxy responds to a request to end a transaction with this error code, and doesn't pass it on. No other request may be under
-    /// way.
+    /// The proxy responds to a request to end a transaction with this error code, and doesn't pass it on. No other
+    /// request may be under way.
     Refused(ErrorCode),
 }
 
@@ -46,8 +46,8 @@ pub struct Faults {
 }
 
 impl Faults {
-    /// Returns a random choice of Produce requests, at which the proxy causes at most `count` faults. `seed` determines the
-    /// choice, and each request is chosen with a probability of 1 in `one_in`.
+    /// Returns a random choice of Produce requests, at which the proxy causes at most `count` faults. `seed` determines
+    /// the choice, and each request is chosen with a probability of 1 in `one_in`.
     pub fn seeded(seed: u64, one_in: u64, count: u32) -> Faults {
         Faults { api: PRODUCE, seed, one_in, left: count, always: None, done: Vec::new() }
     }
@@ -82,7 +82,8 @@ impl Faults {
     }
 }
 
-/// A proxy between clients and a broker, which can break connections. It already listens, while its broker may be started later.
+/// A proxy between clients and a broker, which can break connections. It already listens, while its broker may be
+/// started later.
 pub struct Proxy {
     listener: TcpListener,
 }
@@ -98,8 +99,8 @@ impl Proxy {
         self.listener.local_addr().unwrap().to_string()
     }
 
-    /// Forwards connections to `broker` in the background until the test process ends, and causes `faults` at Produce requests.
-    /// Returns the shared value of `faults`, so that a test can see which have happened.
+    /// Forwards connections to `broker` in the background until the test process ends, and causes `faults` at Produce
+    /// requests. Returns the shared value of `faults`, so that a test can see which have happened.
     pub fn serve(self, broker: &str, faults: Faults) -> Arc<Mutex<Faults>> {
         let faults = Arc::new(Mutex::new(faults));
         let (broker, shared) = (broker.to_owned(), Arc::clone(&faults));
@@ -134,8 +135,8 @@ impl ConnectionCount {
     }
 }
 
-/// Forwards requests and responses between one client and the broker, until a fault ends the connection or a side closes it.
-/// `later` waits until the client has connected again.
+/// Forwards requests and responses between one client and the broker, until a fault ends the connection or a side
+/// closes it. `later` waits until the client has connected again.
 fn carry(client: &TcpStream, broker: &str, faults: &Mutex<Faults>, later: &dyn Fn()) -> io::Result<()> {
     let broker = TcpStream::connect(broker)?;
     client.set_nodelay(true)?;

@@ -80,8 +80,8 @@ fn only_committed_transactions_are_seen_and_a_new_producer_replaces_the_old_one(
     });
 }
 
-/// A member of a group reads numbers, and writes them with its positions in transactions. Each number arrives once, although half of
-/// the transactions are aborted.
+/// A member of a group reads numbers, and writes them with its positions in transactions. Each number arrives once,
+/// although half of the transactions are aborted.
 #[test]
 fn records_are_read_transformed_and_written_exactly_once() {
     const COUNT: usize = 60;

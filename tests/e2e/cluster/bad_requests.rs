@@ -1,7 +1,8 @@
-//! Tests with requests between nodes that no correct node sends. The broker must refuse them, take no member, and connect to nobody.
+//! Tests with requests between nodes that no correct node sends. The broker must refuse them, take no member, and
+//! connect to nobody.
 //!
-//! Every address in a request is one of the test itself or of no machine at all, and damage only shortens a request, so that no
-//! request can name another address by chance.
+//! Every address in a request is one of the test itself or of no machine at all, and damage only shortens a request, so
+//! that no request can name another address by chance.
 
 use std::net::TcpListener;
 

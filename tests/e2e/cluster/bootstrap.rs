@@ -11,8 +11,8 @@ fn unused_ports() -> [u16; 3] {
     [(); 3].map(|()| unused_port())
 }
 
-/// Starts a node for each of `ports` at the same time. All nodes name all ports; `options` returns further options for the node
-/// with this index.
+/// Starts a node for each of `ports` at the same time. All nodes name all ports; `options` returns further options for
+/// the node with this index.
 fn start_together(ports: &[u16], options: impl Fn(usize) -> Vec<String>) -> Vec<Broker> {
     let names: Vec<String> = ports.iter().map(|port| format!("127.0.0.1:{port}")).collect();
     start_with(&format!("controller.quorum.bootstrap.servers={}", names.join(",")), ports, options)

@@ -1,4 +1,5 @@
-//! Tests of nodes that are only controllers (`process.roles=controller`): they decide, and serve neither partitions nor clients.
+//! Tests of nodes that are only controllers (`process.roles=controller`): they decide, and serve neither partitions nor
+//! clients.
 
 use serde_json::json;
 

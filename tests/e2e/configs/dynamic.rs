@@ -1,5 +1,5 @@
-//! Tests of the configs of topics, brokers, groups and client metrics: clients read them with DescribeConfigs and change them
-//! with IncrementalAlterConfigs and AlterConfigs. Invalid changes get Kafka's errors and change nothing.
+//! Tests of the configs of topics, brokers, groups and client metrics: clients read them with DescribeConfigs and
+//! change them with IncrementalAlterConfigs and AlterConfigs. Invalid changes get Kafka's errors and change nothing.
 
 use std::process::Command;
 
@@ -29,8 +29,8 @@ pub const SET: i8 = 0;
 const DELETE: i8 = 1;
 const APPEND: i8 = 2;
 
-/// One change of a config in IncrementalAlterConfigs: the key, the operation (0 set, 1 delete, 2 append, 3 subtract), and the
-/// value.
+/// One change of a config in IncrementalAlterConfigs: the key, the operation (0 set, 1 delete, 2 append, 3 subtract),
+/// and the value.
 pub type ConfigChange<'a> = (&'a str, i8, Option<&'a str>);
 
 fn text(text: &str) -> StrBytes {
@@ -74,15 +74,15 @@ impl Connection {
         self.call(4, &request).results.remove(0)
     }
 
-    /// Returns the value of a topic's config, and the number of its source in Kafka's protocol, such as 4 for the broker's
-    /// settings file.
+    /// Returns the value of a topic's config, and the number of its source in Kafka's protocol, such as 4 for the
+    /// broker's settings file.
     fn config(&mut self, topic: &str, key: &str) -> (String, i8) {
         let config = self.describe(TOPIC, topic, Some(&[key])).configs.remove(0);
         (config.value.unwrap().to_string(), config.config_source)
     }
 
-    /// Waits until a topic's config has the `expected` value and source. Apache Kafka responds before its broker applies the
-    /// change.
+    /// Waits until a topic's config has the `expected` value and source. Apache Kafka responds before its broker
+    /// applies the change.
     fn awaited_config(&mut self, topic: &str, key: &str, expected: (&str, i8)) {
         let expected = (expected.0.to_owned(), expected.1);
         assert_eventually!(
@@ -163,9 +163,9 @@ fn missing_and_invalid_resources_get_kafkas_errors() {
     assert_eq!(error(BROKER, "me"), "InvalidRequest");
 }
 
-/// The broker refuses further resources in a DescribeConfigs request once the response has about 10,000 configs. Apache Kafka
-/// does not limit the size of the response: a request of 100 MiB that names one topic again and again would make a response of
-/// many gigabytes.
+/// The broker refuses further resources in a DescribeConfigs request once the response has about 10,000 configs. Apache
+/// Kafka does not limit the size of the response: a request of 100 MiB that names one topic again and again would make
+/// a response of many gigabytes.
 #[test]
 fn repeated_resources_are_refused_once_the_response_is_large() {
     let broker = Broker::own(&[]);
@@ -294,8 +294,8 @@ fn alter_configs_replaces_all_configs_of_a_topic() {
     connection.awaited_config(&topic, "segment.bytes", ("1073741824", 5));
 }
 
-/// A topic without a value of its own uses the dynamic config of its broker. The test also covers the order of precedence of
-/// broker configs (KIP-226).
+/// A topic without a value of its own uses the dynamic config of its broker. The test also covers the order of
+/// precedence of broker configs (KIP-226).
 #[test]
 fn a_brokers_dynamic_config_is_the_default_of_its_topics() {
     let broker = Broker::own(&["--set", "log.segment.bytes=2000000", "--set", "no.such.key=s3cret"]);

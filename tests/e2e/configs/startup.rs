@@ -1,5 +1,5 @@
-//! Tests of settings from the command line and a file. The broker reports each setting without effect, and refuses to start if it
-//! would ignore a security setting.
+//! Tests of settings from the command line and a file. The broker reports each setting without effect, and refuses to
+//! start if it would ignore a security setting.
 
 use std::fs;
 use std::io::{BufRead, BufReader};
@@ -104,8 +104,8 @@ fn a_port_in_use_is_reported() {
     assert!(output.contains(broker.bootstrap()), "{output}");
 }
 
-/// Runs `ottla serve` with `options` that it must refuse, and returns its stderr. The error there must contain the text `named`,
-/// such as the name of the wrong setting.
+/// Runs `ottla serve` with `options` that it must refuse, and returns its stderr. The error there must contain the text
+/// `named`, such as the name of the wrong setting.
 fn refuses(options: &[&str], named: &str) -> String {
     let home: TempDir = tempfile::tempdir().unwrap();
     let Output { status, stderr, stdout } = run(&mut serve(&home.path().join("data"), options), b"");

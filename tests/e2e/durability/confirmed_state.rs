@@ -1,6 +1,6 @@
-//! Tests with `kill -9` while clients read back what the broker has confirmed. No response may deny an acknowledged record or a
-//! committed offset, neither from a process that is about to die nor from one that has just started. A consumer that believes
-//! such a response starts again from the beginning or the end.
+//! Tests with `kill -9` while clients read back what the broker has confirmed. No response may deny an acknowledged
+//! record or a committed offset, neither from a process that is about to die nor from one that has just started. A
+//! consumer that believes such a response starts again from the beginning or the end.
 //!
 //! `OTTLA_CRASH_CYCLES` sets the number of kills.
 
@@ -31,7 +31,8 @@ const PARTITIONS: usize = 4;
 const CHECKERS: usize = 3;
 /// The number of additional offset commits in each partition for which the test waits before it kills the broker again.
 const ROUNDS: i64 = 40;
-/// The errors of a broker whose group coordinator is not ready yet. A client then repeats its request, so the test allows them.
+/// The errors of a broker whose group coordinator is not ready yet. A client then repeats its request, so the test
+/// allows them.
 const NOT_READY: [&str; 3] = ["CoordinatorLoadInProgress", "NotCoordinator", "CoordinatorNotAvailable"];
 
 #[test(long)]
@@ -105,14 +106,14 @@ impl SharedState {
         }
     }
 
-    /// Returns the name of the group that commits offsets of a partition. Each partition has its own group, so that the broker
-    /// stores the commits in different partitions of `__consumer_offsets`.
+    /// Returns the name of the group that commits offsets of a partition. Each partition has its own group, so that the
+    /// broker stores the commits in different partitions of `__consumer_offsets`.
     fn group(&self, partition: usize) -> String {
         format!("{}-of-{partition}", self.topic)
     }
 
-    /// Calls `work` with a connection again and again until the test ends. `work` returns `None` when the broker has closed the
-    /// connection, and the next call gets a new one.
+    /// Calls `work` with a connection again and again until the test ends. `work` returns `None` when the broker has
+    /// closed the connection, and the next call gets a new one.
     fn on_connections(&self, mut work: impl FnMut(&mut Connection) -> Option<()>) {
         let _stop = StopOnDrop(&self.is_over);
         let is_over = || self.is_over.load(Ordering::SeqCst);
@@ -124,8 +125,8 @@ impl SharedState {
         }
     }
 
-    /// Waits until the clients have made [`ROUNDS`] more offset commits in every partition, which shows that the broker works
-    /// again after a kill.
+    /// Waits until the clients have made [`ROUNDS`] more offset commits in every partition, which shows that the broker
+    /// works again after a kill.
     fn await_rounds(&self) {
         let goals: Vec<_> = self.committed.iter().map(|at| at.load(Ordering::SeqCst) + ROUNDS).collect();
         let is_there = |(at, goal): (&AtomicI64, &i64)| at.load(Ordering::SeqCst) >= *goal;
@@ -135,7 +136,8 @@ impl SharedState {
         });
     }
 
-    /// Produces a record to a partition and commits the offset after it. Returns `None` if the broker has closed the connection.
+    /// Produces a record to a partition and commits the offset after it. Returns `None` if the broker has closed the
+    /// connection.
     fn write(&self, connection: &mut Connection, partition: usize) -> Option<()> {
         let bytes = batch::encode(Identity::NONE, &[Record::of("a record")]);
         let produced = connection.try_call(PRODUCE, &produce_request(&self.topic, partition as i32, bytes))?;
@@ -191,8 +193,8 @@ impl SharedState {
         Some(())
     }
 
-    /// Checks that the broker reports no log end offset below the acknowledged records of a partition. Returns `None` if the
-    /// broker has closed the connection.
+    /// Checks that the broker reports no log end offset below the acknowledged records of a partition. Returns `None`
+    /// if the broker has closed the connection.
     fn check_log_end_offset(&self, connection: &mut Connection, partition: usize) -> Option<()> {
         let floor = self.ends[partition].load(Ordering::SeqCst);
         let requested = ListOffsetsPartition::default().with_partition_index(partition as i32).with_timestamp(-1);
@@ -210,8 +212,9 @@ impl SharedState {
         Some(())
     }
 
-    /// Checks that the broker still knows the log end offset and the leader epoch that a consumer remembers as its position.
-    /// Consumers check this after a change of the leader epoch (KIP-320). Returns `None` if the broker has closed the connection.
+    /// Checks that the broker still knows the log end offset and the leader epoch that a consumer remembers as its
+    /// position. Consumers check this after a change of the leader epoch (KIP-320). Returns `None` if the broker has
+    /// closed the connection.
     fn check_leader_epoch(&self, connection: &mut Connection, partition: usize) -> Option<()> {
         let (offset, epoch) = *self.positions[partition].lock().unwrap();
         let requested = OffsetForLeaderPartition::default()
@@ -233,8 +236,8 @@ impl SharedState {
         Some(())
     }
 
-    /// Checks that the last acknowledged record of a partition can be fetched, and that a fetch from the offset after it
-    /// succeeds. Returns `None` if the broker has closed the connection.
+    /// Checks that the last acknowledged record of a partition can be fetched, and that a fetch from the offset after
+    /// it succeeds. Returns `None` if the broker has closed the connection.
     fn check_records(&self, connection: &mut Connection, partition: usize) -> Option<()> {
         let end = self.ends[partition].load(Ordering::SeqCst);
         for from in [(end - 1).max(0), end] {

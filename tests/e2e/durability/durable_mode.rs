@@ -30,8 +30,8 @@ fn is_sync_of_log(call: &Call) -> bool {
     matches!(call.name.as_str(), "fdatasync" | "fsync") && call.arguments.contains(".log>")
 }
 
-/// Returns the index in `trace` of the first system call from index `from` on for which `is_it` returns true. Panics if there is
-/// none.
+/// Returns the index in `trace` of the first system call from index `from` on for which `is_it` returns true. Panics if
+/// there is none.
 fn position_of(trace: &Trace, from: usize, is_it: impl Fn(&Call) -> bool) -> usize {
     let later = trace.calls[from..].iter().position(is_it);
     from + later.unwrap_or_else(|| panic!("no such system call after call {from} of the trace:\n{trace}"))
@@ -148,8 +148,8 @@ fn the_ready_line_names_the_durability_mode() {
     }
 }
 
-/// A fetch returns all records even if `preadv2` reports the end of the file too early. Linux 5.9 and 5.10 sometimes return 0
-/// there (see BUGS in its manual page).
+/// A fetch returns all records even if `preadv2` reports the end of the file too early. Linux 5.9 and 5.10 sometimes
+/// return 0 there (see BUGS in its manual page).
 #[test(needs_tools)]
 fn a_read_that_reports_the_end_of_the_file_too_early_hides_no_records() {
     let (broker, topic, mut connection) = warm_broker(&[]);

@@ -1,6 +1,6 @@
-//! Tests with `kill -9` while an idempotent producer sends up to five batches at once to each partition. The process is killed at
-//! a random moment and restarted on the same data. The producer then repeats all unacknowledged batches with their old sequence
-//! numbers. At the end, every record must be there exactly once, in order and without a gap.
+//! Tests with `kill -9` while an idempotent producer sends up to five batches at once to each partition. The process is
+//! killed at a random moment and restarted on the same data. The producer then repeats all unacknowledged batches with
+//! their old sequence numbers. At the end, every record must be there exactly once, in order and without a gap.
 
 mod load;
 
@@ -58,7 +58,8 @@ fn every_record_is_there_once_after_twenty_kills_under_load() {
     (0..PARTITIONS).for_each(|partition| verify(&load, &mut connection, &topic, partition));
 }
 
-/// Sends batches without a pause, and kills the broker at a random moment: after a random number of responses and a random delay.
+/// Sends batches without a pause, and kills the broker at a random moment: after a random number of responses and a
+/// random delay.
 fn kill_under_load(broker: &mut Broker, load: &mut IdempotentLoad, connection: &mut Connection, random: &mut Random) {
     let answers = random.below(MAX_ANSWERS_BEFORE_KILL);
     let delay = Duration::from_micros(random.below(MAX_MICROS_BEFORE_KILL));

@@ -1,5 +1,5 @@
-//! Tests of OffsetForLeaderEpoch (KIP-101, KIP-279, KIP-320): the current leader epoch ends at the log end offset, an unknown
-//! epoch has no end offset, and a client with outdated metadata gets an error.
+//! Tests of OffsetForLeaderEpoch (KIP-101, KIP-279, KIP-320): the current leader epoch ends at the log end offset, an
+//! unknown epoch has no end offset, and a client with outdated metadata gets an error.
 
 use kafka_protocol::messages::offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic};
 use kafka_protocol::messages::{BrokerId, OffsetForLeaderEpochRequest};
@@ -64,8 +64,8 @@ fn an_unknown_epoch_has_no_end_offset() {
     }
 }
 
-/// A client with another leader epoch than the broker's gets an error, which shows the client that its metadata is out of date
-/// (KIP-320).
+/// A client with another leader epoch than the broker's gets an error, which shows the client that its metadata is out
+/// of date (KIP-320).
 #[test]
 fn a_client_with_another_leader_epoch_gets_kafkas_error() {
     let broker = Broker::start();

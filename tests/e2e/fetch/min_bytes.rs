@@ -1,5 +1,5 @@
-//! Tests of `fetch.min.bytes`, which counts the available bytes, not those that fit into a response. A fetch that counts wrongly
-//! waits longer than any test does. The rules are those of Apache Kafka's `DelayedFetch`.
+//! Tests of `fetch.min.bytes`, which counts the available bytes, not those that fit into a response. A fetch that
+//! counts wrongly waits longer than any test does. The rules are those of Apache Kafka's `DelayedFetch`.
 
 use kafka_protocol::messages::{FetchRequest, FetchResponse};
 
@@ -18,8 +18,8 @@ fn patient(request: FetchRequest, min_bytes: i32) -> FetchRequest {
     request.with_max_wait_ms(FOREVER_MS).with_min_bytes(min_bytes)
 }
 
-/// Returns how far a fetch response reaches: the offset after the last whole batch of its first partition, and the high watermark
-/// of that partition.
+/// Returns how far a fetch response reaches: the offset after the last whole batch of its first partition, and the high
+/// watermark of that partition.
 fn reached(response: &FetchResponse) -> (i64, i64) {
     assert_eq!(error_name(response.error_code), "None");
     let partition = &response.responses[0].partitions[0];

@@ -1,5 +1,5 @@
-//! Tests of fetch sessions (KIP-227), in which responses contain only partitions that have changed. They run in versions of Fetch
-//! with topic names and in versions with topic ids.
+//! Tests of fetch sessions (KIP-227), in which responses contain only partitions that have changed. They run in
+//! versions of Fetch with topic names and in versions with topic ids.
 
 mod model;
 
@@ -14,11 +14,11 @@ use crate::calls::topic_name;
 use crate::harness::{Broker, unique};
 use crate::raw::{Connection, error_name, framed};
 
-/// The versions of Fetch with which the tests run: the first and the last with topic names, and the first and the last with topic
-/// ids.
+/// The versions of Fetch with which the tests run: the first and the last with topic names, and the first and the last
+/// with topic ids.
 const VERSIONS: [i16; 4] = [7, 12, 13, 17];
-/// The time in milliseconds that a fetch waits for records. It is longer than any test, so that a response can only come from new
-/// records.
+/// The time in milliseconds that a fetch waits for records. It is longer than any test, so that a response can only
+/// come from new records.
 const FOREVER_MS: i32 = 600_000;
 
 /// A consumer with a fetch session (KIP-227): it sends only changes, and gets only partitions that have changed.
@@ -32,8 +32,8 @@ struct Session {
     max_bytes: i32,
 }
 
-/// A change that a Fetch request makes to its fetch session: the topic and the index of a partition to add or to move, and the
-/// offset to read from.
+/// A change that a Fetch request makes to its fetch session: the topic and the index of a partition to add or to move,
+/// and the offset to read from.
 type Change<'a> = (&'a str, i32, i64);
 
 /// A partition in the response to a fetch, with the fields that the tests compare.
@@ -79,8 +79,8 @@ impl Session {
             .with_forgotten_topics_data(forgotten.iter().map(forget).collect())
     }
 
-    /// Sends the next Fetch request of the session, which does not wait for records. `changes` are the partitions to add or to
-    /// move, and `forgotten` those to remove. Returns the partitions in the response.
+    /// Sends the next Fetch request of the session, which does not wait for records. `changes` are the partitions to
+    /// add or to move, and `forgotten` those to remove. Returns the partitions in the response.
     fn fetch(&mut self, changes: &[Change<'_>], forgotten: &[(&str, i32)]) -> Vec<FetchedPartition> {
         let response = self.call(changes, forgotten);
         assert_eq!(error_name(response.error_code), "None");
@@ -265,8 +265,8 @@ fn a_session_reports_deleted_and_recreated_topics() {
     }
 }
 
-/// A partition with many records does not delay the others in a fetch session. Each response has space for one batch only, so the
-/// partitions must take turns.
+/// A partition with many records does not delay the others in a fetch session. Each response has space for one batch
+/// only, so the partitions must take turns.
 #[test]
 fn a_partition_with_many_records_does_not_delay_others() {
     let broker = Broker::start();
@@ -431,8 +431,8 @@ fn the_number_of_slots_limits_the_number_of_sessions() {
     assert_ne!(sessions[2].call(&[(&topic, 0, 0)], &[]).session_id, 0);
 }
 
-/// A broker of Apache Kafka doesn't know its epoch yet when it begins to fetch, and such fetches don't count. Without a session it names
-/// all partitions again. Apache Kafka opens a session, and counts the fetches.
+/// A broker of Apache Kafka doesn't know its epoch yet when it begins to fetch, and such fetches don't count. Without a
+/// session it names all partitions again. Apache Kafka opens a session, and counts the fetches.
 #[test]
 fn a_follower_gets_a_session_once_it_knows_its_epoch() {
     let broker = Broker::own(&[]);

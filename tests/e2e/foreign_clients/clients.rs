@@ -82,8 +82,8 @@ impl Client {
         }
     }
 
-    /// Returns the reason why this client cannot write the record `placed`; `None` if the client can, and the tests make it write
-    /// the record.
+    /// Returns the reason why this client cannot write the record `placed`; `None` if the client can, and the tests
+    /// make it write the record.
     pub fn cannot_write(self, placed: &RecordToWrite) -> Option<&'static str> {
         match (self, placed.kind) {
             (Client::Kcat, _) => kcat::cannot_write(&placed.record),

@@ -1,5 +1,5 @@
-//! Tests of common calls besides producing and consuming, such as creating topics and listing offsets. Each client that offers a
-//! call makes it, and must get the expected result.
+//! Tests of common calls besides producing and consuming, such as creating topics and listing offsets. Each client that
+//! offers a call makes it, and must get the expected result.
 
 use std::collections::BTreeMap;
 use std::thread;
@@ -83,8 +83,8 @@ impl CommonCalls<'_> {
         self.outcomes
     }
 
-    /// Makes the client under test execute `call`, the first name of a call in `CALLS`, with the arguments `fields`. Returns the
-    /// client's result, or `None` if the client has no such call.
+    /// Makes the client under test execute `call`, the first name of a call in `CALLS`, with the arguments `fields`.
+    /// Returns the client's result, or `None` if the client has no such call.
     fn call(&mut self, call: &'static str, fields: Value) -> Option<Value> {
         let op = if call == "later than all" { "offset_for_time" } else { call };
         let of_cluster = matches!(call, "list_topics" | "brokers");
@@ -102,8 +102,8 @@ impl CommonCalls<'_> {
         }
     }
 
-    /// Makes the client execute `call` with the arguments `fields`, and checks that the result is `expected`. Checks nothing if
-    /// the client has no such call.
+    /// Makes the client execute `call` with the arguments `fields`, and checks that the result is `expected`. Checks
+    /// nothing if the client has no such call.
     fn expect(&mut self, call: &'static str, fields: Value, expected: Value) {
         if let Some(found) = self.call(call, fields) {
             assert_eq!(found, expected, "{} does {call}", self.client.name());
@@ -157,8 +157,8 @@ impl CommonCalls<'_> {
         }
     }
 
-    /// Checks that one consumer reads all records while they arrive in one partition after the other. Most responses in its fetch
-    /// session (KIP-227) therefore leave out most partitions.
+    /// Checks that one consumer reads all records while they arrive in one partition after the other. Most responses in
+    /// its fetch session (KIP-227) therefore leave out most partitions.
     fn tail(&mut self) {
         const ROUNDS: i64 = 30;
         let mut connection = Connection::open(self.broker);

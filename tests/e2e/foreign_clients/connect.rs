@@ -1,5 +1,6 @@
-//! Tests of Kafka Connect on Ottla: two workers, which form a group of type `connect`, copy a file to a topic and the topic to
-//! their output. When one worker is killed, the other takes over. The source connector writes exactly once (KIP-618).
+//! Tests of Kafka Connect on Ottla: two workers, which form a group of type `connect`, copy a file to a topic and the
+//! topic to their output. When one worker is killed, the other takes over. The source connector writes exactly once
+//! (KIP-618).
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -26,8 +27,8 @@ use crate::tools::output_of;
 const TOPIC: &str = "copied";
 const PARTITIONS: i32 = 2;
 const GROUP: &str = "the-workers";
-/// The settings of a Connect worker, from Kafka's `connect-distributed.properties`, with times short enough for a test to wait
-/// for.
+/// The settings of a Connect worker, from Kafka's `connect-distributed.properties`, with times short enough for a test
+/// to wait for.
 const SETTINGS: &str = "\
 group.id=the-workers
 listeners=http://127.0.0.1:0
@@ -52,8 +53,8 @@ consumer.session.timeout.ms=3000
 consumer.heartbeat.interval.ms=300
 ";
 
-/// A broker with Kafka Connect workers, the file that their source connector copies to a topic, and all lines that the workers
-/// have printed. Their sink connectors print the copied lines.
+/// A broker with Kafka Connect workers, the file that their source connector copies to a topic, and all lines that the
+/// workers have printed. Their sink connectors print the copied lines.
 struct Cluster {
     broker: Broker,
     home: TempDir,
@@ -72,8 +73,8 @@ impl Cluster {
             "group.min.session.timeout.ms=1000",
             "transaction.state.log.num.partitions=3",
         ];
-        // The test creates no topic. The first worker creates those for its state, and refuses any other cleanup policy than `compact`.
-        // The source connector creates the topic for the lines.
+        // The test creates no topic. The first worker creates those for its state, and refuses any other cleanup policy
+        // than `compact`. The source connector creates the topic for the lines.
         let broker = Broker::own(&settings.map(|setting| ["--set", setting]).concat());
         let home = tempfile::tempdir().unwrap();
         let read = File::create(home.path().join("read")).unwrap();
@@ -114,8 +115,8 @@ impl Cluster {
         self.read.write_all(lines.as_bytes()).unwrap();
     }
 
-    /// Waits until the sink connectors have printed all lines with these numbers, and returns the indexes of the workers that
-    /// printed them.
+    /// Waits until the sink connectors have printed all lines with these numbers, and returns the indexes of the
+    /// workers that printed them.
     #[track_caller]
     fn await_copied(&mut self, numbers: Range<u32>) -> BTreeSet<usize> {
         loop {
@@ -175,7 +176,8 @@ impl Cluster {
         assert_eq!(lines, expected);
     }
 
-    /// Returns the client ids of all Connect workers that are members of the workers' group, from a DescribeGroups response.
+    /// Returns the client ids of all Connect workers that are members of the workers' group, from a DescribeGroups
+    /// response.
     #[track_caller]
     fn members(&self) -> Vec<String> {
         let request = DescribeGroupsRequest::default().with_groups(vec![group_id(GROUP)]);

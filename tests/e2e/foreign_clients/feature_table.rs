@@ -1,5 +1,5 @@
-//! A table for `docs/clients.md` that shows which client has which feature, with a row for each feature and a column for each
-//! client.
+//! A table for `docs/clients.md` that shows which client has which feature, with a row for each feature and a column
+//! for each client.
 
 use std::fmt;
 
@@ -19,8 +19,8 @@ impl FeatureTable {
         FeatureTable { corner, clients: clients.to_vec(), rows: Vec::new(), reasons: Vec::new() }
     }
 
-    /// Adds a row for `feature` to the table, with one cell for each client: the reason why the client lacks the feature, or
-    /// `None` if the client has it.
+    /// Adds a row for `feature` to the table, with one cell for each client: the reason why the client lacks the
+    /// feature, or `None` if the client has it.
     pub fn row<W: Into<String>>(&mut self, feature: &str, cells: impl Iterator<Item = Option<W>>) {
         let cells = cells.map(|why| why.map(|why| self.note(why.into()))).collect();
         self.rows.push((feature.to_owned(), cells));
@@ -50,8 +50,8 @@ impl fmt::Display for FeatureTable {
     }
 }
 
-/// Checks that `docs/clients.md` has this table between the comments for `mark`, or any table if a client isn't installed. With
-/// `OTTLA_UPDATE_DOCS=1` it writes the table there instead.
+/// Checks that `docs/clients.md` has this table between the comments for `mark`, or any table if a client isn't
+/// installed. With `OTTLA_UPDATE_DOCS=1` it writes the table there instead.
 pub fn compare_with_docs(mark: &str, table: &FeatureTable) {
     let path = source("../../docs/clients.md");
     let text = std::fs::read_to_string(&path).unwrap();

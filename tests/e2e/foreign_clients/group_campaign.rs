@@ -1,7 +1,8 @@
-//! Tests of consumer groups under stress: while records are written, members are started, closed, killed, stopped and slowed
-//! down, and the broker is killed. The events that the members print must fit the model in [`super::ownership`].
+//! Tests of consumer groups under stress: while records are written, members are started, closed, killed, stopped and
+//! slowed down, and the broker is killed. The events that the members print must fit the model in [`super::ownership`].
 //!
-//! `OTTLA_SEED` repeats the random choices of a run. `OTTLA_GROUP_RUNS` sets the number of runs; each run adds one to the seed.
+//! `OTTLA_SEED` repeats the random choices of a run. `OTTLA_GROUP_RUNS` sets the number of runs; each run adds one to
+//! the seed.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -32,8 +33,8 @@ const RUNS: u64 = 3;
 const STEPS: u64 = 8;
 const PARTITIONS: i32 = 6;
 const MOST_MEMBERS: usize = 4;
-/// The session timeout of the group's members in milliseconds. The value is short, so that a run needn't wait long until killed
-/// members expire.
+/// The session timeout of the group's members in milliseconds. The value is short, so that a run needn't wait long
+/// until killed members expire.
 const SESSION_MS: u32 = 2000;
 
 #[test(long, needs_tools)]
@@ -61,12 +62,12 @@ fn run(kind: MemberKind, seed: u64) {
     let mut scene = GroupFixture::open_with(PARTITIONS, SESSION_MS);
     scene.group.max_records = 3;
     if kind.client == Client::Confluent {
-        // If a rebalance happens while librdkafka looks up the start offset of a partition, it leaves a timer behind. Half a
-        // second later the timer repeats the lookup, and the member reads from the start again, whatever it has read and
-        // committed meanwhile. With a committed offset there is no lookup.
+        // If a rebalance happens while librdkafka looks up the start offset of a partition, it leaves a timer behind.
+        // Half a second later the timer repeats the lookup, and the member reads from the start again, whatever it has
+        // read and committed meanwhile. With a committed offset there is no lookup.
         scene.commit_starts();
-        // A rebalance may pause librdkafka while the application takes records from it. It then resumes from the application's
-        // earlier position.
+        // A rebalance may pause librdkafka while the application takes records from it. It then resumes from the
+        // application's earlier position.
         scene.goes_back = true;
     }
     let mut run = CampaignRun { kind, scene, random: Random(seed), members: Vec::new(), started: 0 };
@@ -87,8 +88,8 @@ impl CampaignRun {
         self.members.push(Member::start(self.kind, &self.scene.group, &name, "", slow_ms));
     }
 
-    /// Writes a few records to every partition and waits until members have read some of them. The test does so between two
-    /// random changes of the group, so that each change meets a working group.
+    /// Writes a few records to every partition and waits until members have read some of them. The test does so between
+    /// two random changes of the group, so that each change meets a working group.
     fn write_and_see(&mut self) {
         let before = self.scene.log().wait("", |said| Some(member_events::read(said).len()));
         let each = self.random.below(10) + 1;
@@ -117,8 +118,8 @@ impl CampaignRun {
         }
     }
 
-    /// Ends a run of the campaign: resumes all stopped members, adds one, and waits until the group has read and committed every
-    /// record. Then closes all members and checks their events.
+    /// Ends a run of the campaign: resumes all stopped members, adds one, and waits until the group has read and
+    /// committed every record. Then closes all members and checks their events.
     fn settle(&mut self) {
         self.members.iter_mut().for_each(Member::resume);
         self.start();

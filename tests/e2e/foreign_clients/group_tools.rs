@@ -1,5 +1,5 @@
-//! Tests of Kafka's command-line tools for groups: they reset and delete committed offsets, describe groups, and read as members
-//! with both group protocols.
+//! Tests of Kafka's command-line tools for groups: they reset and delete committed offsets, describe groups, and read
+//! as members with both group protocols.
 
 use serde_json::Value;
 

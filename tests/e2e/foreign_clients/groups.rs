@@ -1,5 +1,5 @@
-//! Tests of groups whose members use foreign client libraries: members join and leave, members and the broker are killed, and
-//! each record must be read once.
+//! Tests of groups whose members use foreign client libraries: members join and leave, members and the broker are
+//! killed, and each record must be read once.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -19,8 +19,8 @@ use crate::groups::find_coordinator;
 use crate::harness::{Broker, keeps, unique};
 use crate::raw::{Connection, error_name};
 
-/// Broker settings with which groups notice dead and new members quickly. The text `SESSION` in them stands for the session
-/// timeout in milliseconds.
+/// Broker settings with which groups notice dead and new members quickly. The text `SESSION` in them stands for the
+/// session timeout in milliseconds.
 const QUICK_SETTINGS: [&str; 6] = [
     "group.initial.rebalance.delay.ms=0",
     "group.min.session.timeout.ms=1000",
@@ -37,8 +37,8 @@ pub struct GroupFixture {
     pub broker: Broker,
     pub group: Group,
     pub partitions: i32,
-    /// True if the group's clients may read records a second time after a rebalance has paused them. The check of the events then
-    /// allows that.
+    /// True if the group's clients may read records a second time after a rebalance has paused them. The check of the
+    /// events then allows that.
     pub goes_back: bool,
     written: BTreeMap<i32, i64>,
 }
@@ -74,8 +74,8 @@ impl GroupFixture {
         }
     }
 
-    /// Runs `wait`, which waits for a change of the group, while another thread writes single records to one partition after the
-    /// other. That thread writes a record when the group has read all earlier ones.
+    /// Runs `wait`, which waits for a change of the group, while another thread writes single records to one partition
+    /// after the other. That thread writes a record when the group has read all earlier ones.
     pub fn while_writing(&mut self, wait: impl FnOnce(&GroupFixture)) {
         let waits = AtomicBool::new(true);
         self.written = thread::scope(|scope| {
@@ -87,8 +87,8 @@ impl GroupFixture {
         });
     }
 
-    /// Writes single records to one partition after the other until `waits` becomes false, each when the group has read all
-    /// earlier ones. Returns the log end offset of each partition.
+    /// Writes single records to one partition after the other until `waits` becomes false, each when the group has read
+    /// all earlier ones. Returns the log end offset of each partition.
     fn write_on(&self, waits: &AtomicBool) -> BTreeMap<i32, i64> {
         let (mut connection, mut written) = (Connection::open(&self.broker), self.written.clone());
         let mut partitions = (0..self.partitions).cycle();
@@ -105,7 +105,8 @@ impl GroupFixture {
         written
     }
 
-    /// Commits offset 0 for every partition, so that each member begins there and does not have to look up the log start offset.
+    /// Commits offset 0 for every partition, so that each member begins there and does not have to look up the log
+    /// start offset.
     pub fn commit_starts(&self) {
         let mut connection = Connection::open(&self.broker);
         find_coordinator(&mut connection, &self.group.name);
@@ -120,8 +121,8 @@ impl GroupFixture {
         Member::start(kind, &self.group, name, "", 0)
     }
 
-    /// Waits until the group's `members` together own every partition exactly once, and their numbers of partitions differ by at
-    /// most one.
+    /// Waits until the group's `members` together own every partition exactly once, and their numbers of partitions
+    /// differ by at most one.
     #[track_caller]
     pub fn await_shares(&self, members: &[&str]) {
         let (all, count) = (self.partitions as usize, members.len());
@@ -151,8 +152,9 @@ impl GroupFixture {
         (self.group.topic.clone(), partition)
     }
 
-    /// Fails if the members' events break a rule of [`ownership::check`], or if the broker returns another committed offset than
-    /// the log end offset. `tell_generations` is true if the members report generations. Returns the events, sorted by time.
+    /// Fails if the members' events break a rule of [`ownership::check`], or if the broker returns another committed
+    /// offset than the log end offset. `tell_generations` is true if the members report generations. Returns the
+    /// events, sorted by time.
     #[track_caller]
     pub fn check(&self, tell_generations: bool) -> Vec<MemberEvent> {
         let said = self.log().sorted();
@@ -178,8 +180,8 @@ impl GroupFixture {
     }
 }
 
-/// A guard for a flag that keeps a thread writing records. When the value is dropped, the flag becomes false, so that the thread
-/// ends even if the test fails.
+/// A guard for a flag that keeps a thread writing records. When the value is dropped, the flag becomes false, so that
+/// the thread ends even if the test fails.
 struct StopOnDrop<'a>(&'a AtomicBool);
 
 impl Drop for StopOnDrop<'_> {
@@ -225,8 +227,8 @@ fn survives_crashes(kind: MemberKind) {
     c.close();
     d.close();
     scene.check(kind.protocol == "classic");
-    // No member was killed while it read, so no record is read twice. A commit that failed because the broker was killed is the
-    // exception.
+    // No member was killed while it read, so no record is read twice. A commit that failed because the broker was
+    // killed is the exception.
     let said = scene.log().sorted();
     if said.iter().any(|said| matches!(said.what, EventKind::Refused(_))) {
         return;
@@ -241,8 +243,8 @@ fn survives_crashes(kind: MemberKind) {
     }
 }
 
-/// Replaces a static member by a new one with its instance id. The new member must get the old one's partitions without a
-/// rebalance of the others.
+/// Replaces a static member by a new one with its instance id. The new member must get the old one's partitions without
+/// a rebalance of the others.
 fn static_member_returns(kind: MemberKind) {
     kind.require();
     let mut scene = GroupFixture::open_with(6, 30_000);
@@ -278,9 +280,10 @@ fn static_member_returns(kind: MemberKind) {
     scene.check(false);
 }
 
-/// A new franz-go client that replaces a static member of a consumer group gets its partitions only when the old session has
-/// expired. franz-go leaves out the instance id when it announces the return of a static member, and the broker refuses that
-/// request, as Kafka does. The coordinator therefore reserves the partitions, and the new member retries until then.
+/// A new franz-go client that replaces a static member of a consumer group gets its partitions only when the old
+/// session has expired. franz-go leaves out the instance id when it announces the return of a static member, and the
+/// broker refuses that request, as Kafka does. The coordinator therefore reserves the partitions, and the new member
+/// retries until then.
 #[test(needs_tools)]
 fn a_static_franz_go_returns_to_a_consumer_group_after_its_session_has_expired() {
     let kind = MemberKind::consumer(Client::FranzGo, "sticky");
@@ -340,8 +343,8 @@ groups! {
     a_static_aiokafka_returns: static_member_returns(MemberKind::classic(Client::Aiokafka, "range"));
 }
 
-/// Members with different client libraries share the partitions of a topic, whichever of them is the group's leader. kafka-go is
-/// left out: as the leader of a group it cannot parse the metadata of librdkafka's members.
+/// Members with different client libraries share the partitions of a topic, whichever of them is the group's leader.
+/// kafka-go is left out: as the leader of a group it cannot parse the metadata of librdkafka's members.
 #[test(needs_tools)]
 fn clients_of_all_kinds_share_a_topic_under_any_leader() {
     let all =

@@ -1,5 +1,5 @@
-//! Tests that Kafka's command-line tools work with Ottla in every mode that needs no group. One JVM runs the tools, and the tests
-//! check their output and their effects.
+//! Tests that Kafka's command-line tools work with Ottla in every mode that needs no group. One JVM runs the tools, and
+//! the tests check their output and their effects.
 
 use serde_json::{Value, json};
 
@@ -46,8 +46,8 @@ impl KafkaToolsFixture {
         KafkaToolsFixture { tools: Process::start(&mut java("Tools")), broker, topic }
     }
 
-    /// Runs the tool with the Java class `class`, which must succeed, and returns its stdout. `TOPIC` in `args` stands for the
-    /// topic's name.
+    /// Runs the tool with the Java class `class`, which must succeed, and returns its stdout. `TOPIC` in `args` stands
+    /// for the topic's name.
     #[track_caller]
     pub fn run(&mut self, class: &str, args: &[&str], stdin: &str) -> String {
         let args: Vec<_> = args.iter().map(|arg| arg.replace("TOPIC", &self.topic)).collect();

@@ -9,12 +9,13 @@ use super::session::Reply;
 use crate::batch::Record;
 use crate::tools::output_of;
 
-/// The text that separates two records in kcat's input and output. kcat would also split a record that contains this text or
-/// [`KEY_END`].
+/// The text that separates two records in kcat's input and output. kcat would also split a record that contains this
+/// text or [`KEY_END`].
 const RECORD_END: &[u8] = b"<END>";
 const KEY_END: &[u8] = b"<KEY>";
 
-/// Executes a job, a JSON object with the field `op`, with kcat. Returns [`Reply::Unsupported`] if kcat has no mode for the job.
+/// Executes a job, a JSON object with the field `op`, with kcat. Returns [`Reply::Unsupported`] if kcat has no mode for
+/// the job.
 pub fn call(bootstrap: &str, job: &Value) -> Reply {
     let topic = job["topic"].as_str().unwrap_or_default();
     match job["op"].as_str().expect("a job has an op") {
@@ -50,8 +51,8 @@ fn count(list: &Value) -> Value {
     list.as_array().unwrap().len().into()
 }
 
-/// Returns the offset that kcat finds for the timestamp `time`, in milliseconds; -1 stands for the end of the partition and -2
-/// for its start. kcat prints it as `TOPIC [PARTITION] offset N`.
+/// Returns the offset that kcat finds for the timestamp `time`, in milliseconds; -1 stands for the end of the partition
+/// and -2 for its start. kcat prints it as `TOPIC [PARTITION] offset N`.
 fn offset_at(bootstrap: &str, job: &Value, time: i64) -> i64 {
     let asked = format!("{}:{}:{time}", job["topic"].as_str().unwrap(), job["partition"]);
     let said = String::from_utf8(output_of(kcat(bootstrap).args(["-Q", "-t", &asked]), b"")).unwrap();

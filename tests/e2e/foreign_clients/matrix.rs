@@ -1,7 +1,7 @@
-//! Tests in which every installed Kafka client, such as kcat and Kafka's own for Java, writes to the same topic, one after the
-//! other, so that each log holds batches of all clients. Then each client reads all records. A test does this with several topics
-//! at the same time: one with a single partition and one with twelve for each codec, or topics in which the broker sets the
-//! timestamps or recompresses the batches.
+//! Tests in which every installed Kafka client, such as kcat and Kafka's own for Java, writes to the same topic, one
+//! after the other, so that each log holds batches of all clients. Then each client reads all records. A test does this
+//! with several topics at the same time: one with a single partition and one with twelve for each codec, or topics in
+//! which the broker sets the timestamps or recompresses the batches.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -19,8 +19,8 @@ use crate::harness::{Broker, unique};
 use crate::raw::Connection;
 
 const CODECS: [&str; 5] = ["none", "gzip", "snappy", "lz4", "zstd"];
-/// The values of `acks` with which clients write small batches without idempotence. For most records they use `acks=all`, and
-/// idempotence if the client has it.
+/// The values of `acks` with which clients write small batches without idempotence. For most records they use
+/// `acks=all`, and idempotence if the client has it.
 const PLAIN_ACKS: [&str; 3] = ["all", "1", "0"];
 
 type Sessions = BTreeMap<Client, Mutex<Session>>;
@@ -30,7 +30,8 @@ struct TargetTopic {
     partitions: i32,
     /// The name of the compression codec that the batches have in the topic's log.
     codec: &'static str,
-    /// True if the topic's `compression.type` is `codec`, so that the broker recompresses batches that arrive with other codecs.
+    /// True if the topic's `compression.type` is `codec`, so that the broker recompresses batches that arrive with
+    /// other codecs.
     recompresses: bool,
     append_time: bool,
 }
@@ -86,8 +87,8 @@ fn run(broker: &Broker, targets: &[TargetTopic]) {
     });
 }
 
-/// Makes each client write to a topic, and then makes each client read the topic. `turn` is the index of the client that begins,
-/// which differs between topics, so that they don't wait for the same client.
+/// Makes each client write to a topic, and then makes each client read the topic. `turn` is the index of the client
+/// that begins, which differs between topics, so that they don't wait for the same client.
 fn write_and_read(broker: &Broker, sessions: &Sessions, target: &TargetTopic, turn: usize) {
     Connection::open(broker).create_topic_with(&target.topic, target.partitions, &target.configs());
     let order: Vec<Client> = sessions.keys().copied().cycle().skip(turn).take(sessions.len()).collect();
@@ -152,8 +153,8 @@ fn produce(
     written.extend(records);
 }
 
-/// Locks the connection to a client's program, even if the thread of another topic has panicked, so that each topic reports its
-/// own failure.
+/// Locks the connection to a client's program, even if the thread of another topic has panicked, so that each topic
+/// reports its own failure.
 fn locked(session: &Mutex<Session>) -> MutexGuard<'_, Session> {
     session.lock().unwrap_or_else(PoisonError::into_inner)
 }
@@ -170,8 +171,8 @@ fn await_records(broker: &Broker, target: &TargetTopic, count: usize) {
     })
 }
 
-/// Checks the records that the client `reader` returned. Each partition must hold exactly the written records at offsets 0, 1, 2
-/// and so on, with the timestamps that the previous client saw.
+/// Checks the records that the client `reader` returned. Each partition must hold exactly the written records at
+/// offsets 0, 1, 2 and so on, with the timestamps that the previous client saw.
 fn check(
     reader: Client,
     target: &TargetTopic,
@@ -201,8 +202,8 @@ fn check(
     assert_eq!(*reference.get_or_insert_with(|| timestamps.clone()), timestamps, "{}", reader.name());
 }
 
-/// Checks that all batches in the topic's log have the expected compression codec, and that a fetch returns the same bytes as the
-/// segment file contains.
+/// Checks that all batches in the topic's log have the expected compression codec, and that a fetch returns the same
+/// bytes as the segment file contains.
 fn check_log(broker: &Broker, target: &TargetTopic) {
     let mut connection = Connection::open(broker);
     let expected = CODECS.iter().position(|&name| name == target.codec).unwrap();

@@ -15,8 +15,8 @@ static EPOCH: LazyLock<Instant> = LazyLock::new(Instant::now);
 /// A partition, given by the topic's name and the partition's index.
 pub type TopicPartition = (String, i32);
 
-/// An event that a group member printed or that the test caused: the member's name, the kind of the event, and its time `at` in
-/// nanoseconds of `CLOCK_MONOTONIC`.
+/// An event that a group member printed or that the test caused: the member's name, the kind of the event, and its time
+/// `at` in nanoseconds of `CLOCK_MONOTONIC`.
 #[derive(Clone, Debug)]
 pub struct MemberEvent {
     pub member: String,
@@ -32,10 +32,12 @@ pub enum EventKind {
         generation: Option<i64>,
     },
     Revoked(Vec<TopicPartition>),
-    /// The partitions that the member has lost: it has learned that other members own them, without having given them up itself.
+    /// The partitions that the member has lost: it has learned that other members own them, without having given them
+    /// up itself.
     Lost(Vec<TopicPartition>),
     Record(TopicPartition, i64),
-    /// The member committed these offsets. The number is the time when the request began, in nanoseconds of `CLOCK_MONOTONIC`.
+    /// The member committed these offsets. The number is the time when the request began, in nanoseconds of
+    /// `CLOCK_MONOTONIC`.
     Committed(Vec<(TopicPartition, i64)>, i64),
     Refused(String),
     Error(String),
@@ -76,8 +78,8 @@ impl EventLog {
         self.added.notify_all();
     }
 
-    /// Waits until `is` returns a value for the events of all members so far, and returns that value. Fails after [`PATIENCE`]
-    /// with the text `until`, which describes the expected state.
+    /// Waits until `is` returns a value for the events of all members so far, and returns that value. Fails after
+    /// [`PATIENCE`] with the text `until`, which describes the expected state.
     #[track_caller]
     pub fn wait<T>(&self, until: &str, mut is: impl FnMut(&[MemberEvent]) -> Option<T>) -> T {
         let deadline = Instant::now() + PATIENCE;
@@ -92,8 +94,8 @@ impl EventLog {
         }
     }
 
-    /// Returns the events of all members so far, sorted by their time. Members run in their own processes, so their events can
-    /// arrive in another order.
+    /// Returns the events of all members so far, sorted by their time. Members run in their own processes, so their
+    /// events can arrive in another order.
     pub fn sorted(&self) -> Vec<MemberEvent> {
         let mut all = self.said.lock().unwrap_or_else(PoisonError::into_inner).0.clone();
         all.sort_by_key(|said| said.at);
@@ -101,8 +103,8 @@ impl EventLog {
     }
 }
 
-/// Returns the partitions that `member` owns after the events `said`: those that it was assigned and has neither given up nor
-/// lost.
+/// Returns the partitions that `member` owns after the events `said`: those that it was assigned and has neither given
+/// up nor lost.
 pub fn held(said: &[MemberEvent], member: &str) -> BTreeSet<TopicPartition> {
     let mut held = BTreeSet::new();
     for said in said.iter().filter(|said| said.member == member) {
@@ -166,8 +168,8 @@ fn number(value: &Value) -> i32 {
     i32::try_from(value.as_i64().unwrap()).unwrap()
 }
 
-/// Returns a text for the message of a failed test: the number of records that members have read, and the last 40 events other
-/// than records and commits.
+/// Returns a text for the message of a failed test: the number of records that members have read, and the last 40
+/// events other than records and commits.
 fn tail(said: &[MemberEvent]) -> String {
     let loud = said.iter().filter(|said| !matches!(said.what, EventKind::Record(..) | EventKind::Committed(..)));
     let lines: Vec<_> = loud.map(|said| format!("{} {} {:?}", said.at / 1_000_000, said.member, said.what)).collect();

@@ -47,8 +47,8 @@ impl MemberKind {
     }
 }
 
-/// The group that clients in these tests join as members, with the settings, the event log and the instance ids that all members
-/// share.
+/// The group that clients in these tests join as members, with the settings, the event log and the instance ids that
+/// all members share.
 #[derive(Clone)]
 pub struct Group {
     pub bootstrap: String,
@@ -63,8 +63,8 @@ pub struct Group {
 }
 
 impl Group {
-    /// Describes the group `name` for the topic `topic`, without starting members. `session_ms` is their session timeout in
-    /// milliseconds.
+    /// Describes the group `name` for the topic `topic`, without starting members. `session_ms` is their session
+    /// timeout in milliseconds.
     pub fn new(broker: &Broker, name: &str, topic: &str, session_ms: u32) -> Group {
         Group {
             bootstrap: broker.bootstrap().to_owned(),
@@ -79,8 +79,8 @@ impl Group {
     }
 }
 
-/// The numbers in the instance ids (`instance-0`, `instance-1`, ...) that a new static member may not use: those of running
-/// members, and those of killed ones that the coordinator may still reserve.
+/// The numbers in the instance ids (`instance-0`, `instance-1`, ...) that a new static member may not use: those of
+/// running members, and those of killed ones that the coordinator may still reserve.
 #[derive(Default)]
 pub struct InstanceIds(Mutex<BTreeSet<usize>>);
 
@@ -111,8 +111,8 @@ pub struct Member {
 }
 
 impl Member {
-    /// Starts a client as a member of the group. The member is static (KIP-345) if `instance`, its instance id, isn't empty, or
-    /// if `kind.is_static` is true. It spends `slow_ms` milliseconds on each batch.
+    /// Starts a client as a member of the group. The member is static (KIP-345) if `instance`, its instance id, isn't
+    /// empty, or if `kind.is_static` is true. It spends `slow_ms` milliseconds on each batch.
     pub fn start(kind: MemberKind, group: &Group, name: &str, instance: &str, slow_ms: u32) -> Member {
         let own = kind.is_static.then(|| group.instances.take());
         let instance = own.map_or(instance.to_owned(), |own| format!("instance-{own}"));

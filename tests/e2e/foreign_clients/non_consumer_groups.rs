@@ -1,5 +1,5 @@
-//! Tests of groups with another protocol type than `consumer`, such as those of Connect workers and schema registries. The broker
-//! must pass on the members' metadata and assignments unchanged.
+//! Tests of groups with another protocol type than `consumer`, such as those of Connect workers and schema registries.
+//! The broker must pass on the members' metadata and assignments unchanged.
 
 use std::time::Instant;
 
@@ -15,8 +15,8 @@ use kafka_protocol::protocol::StrBytes;
 use crate::harness::{Broker, PATIENCE, unique};
 use crate::raw::{Connection, error_name, framed};
 
-/// The version of the JoinGroup requests that the tests send. Like version [`SYNC`] of their SyncGroup requests, it is older than
-/// KIP-559, which added the protocol type to more messages.
+/// The version of the JoinGroup requests that the tests send. Like version [`SYNC`] of their SyncGroup requests, it is
+/// older than KIP-559, which added the protocol type to more messages.
 const JOIN: i16 = 5;
 const SYNC: i16 = 3;
 
@@ -30,8 +30,8 @@ fn schema_registries_form_a_group() {
     check_group("sr", "v0");
 }
 
-/// A member of a group with another protocol type than `consumer`, such as a Connect worker. It has its own connection to the
-/// broker.
+/// A member of a group with another protocol type than `consumer`, such as a Connect worker. It has its own connection
+/// to the broker.
 struct Worker {
     connection: Connection,
     id: StrBytes,

@@ -1,5 +1,5 @@
-//! Makes Ottla's own command line execute the tests' jobs, such as writing records. The command reads and prints one record per
-//! line.
+//! Makes Ottla's own command line execute the tests' jobs, such as writing records. The command reads and prints one
+//! record per line.
 
 use std::process::Command;
 
@@ -28,8 +28,8 @@ pub fn cannot_write(record: &Record) -> Option<&'static str> {
     (!headers.iter().all(|(_, value)| is_text(value))).then_some("header values are arguments, so they are text")
 }
 
-/// Executes a job, a JSON object with the field `op`, with Ottla's command line. Returns [`Reply::Unsupported`] if there is no
-/// command for the job.
+/// Executes a job, a JSON object with the field `op`, with Ottla's command line. Returns [`Reply::Unsupported`] if
+/// there is no command for the job.
 pub fn call(bootstrap: &str, job: &Value) -> Reply {
     let topic = job["topic"].as_str().unwrap_or_default();
     let own = |words: &[&str]| run(ottla(bootstrap, words));
@@ -60,7 +60,8 @@ pub fn call(bootstrap: &str, job: &Value) -> Reply {
                 json_lines(own(&["config", "describe", &topic, key, "--json"])).next().expect("a line for the key");
             Reply::Ok(config["value"].clone())
         }
-        // The first record with this or a later timestamp has the offset. Without such a record the result is -1, as in Kafka.
+        // The first record with this or a later timestamp has the offset. Without such a record the result is -1, as in
+        // Kafka.
         "offset_for_time" => {
             let (partition, since) = (job["partition"].to_string(), format!("@{}", job["timestamp"]));
             let found = read(bootstrap, topic, &["--partition", &partition, "--from", &since, "--max", "1"]);
@@ -116,8 +117,8 @@ fn json_lines(output: Vec<u8>) -> impl Iterator<Item = Value> {
     text.lines().map(|line| serde_json::from_str(line).unwrap()).collect::<Vec<_>>().into_iter()
 }
 
-/// Writes the records `run`, which have the same partition and headers, with one call of `ottla produce`. The command's producer
-/// is idempotent with `acks=all`, and not with other `acks`.
+/// Writes the records `run`, which have the same partition and headers, with one call of `ottla produce`. The command's
+/// producer is idempotent with `acks=all`, and not with other `acks`.
 fn write_run(bootstrap: &str, job: &Value, run: &[RecordToWrite]) {
     let RecordToWrite { partition, record, .. } = &run[0];
     let text = |field: &str| job[field].as_str().unwrap();
@@ -157,8 +158,8 @@ fn seen(line: &Value) -> ReadRecord {
     }
 }
 
-/// Returns the bytes of the field `name` in a record that `ottla` printed as JSON. Bytes that aren't text are in a second field,
-/// as base64. Returns `None` for null.
+/// Returns the bytes of the field `name` in a record that `ottla` printed as JSON. Bytes that aren't text are in a
+/// second field, as base64. Returns `None` for null.
 fn bytes(object: &Value, name: &str) -> Option<Vec<u8>> {
     let encoded = object[format!("{name}_base64")].as_str().map(|encoded| STANDARD.decode(encoded).unwrap());
     encoded.or_else(|| object[name].as_str().map(|text| text.as_bytes().to_vec()))

@@ -1,13 +1,13 @@
-//! A model of the partitions that the members of a group own. It reads the members' events and reports what no coordinator may
-//! allow:
+//! A model of the partitions that the members of a group own. It reads the members' events and reports what no
+//! coordinator may allow:
 //!
-//! - A partition must not have two owners at one time, or in one generation. A stopped or killed member owns nothing as soon as
-//!   its session can have expired. A member that reports a partition as lost no longer owns it. A member that was killed before
-//!   it could report a loss has lost its partitions if it had no response from the broker for a session: a client may search for
-//!   a broker that long.
+//! - A partition must not have two owners at one time, or in one generation. A stopped or killed member owns nothing as
+//!   soon as its session can have expired. A member that reports a partition as lost no longer owns it. A member that
+//!   was killed before it could report a loss has lost its partitions if it had no response from the broker for a
+//!   session: a client may search for a broker that long.
 //! - A committed offset must not move back, and a new owner must not start below an offset that was committed before.
-//! - An owner must read the records of a partition in order, without a gap or a repetition. Some clients are allowed to repeat
-//!   records after a rebalance has paused them: they go back to the last record that the application took.
+//! - An owner must read the records of a partition in order, without a gap or a repetition. Some clients are allowed to
+//!   repeat records after a rebalance has paused them: they go back to the last record that the application took.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +20,8 @@ struct Claim {
     last: Option<i64>,
     /// The highest offset that was committed for the partition before the member became its owner.
     floor: i64,
-    /// The time when the member was last stopped with SIGSTOP while it owned the partition, in nanoseconds; `None` if it was not.
+    /// The time when the member was last stopped with SIGSTOP while it owned the partition, in nanoseconds; `None` if
+    /// it was not.
     stopped: Option<i64>,
     /// True if a rebalance has paused the owner since its last record, so that some clients may read records again.
     was_paused: bool,
@@ -28,10 +29,12 @@ struct Claim {
     went_back_to: Option<i64>,
 }
 
-/// The differences between client libraries that the model of a group's owners allows for, so that it reports no correct client.
+/// The differences between client libraries that the model of a group's owners allows for, so that it reports no
+/// correct client.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct ClientQuirks {
-    /// True if the members report generations of the group. An epoch, which others report, may last over several assignments.
+    /// True if the members report generations of the group. An epoch, which others report, may last over several
+    /// assignments.
     pub tell_generations: bool,
     /// True if the members may read records again after a rebalance has paused them.
     pub go_back: bool,
@@ -50,8 +53,8 @@ struct OwnershipModel<'a> {
     wrong: Vec<String>,
 }
 
-/// Checks the events of a group's members, `said`, which must be sorted by time. Returns a description of each violation, such as
-/// two owners of a partition.
+/// Checks the events of a group's members, `said`, which must be sorted by time. Returns a description of each
+/// violation, such as two owners of a partition.
 pub fn check(said: &[MemberEvent], session_ms: u32, manners: ClientQuirks) -> Vec<String> {
     let mut model = OwnershipModel {
         said,
@@ -111,12 +114,12 @@ impl OwnershipModel<'_> {
         self.claims.insert(place.clone(), claim);
     }
 
-    /// Returns whether the session of the group member `earlier` can have expired before the event `taken`, which gave its
-    /// partition `place` to another member. `earlier` never gave up the partition itself. `at` is the index of `taken` in the
-    /// events.
+    /// Returns whether the session of the group member `earlier` can have expired before the event `taken`, which gave
+    /// its partition `place` to another member. `earlier` never gave up the partition itself. `at` is the index of
+    /// `taken` in the events.
     fn can_have_expired(&self, at: usize, taken: &MemberEvent, place: &TopicPartition, earlier: &Claim) -> bool {
-        // Members send ten heartbeats per session timeout, so the broker can have received the last one some time before the
-        // stop. A fifth of the timeout allows for that.
+        // Members send ten heartbeats per session timeout, so the broker can have received the last one some time
+        // before the stop. A fifth of the timeout allows for that.
         let expired = |stopped: i64| taken.at - stopped >= self.session_ns - self.session_ns / 5;
         if earlier.stopped.is_some_and(expired) {
             return true;
@@ -134,8 +137,8 @@ impl OwnershipModel<'_> {
         }
     }
 
-    /// Returns the time in nanoseconds when `member` last reported an assignment or a commit, which need a response from the
-    /// broker, before the event at index `at`; `None` if it has reported neither.
+    /// Returns the time in nanoseconds when `member` last reported an assignment or a commit, which need a response
+    /// from the broker, before the event at index `at`; `None` if it has reported neither.
     fn answered(&self, at: usize, member: &str) -> Option<i64> {
         let is_answer = |what: &EventKind| matches!(what, EventKind::Assigned { .. } | EventKind::Committed(..));
         self.said[..at].iter().rfind(|said| said.member == member && is_answer(&said.what)).map(|said| said.at)

@@ -1,5 +1,5 @@
-//! Tests of groups that change their protocol while they have members (KIP-848). Members with the consumer protocol replace those
-//! with the classic protocol one by one, and the other way round, while records are written.
+//! Tests of groups that change their protocol while they have members (KIP-848). Members with the consumer protocol
+//! replace those with the classic protocol one by one, and the other way round, while records are written.
 
 use kafka_protocol::messages::ListGroupsRequest;
 
@@ -26,13 +26,15 @@ impl Migration {
         Migration { scene, members: Vec::new() }
     }
 
-    /// Adds a member to the group. Waits, while records are written, until all members have their share of the partitions.
+    /// Adds a member to the group. Waits, while records are written, until all members have their share of the
+    /// partitions.
     fn add(&mut self, kind: MemberKind, name: &str) {
         self.members.push(self.scene.member(kind, name));
         self.await_rebalance();
     }
 
-    /// Writes records, closes the member that joined the group first, and waits until the other members have its partitions.
+    /// Writes records, closes the member that joined the group first, and waits until the other members have its
+    /// partitions.
     fn close_oldest(&mut self) {
         self.scene.write(3);
         self.members.remove(0).close();
@@ -55,7 +57,8 @@ impl Migration {
     }
 }
 
-/// Checks that a group can migrate from the classic to the consumer protocol and back, also if the broker is killed meanwhile.
+/// Checks that a group can migrate from the classic to the consumer protocol and back, also if the broker is killed
+/// meanwhile.
 fn migrates_and_returns(classic: MemberKind, consumer: MemberKind) {
     let mut migration = Migration::begin(&[classic, consumer]);
     migration.add(classic, "classic 1");
@@ -73,8 +76,8 @@ fn migrates_and_returns(classic: MemberKind, consumer: MemberKind) {
     migrates_back(migration, classic);
 }
 
-/// Replaces the two members of a group with the consumer protocol by members with the classic protocol, then closes all members.
-/// Checks the group's type after each step.
+/// Replaces the two members of a group with the consumer protocol by members with the classic protocol, then closes all
+/// members. Checks the group's type after each step.
 fn migrates_back(mut migration: Migration, classic: MemberKind) {
     migration.add(classic, "classic 3");
     migration.close_oldest();
@@ -104,9 +107,9 @@ migrations! {
         MemberKind::classic(Client::Java, "cooperative-sticky"), MemberKind::consumer(Client::Confluent, "uniform");
 }
 
-/// A cooperative group of librdkafka can migrate from the consumer protocol to the classic protocol, but not back while it has
-/// members. Its leader adds its own data to the assignments. Kafka takes that for a custom assignor, and doesn't migrate such a
-/// group either.
+/// A cooperative group of librdkafka can migrate from the consumer protocol to the classic protocol, but not back while
+/// it has members. Its leader adds its own data to the assignments. Kafka takes that for a custom assignor, and doesn't
+/// migrate such a group either.
 #[test(needs_tools)]
 fn a_cooperative_group_of_librdkafka_migrates_from_the_consumer_protocol_but_not_to_it() {
     let cooperative = MemberKind::classic(Client::Confluent, "cooperative-sticky");

@@ -1,5 +1,6 @@
-//! The test records that every client writes, and their form in the JSON that tells a client what to do. For clients that read
-//! one record per line, such as kcat, the records are divided into runs: each run can be written with one command.
+//! The test records that every client writes, and their form in the JSON that tells a client what to do. For clients
+//! that read one record per line, such as kcat, the records are divided into runs: each run can be written with one
+//! command.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -7,8 +8,8 @@ use serde_json::{Value, json};
 
 use crate::batch::Record;
 
-/// The special property of a test record, such as a null key or binary headers, which some clients do not support. Each is a row
-/// in the matrix of clients in `docs/clients.md`.
+/// The special property of a test record, such as a null key or binary headers, which some clients do not support. Each
+/// is a row in the matrix of clients in `docs/clients.md`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum RecordKind {
     Keyed,
@@ -84,8 +85,9 @@ pub struct ReadRecord {
 /// The size of the large record's value in bytes, near the default limit of 1,048,588 bytes for a batch.
 const LARGE_LEN: usize = 1_000_000;
 
-/// Returns small, compressible records for all partitions, and one record of each special kind. `writer` is part of every key and
-/// of most values, so that a wrong record shows its origin. The timestamps count up from `made` in milliseconds.
+/// Returns small, compressible records for all partitions, and one record of each special kind. `writer` is part of
+/// every key and of most values, so that a wrong record shows its origin. The timestamps count up from `made` in
+/// milliseconds.
 pub fn all_kinds(writer: &str, partitions: i32, made: i64) -> Vec<RecordToWrite> {
     let small = (0..240).map(|i| {
         let record = keyed(&format!("{writer} key {i}"), Some(format!("{writer} value {i} ").repeat(10).into_bytes()));
@@ -184,8 +186,8 @@ fn letters(len: usize) -> Vec<u8> {
     std::iter::successors(Some(1), next).take(len).map(|state| b'a' + (state >> 24) as u8 % 26).collect()
 }
 
-/// Divides records into runs that a line-based client can write with one command. In a run, all records have the same partition
-/// and headers. Either all have a key or none has one, and the same holds for values.
+/// Divides records into runs that a line-based client can write with one command. In a run, all records have the same
+/// partition and headers. Either all have a key or none has one, and the same holds for values.
 pub fn runs(records: &[RecordToWrite]) -> impl Iterator<Item = &[RecordToWrite]> {
     let kind = |placed: &RecordToWrite| (placed.record.key.is_some(), placed.record.value.is_none());
     records

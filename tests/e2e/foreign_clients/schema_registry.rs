@@ -1,4 +1,5 @@
-//! A test of schema registries, which keep their schemas in a compacted topic and read it from its beginning when they start.
+//! A test of schema registries, which keep their schemas in a compacted topic and read it from its beginning when they
+//! start.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,5 @@
-//! Runs clients that others wrote, and sends them jobs, such as writing records. `tests/foreign/README.md` describes the jobs.
+//! Runs clients that others wrote, and sends them jobs, such as writing records. `tests/foreign/README.md` describes
+//! the jobs.
 
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
@@ -13,15 +14,15 @@ use super::{kcat, ottla};
 use crate::harness::lines_of;
 use crate::tools::python;
 
-/// The time limit for a job, such as writing records, that a foreign client executes. It is longer than the clients' own limits,
-/// so that they can report an error first.
+/// The time limit for a job, such as writing records, that a foreign client executes. It is longer than the clients'
+/// own limits, so that they can report an error first.
 const PATIENCE: Duration = Duration::from_secs(90);
 
 /// The result of a job, such as writing records, that a foreign client executed.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Reply {
-    /// The value that the client returned for its job, such as the records that it read. The README of `tests/foreign` has a
-    /// table of these values.
+    /// The value that the client returned for its job, such as the records that it read. The README of `tests/foreign`
+    /// has a table of these values.
     Ok(Value),
     /// The reason why the client has no way to execute the job, for example because it cannot create topics.
     Unsupported(String),
@@ -40,8 +41,8 @@ impl Reply {
     }
 }
 
-/// A connection to a client that executes jobs, such as writing records. It is a running program for most clients, and the
-/// broker's address for kcat and `ottla`, which run once per job.
+/// A connection to a client that executes jobs, such as writing records. It is a running program for most clients, and
+/// the broker's address for kcat and `ottla`, which run once per job.
 pub enum Session {
     Process(Process),
     Kcat(String),
@@ -101,8 +102,8 @@ pub fn java(class: &str) -> Command {
     java_with("java", class)
 }
 
-/// Returns a command that runs a class with Kafka's libraries and the programs in the folder `dir` of `tests/foreign`. It uses only the
-/// fast compiler of the JVM, because the programs run for seconds.
+/// Returns a command that runs a class with Kafka's libraries and the programs in the folder `dir` of `tests/foreign`.
+/// It uses only the fast compiler of the JVM, because the programs run for seconds.
 pub fn java_with(dir: &str, class: &str) -> Command {
     let path = format!("{}:{}/*", installed(dir).display(), installed("kafka/libs").display());
     let mut command = Command::new("java");

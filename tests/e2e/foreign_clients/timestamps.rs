@@ -1,5 +1,5 @@
-//! Tests with clients that write a wrong `max_timestamp` into the header of a compressed batch. Retention, lookups by time and
-//! the expiry of producers rely on the field, so the broker corrects it.
+//! Tests with clients that write a wrong `max_timestamp` into the header of a compressed batch. Retention, lookups by
+//! time and the expiry of producers rely on the field, so the broker corrects it.
 
 use std::process::Command;
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -23,7 +23,8 @@ fn the_broker_corrects_a_wrong_max_timestamp() {
     Client::KafkaGo.require();
     let broker = Broker::start();
     let mut connection = Connection::open(&broker);
-    // `write` takes a topic and a codec. It writes one batch with three records: eight days old, new, and nine days old.
+    // `write` takes a topic and a codec. It writes one batch with three records: eight days old, new, and nine days
+    // old.
     let mut check = |client: &str, write: &mut dyn FnMut(&str, &str)| {
         for (codec, id) in CODECS {
             let topic = unique(codec);

@@ -1,5 +1,5 @@
-//! Tests of `kafka-transactions.sh` with all its commands, and of `kafka-dump-log.sh` with the internal topics and with the files that
-//! transactions leave behind. One JVM runs all of them.
+//! Tests of `kafka-transactions.sh` with all its commands, and of `kafka-dump-log.sh` with the internal topics and with
+//! the files that transactions leave behind. One JVM runs all of them.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -95,7 +95,8 @@ fn shows_transactions(shop: &mut KafkaToolsFixture, begun: i64) {
     assert!(hanging.is_empty(), "the coordinator knows the transaction, but the tool finds {hanging:?}");
 }
 
-/// Finds the hanging transactions that begin at the offset `begun` of both partitions, and ends them, each in another way.
+/// Finds the hanging transactions that begin at the offset `begun` of both partitions, and ends them, each in another
+/// way.
 fn ends_hanging_transactions(shop: &mut KafkaToolsFixture, begun: &str) {
     let found = transactions(shop, &["find-hanging", "--broker-id", "1"]);
     assert_eq!(columns(&found, [0, 1, 5]), [[STUCK, "0", begun], [STUCK, "1", begun]]);
@@ -121,8 +122,8 @@ fn ends_hanging_transactions(shop: &mut KafkaToolsFixture, begun: &str) {
     assert_eq!(columns(&transactions(shop, &["list"]), [0, 3])[2], ["open", "Ongoing"]);
 }
 
-/// Writes long records of one transactional id and one group until both internal topics have more than a segment. Waits until both topics
-/// are compacted.
+/// Writes long records of one transactional id and one group until both internal topics have more than a segment. Waits
+/// until both topics are compacted.
 fn fill_internal_topics(broker: &Broker) {
     let mut long = Writer::start(broker, &"long".repeat(7_000), 60_000);
     (0..40).for_each(|_| long.init(60_000));

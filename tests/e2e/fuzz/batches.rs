@@ -1,5 +1,5 @@
-//! Tests with damaged record batches of every codec. A consumer must be able to read every batch that the broker accepts, in
-//! offsets without a gap, also after a kill.
+//! Tests with damaged record batches of every codec. A consumer must be able to read every batch that the broker
+//! accepts, in offsets without a gap, also after a kill.
 
 use super::mutate::{Run, mutate};
 use super::random::Random;
@@ -15,8 +15,9 @@ const CODEC: usize = 22;
 /// Topic configs that keep every batch: damaged batches have arbitrary timestamps, so retention would delete some.
 const KEPT: [(&str, &str); 2] = [("retention.ms", "-1"), ("message.timestamp.before.max.ms", "9223372036854775807")];
 
-/// A topic's name, its configs in addition to [`KEPT`], and the codec with which the broker stores its batches; `None` if the
-/// broker keeps the codec of the producer. The broker decompresses and checks batches that arrive with another codec.
+/// A topic's name, its configs in addition to [`KEPT`], and the codec with which the broker stores its batches; `None`
+/// if the broker keeps the codec of the producer. The broker decompresses and checks batches that arrive with another
+/// codec.
 type Topic = (&'static str, &'static [(&'static str, &'static str)], Option<u8>);
 
 const TOPICS: [Topic; 7] = [
@@ -43,8 +44,8 @@ fn accepted_damaged_batches_can_be_read() {
             let mut random = Random::new(case.seed);
             let (mut topic, _, own) = random.pick(&TOPICS);
             let records = draw(&mut random);
-            // The broker does not decompress batches that already have the topic's codec, so these go to another topic. It always
-            // reads uncompressed ones.
+            // The broker does not decompress batches that already have the topic's codec, so these go to another topic.
+            // It always reads uncompressed ones.
             if own.is_some_and(|own| own > 0 && records.get(CODEC).is_none_or(|codec| codec & 7 == own)) {
                 topic = "as-sent";
             }
@@ -73,8 +74,8 @@ fn accepted_damaged_batches_can_be_read() {
     );
 }
 
-/// Returns the bytes of a random batch for a Produce request. In most cases one layer of it is damaged, such as a record or the
-/// compressed stream, while the layers around it are encoded correctly.
+/// Returns the bytes of a random batch for a Produce request. In most cases one layer of it is damaged, such as a
+/// record or the compressed stream, while the layers around it are encoded correctly.
 fn draw(random: &mut Random) -> Vec<u8> {
     let codec = random.pick(&codecs::ALL);
     let plain = batch::encode(identity(random), &records(random));
@@ -114,8 +115,8 @@ fn records(random: &mut Random) -> Vec<Record> {
     (0..=random.below(6)).map(|_| record(random)).collect()
 }
 
-/// Returns `batch` with random damage in its header and a matching checksum. Mostly, base offset, length, leader epoch and magic
-/// byte stay valid, because brokers check them first.
+/// Returns `batch` with random damage in its header and a matching checksum. Mostly, base offset, length, leader epoch
+/// and magic byte stay valid, because brokers check them first.
 fn header(random: &mut Random, batch: &[u8]) -> Vec<u8> {
     let mut mutated = mutate(random, &batch[..HEADER_LEN]);
     mutated.resize(HEADER_LEN, 0);
@@ -126,8 +127,8 @@ fn header(random: &mut Random, batch: &[u8]) -> Vec<u8> {
     batch::with_checksum([&mutated, &batch[HEADER_LEN..]].concat())
 }
 
-/// Returns all batches of a topic, and fails if their offsets have a gap. `opened` is true if the broker has decompressed and
-/// checked the records, so that our client must be able to read them.
+/// Returns all batches of a topic, and fails if their offsets have a gap. `opened` is true if the broker has
+/// decompressed and checked the records, so that our client must be able to read them.
 fn read(broker: &Broker, topic: &str, opened: bool) -> Vec<u8> {
     let mut connection = Connection::open(broker);
     let all = connection.fetch_all(topic, 0);

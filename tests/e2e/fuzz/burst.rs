@@ -1,5 +1,5 @@
-//! Sends a few requests at once, as a fuzz test does, and checks the result: the broker must send well-formed responses in order,
-//! or close the connection.
+//! Sends a few requests at once, as a fuzz test does, and checks the result: the broker must send well-formed responses
+//! in order, or close the connection.
 
 use kafka_protocol::messages::ApiVersionsRequest;
 use wire::ApiKey;
@@ -9,8 +9,8 @@ use super::random::Random;
 use super::subject::{MESSAGE_TYPES, MessageType};
 use crate::raw::{Connection, framed, sized};
 
-/// The correlation id of a valid request that a test sends after random ones without a response. If its response comes next, the
-/// broker has sent none for the others.
+/// The correlation id of a valid request that a test sends after random ones without a response. If its response comes
+/// next, the broker has sent none for the others.
 const LAST: i32 = 77_777;
 const LONGEST_WAIT_MS: u32 = 3;
 
@@ -40,11 +40,12 @@ pub enum BurstEnd {
 }
 
 impl FuzzRequest {
-    /// Returns a random request of type and version `target`. Half of them are undamaged. Of the others, one in eight has a
-    /// damaged header, and one in 64 a wrong size.
+    /// Returns a random request of type and version `target`. Half of them are undamaged. Of the others, one in eight
+    /// has a damaged header, and one in 64 a wrong size.
     pub fn draw(random: &mut Random, target: ApiVersion, correlation_id: i32) -> FuzzRequest {
         let ApiVersion { subject, version } = target;
-        // Versions that the broker lists but refuses have no body of their own, so they get that of the lowest valid version.
+        // Versions that the broker lists but refuses have no body of their own, so they get that of the lowest valid
+        // version.
         let mut body = (subject.random)(random, version.max(subject.versions.min)).bytes;
         let damaged = random.below(2) == 0;
         if damaged {
@@ -70,8 +71,8 @@ impl FuzzRequest {
         self
     }
 
-    /// Damages the request's header, its first `len` bytes, unless that makes the request a Fetch, whose random body may specify
-    /// a long wait.
+    /// Damages the request's header, its first `len` bytes, unless that makes the request a Fetch, whose random body
+    /// may specify a long wait.
     fn with_damaged_header(self, random: &mut Random, len: usize) -> FuzzRequest {
         let payload = [&mutate(random, &self.payload[..len])[..], &self.payload[len..]].concat();
         match payload.first_chunk().copied().map(i16::from_be_bytes) {
@@ -95,15 +96,15 @@ impl FuzzRequest {
         Some((ApiKey(key), version, i32::from_be_bytes([head[4], head[5], head[6], head[7]])))
     }
 
-    /// Returns true for Produce requests, which may get no response. Without acks, they get none, and the broker closes the
-    /// connection if they fail.
+    /// Returns true for Produce requests, which may get no response. Without acks, they get none, and the broker closes
+    /// the connection if they fail.
     fn may_be_silent(&self) -> bool {
         self.head().is_some_and(|(key, ..)| key == ApiKey::PRODUCE)
     }
 }
 
-/// Limits the time that a Fetch request with the encoded `body` may wait (`max_wait_ms`). The field is the second one up to
-/// version 14 and the first from version 15 on, behind fields of fixed size.
+/// Limits the time that a Fetch request with the encoded `body` may wait (`max_wait_ms`). The field is the second one
+/// up to version 14 and the first from version 15 on, behind fields of fixed size.
 fn shorten_wait(version: i16, body: &mut [u8]) {
     let at = if version < 15 { 4 } else { 0 };
     if let Some(Ok(wait)) = body.get_mut(at..at + 4).map(<&mut [u8; 4]>::try_from) {
@@ -123,8 +124,8 @@ fn header(target: ApiVersion, correlation_id: i32) -> Vec<u8> {
     header
 }
 
-/// Sends the requests `shots` at once, or one time in eight in several pieces, and checks the responses. One time in 32 it
-/// returns without reading them.
+/// Sends the requests `shots` at once, or one time in eight in several pieces, and checks the responses. One time in 32
+/// it returns without reading them.
 pub fn send_burst(random: &mut Random, connection: &mut Connection, shots: &[FuzzRequest]) -> BurstEnd {
     let mut bytes: Vec<u8> = shots.iter().flat_map(FuzzRequest::framed).collect();
     bytes.extend(framed(0, LAST, &ApiVersionsRequest::default()));
@@ -159,8 +160,8 @@ pub fn send_burst(random: &mut Random, connection: &mut Connection, shots: &[Fuz
     BurstEnd::Closed
 }
 
-/// Stops sending, and reads responses until the broker closes the connection. After a request with a wrong size, the broker may
-/// read the next bytes as any request, or wait for more bytes.
+/// Stops sending, and reads responses until the broker closes the connection. After a request with a wrong size, the
+/// broker may read the next bytes as any request, or wait for more bytes.
 fn drain(connection: &mut Connection) -> BurstEnd {
     connection.finish_sending();
     while connection.frame().is_some() {}
@@ -171,8 +172,8 @@ fn check_answer(shot: &FuzzRequest, frame: &[u8]) {
     let (key, version, _) = shot.head().expect("a request with a response must have a header");
     let response = MESSAGE_TYPES.iter().find(|subject| subject.key == key && subject.name.ends_with("Response"));
     let response = response.unwrap_or_else(|| panic!("the broker responded to API {key:?}, which it does not support"));
-    // The broker responds in version 0 to an unknown version of ApiVersions (KIP-511). The response header of ApiVersions never
-    // has tagged fields.
+    // The broker responds in version 0 to an unknown version of ApiVersions (KIP-511). The response header of
+    // ApiVersions never has tagged fields.
     let unknown = key == ApiKey::API_VERSIONS && !response.versions.contains(version);
     let version = if unknown { 0 } else { version };
     let tagged = version >= response.flexible && key != ApiKey::API_VERSIONS;

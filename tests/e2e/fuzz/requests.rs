@@ -1,5 +1,5 @@
-//! Tests with random requests of every API and version that the broker lists in its ApiVersions response. Each must get a valid
-//! response, or the broker must close the connection.
+//! Tests with random requests of every API and version that the broker lists in its ApiVersions response. Each must get
+//! a valid response, or the broker must close the connection.
 
 use std::collections::BTreeSet;
 
@@ -57,12 +57,12 @@ fn mutated_requests_are_answered_or_the_connection_is_closed() {
     }
 }
 
-/// The keys of the APIs between nodes that tell a broker the addresses of others or change the cluster's members. Random ones would
-/// make the broker connect to random hosts. `cluster::refusals` sends bad requests of these APIs.
+/// The keys of the APIs between nodes that tell a broker the addresses of others or change the cluster's members.
+/// Random ones would make the broker connect to random hosts. `cluster::refusals` sends bad requests of these APIs.
 const BETWEEN_NODES: [i16; 8] = [62, 63, 80, 81, 82, 20_002, 20_003, 20_004];
 
-/// Returns the type and version of every request in the broker's ApiVersions response, so that the test covers a new API by
-/// itself. Leaves out [`BETWEEN_NODES`].
+/// Returns the type and version of every request in the broker's ApiVersions response, so that the test covers a new
+/// API by itself. Leaves out [`BETWEEN_NODES`].
 fn all_targets(broker: &Broker) -> Vec<ApiVersion> {
     let served = Connection::open(broker).api_versions();
     let served = served.into_iter().filter(|(key, ..)| !BETWEEN_NODES.contains(key));
@@ -74,8 +74,8 @@ fn all_targets(broker: &Broker) -> Vec<ApiVersion> {
     targets.collect()
 }
 
-/// Returns a random request for `target`. In one case of four, up to three requests for other random targets follow. All are
-/// noted in `case`, which prints them if the test fails.
+/// Returns a random request for `target`. In one case of four, up to three requests for other random targets follow.
+/// All are noted in `case`, which prints them if the test fails.
 fn shots(case: &mut Case, random: &mut Random, targets: &[ApiVersion], target: ApiVersion) -> Vec<FuzzRequest> {
     let mut shots = vec![FuzzRequest::draw(random, target, 1)];
     let more = random.below(4) * usize::from(random.below(4) == 0);
@@ -89,8 +89,9 @@ fn shots(case: &mut Case, random: &mut Random, targets: &[ApiVersion], target: A
     shots
 }
 
-/// Returns strings, ids and records for random requests that have a meaning for the broker, such as the names of existing topics.
-/// The memory is never freed, because the generator needs `'static` data and the test starts few brokers.
+/// Returns strings, ids and records for random requests that have a meaning for the broker, such as the names of
+/// existing topics. The memory is never freed, because the generator needs `'static` data and the test starts few
+/// brokers.
 fn words(broker: &Broker) -> &'static ValuePool {
     let mut connection = Connection::open(broker);
     let ids = TOPICS.map(|topic| {

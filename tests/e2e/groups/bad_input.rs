@@ -1,5 +1,5 @@
-//! Tests of group requests with invalid fields, from unknown members, or at the wrong time, such as a commit during a rebalance.
-//! The broker must refuse each with Kafka's error.
+//! Tests of group requests with invalid fields, from unknown members, or at the wrong time, such as a commit during a
+//! rebalance. The broker must refuse each with Kafka's error.
 
 use kafka_protocol::messages::offset_delete_request::{OffsetDeleteRequestPartition, OffsetDeleteRequestTopic};
 use kafka_protocol::messages::{

@@ -1,5 +1,5 @@
-//! Tests of groups with the consumer protocol (KIP-848): the broker assigns the partitions, refuses invalid heartbeats, and still
-//! knows all members after `kill -9`.
+//! Tests of groups with the consumer protocol (KIP-848): the broker assigns the partitions, refuses invalid heartbeats,
+//! and still knows all members after `kill -9`.
 
 use kafka_protocol::messages::{
     ConsumerGroupDescribeRequest, ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse,

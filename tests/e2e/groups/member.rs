@@ -25,7 +25,8 @@ pub struct Member {
     pub group: String,
     pub id: StrBytes,
     pub generation: i32,
-    /// The encoded subscription that the member sends when it joins. The group's leader reads it to assign the partitions.
+    /// The encoded subscription that the member sends when it joins. The group's leader reads it to assign the
+    /// partitions.
     pub subscription: Bytes,
     leader: StrBytes,
 }
@@ -46,8 +47,8 @@ impl Member {
         Member::to(broker.bootstrap(), group)
     }
 
-    /// Connects to the broker at `address`, which is `HOST:PORT`, and looks up the coordinator of `group`, for a new member that
-    /// has not joined yet.
+    /// Connects to the broker at `address`, which is `HOST:PORT`, and looks up the coordinator of `group`, for a new
+    /// member that has not joined yet.
     pub fn to(address: &str, group: &str) -> Member {
         let mut connection = Connection::to(address);
         connection.call(0, &FindCoordinatorRequest::default().with_key(text(group)));
@@ -77,8 +78,8 @@ impl Member {
             .with_protocols(vec![protocol])
     }
 
-    /// Gets a member id for a new member: the broker refuses its first JoinGroup request with MEMBER_ID_REQUIRED, and returns the
-    /// id to use (KIP-394).
+    /// Gets a member id for a new member: the broker refuses its first JoinGroup request with MEMBER_ID_REQUIRED, and
+    /// returns the id to use (KIP-394).
     pub fn take_id(&mut self) {
         let response = self.connection.call(JOIN, &self.join_request());
         assert_eq!(error_name(response.error_code), "MemberIdRequired");
@@ -100,8 +101,8 @@ impl Member {
         self.connection.send(&request).unwrap();
     }
 
-    /// Waits for the response to the request from [`Member::send_join`], which comes when the rebalance ends, and stores the
-    /// group's generation and leader.
+    /// Waits for the response to the request from [`Member::send_join`], which comes when the rebalance ends, and
+    /// stores the group's generation and leader.
     pub fn joined(&mut self) {
         let (_, response): (_, JoinGroupResponse) = self.connection.answer::<JoinGroupRequest>(JOIN).unwrap();
         assert_eq!(error_name(response.error_code), "None");
@@ -123,8 +124,8 @@ impl Member {
             .with_assignments(assignments.iter().map(assignment).collect())
     }
 
-    /// Sends SyncGroup with `assignments`, which only a leader may have, and waits for the member's own assignment. Returns it,
-    /// or Kafka's name of the error.
+    /// Sends SyncGroup with `assignments`, which only a leader may have, and waits for the member's own assignment.
+    /// Returns it, or Kafka's name of the error.
     pub fn sync(&mut self, assignments: &[(&str, &str)]) -> Result<String, String> {
         self.send_sync(assignments);
         self.synced()
@@ -163,13 +164,14 @@ impl Member {
         error_name(response.members[0].error_code)
     }
 
-    /// Commits `offset` for a partition as this member, and returns Kafka's name of the error; `None` stands for success.
+    /// Commits `offset` for a partition as this member, and returns Kafka's name of the error; `None` stands for
+    /// success.
     pub fn commit(&mut self, topic: &str, partition: i32, offset: i64) -> String {
         self.commit_with(9, topic, partition, offset, "")
     }
 
-    /// Commits `offset` with `metadata` for a partition as this member, in `version` of the request, and returns Kafka's name of
-    /// the error.
+    /// Commits `offset` with `metadata` for a partition as this member, in `version` of the request, and returns
+    /// Kafka's name of the error.
     pub fn commit_with(&mut self, version: i16, topic: &str, partition: i32, offset: i64, metadata: &str) -> String {
         let partition = OffsetCommitRequestPartition::default()
             .with_partition_index(partition)

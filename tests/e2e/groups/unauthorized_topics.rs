@@ -19,7 +19,8 @@ const OPTIONS: [&str; 6] = [
     "group.consumer.assignment.interval.ms=0",
 ];
 
-/// Joins the group `g` as a new member, with the subscription in `request`. Returns the partitions of each assigned topic.
+/// Joins the group `g` as a new member, with the subscription in `request`. Returns the partitions of each assigned
+/// topic.
 fn join(member: &mut Member, id: &str, request: ConsumerGroupHeartbeatRequest) -> Result<Vec<Vec<i32>>, String> {
     let request = request
         .with_group_id(group_id("g"))

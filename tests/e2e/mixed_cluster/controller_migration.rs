@@ -15,8 +15,8 @@ use crate::tools::output_of;
 /// The id of the first controller. The others follow.
 const FIRST: i64 = 100;
 
-/// Creates a topic, and waits until three voters have all metadata. Returns the places of the controllers in the order in which they must
-/// stop: the active one last.
+/// Creates a topic, and waits until three voters have all metadata. Returns the places of the controllers in the order
+/// in which they must stop: the active one last.
 fn decide(broker: &Broker, topic: &str) -> Vec<usize> {
     output_of(&mut ottla(broker, &["topic", "create", topic]), b"");
     let quorum = until(broker, &["cluster", "quorum"], |quorum| {

@@ -21,8 +21,8 @@ fn until_kafka_serves(node: &Broker) -> Value {
     })
 }
 
-/// The broker finds the active controller through a standby. It shares partitions and groups with the nodes of Ottla, and forwards
-/// what only a controller decides. Then the nodes take turns.
+/// The broker finds the active controller through a standby. It shares partitions and groups with the nodes of Ottla,
+/// and forwards what only a controller decides. Then the nodes take turns.
 #[test(needs_tools)]
 fn a_broker_of_apache_kafka_joins_and_shares_the_work() {
     let mut nodes = Nodes::start(3);
@@ -35,8 +35,8 @@ fn a_broker_of_apache_kafka_joins_and_shares_the_work() {
     leaderships_go_to_and_fro(&mut nodes, (&mut kafka, 4), "mixed-under-ottla");
 }
 
-/// Each node is killed, comes back with its records, and stops in order. `controller.quorum.voters` names the controllers, whose metadata
-/// begin with a checkpoint.
+/// Each node is killed, comes back with its records, and stops in order. `controller.quorum.voters` names the
+/// controllers, whose metadata begin with a checkpoint.
 #[test(needs_tools)]
 fn nodes_of_both_kinds_go_and_come_back() {
     let mut ours = Broker::own(&["--set", MANY_CHECKPOINTS]);

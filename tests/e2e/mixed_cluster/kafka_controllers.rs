@@ -17,16 +17,16 @@ const KAFKA: i64 = 1;
 /// The node id of the only broker of Ottla.
 const OURS: i64 = 2;
 
-/// Returns the options with which the broker `node` of Ottla finds the controllers. `quorum` is the setting that names them, `more` are
-/// other settings.
+/// Returns the options with which the broker `node` of Ottla finds the controllers. `quorum` is the setting that names
+/// them, `more` are other settings.
 pub fn joining(node: i64, quorum: &str, more: &[&str]) -> Vec<String> {
     let own = ["process.roles=broker".to_owned(), format!("node.id={node}"), quorum.to_owned()];
     let settings = own.into_iter().chain(more.iter().map(|&setting| setting.to_owned()));
     settings.flat_map(|setting| ["--set".to_owned(), setting]).collect()
 }
 
-/// Starts our broker with an empty directory in a new cluster of Apache Kafka. The broker refuses to serve, and prints the command that
-/// lowers the features that it lacks. Runs that command.
+/// Starts our broker with an empty directory in a new cluster of Apache Kafka. The broker refuses to serve, and prints
+/// the command that lowers the features that it lacks. Runs that command.
 pub fn lower_features(options: &[String]) {
     let data = tempfile::tempdir().unwrap();
     let Output { status, stderr, .. } = run(serve(data.path(), options).args(["--listen", "127.0.0.1:0"]), b"");
@@ -47,8 +47,8 @@ pub fn join(options: &[String]) -> Broker {
     Broker::own(&options.iter().map(String::as_str).collect::<Vec<_>>())
 }
 
-/// Two brokers share partitions and groups with Apache Kafka's broker, and forward what only a controller decides. Then the nodes take
-/// turns.
+/// Two brokers share partitions and groups with Apache Kafka's broker, and forward what only a controller decides. Then
+/// the nodes take turns.
 #[test(needs_tools)]
 fn our_brokers_join_apache_kafkas_controllers_and_share_the_work() {
     let controller = unused_address();
@@ -85,8 +85,9 @@ fn our_brokers_join_apache_kafkas_controllers_and_share_the_work() {
     leaderships_go_to_and_fro(&mut nodes, (&mut kafka, 1), "mixed-under-kafka");
 }
 
-/// The broker is killed, comes back with its records, and stops in order. It also stops in order when the cluster gets an ACL, and doesn't
-/// start again. `controller.quorum.voters` names the controller, whose metadata begin with a checkpoint.
+/// The broker is killed, comes back with its records, and stops in order. It also stops in order when the cluster gets
+/// an ACL, and doesn't start again. `controller.quorum.voters` names the controller, whose metadata begin with a
+/// checkpoint.
 #[test(needs_tools)]
 fn our_broker_goes_and_comes_back_until_the_cluster_has_an_acl() {
     let controller = unused_address();

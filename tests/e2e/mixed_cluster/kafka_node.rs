@@ -1,4 +1,5 @@
-//! Nodes of Apache Kafka 4.3.1, unmodified: a broker that joins the controllers of another cluster, and nodes that found one.
+//! Nodes of Apache Kafka 4.3.1, unmodified: a broker that joins the controllers of another cluster, and nodes that
+//! found one.
 
 use std::fmt::Write as _;
 use std::fs::{self, File};
@@ -19,8 +20,8 @@ use crate::tools::kafka_tool;
 /// The id of the clusters that nodes of Apache Kafka found.
 pub const CLUSTER: &str = "LO2UPbEzRpOvGJVYrP2oxA";
 
-/// A running or stopped node of Apache Kafka. Dropping the value kills the process and, if the test failed, prints the last lines
-/// of its log.
+/// A running or stopped node of Apache Kafka. Dropping the value kills the process and, if the test failed, prints the
+/// last lines of its log.
 pub struct KafkaNode {
     bootstrap: String,
     process: Option<Child>,
@@ -39,8 +40,8 @@ impl KafkaNode {
         KafkaNode::start(cluster, bootstrap, &settings, more, options)
     }
 
-    /// Founds the cluster [`CLUSTER`] with a node that is only a controller, and listens at `controller`. `more` are other settings. Returns
-    /// `None` like [`KafkaNode::broker`].
+    /// Founds the cluster [`CLUSTER`] with a node that is only a controller, and listens at `controller`. `more` are
+    /// other settings. Returns `None` like [`KafkaNode::broker`].
     pub fn controller(node: i64, controller: &str, more: &[&str]) -> KafkaNode {
         let settings = format!(
             "process.roles=controller\nnode.id={node}\ncontroller.quorum.bootstrap.servers={controller}\n\
@@ -49,8 +50,8 @@ impl KafkaNode {
         KafkaNode::start(CLUSTER, controller.to_owned(), &settings, more, &["--standalone"])
     }
 
-    /// Founds the cluster [`CLUSTER`] with nodes that are only controllers. Each listens at one of `addresses`, and their ids count from
-    /// `first`. Returns `None` like [`KafkaNode::broker`].
+    /// Founds the cluster [`CLUSTER`] with nodes that are only controllers. Each listens at one of `addresses`, and
+    /// their ids count from `first`. Returns `None` like [`KafkaNode::broker`].
     pub fn controllers(first: i64, addresses: &[String]) -> Vec<KafkaNode> {
         let voter = |(node, address)| format!("{node}@{address}:{node:x>21}A");
         let voters = (first..).zip(addresses).map(voter).collect::<Vec<_>>().join(",");
@@ -64,9 +65,9 @@ impl KafkaNode {
         (first..).zip(addresses).map(start).collect()
     }
 
-    /// Founds a cluster whose only broker and controller is node 1, which listens for other nodes at `controller`. `quorum` is the setting
-    /// that names the controller, `more` are other settings. The node knows ACLs, and all clients are superusers. Returns `None` like
-    /// [`KafkaNode::broker`].
+    /// Founds a cluster whose only broker and controller is node 1, which listens for other nodes at `controller`.
+    /// `quorum` is the setting that names the controller, `more` are other settings. The node knows ACLs, and all
+    /// clients are superusers. Returns `None` like [`KafkaNode::broker`].
     pub fn founder(controller: &str, quorum: &str, more: &[&str]) -> KafkaNode {
         let bootstrap = unused_address();
         let settings = format!(
@@ -134,7 +135,8 @@ impl KafkaNode {
         self.start_ottla(&["--replace-kafka"])
     }
 
-    /// Starts Ottla with the data directory, the address and the `server.properties` of the stopped node, and with `more` options.
+    /// Starts Ottla with the data directory, the address and the `server.properties` of the stopped node, and with
+    /// `more` options.
     pub fn start_ottla(&self, more: &[&str]) -> Broker {
         let file = self.settings_file();
         let text = fs::read_to_string(&file).unwrap();
@@ -159,14 +161,15 @@ impl KafkaNode {
     }
 }
 
-/// Runs a tool of Apache Kafka, given by its Java class, that connects to `broker`. The tool must succeed. Returns its stdout.
+/// Runs a tool of Apache Kafka, given by its Java class, that connects to `broker`. The tool must succeed. Returns its
+/// stdout.
 #[track_caller]
 pub fn ask(broker: &Broker, class: &str, args: &[&str]) -> String {
     run_tool(class, &[&["--bootstrap-server", broker.bootstrap()], args].concat())
 }
 
-/// Runs a tool of Apache Kafka, given by its Java class. The tool must succeed. Returns its stdout. All tests share one JVM for tools,
-/// which ends with the process of the tests.
+/// Runs a tool of Apache Kafka, given by its Java class. The tool must succeed. Returns its stdout. All tests share one
+/// JVM for tools, which ends with the process of the tests.
 #[track_caller]
 pub fn run_tool(class: &str, args: &[&str]) -> String {
     static TOOLS: OnceLock<Mutex<Process>> = OnceLock::new();

@@ -1,5 +1,5 @@
-//! Clients go on while the nodes of a mixed cluster stop, die and come back, and while leaderships and replicas move between both kinds
-//! of nodes.
+//! Clients go on while the nodes of a mixed cluster stop, die and come back, and while leaderships and replicas move
+//! between both kinds of nodes.
 
 use serde_json::json;
 
@@ -12,9 +12,9 @@ use crate::replication::{Nodes, PartitionState};
 const ELECTIONS: &str = "org.apache.kafka.tools.LeaderElectionCommand";
 const REASSIGNMENTS: &str = "org.apache.kafka.tools.reassign.ReassignPartitionsCommand";
 
-/// Takes the node `id`, which is `kafka`, and one other node away, once in order and once with `kill -9`. Then moves replicas of each
-/// partition. Checks in the end that no record was lost or doubled, and that all replicas have the same bytes. `name` names the ledgers
-/// that are kept after a failure.
+/// Takes the node `id`, which is `kafka`, and one other node away, once in order and once with `kill -9`. Then moves
+/// replicas of each partition. Checks in the end that no record was lost or doubled, and that all replicas have the
+/// same bytes. `name` names the ledgers that are kept after a failure.
 pub fn leaderships_go_to_and_fro(nodes: &mut Nodes, (kafka, id): (&mut KafkaNode, i32), name: &str) {
     let load = Load::start(nodes, &[Client::Confluent], MemberKind::consumer(Client::FranzGo, "sticky"));
     load.await_progress();
@@ -64,7 +64,8 @@ pub fn elect_preferred(nodes: &Nodes, topics: &[&str]) {
     topics.iter().for_each(|topic| drop(nodes.until(topic, "the preferred replicas lead", is_given_back)));
 }
 
-/// Moves each partition of `topics` to the nodes that `target` returns for it, with `kafka-reassign-partitions.sh`. The clients go on.
+/// Moves each partition of `topics` to the nodes that `target` returns for it, with `kafka-reassign-partitions.sh`. The
+/// clients go on.
 pub fn move_replicas(nodes: &Nodes, topics: &[&str], target: impl Fn(&PartitionState) -> Vec<i32>) {
     let targets = topics.iter().map(|topic| nodes.partitions(topic).iter().map(&target).collect());
     let targets: Vec<Vec<Vec<i32>>> = targets.collect();

@@ -1,5 +1,6 @@
-//! A cluster of Apache Kafka becomes one of Ottla while clients go on (docs/replacing-kafka.md): a new broker takes partitions and gives them
-//! back, then each broker of Kafka is replaced on its own disk, and in the end the controller. Each step is also taken back.
+//! A cluster of Apache Kafka becomes one of Ottla while clients go on (docs/replacing-kafka.md): a new broker takes
+//! partitions and gives them back, then each broker of Kafka is replaced on its own disk, and in the end the
+//! controller. Each step is also taken back.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -26,11 +27,13 @@ use crate::tools::run;
 
 /// The node id of the controller.
 const CONTROLLER: i64 = 100;
-/// The ids of Apache Kafka's brokers, which Ottla replaces. The next id is that of the broker of Ottla that joins first.
+/// The ids of Apache Kafka's brokers, which Ottla replaces. The next id is that of the broker of Ottla that joins
+/// first.
 const KAFKAS: [i32; 3] = [1, 2, 3];
 const NEW_NODE: i32 = 4;
-/// The settings of all nodes besides [`SETTINGS`]. The internal topics survive the loss of a node, and compactions come soon. Sessions
-/// last longer, because Kafka's controller drops all heartbeats for seconds after its start on a busy machine.
+/// The settings of all nodes besides [`SETTINGS`]. The internal topics survive the loss of a node, and compactions come
+/// soon. Sessions last longer, because Kafka's controller drops all heartbeats for seconds after its start on a busy
+/// machine.
 const MORE_SETTINGS: [&str; 5] = [
     "broker.session.timeout.ms=3000",
     "offsets.topic.replication.factor=3",
@@ -193,7 +196,8 @@ fn replace_brokers(cluster: &mut Cluster, clients: &Clients) {
     }
 }
 
-/// Stops a broker of Apache Kafka that was one of Ottla before. Without the option, Ottla doesn't take the directory again.
+/// Stops a broker of Apache Kafka that was one of Ottla before. Without the option, Ottla doesn't take the directory
+/// again.
 fn refuses_without_the_option(kafka: &mut KafkaNode) {
     kafka.stop();
     let Output { status, stderr, .. } = run(&mut serve(&kafka.data_dir(), &["--listen", "127.0.0.1:0"]), b"");
@@ -201,8 +205,8 @@ fn refuses_without_the_option(kafka: &mut KafkaNode) {
     assert!(!status.success() && reason.contains("--replace-kafka"), "{reason}");
 }
 
-/// Replaces the controller, returns to that of Apache Kafka, and replaces it again. Each keeps the decisions of the others. Returns the
-/// Ottla controller that runs at the end.
+/// Replaces the controller, returns to that of Apache Kafka, and replaces it again. Each keeps the decisions of the
+/// others. Returns the Ottla controller that runs at the end.
 fn replace_controller(cluster: &mut Cluster, clients: &Clients) -> Broker {
     let decide = |cluster: &Cluster| {
         clients.load.await_progress();

@@ -1,5 +1,5 @@
-//! Producers that write while brokers are replaced: one in transactions, and one to a compacted topic. Each knows what readers must find in
-//! the end.
+//! Producers that write while brokers are replaced: one in transactions, and one to a compacted topic. Each knows what
+//! readers must find in the end.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -72,7 +72,8 @@ impl<T: Send + 'static> Writer<T> {
     }
 }
 
-/// Writes numbers to all partitions of `topic`, each in a transaction of its own. Aborts every third one. Returns the committed numbers.
+/// Writes numbers to all partitions of `topic`, each in a transaction of its own. Aborts every third one. Returns the
+/// committed numbers.
 pub fn write_transactions(addresses: String, topic: String) -> Writer<Vec<usize>> {
     Writer::start(move |signals| {
         block_on(async {
@@ -110,7 +111,8 @@ pub struct OpenTransaction {
     thread: JoinHandle<()>,
 }
 
-/// The values that the transaction of [`open_transaction`] writes: the first one at once, and the other one before it is committed.
+/// The values that the transaction of [`open_transaction`] writes: the first one at once, and the other one before it
+/// is committed.
 pub const HELD: [&str; 2] = ["before", "after"];
 
 /// Writes a record to `topic` in a transaction that stays open.
@@ -148,7 +150,8 @@ pub fn committed_values(addresses: &str, topic: &str) -> Vec<String> {
     records.into_iter().map(|record| String::from_utf8(record.value.unwrap().to_vec()).unwrap()).collect()
 }
 
-/// Checks that consumers of committed records get exactly the numbers in `committed`, in order, from each partition of `topic`.
+/// Checks that consumers of committed records get exactly the numbers in `committed`, in order, from each partition of
+/// `topic`.
 pub fn assert_committed(addresses: &str, topic: &str, committed: &[usize]) {
     block_on(async {
         let client = connect(addresses).await;

@@ -1,5 +1,5 @@
-//! A broker of Ottla enforces the users, ACLs and quotas that a controller of Apache Kafka has stored. They still hold when Ottla
-//! replaces that node, which is broker and controller in one, and when Kafka takes it back.
+//! A broker of Ottla enforces the users, ACLs and quotas that a controller of Apache Kafka has stored. They still hold
+//! when Ottla replaces that node, which is broker and controller in one, and when Kafka takes it back.
 
 use std::fs;
 use std::process::Command;

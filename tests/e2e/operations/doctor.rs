@@ -1,5 +1,5 @@
-//! Tests that `ottla doctor` finds problems, such as a port in use or damaged data, and suggests solutions. The command must
-//! change nothing.
+//! Tests that `ottla doctor` finds problems, such as a port in use or damaged data, and suggests solutions. The command
+//! must change nothing.
 
 use std::net::TcpListener;
 use std::path::Path;

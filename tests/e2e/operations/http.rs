@@ -1,5 +1,5 @@
-//! A hand-written client of the broker's HTTP endpoint for metrics and health checks, and tests that invalid and silent clients
-//! of the endpoint do not disturb others.
+//! A hand-written client of the broker's HTTP endpoint for metrics and health checks, and tests that invalid and silent
+//! clients of the endpoint do not disturb others.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;

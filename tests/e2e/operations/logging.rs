@@ -1,5 +1,5 @@
-//! Tests of the broker's log: its levels change while the broker runs, as with `kafka-configs.sh --entity-type broker-loggers`,
-//! its lines can be JSON, and invalid connections cannot fill it.
+//! Tests of the broker's log: its levels change while the broker runs, as with
+//! `kafka-configs.sh --entity-type broker-loggers`, its lines can be JSON, and invalid connections cannot fill it.
 
 use std::time::Instant;
 
@@ -21,8 +21,8 @@ fn text(text: &str) -> StrBytes {
     StrBytes::from_string(text.to_owned())
 }
 
-/// Sends IncrementalAlterConfigs to change the level of `logger` on the broker with the id `node`. `operation` is 0 to set the
-/// level and 1 to delete it. Returns Kafka's name of the error and the error message.
+/// Sends IncrementalAlterConfigs to change the level of `logger` on the broker with the id `node`. `operation` is 0 to
+/// set the level and 1 to delete it. Returns Kafka's name of the error and the error message.
 fn alter(
     connection: &mut Connection,
     node: &str,
@@ -41,8 +41,8 @@ fn alter(
     (error_name(result.error_code), result.error_message.as_ref().map_or(String::new(), |message| message.to_string()))
 }
 
-/// Returns the level of a logger of the broker, such as `DEBUG`, with the other fields of its config: source, read-only,
-/// sensitive, and type.
+/// Returns the level of a logger of the broker, such as `DEBUG`, with the other fields of its config: source,
+/// read-only, sensitive, and type.
 fn level(connection: &mut Connection, logger: &str) -> (String, (i8, bool, bool, i8)) {
     let resource = DescribeConfigsResource::default().with_resource_type(BROKER_LOGGER).with_resource_name(text("1"));
     let response = connection.call(4, &DescribeConfigsRequest::default().with_resources(vec![resource]));

@@ -1,5 +1,5 @@
-//! Tests that the broker's metrics count the requests that a test has sent, and that the documentation lists exactly the existing
-//! metrics.
+//! Tests that the broker's metrics count the requests that a test has sent, and that the documentation lists exactly
+//! the existing metrics.
 
 use std::path::Path;
 

@@ -1,5 +1,5 @@
-//! Tests of the files in the packages: the systemd unit uses the packaged settings, each shell has completions, and each command
-//! has a manual page.
+//! Tests of the files in the packages: the systemd unit uses the packaged settings, each shell has completions, and
+//! each command has a manual page.
 
 use std::fs;
 use std::path::Path;

@@ -1,5 +1,5 @@
-//! Tests of the page cache figures that the broker reports as metrics and to the command line: how much of a log is in the page
-//! cache, and how much had to be read from the disk.
+//! Tests of the page cache figures that the broker reports as metrics and to the command line: how much of a log is in
+//! the page cache, and how much had to be read from the disk.
 
 use std::fs::{self, File};
 
@@ -91,7 +91,8 @@ fn cache_figures_follow_eviction_and_reads() {
     let read = scrape();
     assert_eq!(read.known("cached_bytes"), size, "a log that was just read must be in the page cache");
     let cold = read.known("cold_bytes_total");
-    // The kernel reads ahead, and pages that it has already read count as cached. So the exact number depends on the disk.
+    // The kernel reads ahead, and pages that it has already read count as cached. So the exact number depends on the
+    // disk.
     assert!(cold > 0.0 && cold <= size, "expected between 1 and {size} bytes from the disk, got {cold}");
     assert_eq!(
         read.scraped.sum("ottla_loop_cold_bytes_total"),
@@ -116,8 +117,8 @@ fn a_response_covers_a_limited_number_of_segments_and_the_command_line_repeats_t
     let mut connection = Connection::open(&broker);
     let topic = unique("many");
     connection.create_topic(&topic, PARTITIONS as i32);
-    // The request has a tagged field of ours with the value true. In the response, each partition has one with four numbers,
-    // whose first one is -1 if the cached bytes are unknown.
+    // The request has a tagged field of ours with the value true. In the response, each partition has one with four
+    // numbers, whose first one is -1 if the cached bytes are unknown.
     let request = DescribeLogDirsRequest::default().with_topics(None);
     let request = request.with_unknown_tagged_fields([(20_000, Bytes::from_static(&[1]))].into());
     let response = connection.call(4, &request);

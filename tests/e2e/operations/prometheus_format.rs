@@ -87,8 +87,8 @@ impl Exposition {
         }
     }
 
-    /// Returns the value of the metric with this name and at least these labels, or `None` if there is none. Panics if several
-    /// samples match.
+    /// Returns the value of the metric with this name and at least these labels, or `None` if there is none. Panics if
+    /// several samples match.
     pub fn value(&self, name: &str, labels: &[(&str, &str)]) -> Option<f64> {
         let has = |sample: &&Sample| {
             sample.name == name
@@ -127,8 +127,8 @@ fn sample(line: &str) -> Sample {
     Sample { name: name.to_owned(), labels, value }
 }
 
-/// Parses the value of a label in `text`, up to its closing quote. Returns the value and the text after the quote. `line` is the
-/// whole line for the error message.
+/// Parses the value of a label in `text`, up to its closing quote. Returns the value and the text after the quote.
+/// `line` is the whole line for the error message.
 fn quoted<'l>(text: &'l str, line: &str) -> (String, &'l str) {
     let mut value = String::new();
     let mut chars = text.char_indices();

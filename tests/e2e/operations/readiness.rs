@@ -1,5 +1,5 @@
-//! Tests of the broker's answers to health checks: while it opens its logs it is healthy but not ready, and with a stuck event
-//! loop it is unhealthy.
+//! Tests of the broker's answers to health checks: while it opens its logs it is healthy but not ready, and with a
+//! stuck event loop it is unhealthy.
 
 use std::fs::{self, File};
 use std::process::{Command, Stdio};
@@ -67,8 +67,8 @@ fn a_broker_with_a_full_disk_is_ready() {
         get(&address, "/metrics").1.lines().any(|line| line.starts_with("ottla_log_dir_full") && line.ends_with(" 1"))
     };
     let deadline = std::time::Instant::now() + PATIENCE;
-    // The broker checks the free space regularly and then finds that the disk isn't full. So the test fills it again until it was
-    // full before and after the request.
+    // The broker checks the free space regularly and then finds that the disk isn't full. So the test fills it again
+    // until it was full before and after the request.
     let ready = loop {
         connection.produce("t", 0, small_batch()).unwrap_err();
         let (before, ready, after) = (is_full(), get(&address, "/ready"), is_full());

@@ -1,5 +1,5 @@
-//! Tests of the broker's start: a settings file that requires TLS takes effect in every encoding or stops the start, a port alone
-//! is a valid address, and SIGTERM during the start is no error.
+//! Tests of the broker's start: a settings file that requires TLS takes effect in every encoding or stops the start, a
+//! port alone is a valid address, and SIGTERM during the start is no error.
 
 use std::fs;
 use std::os::unix::ffi::OsStringExt as _;
@@ -13,7 +13,8 @@ use crate::tools::run;
 
 const SECURE: &str = "# A broker with TLS.\nlisteners=SSL://127.0.0.1:0\nssl.keystore.location=/etc/keys.jks\n";
 
-/// Returns the bytes of a settings file that requires TLS, as different editors save it, each with the name of the encoding.
+/// Returns the bytes of a settings file that requires TLS, as different editors save it, each with the name of the
+/// encoding.
 fn secure_files() -> [(&'static str, Vec<u8>); 5] {
     let utf16 = |text: &str| text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>();
     [
@@ -106,8 +107,8 @@ fn a_start_interrupted_by_sigterm_exits_with_success() {
         let settings = home.path().join("server.properties");
         mknodat(CWD, &settings, FileType::Fifo, Mode::from_raw_mode(0o600), 0).unwrap();
         let mut child = serve(&home.path().join("data"), &["--config"]).arg(&settings).spawn().unwrap();
-        // Opening the pipe for writing returns when the broker opens it for reading. The broker then waits for the end of the
-        // file.
+        // Opening the pipe for writing returns when the broker opens it for reading. The broker then waits for the end
+        // of the file.
         let writer = fs::File::options().write(true).open(&settings).unwrap();
         kill_process(pid_of(&child), signal).unwrap();
         assert!(exits_in_time(&child), "the broker did not exit after {signal:?}");

@@ -1,6 +1,6 @@
-//! Tests of Produce requests with `acks=0` that fail. The broker can report the failure only by closing the connection. Before
-//! that, it must respond to all other requests that arrived together with the failed one, because a client sends unacknowledged
-//! batches again, and they would be stored twice.
+//! Tests of Produce requests with `acks=0` that fail. The broker can report the failure only by closing the connection.
+//! Before that, it must respond to all other requests that arrived together with the failed one, because a client sends
+//! unacknowledged batches again, and they would be stored twice.
 
 use kafka_protocol::messages::ProduceRequest;
 
@@ -13,8 +13,9 @@ fn one(value: &str) -> Vec<u8> {
     batch::encode(Identity::NONE, &[Record::of(value)])
 }
 
-/// Sends four requests at once: two that are stored, then one with `acks=0` that fails, and one more that may be stored. Checks
-/// that every stored batch got its response before the broker closed the connection. `config` has the topic's configs.
+/// Sends four requests at once: two that are stored, then one with `acks=0` that fails, and one more that may be
+/// stored. Checks that every stored batch got its response before the broker closed the connection. `config` has the
+/// topic's configs.
 fn stored_beside_a_failure(broker: &Broker, config: &[(&str, &str)]) {
     let topic = unique("unanswered");
     let mut connection = Connection::open(broker);

@@ -1,5 +1,5 @@
-//! Tests that the bytes of a batch are the same in the Produce request, in the log and in the response to a fetch, except for
-//! base offset and leader epoch.
+//! Tests that the bytes of a batch are the same in the Produce request, in the log and in the response to a fetch,
+//! except for base offset and leader epoch.
 
 use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
 use kafka_protocol::messages::{FetchRequest, MetadataRequest, ProduceRequest};
@@ -36,8 +36,8 @@ fn survives_a_restart(broker: &mut Broker, topic: &str, stored: &[u8]) {
     assert_eq!(broker.segment(topic, 1), stored);
 }
 
-/// Sends the batches one by one to partition 1 of `topic`, which must be empty. Returns the bytes that the log must now have: the
-/// batches with their new base offsets and leader epoch 0.
+/// Sends the batches one by one to partition 1 of `topic`, which must be empty. Returns the bytes that the log must now
+/// have: the batches with their new base offsets and leader epoch 0.
 fn produce_all(connection: &mut Connection, topic: &str, batches: &[Vec<u8>]) -> Vec<u8> {
     let (mut stored, mut end) = (Vec::new(), 0);
     for sent in batches {
@@ -48,8 +48,8 @@ fn produce_all(connection: &mut Connection, topic: &str, batches: &[Vec<u8>]) ->
     stored
 }
 
-/// Returns batches with one record, many records, headers, nulls, empty values and almost the largest size, with and without a
-/// producer id. One has a leader epoch, which only a broker may set.
+/// Returns batches with one record, many records, headers, nulls, empty values and almost the largest size, with and
+/// without a producer id. One has a leader epoch, which only a broker may set.
 fn all_kinds(identity: Identity) -> Vec<Vec<u8>> {
     let headers = vec![("a".to_owned(), Some(vec![0, 255])), ("a".to_owned(), None), (String::new(), Some(Vec::new()))];
     let full = Record { key: Some(b"key".to_vec()), value: Some(b"value".to_vec()), headers };
@@ -113,8 +113,8 @@ fn topics_are_found_by_id() {
     assert_eq!(fetched.responses[0].partitions[0].records.as_deref(), Some(&batch::stamped(&sent, 0, 0)[..]));
 }
 
-/// A batch is stored once if a later request with `acks=0`, which arrived together with it, fails. The broker then closes the
-/// connection.
+/// A batch is stored once if a later request with `acks=0`, which arrived together with it, fails. The broker then
+/// closes the connection.
 #[test]
 fn a_batch_before_a_failure_without_acks_is_stored_once() {
     let broker = Broker::start();

@@ -1,5 +1,5 @@
-//! Tests with compressed batches from unknown client libraries, whose header fields may be wrong. The broker decompresses the
-//! records to check the fields, and must keep the order of batches.
+//! Tests with compressed batches from unknown client libraries, whose header fields may be wrong. The broker
+//! decompresses the records to check the fields, and must keep the order of batches.
 
 use kafka_protocol::messages::{ApiVersionsRequest, ProduceRequest};
 use kafka_protocol::protocol::StrBytes;
@@ -29,8 +29,8 @@ fn with_max_timestamp(batch: &[u8], timestamp: i64) -> Vec<u8> {
     batch::with_header(batch, MAX_TIMESTAMP_AT, &timestamp.to_be_bytes())
 }
 
-/// Returns a gzip batch whose only record has a value of `size` bytes, and whose header has no timestamp. The records are split
-/// into several gzip members, because `codecs::stream` encodes less than 64 KiB at once.
+/// Returns a gzip batch whose only record has a value of `size` bytes, and whose header has no timestamp. The records
+/// are split into several gzip members, because `codecs::stream` encodes less than 64 KiB at once.
 fn large(size: usize) -> Vec<u8> {
     let plain = batch::encode(Identity::NONE, &[Record::of(vec![b'x'; size])]);
     let members = plain[HEADER_LEN..].chunks(60_000).map(|content| codecs::stream(codecs::GZIP, content));
@@ -52,8 +52,8 @@ fn the_largest_timestamp_is_taken_from_the_records() {
     for codec in COMPRESSED {
         let right = codecs::encoded(codec, &batch::encode(Identity::NONE, &records()));
         let time = batch::max_timestamp(&right);
-        // Checking the timestamp costs a decompression. The broker trusts the header of clients that are known to set it
-        // correctly.
+        // Checking the timestamp costs a decompression. The broker trusts the header of clients that are known to set
+        // it correctly.
         for (software, stated, stored) in [
             ("unknown", -1, time),
             ("unknown", time + 5, time),
@@ -72,8 +72,8 @@ fn the_largest_timestamp_is_taken_from_the_records() {
     }
 }
 
-/// The broker stores and acknowledges the batches of a connection in the order of the requests, although it decompresses large
-/// batches outside the event loop. Later requests of the connection wait for them.
+/// The broker stores and acknowledges the batches of a connection in the order of the requests, although it
+/// decompresses large batches outside the event loop. Later requests of the connection wait for them.
 #[test]
 fn large_and_small_batches_of_an_unknown_client_stay_in_order() {
     let broker = Broker::start();
@@ -92,8 +92,8 @@ fn large_and_small_batches_of_an_unknown_client_stay_in_order() {
     }
 }
 
-/// The broker accepts large batches also if the memory limit for decompression is reached: the event loop then decompresses the
-/// batches itself.
+/// The broker accepts large batches also if the memory limit for decompression is reached: the event loop then
+/// decompresses the batches itself.
 #[test(long)]
 fn many_large_batches_of_unknown_clients_are_accepted() {
     let broker = Broker::own(&["--set", "queued.max.request.bytes=4000000"]);
@@ -112,8 +112,8 @@ fn many_large_batches_of_unknown_clients_are_accepted() {
     assert_eq!(Connection::open(&broker).latest_offset(&topic, 0), Ok(30));
 }
 
-/// The broker applies the limits for timestamps to those of the records, not to the base timestamp of the batch. The rules are
-/// those of Apache Kafka's `LogValidator.validateTimestamp`.
+/// The broker applies the limits for timestamps to those of the records, not to the base timestamp of the batch. The
+/// rules are those of Apache Kafka's `LogValidator.validateTimestamp`.
 #[test]
 fn timestamp_limits_apply_to_records_and_not_to_the_base_timestamp() {
     let broker = Broker::start();
@@ -135,8 +135,8 @@ fn timestamp_limits_apply_to_records_and_not_to_the_base_timestamp() {
     }
 }
 
-/// The broker refuses records without a key in a topic with `cleanup.policy=compact`. Error code and messages are those of Apache
-/// Kafka's `LogValidator`.
+/// The broker refuses records without a key in a topic with `cleanup.policy=compact`. Error code and messages are those
+/// of Apache Kafka's `LogValidator`.
 #[test]
 fn a_compacted_topic_refuses_records_without_a_key() {
     let broker = Broker::start();

@@ -1,5 +1,5 @@
-//! Tests of batches that the broker changes before it stores them: they get the codec of the topic's `compression.type`, or the
-//! time of their append as timestamp.
+//! Tests of batches that the broker changes before it stores them: they get the codec of the topic's
+//! `compression.type`, or the time of their append as timestamp.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -41,8 +41,9 @@ fn outcome(connection: &mut Connection, topic: &str, batch: Vec<u8>) -> Partitio
     response.responses[0].partition_responses[0].clone()
 }
 
-/// Returns the parts of a batch header that recompression must not change: the last offset delta with the base timestamp, and
-/// everything from the producer id to the record count. The largest timestamp between them may change with LogAppendTime.
+/// Returns the parts of a batch header that recompression must not change: the last offset delta with the base
+/// timestamp, and everything from the producer id to the record count. The largest timestamp between them may change
+/// with LogAppendTime.
 fn fixed_fields(batch: &[u8]) -> [&[u8]; 2] {
     [&batch[23..35], &batch[43..HEADER_LEN]]
 }
@@ -79,8 +80,8 @@ fn batches_of_every_codec_get_the_codec_of_the_topic() {
     }
 }
 
-/// The broker stores and acknowledges the batches of a producer in the order of the requests, although it recompresses large
-/// batches outside the event loop. Later requests of the connection wait for them.
+/// The broker stores and acknowledges the batches of a producer in the order of the requests, although it recompresses
+/// large batches outside the event loop. Later requests of the connection wait for them.
 #[test]
 fn large_and_small_batches_of_a_producer_stay_in_order() {
     let broker = Broker::start();
@@ -158,8 +159,8 @@ fn lookups_find_records_by_their_append_time() {
     assert_eq!(connection.listed(&topic, 0, last + 1), Ok((-1, -1)));
 }
 
-/// A repeated batch of an idempotent producer is acknowledged with the timestamp that the log has. Apache Kafka returns the
-/// stored timestamp too, whatever the topic's timestamp type is.
+/// A repeated batch of an idempotent producer is acknowledged with the timestamp that the log has. Apache Kafka returns
+/// the stored timestamp too, whatever the topic's timestamp type is.
 #[test]
 fn a_repeated_batch_is_acknowledged_with_its_stored_timestamp() {
     let broker = Broker::start();
@@ -193,8 +194,8 @@ fn changed_settings_apply_to_the_next_batch() {
     }
 }
 
-/// The broker returns zstd batches in old versions of Fetch too. Until 4.0, Apache Kafka refused to do so (KIP-110). But there
-/// are clients that know zstd and use old versions of Fetch.
+/// The broker returns zstd batches in old versions of Fetch too. Until 4.0, Apache Kafka refused to do so (KIP-110).
+/// But there are clients that know zstd and use old versions of Fetch.
 #[test]
 fn old_versions_of_fetch_return_zstd_batches() {
     let broker = Broker::own(&[]);

@@ -16,7 +16,8 @@ fn one(value: &str) -> Vec<u8> {
     batch::encode(Identity::NONE, &[Record::of(value)])
 }
 
-/// Consumers must not see a record that `acks=1` stored on too few replicas (KAFKA-15583): the next leader might not have it.
+/// Consumers must not see a record that `acks=1` stored on too few replicas (KAFKA-15583): the next leader might not
+/// have it.
 #[test]
 fn too_few_replicas_in_sync_refuse_records_and_hide_them() {
     let mut nodes = Nodes::start(3);
@@ -29,7 +30,8 @@ fn too_few_replicas_in_sync_refuse_records_and_hide_them() {
     let mut connection = Connection::open(nodes.node(leader));
     let deadline = Instant::now() + PATIENCE;
     loop {
-        // The leader may learn a moment later than the node that was asked before. Until then it takes records, and waits in vain.
+        // The leader may learn a moment later than the node that was asked before. Until then it takes records, and
+        // waits in vain.
         let request = produce_request(&topic, 0, one("refused")).with_timeout_ms(100);
         match base_offset(&connection.call(PRODUCE, &request)).unwrap_err().as_str() {
             "NotEnoughReplicas" => break,

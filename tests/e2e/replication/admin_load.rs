@@ -39,7 +39,8 @@ impl AdminLoad {
         AdminLoad { is_over, administrator: Some(administrator) }
     }
 
-    /// Ends the changes. Waits until each node has the topics that are kept and `loaded`, and neither others nor files of others.
+    /// Ends the changes. Waits until each node has the topics that are kept and `loaded`, and neither others nor files
+    /// of others.
     pub fn end(mut self, nodes: &Nodes, loaded: &str) {
         self.is_over.store(true, Relaxed);
         let mut expected = self.administrator.take().expect("it ends once").join().expect("the administrator failed");
@@ -71,7 +72,8 @@ impl Drop for AdminLoad {
     }
 }
 
-/// Returns the topics that have a partition's directory in `data`. The directories of deleted partitions have other endings.
+/// Returns the topics that have a partition's directory in `data`. The directories of deleted partitions have other
+/// endings.
 fn topics_with_files(data: &Path) -> BTreeSet<String> {
     let names = std::fs::read_dir(data).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap());
     let topic = |name: String| {
@@ -102,8 +104,8 @@ async fn administer(admin: &Admin, is_over: &AtomicBool) -> KeptTopics {
     kept
 }
 
-/// Sends a request about one topic until it is done. `done_before` is the error of a request that an earlier one has done already: the
-/// client repeats requests without a response by itself. Returns whether the request was repeated.
+/// Sends a request about one topic until it is done. `done_before` is the error of a request that an earlier one has
+/// done already: the client repeats requests without a response by itself. Returns whether the request was repeated.
 async fn until_done(
     done_before: ErrorCode,
     request: impl AsyncFn() -> Result<Outcomes<String, ()>, RequestError>,

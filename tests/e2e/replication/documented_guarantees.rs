@@ -1,5 +1,5 @@
-//! Tests of the promises in `docs/cluster.md`, on clusters that have only the options of the guide. Each row of its tables is tried
-//! with open listeners, and with `--tls --login`.
+//! Tests of the promises in `docs/cluster.md`, on clusters that have only the options of the guide. Each row of its
+//! tables is tried with open listeners, and with `--tls --login`.
 
 /// Makes two tests of each function that takes a [`ListenerSecurity`]. The marks of extended tests follow its name.
 /// The test with TLS and logins repeats the scenario at a higher cost, so it is always an extended one.
@@ -66,7 +66,8 @@ impl Cluster {
         })
     }
 
-    /// Starts three nodes and writes the first records. `place` returns the place of the node with an id, and more options for it.
+    /// Starts three nodes and writes the first records. `place` returns the place of the node with an id, and more
+    /// options for it.
     fn start_at(access: ListenerSecurity, place: impl Fn(i32) -> (BrokerPlacement, Vec<String>)) -> Cluster {
         let mut cluster = Cluster::empty(access);
         for (place, options) in (1..=3).map(place) {

@@ -1,7 +1,8 @@
-//! A campaign of faults: they strike one node after the other, while clients of several libraries write and read, and partitions move
-//! from node to node.
+//! A campaign of faults: they strike one node after the other, while clients of several libraries write and read, and
+//! partitions move from node to node.
 //!
-//! The campaign goes through clusters, each with its own seed. The faults of a cluster come in an order that the seed decides.
+//! The campaign goes through clusters, each with its own seed. The faults of a cluster come in an order that the seed
+//! decides.
 //!
 //! - `OTTLA_CRASH_CYCLES` sets the number of faults. By default one cluster meets each fault once.
 //! - `OTTLA_SEED` repeats the choices of a run.

@@ -20,8 +20,8 @@ pub enum Fault {
     AllRestarted,
     /// The process is frozen for longer than its session. It wakes up as a leader that others have replaced.
     Frozen,
-    /// The network between the nodes breaks for longer than a session. A node that is alone may still take records with `acks=1`, and
-    /// believes that it leads.
+    /// The network between the nodes breaks for longer than a session. A node that is alone may still take records with
+    /// `acks=1`, and believes that it leads.
     NetworkFault(NetworkFault),
     /// All packets from and to the node are late.
     Slow,
@@ -52,7 +52,8 @@ impl Fault {
         Fault::PowerLost,
     ];
 
-    /// Strikes the node `id`, and lets it go on afterwards. Where the fault leaves enough nodes to the clients, they go on meanwhile.
+    /// Strikes the node `id`, and lets it go on afterwards. Where the fault leaves enough nodes to the clients, they go
+    /// on meanwhile.
     pub fn strike(self, machines: &mut Machines<'_>, id: i32, load: &Load) {
         match self {
             Fault::Killed => {

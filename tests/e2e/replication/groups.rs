@@ -10,8 +10,8 @@ use crate::groups::member::group_id;
 use crate::harness::unique;
 use crate::raw::{Connection, error_name};
 
-/// Returns the offset that a group has committed for partition 0 of a topic, as the node with the id `coordinator` reports it, or
-/// Kafka's name of the error.
+/// Returns the offset that a group has committed for partition 0 of a topic, as the node with the id `coordinator`
+/// reports it, or Kafka's name of the error.
 fn committed(nodes: &Nodes, coordinator: i32, group: &str, topic: &str) -> Result<i64, String> {
     let topic = OffsetFetchRequestTopics::default().with_name(topic_name(topic)).with_partition_indexes(vec![0]);
     let asked = OffsetFetchRequestGroup::default().with_group_id(group_id(group)).with_topics(Some(vec![topic]));
@@ -24,8 +24,8 @@ fn committed(nodes: &Nodes, coordinator: i32, group: &str, topic: &str) -> Resul
     }
 }
 
-/// The topic of the groups' offsets begins with one replica on a single node. It gets more as other nodes join, so that the group
-/// survives even its first node.
+/// The topic of the groups' offsets begins with one replica on a single node. It gets more as other nodes join, so that
+/// the group survives even its first node.
 #[test]
 fn commits_survive_the_loss_of_each_coordinator() {
     let mut nodes = Nodes::start(1);

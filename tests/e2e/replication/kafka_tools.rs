@@ -84,8 +84,8 @@ fn kafkas_tools_show_replicas_and_move_leaders_and_partitions() {
     change_controllers(&mut tools, &mut nodes);
 }
 
-/// Takes the vote of the active controller, which hands over to another one first, and gives it back. The tool names a controller by the
-/// files of the node.
+/// Takes the vote of the active controller, which hands over to another one first, and gives it back. The tool names a
+/// controller by the files of the node.
 fn change_controllers(tools: &mut Tools, nodes: &mut Nodes) {
     let leader = shown(nodes.node(1), &["cluster", "quorum"])["leader"].as_i64().unwrap();
     let node = nodes.node(leader as i32);

@@ -1,4 +1,5 @@
-//! The ledgers of clients that write and read under load: their requests and the responses, which the crate `verdict` judges.
+//! The ledgers of clients that write and read under load: their requests and the responses, which the crate `verdict`
+//! judges.
 
 use verdict::event::value_of;
 use verdict::{Entry, Event, Kind, Phase, flags};

@@ -1,4 +1,5 @@
-//! Clients that write to a topic and read it while nodes fail: producers of several libraries, a consumer, and a consumer group.
+//! Clients that write to a topic and read it while nodes fail: producers of several libraries, a consumer, and a
+//! consumer group.
 
 use std::cell::Cell;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
@@ -62,8 +63,8 @@ pub struct Load {
 }
 
 impl Load {
-    /// Creates a topic and starts the clients: a producer and a consumer of Ottla's library, a producer of each library in `foreign`
-    /// that is installed, and a group with two members of the kind `members`, if that is.
+    /// Creates a topic and starts the clients: a producer and a consumer of Ottla's library, a producer of each library
+    /// in `foreign` that is installed, and a group with two members of the kind `members`, if that is.
     pub fn start(nodes: &Nodes, foreign: &[Client], members: MemberKind) -> Load {
         let topic = nodes.create("loaded", &["--partitions", &PARTITIONS.to_string()]);
         let (is_over, longest_wait_ms, ends) = Default::default();
@@ -136,8 +137,9 @@ impl Load {
         }
     }
 
-    /// Ends the clients after they have read everything, and checks what they were told: no record is lost, doubled or moved.
-    /// `name` names the ledgers that are kept after a failure. Returns the verdict on what the clients were told.
+    /// Ends the clients after they have read everything, and checks what they were told: no record is lost, doubled or
+    /// moved. `name` names the ledgers that are kept after a failure. Returns the verdict on what the clients were
+    /// told.
     pub fn end(mut self, nodes: &Nodes, name: &str) -> Verdict {
         self.shared.is_over.store(true, Relaxed);
         for writer in self.writers.drain(..) {
@@ -250,8 +252,8 @@ fn start_group(nodes: &Nodes, topic: &str, kind: MemberKind) -> (Group, MemberKi
     (group, kind, members)
 }
 
-/// Commits offset 0 for every partition. Without a committed offset, librdkafka reads a partition from the start again if a rebalance
-/// happens while it looks up the first offset.
+/// Commits offset 0 for every partition. Without a committed offset, librdkafka reads a partition from the start again
+/// if a rebalance happens while it looks up the first offset.
 fn commit_starts(nodes: &Nodes, group: &Group) {
     for partition in 0..PARTITIONS {
         let request = commit_request(&group.name, &group.topic, partition, 0);
@@ -267,8 +269,8 @@ fn commit_starts(nodes: &Nodes, group: &Group) {
     }
 }
 
-/// Waits until the group has read and committed everything, and checks that its members never read a record that another one had
-/// committed, and skipped none.
+/// Waits until the group has read and committed everything, and checks that its members never read a record that
+/// another one had committed, and skipped none.
 fn end_group(group: &Group, kind: MemberKind, members: Vec<Member>, ends: &[i64]) {
     let all = usize::try_from(ends.iter().sum::<i64>()).unwrap();
     group.log.wait("the group has read all records", |said| (member_events::read(said).len() == all).then_some(()));

@@ -67,8 +67,8 @@ fn a_node_that_was_away_catches_up() {
     assert!(copied.len() >= 5 * large(0).len() && all.ends_with(&copied), "{} of {} bytes", copied.len(), all.len());
 }
 
-/// Both followers are stopped, so that a leader has records that nobody else gets before it is killed. The next leader gives their
-/// offsets to others (KIP-101).
+/// Both followers are stopped, so that a leader has records that nobody else gets before it is killed. The next leader
+/// gives their offsets to others (KIP-101).
 #[test]
 fn records_that_only_a_dead_leader_had_are_cut_from_its_log() {
     let mut nodes = Nodes::start(3);
@@ -96,8 +96,8 @@ fn records_that_only_a_dead_leader_had_are_cut_from_its_log() {
     assert!(kept.len() < written.len() && written.iter().zip(&kept).all(|(written, kept)| written == kept), "{lines}");
 }
 
-/// DeleteRecords is answered when all replicas that are in sync begin at the new offset, so that no next leader returns deleted
-/// records.
+/// DeleteRecords is answered when all replicas that are in sync begin at the new offset, so that no next leader returns
+/// deleted records.
 #[test]
 fn deleted_records_stay_deleted_under_the_next_leader() {
     let mut nodes = Nodes::start(3);

@@ -1,5 +1,5 @@
-//! The machines of a cluster, each with a network link and two disks of its own. They run nodes of Ottla, or of Apache Kafka for a
-//! comparison.
+//! The machines of a cluster, each with a network link and two disks of its own. They run nodes of Ottla, or of Apache
+//! Kafka for a comparison.
 
 use std::fmt::Write as _;
 use std::path::PathBuf;

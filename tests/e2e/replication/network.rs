@@ -1,6 +1,8 @@
-//! A network with an address for each node, in which a test breaks connections. It needs root, `ip`, `nft`, `nsenter` and `unshare`.
+//! A network with an address for each node, in which a test breaks connections. It needs root, `ip`, `nft`, `nsenter`
+//! and `unshare`.
 //!
-//! The process of the test gets a network namespace of its own, which ends with it. So nothing outside of the test changes.
+//! The process of the test gets a network namespace of its own, which ends with it. So nothing outside of the test
+//! changes.
 
 use std::os::unix::process::CommandExt as _;
 use std::process::{Child, Command, Stdio};
@@ -42,8 +44,8 @@ pub struct SlowLink {
 }
 
 impl Network {
-    /// Calls `body` with a network for `count` nodes. The test's process first starts anew in a network namespace of its own, so
-    /// this must be the first step of the test.
+    /// Calls `body` with a network for `count` nodes. The test's process first starts anew in a network namespace of
+    /// its own, so this must be the first step of the test.
     pub fn run(count: usize, body: impl FnOnce(&Network)) {
         if std::env::var_os(INSIDE).is_some() {
             return body(&Network::new(count));
@@ -57,7 +59,8 @@ impl Network {
 
     fn new(count: usize) -> Network {
         run("ip link set lo up");
-        // Otherwise the address changes with the links of the bridge, and with it what the nodes have noted for the clients.
+        // Otherwise the address changes with the links of the bridge, and with it what the nodes have noted for the
+        // clients.
         run("ip link add hub address 02:00:00:00:00:64 type bridge");
         run(&format!("ip address add {}/24 dev hub", address(100)));
         run("ip link set hub up");
@@ -68,7 +71,8 @@ impl Network {
         Network { nodes: (1..=count).map(join).collect() }
     }
 
-    /// Returns the id of a process in the network namespace of a node, as [`BrokerPlacement`](crate::harness::BrokerPlacement) needs it.
+    /// Returns the id of a process in the network namespace of a node, as
+    /// [`BrokerPlacement`](crate::harness::BrokerPlacement) needs it.
     pub fn process(&self, id: i32) -> u32 {
         self.nodes[id as usize - 1].id()
     }

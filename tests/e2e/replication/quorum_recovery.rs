@@ -35,8 +35,8 @@ fn led_by(nodes: &Nodes, topic: &str, leaders: &[i32], node: i32) -> Vec<Vec<u8>
     led.map(read).collect()
 }
 
-/// The nodes that never voted still have their old metadata, which the recovered controller doesn't continue. They must get the new ones,
-/// and must not take their logs for those of strangers.
+/// The nodes that never voted still have their old metadata, which the recovered controller doesn't continue. They must
+/// get the new ones, and must not take their logs for those of strangers.
 #[test]
 fn nodes_keep_their_records_when_one_controller_continues_alone() {
     let mut nodes = Nodes::start(5);
@@ -82,7 +82,8 @@ fn a_node_that_no_controller_hears_is_not_ready() {
     until_status(200);
 }
 
-/// The active controller knows that the node had more metadata than its backup has, and the leaders that it had more records.
+/// The active controller knows that the node had more metadata than its backup has, and the leaders that it had more
+/// records.
 #[test]
 fn a_node_that_is_restored_from_a_backup_catches_up() {
     let mut nodes = Nodes::start(3);

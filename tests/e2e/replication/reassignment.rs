@@ -1,4 +1,5 @@
-//! Tests of partitions that move to other nodes while throttles hold them back (KIP-73), and of moves that are cancelled (KIP-455).
+//! Tests of partitions that move to other nodes while throttles hold them back (KIP-73), and of moves that are
+//! cancelled (KIP-455).
 
 use std::time::{Duration, Instant};
 
@@ -11,8 +12,8 @@ const OBSERVED: [&str; 2] = ["--metrics", "127.0.0.1:0"];
 /// The size of each test's partition in bytes.
 const BYTES: usize = 3_000_000;
 
-/// Creates a topic with one partition of [`BYTES`] on one node, whose copies are throttled on `side`: `leader` or `follower`. Returns the
-/// topic and the id of that node.
+/// Creates a topic with one partition of [`BYTES`] on one node, whose copies are throttled on `side`: `leader` or
+/// `follower`. Returns the topic and the id of that node.
 fn throttled_topic(nodes: &Nodes, side: &str) -> (String, i32) {
     let throttled = format!("{side}.replication.throttled.replicas=*");
     let topic = nodes.create("moved", &["--partitions", "1", "--replication-factor", "1", "--config", &throttled]);

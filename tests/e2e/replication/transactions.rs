@@ -11,8 +11,8 @@ use crate::transactions::writer::{Writer, coordinator_of};
 
 const ID: &str = "writer";
 
-/// A frozen coordinator wakes up after another one has taken over, and finds requests that don't fit its outdated state. Clients would give
-/// up after the errors for that.
+/// A frozen coordinator wakes up after another one has taken over, and finds requests that don't fit its outdated
+/// state. Clients would give up after the errors for that.
 #[test]
 fn an_outdated_coordinator_sends_producers_to_the_present_one() {
     let nodes = Nodes::start(3);

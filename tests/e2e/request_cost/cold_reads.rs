@@ -13,16 +13,16 @@ const BATCHES: i64 = 2_000;
 /// The offsets that the test fetches while they seem to be missing from the page cache.
 const WANTED: [i64; 3] = [1_500, 1_000, 500];
 
-/// The time in milliseconds that a fetch waits for records. It is longer than any test, so that a response can only come from new
-/// records.
+/// The time in milliseconds that a fetch waits for records. It is longer than any test, so that a response can only
+/// come from new records.
 const FOREVER_MS: i32 = 600_000;
 
 fn is_lookup(call: &&Call) -> bool {
     call.is_read_of(".log") || call.is_read_of(".index")
 }
 
-/// Asserts that, in `trace`, the event loop never waits for the disk: it reads the `.log` and `.index` files of segments with
-/// `RWF_NOWAIT` only. Asserts too that another thread has read an `.index` file.
+/// Asserts that, in `trace`, the event loop never waits for the disk: it reads the `.log` and `.index` files of
+/// segments with `RWF_NOWAIT` only. Asserts too that another thread has read an `.index` file.
 fn assert_no_wait_on_the_event_loop(trace: &Trace) {
     let waits = |call: &&Call| is_lookup(call) && !call.arguments.contains("RWF_NOWAIT");
     assert_eq!(trace.serving().filter(waits).count(), 0, "{trace}");
@@ -31,8 +31,8 @@ fn assert_no_wait_on_the_event_loop(trace: &Trace) {
     assert!(trace.calls.iter().any(|call| elsewhere(&call)), "{trace}");
 }
 
-/// Creates a topic of two partitions and returns its name. The first partition has [`BATCHES`] batches, and the second one is
-/// empty.
+/// Creates a topic of two partitions and returns its name. The first partition has [`BATCHES`] batches, and the second
+/// one is empty.
 fn filled(connection: &mut Connection) -> String {
     let topic = unique("cold");
     connection.create_topic(&topic, 2);

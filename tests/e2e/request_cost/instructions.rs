@@ -1,8 +1,8 @@
-//! Tests that a request of each kind costs the broker no more instructions than a limit. Callgrind counts them, and other load on
-//! the machine hardly changes the result.
+//! Tests that a request of each kind costs the broker no more instructions than a limit. Callgrind counts them, and
+//! other load on the machine hardly changes the result.
 //!
-//! One process serves a few requests of every kind. Then, for each kind, another process serves more requests of it, and the
-//! difference is their cost. System calls are not counted here but in the other tests of this folder.
+//! One process serves a few requests of every kind. Then, for each kind, another process serves more requests of it,
+//! and the difference is their cost. System calls are not counted here but in the other tests of this folder.
 
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
@@ -14,8 +14,8 @@ use crate::harness::{PATIENCE, exits_in_time, lines_of, ottla_binary, pid_of, re
 use crate::raw::Connection;
 use crate::tools::require;
 
-/// A kind of request, and the maximum number of user-mode instructions that the broker may need for one. The limits are 10 %
-/// above the numbers of the build that `.ci/run` makes, because compilers differ. Other release builds need fewer.
+/// A kind of request, and the maximum number of user-mode instructions that the broker may need for one. The limits are
+/// 10 % above the numbers of the build that `.ci/run` makes, because compilers differ. Other release builds need fewer.
 struct RequestBudget {
     name: &'static str,
     most: u64,
@@ -28,10 +28,11 @@ const KINDS: [RequestBudget; 3] = [
     RequestBudget { name: "fetch one batch", most: 23_500, send: |to| fetch(to, 0, 1) },
 ];
 const TOPIC: &str = "counted";
-/// The number of requests of each kind that every run of the broker serves before the counted ones, so that one-time costs are
-/// the same in all runs.
+/// The number of requests of each kind that every run of the broker serves before the counted ones, so that one-time
+/// costs are the same in all runs.
 const WARM_UP: usize = 30;
-/// The number of requests of one kind whose instructions are counted. It is large, so that the work of timers hardly counts.
+/// The number of requests of one kind whose instructions are counted. It is large, so that the work of timers hardly
+/// counts.
 const COUNTED: usize = 500;
 
 #[test(needs_tools, needs_optimized)]
@@ -63,8 +64,9 @@ impl Drop for CountedBroker {
     }
 }
 
-/// Returns the number of instructions that a broker executes from its start to its end, while it serves the warm-up and, if there
-/// is a `kind`, [`COUNTED`] more requests of that kind. The difference of two such numbers is the cost of the requests.
+/// Returns the number of instructions that a broker executes from its start to its end, while it serves the warm-up
+/// and, if there is a `kind`, [`COUNTED`] more requests of that kind. The difference of two such numbers is the cost of
+/// the requests.
 fn instructions(kind: Option<&RequestBudget>) -> u64 {
     let home = tempfile::tempdir().unwrap();
     let (counts, output) = (home.path().join("counts"), home.path().join("stderr"));

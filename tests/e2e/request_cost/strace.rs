@@ -66,15 +66,15 @@ impl Tracer {
         Tracer { strace, output }
     }
 
-    /// Starts to record the system calls of all threads of `broker`. The first read of each thread that must not wait for the disk
-    /// fails, as if the bytes were missing from the page cache. An empty page cache would not do, because a fast disk sometimes has
-    /// the bytes before the kernel looks whether the read would wait.
+    /// Starts to record the system calls of all threads of `broker`. The first read of each thread that must not wait
+    /// for the disk fails, as if the bytes were missing from the page cache. An empty page cache would not do, because
+    /// a fast disk sometimes has the bytes before the kernel looks whether the read would wait.
     pub fn attach_cold(broker: &Broker) -> Tracer {
         Tracer::attach_with(broker, &["-e", COLD])
     }
 
-    /// Like [`Tracer::attach_cold`], and delays every `pread64`, as a disk would that does not respond. The delay ends when the
-    /// tracer finishes.
+    /// Like [`Tracer::attach_cold`], and delays every `pread64`, as a disk would that does not respond. The delay ends
+    /// when the tracer finishes.
     pub fn hold_reads(broker: &Broker) -> Tracer {
         Tracer::attach_with(broker, &["-e", COLD, "-e", "inject=pread64:delay_enter=600000000"])
     }
@@ -86,8 +86,8 @@ impl Tracer {
         assert_eventually!(has_called(), "no thread has called {name}");
     }
 
-    /// Ends the trace when it has the system call that sent the last response on `connection`. A client may receive a response
-    /// before that call returns, so this function first sends one more request and waits for its response.
+    /// Ends the trace when it has the system call that sent the last response on `connection`. A client may receive a
+    /// response before that call returns, so this function first sends one more request and waits for its response.
     pub fn finish_behind(self, connection: &mut Connection) -> Trace {
         connection.call(0, &ApiVersionsRequest::default());
         self.finish()
@@ -150,8 +150,8 @@ impl Call {
         self.arguments.split(',').next().unwrap_or_default()
     }
 
-    /// Parses one line of strace into a system call. strace splits a call that another thread interrupts; its first part is kept
-    /// in `unfinished` until the second one.
+    /// Parses one line of strace into a system call. strace splits a call that another thread interrupts; its first
+    /// part is kept in `unfinished` until the second one.
     fn parse(line: &str, unfinished: &mut HashMap<u32, String>) -> Option<Call> {
         let (thread, text) = line.split_once(' ')?;
         let (thread, text) = (thread.parse().ok()?, text.trim_start());

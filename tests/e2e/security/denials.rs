@@ -29,8 +29,8 @@ const NO_LOGIN: &str = "DELEGATION_TOKEN_REQUEST_NOT_ALLOWED";
 /// The result of requests that list things: they succeed, and the response has none.
 const HIDDEN: &str = "";
 
-/// The APIs that need no right, as in Apache Kafka: SaslHandshake, ApiVersions, SaslAuthenticate, and telemetry. A joining node has no name
-/// yet when it gets its certificate with an invitation.
+/// The APIs that need no right, as in Apache Kafka: SaslHandshake, ApiVersions, SaslAuthenticate, and telemetry. A
+/// joining node has no name yet when it gets its certificate with an invitation.
 const FREE: [ApiKey; 6] = [
     ApiKey::SASL_HANDSHAKE,
     ApiKey::API_VERSIONS,

@@ -1,5 +1,5 @@
-//! Tests of listeners at which clients log in (SASL): clients of other projects and our own, invalid requests, users that administrators
-//! add, the keys of identity providers, and nodes that log in at each other.
+//! Tests of listeners at which clients log in (SASL): clients of other projects and our own, invalid requests, users
+//! that administrators add, the keys of identity providers, and nodes that log in at each other.
 
 mod clients;
 mod delegation_tokens;
@@ -41,8 +41,8 @@ pub fn ottla_as(user: (&str, &str), broker: &Broker, words: &[&str]) -> Command 
     ottla_at(user, broker.bootstrap(), words)
 }
 
-/// Returns the command `ottla` with the arguments `words`, which logs in at `address` with this name and password. Without a name, it
-/// doesn't log in.
+/// Returns the command `ottla` with the arguments `words`, which logs in at `address` with this name and password.
+/// Without a name, it doesn't log in.
 fn ottla_at((user, password): (&str, &str), address: &str, words: &[&str]) -> Command {
     let mut command = Command::new(ottla_binary());
     command.args(words).args(["--bootstrap", address]);

@@ -1,5 +1,5 @@
-//! Tests of encrypted listeners: clients of other projects and our own connect, the broker refuses invalid peers, uses stores of
-//! Java's `keytool`, and loads new certificates while clients write.
+//! Tests of encrypted listeners: clients of other projects and our own connect, the broker refuses invalid peers, uses
+//! stores of Java's `keytool`, and loads new certificates while clients write.
 
 mod aborted_handshakes;
 mod any_client;

@@ -1,5 +1,5 @@
-//! Tests of topics with `cleanup.policy=compact`: only the last record of each key stays, and retention applies only if the policy has
-//! `delete` too.
+//! Tests of topics with `cleanup.policy=compact`: only the last record of each key stays, and retention applies only if
+//! the policy has `delete` too.
 
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
@@ -31,8 +31,8 @@ const EAGER: [&str; 6] = [
     "log.cleanup.policy=compact",
 ];
 
-/// The configs with which other programs create compacted topics: those that Kafka Streams sets on its changelogs, and those that
-/// Terraform, Strimzi and Cruise Control add.
+/// The configs with which other programs create compacted topics: those that Kafka Streams sets on its changelogs, and
+/// those that Terraform, Strimzi and Cruise Control add.
 const SETTINGS: &[(&str, &str)] = &[
     ("delete.retention.ms", "1000"),
     ("follower.replication.throttled.replicas", "*"),
@@ -91,8 +91,8 @@ const CLEANING: [&str; 2] = ["--set", "log.cleaner.backoff.ms=20"];
 const KEYS: usize = 10;
 const ROUNDS: usize = 60;
 
-/// Writes each key once in each round, as an idempotent producer. Each fifth round ends a segment, because its timestamps are later.
-/// The last value of key 0 is null.
+/// Writes each key once in each round, as an idempotent producer. Each fifth round ends a segment, because its
+/// timestamps are later. The last value of key 0 is null.
 fn write_rounds(connection: &mut Connection, topic: &str) {
     let now = i64::try_from(SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis()).unwrap();
     for round in 0..ROUNDS {
@@ -132,7 +132,8 @@ async fn await_compaction(client: &ottla_client::Client, topic: &str, most: usiz
     }
 }
 
-/// No log ever gets dirty enough, so only `max.compaction.lag.ms` makes the cleaners work. Their budget of I/O holds for both together.
+/// No log ever gets dirty enough, so only `max.compaction.lag.ms` makes the cleaners work. Their budget of I/O holds
+/// for both together.
 #[test]
 fn old_records_are_compacted_within_the_budget_and_the_progress_is_shown() {
     const BYTES_PER_SECOND: f64 = 500_000.0;

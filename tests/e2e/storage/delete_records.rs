@@ -1,5 +1,5 @@
-//! Tests of DeleteRecords (KIP-107), which raises the log start offset of a partition. Older records are not served any more, and
-//! the offset never moves back, not even after `kill -9`.
+//! Tests of DeleteRecords (KIP-107), which raises the log start offset of a partition. Older records are not served any
+//! more, and the offset never moves back, not even after `kill -9`.
 
 use kafka_protocol::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 use kafka_protocol::messages::{DeleteRecordsRequest, FindCoordinatorRequest};
@@ -12,8 +12,8 @@ use crate::tools::{output_of, run};
 use std::process::Command;
 
 impl Connection {
-    /// Deletes the records of a partition below `offset` with DeleteRecords in the given version; -1 stands for the high
-    /// watermark. Returns the new log start offset, or Kafka's name of the error.
+    /// Deletes the records of a partition below `offset` with DeleteRecords in the given version; -1 stands for the
+    /// high watermark. Returns the new log start offset, or Kafka's name of the error.
     pub(crate) fn delete_records(
         &mut self,
         version: i16,
@@ -36,8 +36,8 @@ impl Connection {
         }
     }
 
-    /// Produces `count` batches of two records each to partition 0 of an empty topic, so that batch n begins at offset 2n. The
-    /// value of each record is its offset.
+    /// Produces `count` batches of two records each to partition 0 of an empty topic, so that batch n begins at offset
+    /// 2n. The value of each record is its offset.
     fn produce_pairs(&mut self, topic: &str, count: i64) {
         for pair in 0..count {
             let records = [Record::of(format!("{}", 2 * pair)), Record::of(format!("{}", 2 * pair + 1))];

@@ -1,5 +1,5 @@
-//! Runs Apache Kafka's `kafka-dump-log.sh` on files that Ottla wrote. The tool must report no problem. One JVM runs it for all files of a
-//! test.
+//! Runs Apache Kafka's `kafka-dump-log.sh` on files that Ottla wrote. The tool must report no problem. One JVM runs it
+//! for all files of a test.
 
 use std::fmt::Write as _;
 use std::fs;
@@ -33,8 +33,8 @@ const COMPLAINTS: [&str; 9] = [
     "is followed by",
 ];
 
-/// Apache Kafka's `kafka-dump-log.sh` reports no problem in files that Ottla wrote. Each round has its own idempotent producer
-/// and codec. The broker is restarted after each, alternately by a kill and a clean stop.
+/// Apache Kafka's `kafka-dump-log.sh` reports no problem in files that Ottla wrote. Each round has its own idempotent
+/// producer and codec. The broker is restarted after each, alternately by a kill and a clean stop.
 #[test(needs_tools)]
 fn kafkas_dump_tool_accepts_our_files() {
     let mut broker = Broker::own(&["--set", MANY_CHECKPOINTS]);
@@ -113,8 +113,8 @@ fn check_log(dumper: &mut DumpLogTool, dir: &Path, records: usize) {
     }
 }
 
-/// Checks the index files in the log directory `dir` twice with Kafka's tool: as Kafka does when it opens a log, and entry by
-/// entry against the log. Fails if the tool reports a problem.
+/// Checks the index files in the log directory `dir` twice with Kafka's tool: as Kafka does when it opens a log, and
+/// entry by entry against the log. Fails if the tool reports a problem.
 fn check_indexes(dumper: &mut DumpLogTool, dir: &Path) {
     let indexes = [paths(dir, ".index"), paths(dir, ".timeindex")].concat();
     let entries = dumper.check_entries(&indexes);
@@ -178,7 +178,8 @@ impl DumpLogTool {
         printed
     }
 
-    /// Checks index files, and returns their entries as the tool prints them. The index of a segment with one batch is empty.
+    /// Checks index files, and returns their entries as the tool prints them. The index of a segment with one batch is
+    /// empty.
     fn check_entries(&mut self, indexes: &[PathBuf]) -> String {
         let sane = self.dump(indexes, &["--index-sanity-check"]);
         assert_no_complaint(&sane);
@@ -190,8 +191,8 @@ impl DumpLogTool {
         entries
     }
 
-    /// Checks all files of a compacted log in the directory `dir`, and returns the batches and records as the tool prints them with
-    /// `options`.
+    /// Checks all files of a compacted log in the directory `dir`, and returns the batches and records as the tool
+    /// prints them with `options`.
     #[track_caller]
     pub fn check_compacted(&mut self, dir: &Path, options: &[&str]) -> String {
         let printed = self.dump(&paths(dir, ".log"), &[&["--deep-iteration", "--print-data-log"], options].concat());
@@ -212,8 +213,8 @@ impl DumpLogTool {
     }
 }
 
-/// Asserts that Kafka's tool `kafka-dump-log.sh` has printed no problem. For the first batch of every file, it prints `-1 is
-/// followed by`, even for Kafka's own files, so that line is ignored.
+/// Asserts that Kafka's tool `kafka-dump-log.sh` has printed no problem. For the first batch of every file, it prints
+/// `-1 is followed by`, even for Kafka's own files, so that line is ignored.
 fn assert_no_complaint(printed: &str) {
     let is_complaint = |line: &&str| COMPLAINTS.iter().any(|word| line.contains(word));
     let mut complaints =

@@ -1,5 +1,5 @@
-//! Tests with data that Apache Kafka wrote: Ottla must serve single partitions of it as Kafka did, and must refuse a whole data
-//! directory without changing it.
+//! Tests with data that Apache Kafka wrote: Ottla must serve single partitions of it as Kafka did, and must refuse a
+//! whole data directory without changing it.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -14,8 +14,8 @@ use crate::batch::crc32c;
 use crate::harness::{Broker, ottla_binary, serve};
 use crate::tools::{output_of, python, require, run};
 
-/// The names of the topics from Apache Kafka whose records are compared. The tests of crate `storage` cover logs that begin above
-/// their first batch.
+/// The names of the topics from Apache Kafka whose records are compared. The tests of crate `storage` cover logs that
+/// begin above their first batch.
 const TOPICS: [&str; 11] = [
     "shapes-none",
     "shapes-gzip",
@@ -44,8 +44,9 @@ fn partitions_of_kafka_are_served_after_a_kill() {
     serves(|broker| fs::remove_file(broker.data_dir().join(".kafka_cleanshutdown")).unwrap());
 }
 
-/// Replaces the files of Ottla's partitions by those of Apache Kafka, and checks that consumers get the records that Kafka's own
-/// consumer got. Before the broker starts, `as_if` can change the files, for example as if Kafka had been killed.
+/// Replaces the files of Ottla's partitions by those of Apache Kafka, and checks that consumers get the records that
+/// Kafka's own consumer got. Before the broker starts, `as_if` can change the files, for example as if Kafka had been
+/// killed.
 fn serves(as_if: impl FnOnce(&Broker)) {
     require("kcat", &["-V"]);
     require(python(), &["-c", "import confluent_kafka"]);
@@ -77,8 +78,8 @@ fn adopt(broker: &Broker, topic: &str) {
     replace_log(&broker.data_dir().join(format!("{topic}-0")), &golden().join(format!("clean/{topic}-0")));
 }
 
-/// Replaces the files of the partition in the directory `ours` by those in `others`, except `partition.metadata`, which has the id of
-/// our topic. The broker must not run.
+/// Replaces the files of the partition in the directory `ours` by those in `others`, except `partition.metadata`, which
+/// has the id of our topic. The broker must not run.
 pub fn replace_log(ours: &Path, others: &Path) {
     let keep = "partition.metadata";
     for entry in fs::read_dir(ours).unwrap().map(Result::unwrap).filter(|entry| entry.file_name() != keep) {
@@ -89,7 +90,8 @@ pub fn replace_log(ours: &Path, others: &Path) {
     }
 }
 
-/// Returns a text with the record's offset, its timestamp, and the lengths of key and value in bytes; -1 stands for null.
+/// Returns a text with the record's offset, its timestamp, and the lengths of key and value in bytes; -1 stands for
+/// null.
 fn sizes(record: &Value) -> String {
     let len = |digest: &Value| digest[0].as_i64().unwrap_or(-1);
     format!("{} {} {} {}", record["offset"], record["timestamp"], len(&record["key"]), len(&record["value"]))
@@ -113,8 +115,8 @@ fn confluent(broker: &Broker, topic: &str) -> Vec<Value> {
     String::from_utf8(output).unwrap().lines().map(|line| digested(&serde_json::from_str(line).unwrap())).collect()
 }
 
-/// Converts a record that `client.py` printed to the form of `expected.json`: key, value and header values become their length
-/// and their CRC-32C.
+/// Converts a record that `client.py` printed to the form of `expected.json`: key, value and header values become their
+/// length and their CRC-32C.
 fn digested(line: &Value) -> Value {
     let digest = |value: &Value| match value.as_str() {
         Some(text) => {
@@ -160,8 +162,8 @@ fn refuses(data: &Path, word: &str) {
     assert!(tree(data) == before, "the broker changed files in a directory that it refused");
 }
 
-/// Returns all files below `dir` with their bytes, and all directories with `None`, so that a test can see whether anything has
-/// changed.
+/// Returns all files below `dir` with their bytes, and all directories with `None`, so that a test can see whether
+/// anything has changed.
 pub fn tree(dir: &Path) -> BTreeMap<PathBuf, Option<Vec<u8>>> {
     let mut found = BTreeMap::new();
     for path in fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()) {

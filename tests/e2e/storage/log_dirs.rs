@@ -1,5 +1,5 @@
-//! Tests of a broker with several log directories (`log.dirs=/a,/b`): how it spreads partitions over them, describes them, and
-//! stops using a cordoned one.
+//! Tests of a broker with several log directories (`log.dirs=/a,/b`): how it spreads partitions over them, describes
+//! them, and stops using a cordoned one.
 
 mod faults;
 mod moves;
@@ -77,7 +77,8 @@ fn assert_filled(connection: &mut Connection, topic: &str, partitions: &[i32]) {
     }
 }
 
-/// Sends DescribeLogDirs. Returns Kafka's name of the error of each log directory, and the partitions of `topic` that it holds.
+/// Sends DescribeLogDirs. Returns Kafka's name of the error of each log directory, and the partitions of `topic` that
+/// it holds.
 fn described(connection: &mut Connection, topic: &str) -> BTreeMap<String, (String, Vec<i32>)> {
     let response = connection.call(4, &DescribeLogDirsRequest::default().with_topics(None));
     let reported = response.results.iter().map(|dir| {

@@ -1,4 +1,5 @@
-//! Tests of retention by age and by size: the broker stops serving expired records and deletes their files, and keeps all others.
+//! Tests of retention by age and by size: the broker stops serving expired records and deletes their files, and keeps
+//! all others.
 
 use std::fs;
 use std::path::PathBuf;
@@ -42,8 +43,8 @@ fn small_batch() -> Vec<u8> {
     batch::encode(Identity::NONE, &[Record::of("a small record")])
 }
 
-/// Waits until retention has moved the log start offset of a topic's partition 0 to at least `offset`, and returns the log start
-/// offset.
+/// Waits until retention has moved the log start offset of a topic's partition 0 to at least `offset`, and returns the
+/// log start offset.
 fn await_start(connection: &mut Connection, topic: &str, offset: i64) -> i64 {
     testkit::wait_for_ok(|| {
         let start = connection.earliest_offset(topic, 0).unwrap();
@@ -54,12 +55,13 @@ fn await_start(connection: &mut Connection, topic: &str, offset: i64) -> i64 {
     })
 }
 
-/// Waits until the broker has applied retention to all topics at least once since the call. For this, the function produces
-/// expired records to a topic of its own until they are deleted.
+/// Waits until the broker has applied retention to all topics at least once since the call. For this, the function
+/// produces expired records to a topic of its own until they are deleted.
 fn await_check(connection: &mut Connection) {
     let topic = unique("expiring");
     connection.create_topic_with(&topic, 1, &[("retention.ms", "1")]);
-    // The check that deletes the first record may not have reached the other topics yet. The next one starts after it, so it has.
+    // The check that deletes the first record may not have reached the other topics yet. The next one starts after it,
+    // so it has.
     for offset in 0..2 {
         assert_eq!(connection.produce(&topic, 0, aged_batch(DAY_MS)), Ok(offset));
         await_start(connection, &topic, offset + 1);
@@ -74,8 +76,8 @@ fn segments(broker: &Broker, topic: &str) -> Vec<PathBuf> {
     logs
 }
 
-/// Retention keeps old records while their segment has a recent record, as Apache Kafka does. Mirrored clusters and imported
-/// history have old timestamps.
+/// Retention keeps old records while their segment has a recent record, as Apache Kafka does. Mirrored clusters and
+/// imported history have old timestamps.
 #[test]
 fn old_records_stay_while_their_segment_has_a_recent_record() {
     let mut broker = Broker::own(EAGER);
@@ -98,8 +100,9 @@ fn old_records_stay_while_their_segment_has_a_recent_record() {
     assert_eq!((all.error.as_str(), batch::split(&all.records).len()), ("None", 721));
 }
 
-/// Creates a topic with `old` expired records and a later one whose timestamp is in the future, so that retention must not delete
-/// their common segment. Retention is switched on at the end, with a limit of 300 ms. Returns the topic's name.
+/// Creates a topic with `old` expired records and a later one whose timestamp is in the future, so that retention must
+/// not delete their common segment. Retention is switched on at the end, with a limit of 300 ms. Returns the topic's
+/// name.
 fn aging_topic(connection: &mut Connection, name: &str, old: i64) -> String {
     let topic = unique(name);
     connection.create_topic_with(&topic, 1, &[("retention.ms", "-1")]);
@@ -139,8 +142,8 @@ fn expired_records_inside_a_segment_are_out_of_range() {
     );
 }
 
-/// Retention deletes records without timestamps, and they do not keep later records. Old versions of Sarama and producers before
-/// Kafka 0.10 send such records.
+/// Retention deletes records without timestamps, and they do not keep later records. Old versions of Sarama and
+/// producers before Kafka 0.10 send such records.
 #[test]
 fn records_without_timestamps_expire_and_do_not_keep_later_ones() {
     let broker = Broker::own(EAGER);
@@ -171,8 +174,8 @@ fn segments_beyond_the_size_limit_are_deleted() {
     );
 }
 
-/// The log start offset that retention has set is still there after `kill -9`. The broker stores a log start offset on disk
-/// before clients see it, so expired records never come back after a crash.
+/// The log start offset that retention has set is still there after `kill -9`. The broker stores a log start offset on
+/// disk before clients see it, so expired records never come back after a crash.
 #[test]
 fn the_log_start_offset_survives_kill_9() {
     let mut broker = Broker::own(EAGER);

@@ -33,7 +33,8 @@ fn options<'s>(settings: impl IntoIterator<Item = &'s &'s str>) -> Vec<&'s str> 
     settings.into_iter().flat_map(|setting| ["--set", setting]).collect()
 }
 
-/// Returns a batch of about 100 KB with a value for each key. The first batch has other keys than the rest, so that compaction keeps it.
+/// Returns a batch of about 100 KB with a value for each key. The first batch has other keys than the rest, so that
+/// compaction keeps it.
 fn large(number: usize) -> Vec<u8> {
     let record = |key: usize| Record {
         key: Some(format!("{key} {}", number == 0).into()),

@@ -1,12 +1,12 @@
-//! Encodes and decodes record batches (magic 2) for the tests, which therefore depend neither on the broker's code nor on a
-//! library.
+//! Encodes and decodes record batches (magic 2) for the tests, which therefore depend neither on the broker's code nor
+//! on a library.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
 /// The number of bytes in a batch before its records.
 pub const HEADER_LEN: usize = 61;
-/// The number of bytes at the start of a batch that a broker may change: base offset, batch length and partition leader epoch.
-/// The checksum does not cover them.
+/// The number of bytes at the start of a batch that a broker may change: base offset, batch length and partition leader
+/// epoch. The checksum does not cover them.
 pub const STAMP_LEN: usize = 16;
 
 /// One record as a client sees it, without offset and timestamp.
@@ -16,7 +16,8 @@ pub struct Record {
     pub key: Option<Vec<u8>>,
     /// The value of the record; `None` stands for null.
     pub value: Option<Vec<u8>>,
-    /// The headers of the record in order, each with its name and value. Names may repeat, and a `None` value stands for null.
+    /// The headers of the record in order, each with its name and value. Names may repeat, and a `None` value stands
+    /// for null.
     pub headers: Vec<(String, Option<Vec<u8>>)>,
 }
 
@@ -27,7 +28,8 @@ impl Record {
     }
 }
 
-/// The producer id, the epoch and the sequence number in the header of a batch, by which a broker recognizes repeated batches.
+/// The producer id, the epoch and the sequence number in the header of a batch, by which a broker recognizes repeated
+/// batches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Identity {
     /// The id of the producer; -1 if the producer is not idempotent.
@@ -43,7 +45,8 @@ impl Identity {
     pub const NONE: Identity = Identity { producer_id: -1, epoch: -1, sequence: -1 };
 }
 
-/// Encodes an uncompressed batch as a producer sends it, with base offset 0, leader epoch -1 and the present time as timestamp.
+/// Encodes an uncompressed batch as a producer sends it, with base offset 0, leader epoch -1 and the present time as
+/// timestamp.
 pub fn encode(identity: Identity, records: &[Record]) -> Vec<u8> {
     let count = i32::try_from(records.len()).unwrap();
     let now = i64::try_from(SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis()).unwrap();
@@ -103,7 +106,8 @@ pub fn stamped(batch: &[u8], base_offset: i64, leader_epoch: i32) -> Vec<u8> {
     stamped
 }
 
-/// Returns the whole batches at the start of `bytes`, without an incomplete one at the end. Panics if a checksum is wrong.
+/// Returns the whole batches at the start of `bytes`, without an incomplete one at the end. Panics if a checksum is
+/// wrong.
 pub fn split(mut bytes: &[u8]) -> Vec<&[u8]> {
     let mut batches = Vec::new();
     while bytes.len() >= HEADER_LEN {

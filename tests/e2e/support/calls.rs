@@ -1,5 +1,5 @@
-//! Methods of the tests' [`Connection`] for the most common requests, such as Produce, Fetch and ListOffsets. They return the
-//! offsets, records or error of the response instead of the whole message.
+//! Methods of the tests' [`Connection`] for the most common requests, such as Produce, Fetch and ListOffsets. They
+//! return the offsets, records or error of the response instead of the whole message.
 
 use std::time::Instant;
 
@@ -67,8 +67,8 @@ impl Connection {
         self.await_leader(topic, 0);
     }
 
-    /// Waits until the broker leads a partition. Apache Kafka responds to CreateTopics before that, and refuses requests for the
-    /// partition until then.
+    /// Waits until the broker leads a partition. Apache Kafka responds to CreateTopics before that, and refuses
+    /// requests for the partition until then.
     pub fn await_leader(&mut self, topic: &str, partition: i32) {
         let deadline = Instant::now() + PATIENCE;
         while self.latest_offset(topic, partition).is_err() {
@@ -90,8 +90,8 @@ impl Connection {
         base_offset(&response)
     }
 
-    /// Fetches records of a partition from `offset` on. Returns at most `max_bytes` of batches, except that a larger first batch
-    /// comes whole.
+    /// Fetches records of a partition from `offset` on. Returns at most `max_bytes` of batches, except that a larger
+    /// first batch comes whole.
     pub fn fetch(&mut self, topic: &str, partition: i32, offset: i64, max_bytes: i32) -> Fetched {
         let response = self.call(FETCH, &fetch_request(topic, partition, offset, max_bytes));
         assert_eq!(error_name(response.error_code), "None");
@@ -140,8 +140,9 @@ impl Connection {
         self.listed(topic, partition, timestamp).map(|(offset, _)| offset)
     }
 
-    /// Sends a ListOffsets request with `timestamp`, in milliseconds since 1970, or -1 for the high watermark and -2 for the log
-    /// start offset. Returns the offset and the timestamp of the record that was found, or Kafka's name of the error.
+    /// Sends a ListOffsets request with `timestamp`, in milliseconds since 1970, or -1 for the high watermark and -2
+    /// for the log start offset. Returns the offset and the timestamp of the record that was found, or Kafka's name of
+    /// the error.
     pub fn listed(&mut self, topic: &str, partition: i32, timestamp: i64) -> Result<(i64, i64), String> {
         self.listed_as(0, topic, partition, timestamp)
     }
@@ -157,8 +158,8 @@ impl Connection {
         ok(partition.error_code).map(|()| (partition.offset, partition.timestamp))
     }
 
-    /// Returns a new producer id with its epoch, for an idempotent producer. Repeats the request, as clients do, while the broker
-    /// responds that it is still loading its state.
+    /// Returns a new producer id with its epoch, for an idempotent producer. Repeats the request, as clients do, while
+    /// the broker responds that it is still loading its state.
     pub fn init_producer_id(&mut self) -> Identity {
         let request = InitProducerIdRequest::default()
             .with_transactional_id(None)
@@ -186,7 +187,8 @@ pub fn produce_request(topic: &str, partition: i32, batch: Vec<u8>) -> ProduceRe
     ProduceRequest::default().with_acks(-1).with_timeout_ms(30_000).with_topic_data(vec![data])
 }
 
-/// Returns a request to commit `offset` for a partition (OffsetCommit), from a client that is not a member of the group.
+/// Returns a request to commit `offset` for a partition (OffsetCommit), from a client that is not a member of the
+/// group.
 pub fn commit_request(group: &str, topic: &str, partition: i32, offset: i64) -> OffsetCommitRequest {
     let partition =
         OffsetCommitRequestPartition::default().with_partition_index(partition).with_committed_offset(offset);

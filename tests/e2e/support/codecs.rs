@@ -1,5 +1,5 @@
-//! Encodes compressed record batches without a compression library: each stream stores its content uncompressed, and zstd bombs
-//! expand to zeros.
+//! Encodes compressed record batches without a compression library: each stream stores its content uncompressed, and
+//! zstd bombs expand to zeros.
 
 use crate::batch::{self, HEADER_LEN};
 
@@ -30,7 +30,8 @@ pub fn with_body(codec: u8, batch: &[u8], body: &[u8]) -> Vec<u8> {
     batch::with_checksum(made)
 }
 
-/// Returns a compressed stream in the format of `codec` that decompresses to `content`, which must be shorter than 64 KiB.
+/// Returns a compressed stream in the format of `codec` that decompresses to `content`, which must be shorter than 64
+/// KiB.
 pub fn stream(codec: u8, content: &[u8]) -> Vec<u8> {
     let len = u16::try_from(content.len()).expect("content must be shorter than 64 KiB");
     let (short, long) = (len.to_le_bytes(), u32::from(len).to_le_bytes());
@@ -51,7 +52,8 @@ pub fn stream(codec: u8, content: &[u8]) -> Vec<u8> {
             [&LZ4_HEAD[..], &block, content, &[0; 4]].concat()
         }
         ZSTD => {
-            // The frame header says: a single segment, its size in four bytes. The block is the last one, and uncompressed.
+            // The frame header says: a single segment, its size in four bytes. The block is the last one, and
+            // uncompressed.
             let block = (u32::from(len) << 3 | 1).to_le_bytes();
             [&ZSTD_MAGIC[..], &[0xa0], &long, &block[..3], content].concat()
         }
@@ -60,7 +62,8 @@ pub fn stream(codec: u8, content: &[u8]) -> Vec<u8> {
 }
 
 const ZSTD_MAGIC: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
-/// The header of an LZ4 frame: the magic number, version 1 with independent blocks of at most 64 KiB, and the header's checksum.
+/// The header of an LZ4 frame: the magic number, version 1 with independent blocks of at most 64 KiB, and the header's
+/// checksum.
 const LZ4_HEAD: [u8; 7] = [0x04, 0x22, 0x4d, 0x18, 0x60, 0x40, 0x82];
 
 /// Returns a decompression bomb: a small zstd frame that decompresses to `blocks` times 128 KiB of zeros.

@@ -1,4 +1,5 @@
-//! The broker under test: the `ottla` binary on a free port with its own data directory, or a broker that already runs elsewhere.
+//! The broker under test: the `ottla` binary on a free port with its own data directory, or a broker that already runs
+//! elsewhere.
 
 use std::ffi::{OsStr, OsString};
 use std::fs::{self, File};
@@ -20,11 +21,12 @@ use rustix::process::{Pid, PidfdFlags, Signal, kill_process, pidfd_open};
 use tempfile::TempDir;
 pub use testkit::PATIENCE;
 
-/// The exit code of a broker that must not be started again before the operator has changed the cluster (docs/operations.md).
+/// The exit code of a broker that must not be started again before the operator has changed the cluster
+/// (docs/operations.md).
 pub const NEEDS_OPERATOR: i32 = 78;
 
-/// The broker to test, which is a process of its own. Dropping the value kills the process and, if the test failed, prints the
-/// broker's stderr.
+/// The broker to test, which is a process of its own. Dropping the value kills the process and, if the test failed,
+/// prints the broker's stderr.
 pub struct Broker {
     bootstrap: String,
     ready_line: String,
@@ -52,7 +54,8 @@ impl Broker {
         Broker::start_with(&[])
     }
 
-    /// Starts a broker like [`Broker::start`]. The test must also pass without `options`, which a running broker doesn't get.
+    /// Starts a broker like [`Broker::start`]. The test must also pass without `options`, which a running broker
+    /// doesn't get.
     pub fn start_with(options: &[&str]) -> Broker {
         match outside() {
             Some(bootstrap) => Broker::at(bootstrap),
@@ -74,8 +77,8 @@ impl Broker {
         broker
     }
 
-    /// Uses another program than `ottla`, such as Apache Kafka, at `place`. It serves clients at the address `bootstrap`, and `home` has its
-    /// files. [`Broker::start_again`] starts it with `command`.
+    /// Uses another program than `ottla`, such as Apache Kafka, at `place`. It serves clients at the address
+    /// `bootstrap`, and `home` has its files. [`Broker::start_again`] starts it with `command`.
     pub fn of_program(command: &Command, bootstrap: String, home: TempDir, place: BrokerPlacement) -> Broker {
         let words = std::iter::once(command.get_program()).chain(command.get_args());
         let mut broker = Broker::stopped(home, place, Vec::new());
@@ -83,8 +86,8 @@ impl Broker {
         broker
     }
 
-    /// Starts the `ottla` binary with more `options` of `ottla serve`, for tests that read its files, restart it or need
-    /// settings. The test is not run if the tests are to use a broker that `OTTLA_TEST_BOOTSTRAP` names.
+    /// Starts the `ottla` binary with more `options` of `ottla serve`, for tests that read its files, restart it or
+    /// need settings. The test is not run if the tests are to use a broker that `OTTLA_TEST_BOOTSTRAP` names.
     pub fn own(options: &[&str]) -> Broker {
         require_own_broker();
         Broker::launch(options)
@@ -134,7 +137,8 @@ impl Broker {
         self.start_on(&unused_address());
     }
 
-    /// Starts the broker's process again on the existing data, on the port that it had before, so that clients find it again.
+    /// Starts the broker's process again on the existing data, on the port that it had before, so that clients find it
+    /// again.
     pub fn start_again_there(&mut self) {
         let there = self.bootstrap.clone();
         self.start_on(&there);
@@ -182,8 +186,8 @@ impl Broker {
         testkit::wait_until(&format!("{command:?} listens"), || TcpStream::connect(&self.bootstrap).is_ok());
     }
 
-    /// Replaces the options of `ottla serve` with which the broker starts the next time, and returns the previous ones. A running
-    /// process keeps its options.
+    /// Replaces the options of `ottla serve` with which the broker starts the next time, and returns the previous ones.
+    /// A running process keeps its options.
     pub fn set_options(&mut self, options: Vec<String>) -> Vec<String> {
         std::mem::replace(&mut self.options, options)
     }
@@ -262,8 +266,8 @@ impl Broker {
         dirs.find(|dir| dir.exists()).unwrap_or_else(|| panic!("{} has no {name}", self.bootstrap))
     }
 
-    /// Returns the test's temporary directory, which holds the broker's data, its stderr, and files of the test. It is deleted
-    /// after the test, unless the test fails while `OTTLA_KEEP` is set.
+    /// Returns the test's temporary directory, which holds the broker's data, its stderr, and files of the test. It is
+    /// deleted after the test, unless the test fails while `OTTLA_KEEP` is set.
     pub fn home(&self) -> &Path {
         self.home.path()
     }
@@ -292,7 +296,8 @@ impl Broker {
         logs.filter_map(|log| log.metadata().ok()).map(|log| log.len()).sum()
     }
 
-    /// Returns the content of the first segment of a partition, which may be in any log directory below the data directory.
+    /// Returns the content of the first segment of a partition, which may be in any log directory below the data
+    /// directory.
     pub fn segment(&self, topic: &str, partition: i32) -> Vec<u8> {
         let dir =
             find_dir(&self.data_dir(), &format!("{topic}-{partition}")).expect("no log directory has this partition");
@@ -316,7 +321,8 @@ impl Drop for Broker {
     }
 }
 
-/// Returns the absolute path of the `ottla` binary under test: `OTTLA_BINARY`, or else the one that was built with the tests.
+/// Returns the absolute path of the `ottla` binary under test: `OTTLA_BINARY`, or else the one that was built with the
+/// tests.
 pub fn ottla_binary() -> &'static str {
     static GIVEN: LazyLock<Option<String>> = LazyLock::new(|| std::env::var("OTTLA_BINARY").ok());
     let path = GIVEN.as_deref().unwrap_or(env!("CARGO_BIN_EXE_ottla"));
@@ -324,7 +330,8 @@ pub fn ottla_binary() -> &'static str {
     path
 }
 
-/// Ends the test as not run unless the binary under test is an optimized one. A binary that `OTTLA_BINARY` names counts as one.
+/// Ends the test as not run unless the binary under test is an optimized one. A binary that `OTTLA_BINARY` names counts
+/// as one.
 pub fn require_optimized_binary() {
     if cfg!(debug_assertions) && ottla_binary() == env!("CARGO_BIN_EXE_ottla") {
         testkit::cannot_run("OTTLA_BINARY must name an optimized build");
@@ -343,8 +350,8 @@ pub fn unused_address() -> String {
     format!("127.0.0.1:{}", unused_port())
 }
 
-/// Returns a port of 127.0.0.1 on which nobody listens. Neither Linux nor another test gives it to a socket while this process
-/// lives, so a test can start several programs on it one after the other.
+/// Returns a port of 127.0.0.1 on which nobody listens. Neither Linux nor another test gives it to a socket while this
+/// process lives, so a test can start several programs on it one after the other.
 pub fn unused_port() -> u16 {
     static RESERVED: Mutex<Range<u16>> = Mutex::new(0..0);
     let mut reserved = RESERVED.lock().unwrap();
@@ -365,7 +372,8 @@ fn reserve_ports() -> Range<u16> {
     // Each process begins elsewhere, so that a client which outlives its test doesn't find the broker of the next test.
     let blocks = (0..BLOCKS).map(|step| (std::process::id() + step) % BLOCKS);
     for start in blocks.map(|block| FIRST + block as u16 * BLOCK) {
-        // An abstract socket is a lock that leaves no file behind, and that holds for all users of this network namespace.
+        // An abstract socket is a lock that leaves no file behind, and that holds for all users of this network
+        // namespace.
         let name = SocketAddr::from_abstract_name(format!("ottla-test-ports-{start}")).unwrap();
         if let Ok(lock) = UnixDatagram::bind_addr(&name) {
             std::mem::forget(lock);
@@ -377,7 +385,8 @@ fn reserve_ports() -> Range<u16> {
 
 /// Returns whether a program can listen on `port` of 127.0.0.1.
 fn is_free(port: u16) -> bool {
-    // The socket only binds. If it listened, a child that another thread forks now would hold the port until its `exec`.
+    // The socket only binds. If it listened, a child that another thread forks now would hold the port until its
+    // `exec`.
     let socket = socket_with(AddressFamily::INET, SocketType::STREAM, SocketFlags::CLOEXEC, None).unwrap();
     set_socket_reuseaddr(&socket, true).unwrap();
     bind(&socket, &SocketAddrV4::new(Ipv4Addr::LOCALHOST, port)).is_ok()

@@ -32,7 +32,8 @@ impl Connection {
         Connection::try_to(address).unwrap()
     }
 
-    /// Connects to the broker at `address`, which is `HOST:PORT`, or returns an error, for tests in which the broker may be down.
+    /// Connects to the broker at `address`, which is `HOST:PORT`, or returns an error, for tests in which the broker
+    /// may be down.
     pub fn try_to(address: &str) -> io::Result<Connection> {
         let stream = TcpStream::connect(address)?;
         stream.set_nodelay(true)?;
@@ -60,8 +61,8 @@ impl Connection {
         self.stream.set_nonblocking(false).unwrap();
     }
 
-    /// Returns true if the broker closes the connection within `time`, and false if the connection stays open or a response
-    /// arrives.
+    /// Returns true if the broker closes the connection within `time`, and false if the connection stays open or a
+    /// response arrives.
     pub fn closes_within(&mut self, time: Duration) -> bool {
         self.stream.set_read_timeout(Some(time)).unwrap();
         let seen = self.stream.peek(&mut [0]);
@@ -109,8 +110,8 @@ impl Connection {
         self.try_call(version, request).expect("the broker closed the connection instead of sending a response")
     }
 
-    /// Sends a request and waits for its response. Returns `None` if the broker closes the connection instead, for tests that
-    /// kill it.
+    /// Sends a request and waits for its response. Returns `None` if the broker closes the connection instead, for
+    /// tests that kill it.
     pub fn try_call<R: Request>(&mut self, version: i16, request: &R) -> Option<R::Response> {
         let correlation_id = self.next_correlation_id;
         self.next_correlation_id += 1;
@@ -120,8 +121,8 @@ impl Connection {
         Some(response)
     }
 
-    /// Receives the next response, which must be one to a request of type `R`, with its correlation id. Returns `None` if the
-    /// broker has closed the connection instead.
+    /// Receives the next response, which must be one to a request of type `R`, with its correlation id. Returns `None`
+    /// if the broker has closed the connection instead.
     pub fn answer<R: Request>(&mut self, version: i16) -> Option<(i32, R::Response)> {
         let mut frame = self.frame()?;
         let header = ResponseHeader::decode(&mut frame, R::Response::header_version(version)).unwrap();

@@ -30,8 +30,8 @@ pub fn kafka_tool(class: &str) -> Command {
     command
 }
 
-/// Runs a program that must succeed, with `input` as its stdin, and returns its stdout. Panics with the program's stderr if it
-/// fails or hangs.
+/// Runs a program that must succeed, with `input` as its stdin, and returns its stdout. Panics with the program's
+/// stderr if it fails or hangs.
 pub fn output_of(command: &mut Command, input: &[u8]) -> Vec<u8> {
     let ended = run(command, input);
     let output = String::from_utf8_lossy(&ended.stderr);

@@ -12,8 +12,8 @@ use crate::harness::Broker;
 use crate::raw::Connection;
 use crate::tools::output_of;
 
-/// The producer is gone, and the broker is killed while the transaction is open. The next start of the broker ends the transaction
-/// when its time is over, so that it doesn't hold up consumers for ever.
+/// The producer is gone, and the broker is killed while the transaction is open. The next start of the broker ends the
+/// transaction when its time is over, so that it doesn't hold up consumers for ever.
 #[test]
 fn an_open_transaction_survives_a_kill_and_ends_at_its_time_out() {
     let mut broker = Broker::own(&[]);

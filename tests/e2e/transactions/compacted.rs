@@ -85,7 +85,8 @@ fn has(view: &PartitionView, name: &str) -> bool {
     view.records.values().any(|record| record.value.as_deref().is_some_and(|value| value.starts_with(name.as_bytes())))
 }
 
-/// Asserts that a compaction has changed nothing that a consumer of the topic as a table would notice, and has moved no record.
+/// Asserts that a compaction has changed nothing that a consumer of the topic as a table would notice, and has moved no
+/// record.
 #[track_caller]
 fn assert_same_table(before: &PartitionView, after: &PartitionView) {
     assert_eq!(after.end, before.end);
@@ -95,7 +96,8 @@ fn assert_same_table(before: &PartitionView, after: &PartitionView) {
     }
 }
 
-/// Committed, aborted and open transactions are read before and after the compaction, from each replica, and after all nodes were killed.
+/// Committed, aborted and open transactions are read before and after the compaction, from each replica, and after all
+/// nodes were killed.
 #[test]
 fn a_compaction_changes_no_table_that_consumers_build_from_transactions() {
     let mut rows = CompactedTopic::create();

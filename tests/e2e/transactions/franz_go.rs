@@ -1,5 +1,5 @@
-//! A test of franz-go's `GroupTransactSession`: the members of a group read records, and write copies and their positions in
-//! transactions.
+//! A test of franz-go's `GroupTransactSession`: the members of a group read records, and write copies and their
+//! positions in transactions.
 
 use std::fs::File;
 use std::process::{Child, Command, Stdio};
@@ -78,8 +78,8 @@ fn numbers(range: std::ops::Range<usize>) -> Vec<String> {
     range.map(|number| number.to_string()).collect()
 }
 
-/// Waits until the topic `copies` has as many committed records as `written`, once for each partition, and checks that these are the
-/// copies of all records.
+/// Waits until the topic `copies` has as many committed records as `written`, once for each partition, and checks that
+/// these are the copies of all records.
 #[track_caller]
 fn assert_copied_once(connection: &mut Connection, written: &[String]) {
     let mut expected: Vec<String> =
@@ -98,8 +98,9 @@ fn assert_copied_once(connection: &mut Connection, written: &[String]) {
     })
 }
 
-/// A member is killed when it has written copies and positions, but not committed them. Another one takes over its partitions. It must
-/// not begin there before the transaction has timed out, because the positions may still be committed until then.
+/// A member is killed when it has written copies and positions, but not committed them. Another one takes over its
+/// partitions. It must not begin there before the transaction has timed out, because the positions may still be
+/// committed until then.
 #[test(needs_tools)]
 fn franz_go_copies_each_record_once_although_a_member_is_killed_in_a_transaction() {
     Client::FranzGo.require();

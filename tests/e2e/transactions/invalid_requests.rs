@@ -1,5 +1,5 @@
-//! Tests of requests that don't fit the transaction of their client. They get the errors of Apache Kafka, by which clients decide how to go
-//! on.
+//! Tests of requests that don't fit the transaction of their client. They get the errors of Apache Kafka, by which
+//! clients decide how to go on.
 
 use kafka_protocol::messages::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
 use kafka_protocol::messages::txn_offset_commit_request::{

@@ -1,4 +1,5 @@
-//! Tests of Kafka Streams, which reads, counts and writes in transactions: each record counts exactly once, whoever is killed.
+//! Tests of Kafka Streams, which reads, counts and writes in transactions: each record counts exactly once, whoever is
+//! killed.
 
 use std::process::{Child, Stdio};
 

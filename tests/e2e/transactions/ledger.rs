@@ -1,4 +1,5 @@
-//! The ledgers of clients that process records in transactions: what they do and what they are told, for the crate `verdict`.
+//! The ledgers of clients that process records in transactions: what they do and what they are told, for the crate
+//! `verdict`.
 
 use std::collections::BTreeMap;
 
@@ -36,8 +37,8 @@ impl TransactionLedger {
         TransactionLedger { recorder, partitions, random: Random(seed), written: 0, begun: 0 }
     }
 
-    /// Notes that the client begins a transaction that processes `inputs`, each with its partition and offset. Returns a record to write
-    /// for each of them, and the offset to commit for each input partition.
+    /// Notes that the client begins a transaction that processes `inputs`, each with its partition and offset. Returns
+    /// a record to write for each of them, and the offset to commit for each input partition.
     pub fn begin(&mut self, inputs: &[(i32, i64)]) -> (Vec<Output>, BTreeMap<i32, i64>) {
         self.begun += 1;
         self.note(Event::new(Kind::Begin, Phase::Invoke));
@@ -74,8 +75,8 @@ impl TransactionLedger {
         self.note(Event { phase: Phase::Ok, offset: offset.unwrap_or(-1), ..output.event });
     }
 
-    /// Chooses how the transaction ends, and notes that the client asks for that. Returns true for a commit. Every fifth transaction is
-    /// aborted.
+    /// Chooses how the transaction ends, and notes that the client asks for that. Returns true for a commit. Every
+    /// fifth transaction is aborted.
     pub fn ends(&mut self) -> bool {
         let commits = self.random.below(5) > 0;
         self.note(Event::new(kind(commits), Phase::Invoke));
@@ -140,8 +141,8 @@ pub fn note_all(recorder: &mut Recorder, partition: i32, batches: &[u8]) {
     note_final(recorder, partition, end, 0, &entries);
 }
 
-/// Notes the committed records of an output partition at the end of a test, and the last stable offset. Returns the offset after the last
-/// record.
+/// Notes the committed records of an output partition at the end of a test, and the last stable offset. Returns the
+/// offset after the last record.
 pub fn note_committed(recorder: &mut Recorder, partition: i32, stable: i64, records: &[(i64, batch::Record)]) -> i64 {
     let record = |(offset, record): &(i64, batch::Record)| entry(*offset, record.value.as_deref().unwrap_or_default());
     let entries: Vec<Entry> = records.iter().map(record).collect();

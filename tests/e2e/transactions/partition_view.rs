@@ -1,5 +1,5 @@
-//! Reads a partition from one of its replicas, with and without the records of transactions that are not committed. Aborted
-//! transactions are left out as in KIP-98.
+//! Reads a partition from one of its replicas, with and without the records of transactions that are not committed.
+//! Aborted transactions are left out as in KIP-98.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,8 +24,8 @@ const TRANSACTIONAL: u8 = 0x10;
 const CONTROL: u8 = 0x20;
 
 impl PartitionView {
-    /// Reads partition 0 of a topic, only committed records if `is_committed` is true. Followers serve consumers that name their rack
-    /// (KIP-392).
+    /// Reads partition 0 of a topic, only committed records if `is_committed` is true. Followers serve consumers that
+    /// name their rack (KIP-392).
     pub fn of(connection: &mut Connection, topic: &str, is_committed: bool) -> PartitionView {
         let (mut view, mut offset) = (PartitionView::default(), 0);
         loop {
@@ -51,7 +51,8 @@ impl PartitionView {
         }
     }
 
-    /// Returns the last value of each key, as somebody sees it who builds a table from the topic. `None` stands for a deleted key.
+    /// Returns the last value of each key, as somebody sees it who builds a table from the topic. `None` stands for a
+    /// deleted key.
     pub fn table(&self) -> BTreeMap<&[u8], Option<&[u8]>> {
         self.records
             .values()
@@ -81,7 +82,8 @@ impl AbortedTransactions {
         }
         let attributes = batch[22];
         if attributes & CONTROL != 0 {
-            // The key of a marker has a version and a type, which is 0 for an aborted transaction. An emptied marker has none.
+            // The key of a marker has a version and a type, which is 0 for an aborted transaction. An emptied marker
+            // has none.
             let marker = batch::decode(batch).pop().and_then(|(_, marker)| marker.key);
             if marker.is_some_and(|key| key[2..4] == [0, 0]) {
                 self.producers.remove(&producer);

@@ -1,5 +1,6 @@
-//! Clients that read records, and write others for them in transactions, while nodes and the clients themselves are killed. Ottla's
-//! library (version 2 of transactions) and librdkafka (version 1) each process all records, as groups of their own.
+//! Clients that read records, and write others for them in transactions, while nodes and the clients themselves are
+//! killed. Ottla's library (version 2 of transactions) and librdkafka (version 1) each process all records, as groups
+//! of their own.
 
 use std::error::Error;
 use std::io::Write as _;
@@ -42,8 +43,8 @@ const BACKOFF: Duration = Duration::from_millis(5);
 /// The time for which a client waits for records before it looks whether the load is over.
 const POLL: Duration = Duration::from_millis(100);
 
-/// The time after which the process with librdkafka is replaced if nothing happens in it. librdkafka may wait without end for a broker
-/// that it has discarded because it was down.
+/// The time after which the process with librdkafka is replaced if nothing happens in it. librdkafka may wait without
+/// end for a broker that it has discarded because it was down.
 const STUCK: Duration = Duration::from_secs(5);
 
 /// The names of the transactional ids and groups, and the numbers of the clients in the ledgers.
@@ -156,8 +157,8 @@ impl Load {
         self.shared.kill_librdkafka();
     }
 
-    /// Waits until everything is processed, ends the clients, and checks what they were told: each transaction counts as a whole or not at
-    /// all, and each record was processed once. Returns the number of committed transactions.
+    /// Waits until everything is processed, ends the clients, and checks what they were told: each transaction counts
+    /// as a whole or not at all, and each record was processed once. Returns the number of committed transactions.
     pub fn end(mut self, nodes: &Nodes, name: &str) -> u64 {
         self.shared.is_fed.store(true, Relaxed);
         self.feeder.take().expect("the load ends once").join().expect("the feeder failed");
@@ -187,8 +188,8 @@ impl Load {
         expect_valid(name, self.ledgers.path(), &Options::default()).counts.committed
     }
 
-    /// Waits until a group has processed all records before `ends`, and returns its committed offsets. After a long campaign the group is far
-    /// behind, so only a standstill counts as a failure.
+    /// Waits until a group has processed all records before `ends`, and returns its committed offsets. After a long
+    /// campaign the group is far behind, so only a standstill counts as a failure.
     fn until_processed(&self, nodes: &Nodes, group: &str, ends: &[i64]) -> Vec<i64> {
         let mut processed = 0;
         loop {
@@ -263,7 +264,8 @@ fn leader(nodes: &Nodes, topic: &str, partition: i32) -> Connection {
     connection
 }
 
-/// Notes what an output partition has at the end, once no transaction is open. Returns the end of the committed records.
+/// Notes what an output partition has at the end, once no transaction is open. Returns the end of the committed
+/// records.
 fn note_outputs(recorder: &mut Recorder, nodes: &Nodes, topic: &str, partition: i32) -> i64 {
     let mut connection = leader(nodes, topic, partition);
     testkit::wait_for_ok(|| {

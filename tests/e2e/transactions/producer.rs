@@ -1,5 +1,5 @@
-//! A transactional client that does nothing but send the requests of the protocol, in version 1 or 2. It behaves as the Java client does
-//! when a response is missing or refused.
+//! A transactional client that does nothing but send the requests of the protocol, in version 1 or 2. It behaves as the
+//! Java client does when a response is missing or refused.
 
 use std::time::{Duration, Instant};
 
@@ -58,7 +58,8 @@ enum Failure {
 pub struct Work {
     /// The number of records for the partitions 0 and 1 of the client's topic.
     pub records: [usize; 2],
-    /// True if the transaction commits an offset of the client's group, for the input partition with the transaction's number.
+    /// True if the transaction commits an offset of the client's group, for the input partition with the transaction's
+    /// number.
     pub has_offset: bool,
     pub commits: bool,
 }
@@ -73,7 +74,8 @@ pub struct Producer {
     /// The topic for whose partitions the transactions commit offsets.
     pub inputs: String,
     pub timeout_ms: i32,
-    /// The number of broken connections after which the client gives up a request instead of sending it again. It does so once.
+    /// The number of broken connections after which the client gives up a request instead of sending it again. It does
+    /// so once.
     pub gives_up_after: usize,
     pub has_given_up: bool,
     identity: Identity,

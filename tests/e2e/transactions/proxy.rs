@@ -1,5 +1,6 @@
-//! A proxy between one transactional client and a broker. It takes Kafka's frames, and delays, repeats and reorders them as a bad
-//! network does. It works in the client's thread, so a schedule of faults determines what the broker gets, and in which order.
+//! A proxy between one transactional client and a broker. It takes Kafka's frames, and delays, repeats and reorders
+//! them as a bad network does. It works in the client's thread, so a schedule of faults determines what the broker
+//! gets, and in which order.
 
 use std::collections::BTreeMap;
 
@@ -14,9 +15,11 @@ pub enum Fault {
     Unanswered,
     /// The connection breaks while the broker handles the request. The client's next requests may overtake it.
     Racing,
-    /// The connection breaks, and the broker gets the request on it only later: after as many other requests as the number says.
+    /// The connection breaks, and the broker gets the request on it only later: after as many other requests as the
+    /// number says.
     Late(usize),
-    /// The client gets its response. After as many other requests as the number says, the broker gets a copy on a new connection.
+    /// The client gets its response. After as many other requests as the number says, the broker gets a copy on a new
+    /// connection.
     Repeated(usize),
 }
 
@@ -77,7 +80,8 @@ pub struct Proxy {
 }
 
 impl Proxy {
-    /// Creates a proxy for the broker at `HOST:PORT`. `faults` has the number of the client's request for each fault, from 1 on.
+    /// Creates a proxy for the broker at `HOST:PORT`. `faults` has the number of the client's request for each fault,
+    /// from 1 on.
     pub fn new(broker: &str, faults: BTreeMap<usize, Fault>) -> Proxy {
         Proxy {
             broker: broker.to_owned(),
@@ -94,8 +98,8 @@ impl Proxy {
         }
     }
 
-    /// Passes on a request, and returns the response without its size. Returns `None` if the client's connection breaks. A request that
-    /// the client then sends again has no more faults.
+    /// Passes on a request, and returns the response without its size. Returns `None` if the client's connection
+    /// breaks. A request that the client then sends again has no more faults.
     pub fn pass(&mut self, request: &[u8]) -> Option<Bytes> {
         let mut fault = None;
         if self.last != request {
@@ -128,7 +132,8 @@ impl Proxy {
         Some(response)
     }
 
-    /// Lets the broker get a request after as many of the client's requests as `after` says: on `connection`, or else on a new one.
+    /// Lets the broker get a request after as many of the client's requests as `after` says: on `connection`, or else
+    /// on a new one.
     pub fn hold(&mut self, request: Vec<u8>, connection: Option<Connection>, after: usize) {
         let (due, transaction) = (self.count + 1 + after, self.transaction);
         self.held.push(HeldRequest { request, connection, due, transaction });

@@ -1,5 +1,5 @@
-//! Reads what counts after transactions: the records that consumers with `isolation.level=read_committed` get, and the committed offsets
-//! of groups.
+//! Reads what counts after transactions: the records that consumers with `isolation.level=read_committed` get, and the
+//! committed offsets of groups.
 
 use std::collections::HashSet;
 
@@ -28,7 +28,8 @@ pub fn ends(connection: &mut Connection, topic: &str, partition: i32, from: i64)
     (data.high_watermark, data.last_stable_offset)
 }
 
-/// Returns the committed records of a partition from an offset on, up to the last stable offset, as a consumer gets them.
+/// Returns the committed records of a partition from an offset on, up to the last stable offset, as a consumer gets
+/// them.
 pub fn records(connection: &mut Connection, topic: &str, partition: i32, from: i64) -> Vec<(i64, Record)> {
     let (mut records, mut offset) = (Vec::new(), from);
     loop {
@@ -50,8 +51,8 @@ pub fn records(connection: &mut Connection, topic: &str, partition: i32, from: i
     }
 }
 
-/// Returns the batches in a response that a consumer hands out. `aborted` has the first offset and the producer of each aborted
-/// transaction, as the response lists them.
+/// Returns the batches in a response that a consumer hands out. `aborted` has the first offset and the producer of each
+/// aborted transaction, as the response lists them.
 fn committed_in<'b>(batches: &[&'b [u8]], mut aborted: Vec<(i64, i64)>) -> Vec<&'b [u8]> {
     aborted.sort_unstable();
     let (mut next, mut skipped, mut committed) = (aborted.into_iter().peekable(), HashSet::new(), Vec::new());
@@ -70,8 +71,8 @@ fn committed_in<'b>(batches: &[&'b [u8]], mut aborted: Vec<(i64, i64)>) -> Vec<&
     committed
 }
 
-/// Returns the committed offsets of a group for the first `count` partitions of a topic, -1 where it has none. Returns `None` while an
-/// open transaction may change one, and if the broker doesn't coordinate the group.
+/// Returns the committed offsets of a group for the first `count` partitions of a topic, -1 where it has none. Returns
+/// `None` while an open transaction may change one, and if the broker doesn't coordinate the group.
 pub fn offsets(connection: &mut Connection, group: &str, topic: &str, count: i32) -> Option<Vec<i64>> {
     let topic = OffsetFetchRequestTopic::default().with_name(topic_name(topic));
     let request = OffsetFetchRequest::default()

@@ -1,9 +1,10 @@
-//! Transactions of clients whose requests arrive late, twice, or in another order. Whatever the network does, a transaction counts as a
-//! whole or not at all, and as its client was told. The exception is that of Apache Kafka: without KIP-890, a late EndTxn
-//! or TxnOffsetCommit counts for the transaction that is open when it arrives (KAFKA-17754).
+//! Transactions of clients whose requests arrive late, twice, or in another order. Whatever the network does, a
+//! transaction counts as a whole or not at all, and as its client was told. The exception is that of Apache Kafka:
+//! without KIP-890, a late EndTxn or TxnOffsetCommit counts for the transaction that is open when it arrives
+//! (KAFKA-17754).
 //!
-//! One number, the seed, determines a schedule: the version of the client, its transactions, and the faults. Many schedules run at once
-//! on one broker. `OTTLA_TRANSACTION_SCHEDULES` sets their number, and `OTTLA_SEED` repeats one.
+//! One number, the seed, determines a schedule: the version of the client, its transactions, and the faults. Many
+//! schedules run at once on one broker. `OTTLA_TRANSACTION_SCHEDULES` sets their number, and `OTTLA_SEED` repeats one.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
@@ -54,7 +55,8 @@ type InjectedFaults = BTreeMap<(Version, i16, &'static str), u64>;
 struct Counts {
     struck: InjectedFaults,
     told: [u64; 3],
-    /// The number of requests of old clients that could not be recognised as late (KAFKA-17754), by the key of their API.
+    /// The number of requests of old clients that could not be recognised as late (KAFKA-17754), by the key of their
+    /// API.
     taken_for_new: BTreeMap<i16, u64>,
 }
 
@@ -172,8 +174,8 @@ fn run(broker: &str, place: &mut WorkerTopic, seed: u64, counts: &Mutex<Counts>)
     Ok(())
 }
 
-/// Lets the next instance of a client write one more transaction when all faults are over, and checks all transactions. Returns the API
-/// of each late request that the broker could only take for a new one.
+/// Lets the next instance of a client write one more transaction when all faults are over, and checks all transactions.
+/// Returns the API of each late request that the broker could only take for a new one.
 fn finish(
     connection: &mut Connection,
     place: &mut WorkerTopic,
@@ -201,8 +203,8 @@ fn finish(
     judge(connection, place, producer, transactions)
 }
 
-/// Returns whether the broker had no reason to refuse a request of the client. A late InitProducerId looks like another instance, and an
-/// old client's late EndTxn like the end of its next transaction.
+/// Returns whether the broker had no reason to refuse a request of the client. A late InitProducerId looks like another
+/// instance, and an old client's late EndTxn like the end of its next transaction.
 fn is_undisturbed(producer: &Producer) -> bool {
     let is_harmless = |(api, fault): &(i16, Fault)| match fault {
         Fault::Unanswered => true,
@@ -213,8 +215,8 @@ fn is_undisturbed(producer: &Producer) -> bool {
     !producer.has_given_up && producer.proxy.struck.iter().all(is_harmless)
 }
 
-/// Returns the faults of a schedule. `turn` goes through all requests, and through all faults for each of them; further faults are
-/// random.
+/// Returns the faults of a schedule. `turn` goes through all requests, and through all faults for each of them; further
+/// faults are random.
 fn faults(turn: u64, version: Version, random: &mut Random) -> BTreeMap<usize, Fault> {
     const DELAYS: [usize; 6] = [0, 1, 2, 4, 7, 12];
     let fault = |number: u64| match number {
@@ -236,8 +238,8 @@ fn work(random: &mut Random) -> Work {
     Work { records, has_offset, commits: random.below(3) > 0 }
 }
 
-/// Returns the request with which a coordinator on another node would have the markers of a transaction written: WriteTxnMarkers in
-/// version 2, for all partitions that the client uses.
+/// Returns the request with which a coordinator on another node would have the markers of a transaction written:
+/// WriteTxnMarkers in version 2, for all partitions that the client uses.
 fn marker(producer: &Producer, of: Identity, committed: bool) -> Vec<u8> {
     let topic = |name: &str, partitions| {
         WritableTxnMarkerTopic::default().with_name(topic_name(name)).with_partition_indexes(partitions)
@@ -258,7 +260,8 @@ fn marker(producer: &Producer, of: Identity, committed: bool) -> Vec<u8> {
     frame
 }
 
-/// Waits until no transaction holds back the last stable offsets of the client's partitions, or the offsets of its group.
+/// Waits until no transaction holds back the last stable offsets of the client's partitions, or the offsets of its
+/// group.
 fn until_stable(connection: &mut Connection, place: &WorkerTopic, producer: &Producer) -> Result<(), String> {
     let limit = Duration::from_millis(producer.timeout_ms as u64) + STABLE_WITHIN;
     testkit::poll_ok(limit, || {
@@ -271,8 +274,8 @@ fn until_stable(connection: &mut Connection, place: &WorkerTopic, producer: &Pro
     })
 }
 
-/// Checks that each transaction counts as a whole or not at all, and as the client was told. Returns the API of each late request that
-/// the broker could only take for a new one.
+/// Checks that each transaction counts as a whole or not at all, and as the client was told. Returns the API of each
+/// late request that the broker could only take for a new one.
 fn judge(
     connection: &mut Connection,
     place: &mut WorkerTopic,
@@ -330,8 +333,8 @@ fn judge(
 }
 
 /// Returns whether an old client's request belongs to an earlier transaction, and was taken for one of the open
-/// transaction (KAFKA-17754). Transactions of version 1 share an epoch. A late AddOffsetsToTxn opens one that the client
-/// doesn't know of yet.
+/// transaction (KAFKA-17754). Transactions of version 1 share an epoch. A late AddOffsetsToTxn opens one that the
+/// client doesn't know of yet.
 fn is_taken_for_new(late: &LateRequest) -> bool {
     if late.during == Some(late.transaction) {
         return false;

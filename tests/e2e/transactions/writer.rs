@@ -1,5 +1,5 @@
-//! A producer that writes transactions with single requests, as clients did before KIP-890: it names each partition to the coordinator
-//! before it writes there. Tests use it for transactions that a client library would not leave behind.
+//! A producer that writes transactions with single requests, as clients did before KIP-890: it names each partition to
+//! the coordinator before it writes there. Tests use it for transactions that a client library would not leave behind.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,8 +24,8 @@ pub const TRANSACTIONAL: [u8; 2] = [0, 0x10];
 /// The position of the attributes in a batch.
 pub const ATTRIBUTES_AT: usize = 21;
 
-/// A producer with a transactional id. It is connected to the coordinator of its transactions, and to the leader of the partitions that
-/// it writes.
+/// A producer with a transactional id. It is connected to the coordinator of its transactions, and to the leader of the
+/// partitions that it writes.
 pub struct Writer {
     id: TransactionalId,
     identity: Identity,
@@ -149,8 +149,8 @@ impl Writer {
         assert_eq!(added, "None");
     }
 
-    /// Commits an offset of a group for partition 0 of a topic, as a part of the transaction. The group's coordinator must be the leader
-    /// that the producer is connected to.
+    /// Commits an offset of a group for partition 0 of a topic, as a part of the transaction. The group's coordinator
+    /// must be the leader that the producer is connected to.
     pub fn commit_offset(&mut self, group: &str, topic: &str, offset: i64) {
         find_coordinator(&mut self.leader, group);
         let group = GroupId(StrBytes::from_string(group.to_owned()));
@@ -196,8 +196,8 @@ impl Writer {
         self.await_markers();
     }
 
-    /// Waits until every partition of the ended transaction has its marker. The coordinator answers EndTxn before it writes them, so that
-    /// the next record of another producer may precede a marker.
+    /// Waits until every partition of the ended transaction has its marker. The coordinator answers EndTxn before it
+    /// writes them, so that the next record of another producer may precede a marker.
     fn await_markers(&mut self) {
         let request = DescribeTransactionsRequest::default().with_transactional_ids(vec![self.id.clone()]);
         testkit::wait_for_ok(|| {

@@ -1,5 +1,5 @@
-//! The content of the directories in tests of upgrades: writes it through a node of any revision, and checks later that a node
-//! still has all of it.
+//! The content of the directories in tests of upgrades: writes it through a node of any revision, and checks later that
+//! a node still has all of it.
 
 use std::collections::BTreeMap;
 use std::time::Instant;
@@ -20,15 +20,16 @@ use crate::groups::member::{Member, group_id, text};
 use crate::harness::PATIENCE;
 use crate::raw::{Connection, error_name};
 
-/// The topics that clients created and did not delete, with the numbers of their partitions. The topic `grown` had one at first,
-/// and `reborn` was deleted and created again.
+/// The topics that clients created and did not delete, with the numbers of their partitions. The topic `grown` had one
+/// at first, and `reborn` was deleted and created again.
 const TOPICS: [(&str, i32); 4] = [("grown", 3), ("orders", 4), ("reborn", 1), ("trimmed", 1)];
 /// The number of records in each partition.
 const RECORDS: i64 = 8;
 /// The log start offset of the topic `trimmed`, in the middle of a batch.
 const TRIMMED_TO: i64 = 3;
 
-/// The configs of one resource: its type and name, Kafka's number for the source of its configs, and their keys and values.
+/// The configs of one resource: its type and name, Kafka's number for the source of its configs, and their keys and
+/// values.
 struct ResourceConfigs {
     resource: (i8, &'static str),
     source: i8,
@@ -107,8 +108,8 @@ fn pair(identity: Identity, name: &str, offset: i64) -> Vec<u8> {
     batch::encode(identity, &[offset, offset + 1].map(|offset| Record::of(format!("{name} {offset}"))))
 }
 
-/// Commits the offsets of all groups: `billing` never has members, `shipping` has one with the classic protocol, and `stock` one
-/// with that of KIP-848. All members leave.
+/// Commits the offsets of all groups: `billing` never has members, `shipping` has one with the classic protocol, and
+/// `stock` one with that of KIP-848. All members leave.
 fn commit_offsets(server: &Server) {
     for (index, (group, _)) in GROUPS.iter().enumerate() {
         let mut member = Member::to(server.address(), group);
@@ -145,8 +146,8 @@ fn commit_offsets(server: &Server) {
     }
 }
 
-/// Asserts that `server`, which has the directories of `home`, returns everything that [`fill`] wrote, and nothing that it
-/// deleted.
+/// Asserts that `server`, which has the directories of `home`, returns everything that [`fill`] wrote, and nothing that
+/// it deleted.
 pub fn assert_complete(server: &Server, home: &NodeDirectory) {
     let connection = &mut Connection::to(server.address());
     assert_topics(connection, home);
@@ -174,8 +175,8 @@ pub fn assert_complete(server: &Server, home: &NodeDirectory) {
     }
 }
 
-/// Asserts that the cluster has its old id and exactly the topics that it had, each with its partitions and its id. The files of
-/// the directories say which ids these are.
+/// Asserts that the cluster has its old id and exactly the topics that it had, each with its partitions and its id. The
+/// files of the directories say which ids these are.
 fn assert_topics(connection: &mut Connection, home: &NodeDirectory) {
     let reported = connection.call(12, &MetadataRequest::default().with_topics(None));
     let identity = std::fs::read_to_string(home.path().join(DIRS[1]).join("meta.properties")).unwrap();
@@ -226,8 +227,8 @@ fn assert_groups(connection: &mut Connection) {
     }
 }
 
-/// Asserts that clients continue where they were: the broker recognises the last batch of the idempotent producer and accepts the
-/// next one, gives new producers new ids, and puts new partitions into the directory that is not cordoned.
+/// Asserts that clients continue where they were: the broker recognises the last batch of the idempotent producer and
+/// accepts the next one, gives new producers new ids, and puts new partitions into the directory that is not cordoned.
 pub fn assert_continues(server: &Server, home: &NodeDirectory) {
     let connection = &mut Connection::to(server.address());
     let fetched = connection.fetch("orders", 0, RECORDS - 2, 1 << 20).records;

@@ -37,8 +37,8 @@ impl NodeDirectory {
         if self.path().join(DIRS[0]).join("__cluster_metadata-0").exists() { 2 } else { 1 }
     }
 
-    /// Returns the directory of each partition, such as `first/orders-0`, with the content of its file `partition.metadata`,
-    /// which names the topic's id.
+    /// Returns the directory of each partition, such as `first/orders-0`, with the content of its file
+    /// `partition.metadata`, which names the topic's id.
     pub fn partitions(&self) -> BTreeMap<PathBuf, String> {
         let entries = DIRS.iter().flat_map(|dir| fs::read_dir(self.path().join(dir)).unwrap());
         let partition = |path: PathBuf| {
@@ -50,8 +50,9 @@ impl NodeDirectory {
         entries.filter_map(|entry| partition(entry.unwrap().path())).collect()
     }
 
-    /// Asserts that `program` refuses to start with the directories because of their cluster metadata, and changes nothing in them.
-    /// The first releases print only the file that they cannot read, and not that a newer version wrote it.
+    /// Asserts that `program` refuses to start with the directories because of their cluster metadata, and changes
+    /// nothing in them. The first releases print only the file that they cannot read, and not that a newer version
+    /// wrote it.
     pub fn assert_refused_by(&self, program: &Path) {
         let before = tree(self.path());
         let ended = run(&mut self.serve(program, ANY_PORT), b"");
@@ -61,8 +62,9 @@ impl NodeDirectory {
         assert!(tree(self.path()) == before, "the earlier binary changed directories that it refused");
     }
 
-    /// Returns the command that starts the node with `program` and listens on `address`. The paths of its directories are relative, so that they are the
-    /// same wherever the directories were copied to. Nothing expires, however old the directories are.
+    /// Returns the command that starts the node with `program` and listens on `address`. The paths of its directories
+    /// are relative, so that they are the same wherever the directories were copied to. Nothing expires, however old
+    /// the directories are.
     fn serve(&self, program: &Path, address: &str) -> Command {
         let mut command = Command::new(program);
         command.arg("serve").args(DIRS.iter().flat_map(|dir| ["--data", dir])).args(["--listen", address]);

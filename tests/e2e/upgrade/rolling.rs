@@ -23,11 +23,11 @@ const PARTITIONS: i32 = 6;
 /// The number of records that each partition must accept between two restarts.
 const BETWEEN: usize = 50;
 
-/// Replaces the binary of three nodes, one after the other, by the present one. No producer may see an error, no record may be
-/// lost or doubled, and the last change of a setting must count.
+/// Replaces the binary of three nodes, one after the other, by the present one. No producer may see an error, no record
+/// may be lost or doubled, and the last change of a setting must count.
 ///
-/// Upgrades from any revision whose nodes form clusters, which is the case if its `ottla serve` has the option `--join`. The test
-/// is skipped for earlier revisions.
+/// Upgrades from any revision whose nodes form clusters, which is the case if its `ottla serve` has the option
+/// `--join`. The test is skipped for earlier revisions.
 #[test]
 fn three_nodes_are_upgraded_one_by_one_under_load() {
     let earlier = revision::program();
@@ -80,8 +80,8 @@ fn forms_clusters(program: &Path) -> bool {
     String::from_utf8_lossy(&help.stdout).contains("--join")
 }
 
-/// Writes the numbers from 0 on to a partition, each after the one before was accepted, until the test is `over`. Returns how many
-/// there are.
+/// Writes the numbers from 0 on to a partition, each after the one before was accepted, until the test is `over`.
+/// Returns how many there are.
 fn write(addresses: &str, partition: i32, accepted: Sender<i32>, over: &AtomicBool) -> u32 {
     block_on(async {
         let producer = connect(addresses).await.producer(ProducerConfig::default());
@@ -109,7 +109,8 @@ fn change_setting(addresses: &str, over: &AtomicBool) -> u64 {
             value += 1;
             let change = [("retention.ms".to_owned(), Some(value.to_string()))];
             let begun = Instant::now();
-            // A node may stop before it responds. The library leaves it to the caller whether the change can be repeated.
+            // A node may stop before it responds. The library leaves it to the caller whether the change can be
+            // repeated.
             while let Err(error) = client.admin().alter_topic_configs("load", &change).await {
                 assert!(error.is_retriable() && begun.elapsed() < PATIENCE, "{error}");
             }

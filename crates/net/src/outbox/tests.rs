@@ -7,7 +7,8 @@ use host::{Disk, OpenMode};
 use super::*;
 
 fn file(bytes: &[u8]) -> (Arc<host::File>, tempfile::TempDir) {
-    let dir = tempfile::tempdir().unwrap();
+    // Beside the test program, because /tmp is often a filesystem in memory.
+    let dir = tempfile::tempdir_in(std::env::current_exe().unwrap().parent().unwrap()).unwrap();
     let path = dir.path().join("file");
     Disk::real().write_atomic(&path, bytes).unwrap();
     (Arc::new(Disk::real().open(&path, OpenMode::Read).unwrap()), dir)
@@ -87,9 +88,8 @@ fn bodies_missing_from_the_page_cache_are_sent_from_the_file_in_their_places() {
     let mut small_from_file = 0;
     for choice in 0..5_usize.pow(3) {
         let bodies: Vec<(bool, usize)> = (0..3).map(|digit| kinds[choice / 5_usize.pow(digit) % 5]).collect();
-        if !evict(&evicted) {
-            return;
-        }
+        // A read that the last round has begun may bring pages back.
+        testkit::wait_until("the file leaves the page cache, which needs `target` on a disk", || evict(&evicted));
         let mut outbox = Outbox::default();
         let slice = |&(is_evicted, len): &(bool, usize)| {
             let file = Arc::clone(if is_evicted { &evicted } else { &cached });

@@ -150,17 +150,12 @@ impl LoginState {
         }
     }
 
-    /// Returns the session that a client renews with a SaslHandshake request, or `None` at its first login.
-    ///
-    /// # Errors
-    /// The client may not log in now.
-    pub fn may_begin(&self, now: Duration) -> Result<Option<&LoginSession>, ()> {
+    /// Returns whether the client may send a SaslHandshake request now: for its first login, or to renew its session.
+    pub fn may_begin(&self, now: Duration) -> bool {
         match self {
-            LoginState::Expected => Ok(None),
-            LoginState::LoggedIn(session) if session.expires.is_some() && now >= session.begun + PAUSE_MIN => {
-                Ok(Some(session))
-            }
-            _ => Err(()),
+            LoginState::Expected => true,
+            LoginState::LoggedIn(session) => session.expires.is_some() && now >= session.begun + PAUSE_MIN,
+            _ => false,
         }
     }
 }

@@ -279,14 +279,14 @@ fn a_session_ends_unless_the_same_user_renews_it() {
         visitor
     };
     let mut visitor = visit();
-    assert!(visitor.state.may_begin(visitor.now).is_err(), "a client may not renew its session at once");
+    assert!(!visitor.state.may_begin(visitor.now), "a client may not renew its session at once");
     let metadata = || Some(ApiKey::METADATA.0);
     assert!(visitor.state.admit(metadata, visitor.now + Duration::from_secs(10)).is_ok());
     let late = visitor.now + Duration::from_millis(10_001);
     assert!(visitor.state.admit(metadata, late).is_err(), "the session has ended");
     assert!(visitor.state.admit(|| Some(ApiKey::SASL_HANDSHAKE.0), late).is_ok());
     visitor.now = late;
-    assert!(visitor.state.may_begin(late).is_ok());
+    assert!(visitor.state.may_begin(late));
     assert_eq!(visitor.log_in((SCRAM_512, "alice", "secret"), as_sent), (2, Ok("alice".to_owned())));
     assert!(visitor.state.admit(metadata, late + Duration::from_secs(9)).is_ok());
 
@@ -296,7 +296,7 @@ fn a_session_ends_unless_the_same_user_renews_it() {
     assert_eq!(visit().log_in((Mechanism::Plain, "alice", "secret"), as_sent), (1, Err(text.to_owned())));
     let mut unlimited = Visitor::new(&authentication, &image);
     assert!(unlimited.log_in((Mechanism::Plain, "alice", "secret"), as_sent).1.is_ok());
-    assert!(unlimited.state.may_begin(late).is_err(), "the session has no end, so there is nothing to renew");
+    assert!(!unlimited.state.may_begin(late), "the session has no end, so there is nothing to renew");
 }
 
 /// Nodes log in at each other before they know the users. Later both the configured and the stored password are valid.

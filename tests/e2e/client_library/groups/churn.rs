@@ -1,5 +1,5 @@
-//! Tests with group members of the client library that join, leave, die and pause at random. A model checks their events: a
-//! partition may not have two owners at one time, and only its owner may read it.
+//! Tests with group members of the client library that join, leave, die and pause at random. A model checks their
+//! events: a partition may not have two owners at one time, and only its owner may read it.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -59,8 +59,8 @@ impl OwnershipModel {
     }
 }
 
-/// Runs the group member with the number `id` and adds its events to `model`, until `stop` gets a value: true closes the member,
-/// false drops it as if its process had died. With a `pause`, the member waits so long after some records.
+/// Runs the group member with the number `id` and adds its events to `model`, until `stop` gets a value: true closes
+/// the member, false drops it as if its process had died. With a `pause`, the member waits so long after some records.
 async fn member(
     mut consumer: GroupConsumer,
     id: usize,
@@ -119,8 +119,8 @@ fn held_by(model: &Rc<RefCell<OwnershipModel>>, id: usize) -> Vec<TopicPartition
     model.owners.iter().filter(|(_, owner)| **owner == id).map(|(partition, _)| partition.clone()).collect()
 }
 
-/// Runs nine members of a group, each for a random time, while a model checks their events. Returns the number of times that a
-/// partition was assigned to a member.
+/// Runs nine members of a group, each for a random time, while a model checks their events. Returns the number of times
+/// that a partition was assigned to a member.
 pub async fn run(bootstrap: &str, name: &str, seed: u64, protocol: GroupProtocol, assignors: &[Assignor]) -> usize {
     let client = connect(bootstrap).await;
     filled(&client, name, 6, 600).await;

@@ -1,5 +1,5 @@
-//! The scenarios of the tests with the client library's group members, such as the return of a static member. They work with any
-//! broker, so that each can also run against Apache Kafka.
+//! The scenarios of the tests with the client library's group members, such as the return of a static member. They work
+//! with any broker, so that each can also run against Apache Kafka.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -36,8 +36,8 @@ pub fn config(group: &str, protocol: GroupProtocol, assignor: Assignor) -> Group
     config
 }
 
-/// Creates a topic and writes one record for each of the numbers below `count`, with the number as its value. Number `i` goes to
-/// partition `i % partitions`.
+/// Creates a topic and writes one record for each of the numbers below `count`, with the number as its value. Number
+/// `i` goes to partition `i % partitions`.
 pub async fn filled(client: &Client, topic: &str, partitions: i32, count: u32) {
     let new = NewTopic { partitions: Some(partitions), replication_factor: Some(1), ..NewTopic::new(topic) };
     for (_, created) in client.admin().create_topics(&[new]).await.unwrap() {
@@ -80,7 +80,8 @@ async fn until_it_has(consumer: &mut GroupConsumer, count: usize) {
     }
 }
 
-/// Checks that two members of a group read every record once, and that a third one continues at their committed offsets.
+/// Checks that two members of a group read every record once, and that a third one continues at their committed
+/// offsets.
 pub async fn members_share_and_a_new_member_continues(
     bootstrap: &str,
     name: &str,
@@ -125,8 +126,8 @@ pub async fn members_share_and_a_new_member_continues(
     }
 }
 
-/// Reads the remaining records of a group's member until none arrives for a second, and closes the member. `seen` counts how
-/// often each record was read, by the record's number.
+/// Reads the remaining records of a group's member until none arrives for a second, and closes the member. `seen`
+/// counts how often each record was read, by the record's number.
 async fn drain(mut member: GroupConsumer, seen: &mut BTreeMap<u32, u32>) {
     while let Ok(Ok(event)) = tokio::time::timeout(Duration::from_secs(1), member.next()).await {
         if let GroupEvent::Record(record) = event {
@@ -164,8 +165,8 @@ pub async fn kept_partitions_are_not_revoked(bootstrap: &str, name: &str, protoc
     second.close(PATIENCE).await.unwrap();
 }
 
-/// Checks that a static member that returns gets its old partitions, without a rebalance for the others (KIP-345). A second
-/// member with its instance id is an error for one of the two.
+/// Checks that a static member that returns gets its old partitions, without a rebalance for the others (KIP-345). A
+/// second member with its instance id is an error for one of the two.
 pub async fn a_static_member_comes_back(bootstrap: &str, name: &str, protocol: GroupProtocol) {
     let client = connect(bootstrap).await;
     filled(&client, name, 4, 8).await;
@@ -197,8 +198,8 @@ pub async fn a_static_member_comes_back(bootstrap: &str, name: &str, protocol: G
     had.sort();
     assert_eq!(has, had);
     assert_eq!(first.membership(), Some(keeps), "the group must not rebalance");
-    // In the classic protocol, the new member takes over and the old member is fenced. In the consumer protocol, the new member is
-    // refused.
+    // In the classic protocol, the new member takes over and the old member is fenced. In the consumer protocol, the
+    // new member is refused.
     let mut namesake = client.group_consumer(named("b"));
     namesake.subscribe(&[name]);
     let fenced = if protocol == GroupProtocol::Classic { &mut again } else { &mut namesake };
@@ -215,8 +216,8 @@ pub async fn a_static_member_comes_back(bootstrap: &str, name: &str, protocol: G
     assert_eq!(error.code(), Some(expected), "{error}");
 }
 
-/// Checks that a static member that unsubscribes gets its partitions back if it subscribes again within the session timeout
-/// (KIP-848). No other member gets them meanwhile.
+/// Checks that a static member that unsubscribes gets its partitions back if it subscribes again within the session
+/// timeout (KIP-848). No other member gets them meanwhile.
 pub async fn a_static_member_that_unsubscribes_keeps_its_partitions(bootstrap: &str, name: &str) {
     let client = connect(bootstrap).await;
     filled(&client, name, 4, 8).await;
@@ -250,7 +251,8 @@ pub async fn a_static_member_that_unsubscribes_keeps_its_partitions(bootstrap: &
     assert_eq!(stays.membership(), Some(keeps), "the group must not rebalance while the static member is away");
 }
 
-/// Checks that a member whose caller polls too rarely loses its partitions. It gets some back when its caller polls again.
+/// Checks that a member whose caller polls too rarely loses its partitions. It gets some back when its caller polls
+/// again.
 pub async fn a_caller_that_polls_too_rarely_loses_its_partitions(bootstrap: &str, name: &str, protocol: GroupProtocol) {
     let client = connect(bootstrap).await;
     filled(&client, name, 2, 2).await;
@@ -279,8 +281,8 @@ pub async fn a_caller_that_polls_too_rarely_loses_its_partitions(bootstrap: &str
     }
 }
 
-/// Checks that a member that unsubscribes stays in the group until its caller has given up its partitions, and then leaves
-/// (KIP-848). Its heartbeats go on, so it stays longer than a silent member that joined later.
+/// Checks that a member that unsubscribes stays in the group until its caller has given up its partitions, and then
+/// leaves (KIP-848). Its heartbeats go on, so it stays longer than a silent member that joined later.
 pub async fn a_member_that_unsubscribes_leaves_after_giving_up_its_partitions(broker: &Broker, name: &str) {
     let client = connect(broker.bootstrap()).await;
     filled(&client, name, 2, 2).await;
@@ -319,8 +321,8 @@ async fn until_members(client: &Client, group: &str, are: impl Fn(&[String]) -> 
     tokio::time::timeout(PATIENCE, asking).await.expect("the group did not get the expected members in time");
 }
 
-/// Checks that `committed` returns the offsets that `commit` and `commit_offsets` stored. After a seek, `commit_async` commits
-/// the new position.
+/// Checks that `committed` returns the offsets that `commit` and `commit_offsets` stored. After a seek, `commit_async`
+/// commits the new position.
 pub async fn offsets_are_committed_explicitly(bootstrap: &str, name: &str, protocol: GroupProtocol) {
     let client = connect(bootstrap).await;
     filled(&client, name, 2, 40).await;
@@ -398,8 +400,8 @@ pub async fn groups_are_managed(bootstrap: &str, name: &str, protocol: GroupProt
     assert_eq!(gone.unwrap_err().code, ErrorCode::GROUP_ID_NOT_FOUND);
 }
 
-/// Checks that a consumer can subscribe to the topics whose names match a pattern (KIP-848). The classic protocol refuses
-/// patterns.
+/// Checks that a consumer can subscribe to the topics whose names match a pattern (KIP-848). The classic protocol
+/// refuses patterns.
 pub async fn a_pattern_selects_the_matching_topics(bootstrap: &str, name: &str) {
     let client = connect(bootstrap).await;
     filled(&client, &format!("{name}-a"), 2, 2).await;

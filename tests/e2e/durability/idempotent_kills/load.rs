@@ -1,5 +1,5 @@
-//! The idempotent producer of the tests with `kill -9`. The test can read its state: the sent, acknowledged and unacknowledged
-//! batches.
+//! The idempotent producer of the tests with `kill -9`. The test can read its state: the sent, acknowledged and
+//! unacknowledged batches.
 
 use std::collections::VecDeque;
 
@@ -10,18 +10,19 @@ use crate::batch::{self, Identity, Record};
 use crate::calls::{PRODUCE, base_offset, produce_request};
 use crate::raw::{Connection, framed};
 
-/// The maximum number of unacknowledged batches per partition. The broker remembers as many batches of a producer (KIP-98).
+/// The maximum number of unacknowledged batches per partition. The broker remembers as many batches of a producer
+/// (KIP-98).
 const MAX_IN_FLIGHT: usize = 5;
 const MAX_RECORDS: u64 = 20;
 
-/// An idempotent producer that survives crashes of the broker. Record n of a partition has sequence number n and must get offset
-/// n.
+/// An idempotent producer that survives crashes of the broker. Record n of a partition has sequence number n and must
+/// get offset n.
 pub struct IdempotentLoad {
     topic: String,
     identity: Identity,
     partitions: Vec<Partition>,
-    /// The partitions of the Produce requests that have no response yet, one for each request, in the order of sending. Each
-    /// response belongs to the first of them.
+    /// The partitions of the Produce requests that have no response yet, one for each request, in the order of sending.
+    /// Each response belongs to the first of them.
     awaited: VecDeque<usize>,
 }
 
@@ -71,8 +72,8 @@ impl IdempotentLoad {
         }
     }
 
-    /// Sends new batches until each partition has five unacknowledged ones, beginning with a random partition, and then receives
-    /// one response. Returns false if the broker has closed the connection.
+    /// Sends new batches until each partition has five unacknowledged ones, beginning with a random partition, and then
+    /// receives one response. Returns false if the broker has closed the connection.
     pub fn step(&mut self, connection: &mut Connection, random: &mut Random) -> bool {
         let start = random.below(self.partitions.len() as u64) as usize;
         for nth in 0..self.partitions.len() {
@@ -117,15 +118,16 @@ impl IdempotentLoad {
         batch
     }
 
-    /// Sends a batch to a partition without waiting for the response. Returns false if the broker has closed the connection.
+    /// Sends a batch to a partition without waiting for the response. Returns false if the broker has closed the
+    /// connection.
     fn send(&mut self, connection: &mut Connection, partition: usize, batch: Vec<u8>) -> bool {
         let request = produce_request(&self.topic, partition as i32, batch);
         self.awaited.push_back(partition);
         connection.send(&framed(PRODUCE, partition as i32, &request)).is_ok()
     }
 
-    /// Receives the response to the oldest Produce request, and checks that its batch got the expected offset. Returns false if
-    /// all requests have a response, or if the connection has ended.
+    /// Receives the response to the oldest Produce request, and checks that its batch got the expected offset. Returns
+    /// false if all requests have a response, or if the connection has ended.
     fn take_answer(&mut self, connection: &mut Connection) -> bool {
         let Some(&index) = self.awaited.front() else { return false };
         let Some((partition, response)) = connection.answer::<ProduceRequest>(PRODUCE) else { return false };

@@ -1,5 +1,5 @@
-//! Tests that a consumer with a fetch session, which gets only the changes in each response, sees the same records and offsets as
-//! a consumer that fetches everything each time.
+//! Tests that a consumer with a fetch session, which gets only the changes in each response, sees the same records and
+//! offsets as a consumer that fetches everything each time.
 
 use std::collections::BTreeMap;
 
@@ -13,16 +13,16 @@ use crate::raw::{Connection, error_name};
 const PARTITIONS: i32 = 4;
 const STEPS: usize = 150;
 
-/// All that a consumer knows about one partition from the responses of its fetch session: its position, the offsets that the
-/// broker reported, and the batches.
+/// All that a consumer knows about one partition from the responses of its fetch session: its position, the offsets
+/// that the broker reported, and the batches.
 #[derive(Default)]
 struct KnownPartition {
     position: i64,
     high_watermark: i64,
     start: i64,
     batches: Vec<u8>,
-    /// True if the consumer's position in the partition has changed since the last Fetch request, so that the next one must
-    /// contain the partition.
+    /// True if the consumer's position in the partition has changed since the last Fetch request, so that the next one
+    /// must contain the partition.
     has_moved: bool,
 }
 
@@ -46,8 +46,8 @@ struct Consumer {
 }
 
 impl Consumer {
-    /// Sends one request of the fetch session, and adds the records and offsets of the response to the consumer's knowledge.
-    /// Returns the number of batches in the response.
+    /// Sends one request of the fetch session, and adds the records and offsets of the response to the consumer's
+    /// knowledge. Returns the number of batches in the response.
     fn fetch(&mut self) -> usize {
         let moved = self.known.iter_mut().filter_map(|(&partition, known)| {
             std::mem::take(&mut known.has_moved).then_some((&*self.topic, partition, known.position))

@@ -1,5 +1,5 @@
-//! Tests that the clients of other projects log in by every mechanism, and that wrong credentials are refused in a way that they
-//! understand. The broker logs everything, and never a secret.
+//! Tests that the clients of other projects log in by every mechanism, and that wrong credentials are refused in a way
+//! that they understand. The broker logs everything, and never a secret.
 
 use std::path::Path;
 use std::process::Command;
@@ -41,8 +41,8 @@ fn clients() -> Vec<(&'static str, Command)> {
     ]
 }
 
-/// Starts a broker with TLS and all mechanisms, at which `alice` can log in with the password [`PASSWORD`] or a token of `provider`.
-/// Returns it with the address of its metrics.
+/// Starts a broker with TLS and all mechanisms, at which `alice` can log in with the password [`PASSWORD`] or a token
+/// of `provider`. Returns it with the address of its metrics.
 fn start(certificates: &Certificates, provider: &IdentityProvider, dir: &Path) -> (Broker, String) {
     let keys = password_file(dir, "keys.json", &provider.keys());
     let admin = password_file(dir, "admin", ADMIN_PASSWORD);

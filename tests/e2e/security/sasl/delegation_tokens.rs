@@ -67,7 +67,8 @@ fn a_token_stands_for_its_owner_until_it_ends() {
     assert!(!broker.stderr().contains(&hmac) && !broker.stderr().contains("s3cret"));
 }
 
-/// `DelegationTokenManager.filterToken` and `DelegationTokenControlManager.allowedToRenew` of Kafka 4.3 decide in the same way.
+/// `DelegationTokenManager.filterToken` and `DelegationTokenControlManager.allowedToRenew` of Kafka 4.3 decide in the
+/// same way.
 #[test(needs_tools)]
 fn a_requester_sees_the_token_that_it_made_for_somebody_else_but_cannot_renew_it() {
     let home = tempfile::tempdir().unwrap();

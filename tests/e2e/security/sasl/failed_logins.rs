@@ -1,5 +1,5 @@
-//! Tests with wrong messages in otherwise right logins. The rows are those of Kafka's behaviour: 31 for PLAIN, 32 for SCRAM, and 34 for
-//! the renewal of a session (KIP-368).
+//! Tests with wrong messages in otherwise right logins. The rows are those of Kafka's behaviour: 31 for PLAIN, 32 for
+//! SCRAM, and 34 for the renewal of a session (KIP-368).
 
 use kafka_protocol::messages::{SaslAuthenticateResponse, SaslHandshakeRequest};
 use kafka_protocol::protocol::StrBytes;
@@ -19,7 +19,8 @@ fn begun(scene: &SaslFixture, mechanism: &str) -> Connection {
     connection
 }
 
-/// Clients that were refused. The broker closes their connections after a moment, so a test waits for all of them at its end.
+/// Clients that were refused. The broker closes their connections after a moment, so a test waits for all of them at
+/// its end.
 #[derive(Default)]
 struct RefusedClients(Vec<(String, Connection)>);
 
@@ -83,7 +84,8 @@ fn plain_needs_a_name_a_password_and_no_other_identity() {
     assert_eq!(authenticate(&mut begun(&scene, "PLAIN"), &own_identity).error_code, 0);
 }
 
-/// A wrong last message of SCRAM: its name, the change of the message before it is signed, and the change of the signed message.
+/// A wrong last message of SCRAM: its name, the change of the message before it is signed, and the change of the signed
+/// message.
 type WrongProof = (&'static str, fn(&str) -> String, fn(&str) -> String);
 
 const WRONG_PROOFS: [WrongProof; 7] = [

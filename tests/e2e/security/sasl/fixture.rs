@@ -1,5 +1,5 @@
-//! A broker at which users log in by every mechanism. Each user may see and write only the topic with its own name, so the list of topics
-//! that a client gets says who the client is for the broker.
+//! A broker at which users log in by every mechanism. Each user may see and write only the topic with its own name, so
+//! the list of topics that a client gets says who the client is for the broker.
 
 use client::{
     Acl, Client, ClientConfig, Mechanism, NewTopic, Operation, Password, Pattern, Permission, ResourceType, Sasl, Tls,
@@ -119,8 +119,8 @@ pub fn login(mechanism: &str, user: &str, secret: &str) -> Sasl {
     Sasl::with_password(Mechanism::parse(mechanism).unwrap(), user.to_owned(), Password::new(secret))
 }
 
-/// Connects to `address` with Ottla's library. Returns the names of the topics that the client sees, or the error if the broker refuses
-/// it.
+/// Connects to `address` with Ottla's library. Returns the names of the topics that the client sees, or the error if
+/// the broker refuses it.
 pub fn enter(address: &str, login: Option<Sasl>, tls: Option<Tls>) -> Result<String, String> {
     let config = ClientConfig::default();
     block_on(async {

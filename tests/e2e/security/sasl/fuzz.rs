@@ -18,7 +18,8 @@ use crate::fuzz::mutate::{Case, Run, mutate};
 use crate::fuzz::random::Random;
 use crate::raw::{Connection, framed, sized};
 
-/// The number of clients that send damaged logins at the same time. The broker keeps the connection of a refused client for a moment.
+/// The number of clients that send damaged logins at the same time. The broker keeps the connection of a refused client
+/// for a moment.
 const CLIENTS: usize = 64;
 /// The memory by which the broker may grow meanwhile, in bytes.
 const GROWTH_BYTES_MAX: u64 = 64 << 20;
@@ -96,7 +97,8 @@ impl Credentials<'_> {
         Credentials { address: scene.address(0), right, wrong: MECHANISMS.map(wrong) }
     }
 
-    /// Sends one login, and checks that the broker lets in only `alice`, and only with her secret. Returns whether it did.
+    /// Sends one login, and checks that the broker lets in only `alice`, and only with her secret. Returns whether it
+    /// did.
     fn check(&self, case: &mut Case) -> bool {
         let mut random = Random::new(case.seed);
         let (at, other) = (random.below(4), random.below(4));
@@ -161,7 +163,8 @@ impl LoginAttempt<'_> {
         message.rsplit_once(",p=").map_or(self.secret, |(_, proof)| proof)
     }
 
-    /// Returns the last message of SCRAM after the broker's `response` to the message `first`; `None` if the response has no challenge.
+    /// Returns the last message of SCRAM after the broker's `response` to the message `first`; `None` if the response
+    /// has no challenge.
     fn answer(&self, first: &[u8], mut response: Bytes) -> Option<String> {
         let challenge = match self.version {
             None => response,
@@ -215,8 +218,8 @@ fn has(bytes: &[u8], part: &str) -> bool {
     bytes.windows(part.len()).any(|window| window == part.as_bytes())
 }
 
-/// Sends `bytes` and a request for all topics, then nothing more. Returns the names of the topics; `None` if the broker doesn't serve the
-/// request.
+/// Sends `bytes` and a request for all topics, then nothing more. Returns the names of the topics; `None` if the broker
+/// doesn't serve the request.
 fn topics_after(mut connection: Connection, bytes: &[u8]) -> Option<String> {
     let request = framed(12, WHO, &MetadataRequest::default().with_topics(None));
     // The broker may have closed the connection already.

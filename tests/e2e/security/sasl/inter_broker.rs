@@ -1,4 +1,5 @@
-//! Tests of nodes that log in at each other: a new cluster with TLS, and a running one that moves from open listeners to logins.
+//! Tests of nodes that log in at each other: a new cluster with TLS, and a running one that moves from open listeners
+//! to logins.
 
 use std::process::Command;
 
@@ -69,8 +70,9 @@ fn three_nodes_log_in_at_each_other_over_tls() {
     assert!(nodes.iter().all(|node| !node.stderr().contains("s3cret")), "a log has a password");
 }
 
-/// The operator restarts the nodes one after the other, three times: the first round adds a listener with logins, the second one lets the
-/// nodes use it, and the third one removes the old listener. The cluster takes records all the time.
+/// The operator restarts the nodes one after the other, three times: the first round adds a listener with logins, the
+/// second one lets the nodes use it, and the third one removes the old listener. The cluster takes records all the
+/// time.
 #[test]
 fn a_running_cluster_moves_to_logins_without_a_stop() {
     let (addresses, home) = ([(); 6].map(|()| unused_address()), tempfile::tempdir().unwrap());

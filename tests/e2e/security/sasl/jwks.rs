@@ -1,5 +1,5 @@
-//! Tests of the keys with which a broker checks tokens (OAUTHBEARER): the identity provider replaces or withdraws them, fails, or has a
-//! certificate of a private authority.
+//! Tests of the keys with which a broker checks tokens (OAUTHBEARER): the identity provider replaces or withdraws them,
+//! fails, or has a certificate of a private authority.
 
 use std::process::Command;
 use std::thread;
@@ -165,7 +165,8 @@ fn keys_come_through_the_proxy_of_the_environment() {
     assert!(accepts(&broker, &provider));
 }
 
-/// Some clients, such as franz-go and kafkajs, close the connection instead of acknowledging the refusal (RFC 7628, section 3.2.3).
+/// Some clients, such as franz-go and kafkajs, close the connection instead of acknowledging the refusal (RFC 7628,
+/// section 3.2.3).
 #[test]
 fn each_refused_token_is_counted_and_written_down_once() {
     let home = tempfile::tempdir().unwrap();

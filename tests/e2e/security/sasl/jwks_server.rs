@@ -1,4 +1,5 @@
-//! A web server on 127.0.0.1 from which a broker reads the keys of an identity provider, and which misbehaves if a test wants it to.
+//! A web server on 127.0.0.1 from which a broker reads the keys of an identity provider, and which misbehaves if a test
+//! wants it to.
 
 use std::io::{self, Read, Write};
 use std::net::{TcpListener, TcpStream};
@@ -85,7 +86,8 @@ impl JwksServer {
         &self.url
     }
 
-    /// Starts a proxy that connects each client to this server if it asks for `target` (`HOST:PORT`). Returns its address.
+    /// Starts a proxy that connects each client to this server if it asks for `target` (`HOST:PORT`). Returns its
+    /// address.
     pub fn behind_proxy(&self, target: &'static str) -> String {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let (address, server) = (listener.local_addr().unwrap(), self.url.split('/').nth(2).unwrap().to_owned());
@@ -118,7 +120,8 @@ impl JwksServer {
         self.shared.state.lock().unwrap().reply = reply;
     }
 
-    /// Treats requests like this from now on, and waits until a broker that asks again and again has handled the first reply.
+    /// Treats requests like this from now on, and waits until a broker that asks again and again has handled the first
+    /// reply.
     pub fn set_and_wait(&self, reply: Reply) {
         let mut state = self.shared.state.lock().unwrap();
         state.reply = reply;

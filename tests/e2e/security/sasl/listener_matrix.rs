@@ -1,5 +1,5 @@
-//! Test of all ways into a broker: each kind of listener, with and without a certificate, and each mechanism with right and wrong
-//! credentials.
+//! Test of all ways into a broker: each kind of listener, with and without a certificate, and each mechanism with right
+//! and wrong credentials.
 
 use client::Tls;
 
@@ -18,8 +18,8 @@ const LISTENERS: [(&str, &str); 5] = [
 ];
 const REFUSED: &str = "refused";
 
-/// The results for each listener: the topic that a client sees with no certificate, a good one, one of a foreign authority, and an expired
-/// one. At a listener with SASL, the client also has the right credentials.
+/// The results for each listener: the topic that a client sees with no certificate, a good one, one of a foreign
+/// authority, and an expired one. At a listener with SASL, the client also has the right credentials.
 const EXPECTED: [(&str, [&str; 4]); 4] = [
     ("SSL", ["anonymous", "carol", REFUSED, REFUSED]),
     ("SSL_STRICT", [REFUSED, "carol", REFUSED, REFUSED]),

@@ -1,5 +1,5 @@
-//! The messages with which clients log in, written by hand: PLAIN (RFC 4616), SCRAM (RFC 5802) and OAUTHBEARER (RFC 7628). Tests change them
-//! before they send them. The tests of crate `sasl` use this file too.
+//! The messages with which clients log in, written by hand: PLAIN (RFC 4616), SCRAM (RFC 5802) and OAUTHBEARER (RFC
+//! 7628). Tests change them before they send them. The tests of crate `sasl` use this file too.
 
 use aws_lc_rs::{digest, hmac, pbkdf2};
 use base64::Engine as _;
@@ -17,8 +17,8 @@ pub fn first(mechanism: &str, user: &str, secret: &str) -> String {
     }
 }
 
-/// Returns the last message of a client that logs in by SCRAM, still without its proof. `first` is the client's first message, and
-/// `challenge` the server's response.
+/// Returns the last message of a client that logs in by SCRAM, still without its proof. `first` is the client's first
+/// message, and `challenge` the server's response.
 pub fn unsigned(first: &str, challenge: &str) -> String {
     format!("c={},r={}", STANDARD.encode(split_header(first).0), field(challenge, "r="))
 }

@@ -1,5 +1,5 @@
-//! Tests with requests that a client must not send at a listener with SASL, and with the logins of old clients. The broker responds as
-//! Apache Kafka does, and closes the connection.
+//! Tests with requests that a client must not send at a listener with SASL, and with the logins of old clients. The
+//! broker responds as Apache Kafka does, and closes the connection.
 
 use kafka_protocol::messages::{ApiVersionsRequest, MetadataRequest, SaslAuthenticateRequest, SaslHandshakeRequest};
 use kafka_protocol::protocol::StrBytes;

@@ -14,7 +14,8 @@ use crate::cli::json_lines;
 use crate::harness::{Broker, unused_address};
 use crate::raw::{Connection, error_name};
 
-/// Connects to `address` with this client id, as soon as a node listens there, and logs in as [`ADMIN`] or a user of a [`SaslFixture`].
+/// Connects to `address` with this client id, as soon as a node listens there, and logs in as [`ADMIN`] or a user of a
+/// [`SaslFixture`].
 pub fn logged_in(address: &str, user: &str, client_id: &'static str) -> Connection {
     let mut connection = testkit::wait_for_ok(|| Connection::try_to(address)).named(client_id);
     assert_eq!(choose(&mut connection, "PLAIN"), 0);

@@ -1,5 +1,5 @@
-//! Tests of the users who log in by SCRAM: the first ones come with the cluster, administrators add others with Kafka's tool and with
-//! `ottla user`, and all of them outlive a restart.
+//! Tests of the users who log in by SCRAM: the first ones come with the cluster, administrators add others with Kafka's
+//! tool and with `ottla user`, and all of them outlive a restart.
 
 use std::fs::{self, File};
 use std::process::Stdio;

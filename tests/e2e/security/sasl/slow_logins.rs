@@ -20,8 +20,8 @@ const PAUSE: Duration = Duration::from_millis(250);
 /// The size of the largest frame of a client that has not logged in (`sasl.server.max.receive.size`).
 const FRAME_BYTES_MAX: usize = 512 << 10;
 
-/// Clients announce a frame of 512 KiB and send it one byte at a time: the choice of a mechanism, a password, or a password without
-/// Kafka's headers. No connection is idle, so only the deadline for logins ends them.
+/// Clients announce a frame of 512 KiB and send it one byte at a time: the choice of a mechanism, a password, or a
+/// password without Kafka's headers. No connection is idle, so only the deadline for logins ends them.
 #[test]
 fn logins_that_take_too_long_end_and_hinder_nobody() {
     // Each client needs a socket in each of the two processes.

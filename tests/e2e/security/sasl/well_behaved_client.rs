@@ -1,5 +1,5 @@
-//! A well-behaved client that connects, logs in and writes a record, again and again, while a test disturbs the broker. It must not see
-//! any error.
+//! A well-behaved client that connects, logs in and writes a record, again and again, while a test disturbs the broker.
+//! It must not see any error.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -21,7 +21,8 @@ pub struct WellBehavedClient {
 }
 
 impl WellBehavedClient {
-    /// Starts a client that logs in as `bob` at the first listener of `scene`, by each mechanism in turn, and writes a record.
+    /// Starts a client that logs in as `bob` at the first listener of `scene`, by each mechanism in turn, and writes a
+    /// record.
     pub fn start(scene: &SaslFixture) -> WellBehavedClient {
         let secrets = MECHANISMS.map(|mechanism| scene.secret(mechanism, "bob"));
         let address = scene.address(0).to_owned();
@@ -56,7 +57,8 @@ impl WellBehavedClient {
         WellBehavedClient { enough, thread }
     }
 
-    /// Waits until the client has finished one more round, and returns the number of rounds. Panics if the client saw an error.
+    /// Waits until the client has finished one more round, and returns the number of rounds. Panics if the client saw
+    /// an error.
     pub fn finish(self) -> usize {
         self.enough.store(true, Ordering::Release);
         self.thread.join().expect("the well-behaved client saw an error")

@@ -17,8 +17,8 @@ pub struct TlsClient {
     pub client: Client,
     bootstrap: String,
     access: ClientPemFiles,
-    /// The running program that writes and reads records for this client; `None` for kcat and `ottla`, which are started for each
-    /// command.
+    /// The running program that writes and reads records for this client; `None` for kcat and `ottla`, which are
+    /// started for each command.
     process: Option<Process>,
 }
 
@@ -79,8 +79,8 @@ impl TlsClient {
         }
     }
 
-    /// Returns the values of the first `count` records of `topic`, read by kafkajs as the only member of a group. kafkajs has no
-    /// consumer without a group.
+    /// Returns the values of the first `count` records of `topic`, read by kafkajs as the only member of a group.
+    /// kafkajs has no consumer without a group.
     fn read_as_member(&self, topic: &str, count: usize) -> Vec<String> {
         let member = json!({
             "bootstrap": self.bootstrap, "group": topic, "topics": [topic], "assignor": "roundrobin", "session_ms": 10_000,

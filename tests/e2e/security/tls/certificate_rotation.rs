@@ -1,5 +1,5 @@
-//! Tests that replace the broker's certificate while it runs: no record may be lost, and a broken file leaves the old certificate
-//! in service.
+//! Tests that replace the broker's certificate while it runs: no record may be lost, and a broken file leaves the old
+//! certificate in service.
 
 use std::fs;
 use std::sync::mpsc::{self, TryRecvError};
@@ -78,8 +78,8 @@ fn write_until_closed(producer: &mut TlsClient, topic: &str, is_replacing: mpsc:
     written
 }
 
-/// Opens connections until the broker presents the certificate that its file contains now. Panics if a connection fails, or if
-/// the broker still presents the old certificate after `PATIENCE`.
+/// Opens connections until the broker presents the certificate that its file contains now. Panics if a connection
+/// fails, or if the broker still presents the old certificate after `PATIENCE`.
 fn await_certificate(broker: &Broker, certificates: &Certificates, access: &ClientPemFiles) {
     let new = certificate_in(&certificates.server_file());
     let is_new = || certificate_of(broker.bootstrap(), access) == new;

@@ -36,8 +36,8 @@ impl Certificates {
         Certificates::signed_at(now_ms(), "127.0.0.1")
     }
 
-    /// Creates a certificate authority, and a certificate for a broker on `host` that is valid for 365 days from `now_ms` on, in
-    /// milliseconds since 1970.
+    /// Creates a certificate authority, and a certificate for a broker on `host` that is valid for 365 days from
+    /// `now_ms` on, in milliseconds since 1970.
     pub fn signed_at(now_ms: i64, host: &str) -> Certificates {
         let dir = tempfile::tempdir().unwrap();
         let authority = Authority::open(&Disk::real(), dir.path(), now_ms).unwrap();
@@ -53,15 +53,15 @@ impl Certificates {
         start_broker(&[&[keystore.as_str(), &truststore], settings].concat())
     }
 
-    /// Writes a new private key and certificate to the broker's file, in the place of the old ones. The new certificate is valid
-    /// for 127.0.0.1 and `second_name`.
+    /// Writes a new private key and certificate to the broker's file, in the place of the old ones. The new certificate
+    /// is valid for 127.0.0.1 and `second_name`.
     pub fn replace(&self, second_name: &str) {
         let names = ["127.0.0.1", second_name].map(str::to_owned);
         assert!(self.authority.renew_server(&names, now_ms()).unwrap());
     }
 
-    /// Writes a private key and a certificate for 127.0.0.1 and `more_names` to a file below `dir`, whose path is returned. The
-    /// certificate is signed by the same authority. The broker's own file does not change.
+    /// Writes a private key and a certificate for 127.0.0.1 and `more_names` to a file below `dir`, whose path is
+    /// returned. The certificate is signed by the same authority. The broker's own file does not change.
     pub fn sign_beside(&self, dir: &Path, more_names: &[&str]) -> String {
         for file in ["ca.pem", "ca-key.pem"] {
             fs::copy(self.path(file), dir.join(file)).unwrap();
@@ -87,14 +87,14 @@ impl Certificates {
         ClientPemFiles { ca_file: self.ca_file(), cert_file: None }
     }
 
-    /// Creates a private key and a certificate for the client `name`, and returns the paths of the files with which that client
-    /// connects.
+    /// Creates a private key and a certificate for the client `name`, and returns the paths of the files with which
+    /// that client connects.
     pub fn client(&self, name: &str) -> ClientPemFiles {
         self.client_signed_at(name, now_ms())
     }
 
-    /// Creates a certificate for the client `name` that is valid for one day from `now_ms` on (in milliseconds since 1970), and
-    /// returns the paths of the files with which that client connects.
+    /// Creates a certificate for the client `name` that is valid for one day from `now_ms` on (in milliseconds since
+    /// 1970), and returns the paths of the files with which that client connects.
     pub fn client_signed_at(&self, name: &str, now_ms: i64) -> ClientPemFiles {
         let file = self.path(&format!("{name}.pem"));
         self.authority.new_client(name, 1, now_ms).unwrap().write(&Disk::real(), Path::new(&file)).unwrap();
@@ -107,8 +107,8 @@ impl Certificates {
 }
 
 impl ClientPemFiles {
-    /// Returns the command `ottla` with the arguments `words` and the options for an encrypted connection to the broker at
-    /// `bootstrap`.
+    /// Returns the command `ottla` with the arguments `words` and the options for an encrypted connection to the broker
+    /// at `bootstrap`.
     pub fn ottla(&self, bootstrap: &str, words: &[&str]) -> Command {
         let mut command = Command::new(ottla_binary());
         command.args(words).args(["--bootstrap", bootstrap, "--ca", &self.ca_file]);

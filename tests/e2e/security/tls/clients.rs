@@ -1,5 +1,5 @@
-//! Tests in which each client writes a record over an encrypted connection and reads those of all others, with and without a
-//! client certificate.
+//! Tests in which each client writes a record over an encrypted connection and reads those of all others, with and
+//! without a client certificate.
 
 use std::thread;
 

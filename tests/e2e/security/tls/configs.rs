@@ -10,8 +10,8 @@ use crate::tools::{kafka_tool, run};
 const TOOL: &str = "kafka.admin.ConfigCommand";
 const KEYSTORE: &str = "listener.name.ssl.ssl.keystore.location";
 
-/// Runs `kafka-configs.sh` for the broker with the id 1, with `arguments` after the usual ones. Returns its output, or its errors
-/// if it fails.
+/// Runs `kafka-configs.sh` for the broker with the id 1, with `arguments` after the usual ones. Returns its output, or
+/// its errors if it fails.
 fn configure(broker: &Broker, client: &Path, arguments: &[&str]) -> Result<String, String> {
     let mut command = kafka_tool(TOOL);
     command.args(["--bootstrap-server", broker.bootstrap(), "--command-config"]).arg(client);

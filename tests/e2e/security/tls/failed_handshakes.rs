@@ -1,5 +1,5 @@
-//! Tests of refused TLS connections, such as those with an expired certificate. The client must get the right alert, and the
-//! messages of `ottla` and of the broker's log must name the cause.
+//! Tests of refused TLS connections, such as those with an expired certificate. The client must get the right alert,
+//! and the messages of `ottla` and of the broker's log must name the cause.
 
 use std::process::Command;
 
@@ -75,8 +75,8 @@ fn the_broker_refuses_clients_without_a_valid_certificate() {
     }
 }
 
-/// The broker closes a plaintext connection to its encrypted port without sending a TLS alert. A Java client without TLS would
-/// read the alert as the size of a response, and allocate 352 MB (KAFKA-4090).
+/// The broker closes a plaintext connection to its encrypted port without sending a TLS alert. A Java client without
+/// TLS would read the alert as the size of a response, and allocate 352 MB (KAFKA-4090).
 #[test]
 fn an_encrypted_port_closes_plaintext_connections_without_an_alert() {
     let certificates = Certificates::new();
@@ -98,8 +98,8 @@ fn a_plaintext_port_refuses_encrypted_connections() {
     assert_refused(broker, command, "port is not encrypted", "TLS");
 }
 
-/// Runs `command`, which must fail with a message that contains `for_client`. Then stops the broker, whose log must have a
-/// warning that contains `for_operator`.
+/// Runs `command`, which must fail with a message that contains `for_client`. Then stops the broker, whose log must
+/// have a warning that contains `for_operator`.
 #[track_caller]
 fn assert_refused(mut broker: Broker, mut command: Command, for_client: &str, for_operator: &str) {
     let ended = run(&mut command, b"");

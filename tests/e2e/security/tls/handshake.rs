@@ -12,8 +12,8 @@ use host::Disk;
 use super::certificates::ClientPemFiles;
 use crate::harness::PATIENCE;
 
-/// Makes a TLS connection to the broker at `address` (`HOST:PORT`) with the files of `access`, and returns the certificate that
-/// the broker presents. Panics if the client does not trust the certificate.
+/// Makes a TLS connection to the broker at `address` (`HOST:PORT`) with the files of `access`, and returns the
+/// certificate that the broker presents. Panics if the client does not trust the certificate.
 pub fn certificate_of(address: &str, access: &ClientPemFiles) -> CertificateDer<'static> {
     let mut stream = open(address, access);
     while stream.conn.is_handshaking() {
@@ -22,7 +22,8 @@ pub fn certificate_of(address: &str, access: &ClientPemFiles) -> CertificateDer<
     stream.conn.peer_certificates().expect("a server has a certificate")[0].clone().into_owned()
 }
 
-/// Connects to `address` (`HOST:PORT`), where the broker must refuse the client, and returns the TLS alert that the broker sends.
+/// Connects to `address` (`HOST:PORT`), where the broker must refuse the client, and returns the TLS alert that the
+/// broker sends.
 pub fn alert_of(address: &str, access: &ClientPemFiles) -> AlertDescription {
     let error = open(address, access).read(&mut [0]).expect_err("the broker must refuse this client");
     match error.get_ref().and_then(|error| error.downcast_ref::<Error>()) {

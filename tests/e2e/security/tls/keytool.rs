@@ -1,5 +1,5 @@
-//! Tests that the broker and clients can use key stores and trust stores in the formats JKS and PKCS12, as Java's `keytool` has
-//! made them.
+//! Tests that the broker and clients can use key stores and trust stores in the formats JKS and PKCS12, as Java's
+//! `keytool` has made them.
 
 use std::process::Command;
 
@@ -19,8 +19,8 @@ fn a_pkcs12_store_works_for_the_broker_and_for_clients() {
     use_stores_of("PKCS12");
 }
 
-/// Checks that the broker, `ottla` and a tool of Apache Kafka can use a keystore and a truststore that Java's `keytool` has made.
-/// `store_type` is the format of both, such as `PKCS12`.
+/// Checks that the broker, `ottla` and a tool of Apache Kafka can use a keystore and a truststore that Java's `keytool`
+/// has made. `store_type` is the format of both, such as `PKCS12`.
 fn use_stores_of(store_type: &str) {
     require("keytool", &["-help"]);
     let dir = tempfile::tempdir().unwrap();

@@ -1,5 +1,5 @@
-//! Test with a thousand clients that never complete their TLS handshake. The broker must close their connections, use little
-//! memory for them, and serve others without a delay.
+//! Test with a thousand clients that never complete their TLS handshake. The broker must close their connections, use
+//! little memory for them, and serve others without a delay.
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
@@ -10,12 +10,12 @@ use crate::harness::{PATIENCE, unique};
 use crate::raw::Connection;
 
 const PEERS: usize = 1_000;
-/// The maximum memory in bytes that the broker may use for a client with an unfinished handshake: the 16 KiB that every second
-/// client sends, and the state of the handshake.
+/// The maximum memory in bytes that the broker may use for a client with an unfinished handshake: the 16 KiB that every
+/// second client sends, and the state of the handshake.
 const PEER_BYTES_MAX: u64 = 48 << 10;
 
-/// The first bytes that a client with an unfinished handshake sends: the header of a TLS record of 16 KiB, and the header of a
-/// `ClientHello` message that announces 60,000 bytes.
+/// The first bytes that a client with an unfinished handshake sends: the header of a TLS record of 16 KiB, and the
+/// header of a `ClientHello` message that announces 60,000 bytes.
 const CLIENT_HELLO: [u8; 9] = [0x16, 3, 1, 0x40, 0, 1, 0, 0xea, 0x60];
 
 #[test]

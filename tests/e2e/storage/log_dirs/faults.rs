@@ -157,8 +157,8 @@ fn a_full_disk_refuses_writes_of_its_own_partitions_only() {
 
 #[test(needs_tools)]
 fn a_slow_disk_does_not_delay_partitions_of_another_disk() {
-    /// The number of partitions in the log directory on a slow disk. It is larger than the number of a directory's flush threads,
-    /// so that all of them are busy.
+    /// The number of partitions in the log directory on a slow disk. It is larger than the number of a directory's
+    /// flush threads, so that all of them are busy.
     const SLOW: usize = 10;
     require_strace();
     let broker = two(&["--durable"]);

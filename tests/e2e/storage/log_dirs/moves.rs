@@ -1,5 +1,5 @@
-//! Tests in which partitions move from one log directory to another while clients use them (AlterReplicaLogDirs, KIP-113). The
-//! clients may get only errors that they retry, and no record may be lost.
+//! Tests in which partitions move from one log directory to another while clients use them (AlterReplicaLogDirs,
+//! KIP-113). The clients may get only errors that they retry, and no record may be lost.
 
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -21,11 +21,12 @@ use crate::request_cost::strace::{Tracer, require_strace};
 use crate::tools::{kafka_tool, run};
 
 const RECORDS_MAX: i32 = 60_000;
-/// The errors that a client may get while a partition moves to another log directory. The client then repeats its request.
+/// The errors that a client may get while a partition moves to another log directory. The client then repeats its
+/// request.
 const RETRIABLE: [&str; 1] = ["NotLeaderOrFollower"];
 
-/// Returns the log directories that hold a partition, from a DescribeLogDirs response. The flag is true for an unfinished copy,
-/// which will replace the partition's log in the other directory.
+/// Returns the log directories that hold a partition, from a DescribeLogDirs response. The flag is true for an
+/// unfinished copy, which will replace the partition's log in the other directory.
 fn locations(connection: &mut Connection, topic: &str, index: i32) -> Vec<(String, bool)> {
     let response = connection.call(4, &DescribeLogDirsRequest::default().with_topics(None));
     let mut locations = Vec::new();
@@ -209,7 +210,8 @@ fn is_loading(error: &str) -> bool {
     ["CoordinatorLoadInProgress", "NotCoordinator", "CoordinatorNotAvailable"].contains(&error)
 }
 
-/// Apache Kafka's `kafka-reassign-partitions.sh` moves a partition to another log directory of its broker, and verifies the move.
+/// Apache Kafka's `kafka-reassign-partitions.sh` moves a partition to another log directory of its broker, and verifies
+/// the move.
 #[test(needs_tools)]
 fn kafkas_tool_moves_a_partition() {
     let broker = two(&[]);

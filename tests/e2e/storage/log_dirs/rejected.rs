@@ -1,5 +1,5 @@
-//! Tests with wrong log directories, such as a copy or one of another cluster, with which a broker must refuse to start. Each
-//! test then corrects the mistake, and the broker must start.
+//! Tests with wrong log directories, such as a copy or one of another cluster, with which a broker must refuse to
+//! start. Each test then corrects the mistake, and the broker must start.
 
 use std::fs;
 use std::os::unix::fs::symlink;
@@ -15,8 +15,8 @@ fn copy(from: &Path, to: &Path) {
     output_of(Command::new("cp").arg("-a").arg(from).arg(to), b"");
 }
 
-/// Starts a broker with two log directories, fills a topic, and stops the broker, so that a test can change the directories.
-/// Returns the broker and the topic's name.
+/// Starts a broker with two log directories, fills a topic, and stops the broker, so that a test can change the
+/// directories. Returns the broker and the topic's name.
 fn stopped() -> (Broker, String) {
     let mut broker = two(&[]);
     let topic = filled(&mut Connection::open(&broker));
@@ -24,7 +24,8 @@ fn stopped() -> (Broker, String) {
     (broker, topic)
 }
 
-/// Starts the broker on log directories that it must refuse. Returns its stderr with the reason, and fails if the broker starts.
+/// Starts the broker on log directories that it must refuse. Returns its stderr with the reason, and fails if the
+/// broker starts.
 fn refusal(broker: &Broker) -> String {
     let ended = run(&mut broker.command(), b"");
     let output = String::from_utf8_lossy(&ended.stderr).into_owned();

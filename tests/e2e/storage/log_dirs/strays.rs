@@ -1,5 +1,5 @@
-//! Tests of strays: logs whose topic is missing from the cluster metadata. The broker deletes a log only if the metadata log
-//! records the deletion of its topic.
+//! Tests of strays: logs whose topic is missing from the cluster metadata. The broker deletes a log only if the
+//! metadata log records the deletion of its topic.
 
 use std::fs;
 use std::path::Path;
@@ -17,7 +17,8 @@ fn copy(from: &Path, to: &Path) {
     output_of(Command::new("cp").arg("-a").arg(from).arg(to), b"");
 }
 
-/// Returns the names of the directories in `dir` with strays of `topic`: logs whose topic is missing from the cluster metadata.
+/// Returns the names of the directories in `dir` with strays of `topic`: logs whose topic is missing from the cluster
+/// metadata.
 fn strays(dir: &Path, topic: &str) -> Vec<String> {
     let names = fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap());
     let mut found: Vec<_> = names.filter(|name| name.starts_with(topic) && name.ends_with("-stray")).collect();
@@ -35,8 +36,9 @@ fn advice(broker: &Broker) -> Vec<String> {
     of_strays.map(|finding| finding["advice"].as_str().unwrap().to_owned()).collect()
 }
 
-/// The broker deletes no log if its metadata log is restored from a backup that is older than a topic. It keeps the topic's logs
-/// as strays, and every log can become a partition again. The first of two log directories holds the metadata log.
+/// The broker deletes no log if its metadata log is restored from a backup that is older than a topic. It keeps the
+/// topic's logs as strays, and every log can become a partition again. The first of two log directories holds the
+/// metadata log.
 #[test]
 fn an_older_metadata_log_deletes_nothing_and_every_log_can_be_restored() {
     let mut broker = two(&[]);

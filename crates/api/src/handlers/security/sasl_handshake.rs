@@ -19,7 +19,7 @@ pub fn handle(call: &Call<'_>, request: SaslHandshakeRequest<'_>, outbox: &mut O
         return HandlerResult::Done;
     };
     let mut state = connection.login.borrow_mut();
-    if state.may_begin(requests::arrival()).is_err() {
+    if !state.may_begin(requests::arrival()) {
         if matches!(*state, LoginState::Exchanging(_)) {
             let reason = "the client chose a mechanism while it logged in".to_owned();
             return refuse(call.node, connection, reason, move |outbox| responder.respond(outbox, &illegal));

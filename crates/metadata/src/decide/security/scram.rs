@@ -52,6 +52,7 @@ pub(crate) fn decide(image: &Image, intent: &AlterScramCredentials) -> Decision<
     let mut users: Vec<(&str, Result<Vec<Record>, Refusal>)> = Vec::new();
     for (name, mechanism, checked) in deletions.chain(upsertions) {
         // A request may change each credential only once, because its changes have no order (KIP-554).
+        // Kafka is stricter: it allows one change for each user.
         let is_repeated = changes[&(name, mechanism)] > 1;
         let checked =
             checked.and_then(|record| if is_repeated { Err(Refusal::RepeatedScramCredential) } else { Ok(record) });
