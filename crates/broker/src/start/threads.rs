@@ -103,12 +103,8 @@ pub fn start_threads(
     let ThreadParts { joined, protection, first_users, registration, directories, published, replication, route } =
         parts;
     let metrics = &observed.metrics;
-    let led = LedPartitions {
-        queue: replication.alterations.clone(),
-        published: Arc::clone(&published),
-        max_lag: config.replication.max_lag,
-        clock: metrics.clock.clone(),
-    };
+    let (queue, max_lag) = (replication.alterations.clone(), config.replication.max_lag);
+    let led = LedPartitions { queue, published: Arc::clone(&published), max_lag, clock: metrics.clock.clone() };
     let origin = RosterExchangeContext::new(disk, config, directories.metadata_id());
     let (log_dirs, hosting, integrity) = hosting(disk, config, directories, observed, (trash, replication))?;
     // By the epoch of its last process the controller tells whether the broker may have lost records (KIP-966).

@@ -379,8 +379,7 @@ impl PartitionRead {
             }
         }
         // Decided after the progress was noted: the fetch of a throttled follower still counts.
-        let is_throttled =
-            matches!(options.sender, FetchRequester::Follower(follower) if follower.must_pause(partition));
+        let is_throttled = matches!(options.sender, FetchRequester::Follower(replica) if replica.must_pause(partition));
         let high_watermark = match request.end {
             ReadUpperBound::HighWatermark if !reads_committed => end.offset,
             // Loaded after the progress was noted, because it may have raised the high watermark.
