@@ -71,6 +71,11 @@ impl PartitionState {
     }
 }
 
+/// Returns whether the preferred replica leads each partition.
+pub fn are_preferred(partitions: &[PartitionState]) -> bool {
+    partitions.iter().all(|partition| partition.leader == partition.replicas[0])
+}
+
 impl Nodes {
     /// Starts `count` nodes one after the other, and waits until three of them are controllers.
     pub fn start(count: usize) -> Nodes {

@@ -10,7 +10,7 @@ use kafka_protocol::messages::{CreateTopicsRequest, ProduceRequest};
 use rustix::process::Signal;
 
 use super::network::{Network, address};
-use super::{LONGER_THAN_SESSION, Nodes, PartitionState, signal};
+use super::{LONGER_THAN_SESSION, Nodes, are_preferred, signal};
 use crate::batch::{self, Identity, Record};
 use crate::calls::{PRODUCE, base_offset, produce_request, topic_name};
 use crate::cluster::until;
@@ -69,10 +69,6 @@ fn write_until(node: &Broker, (topic, partition): (&str, i32), acks: i16, expect
         }
         Err(format!("expected {expected:?}, got {result:?}"))
     })
-}
-
-fn are_preferred(partitions: &[PartitionState]) -> bool {
-    partitions.iter().all(|partition| partition.leader == partition.replicas[0])
 }
 
 #[test]

@@ -4,7 +4,7 @@ use super::partition_view::PartitionView;
 use super::writer::{Writer, coordinator_of};
 use crate::batch::Record;
 use crate::raw::Connection;
-use crate::replication::Nodes;
+use crate::replication::{Nodes, are_preferred};
 
 /// The smallest segments that Kafka allows. The log cleaner waits until the test removes the lag.
 const CONFIGS: [&str; 4] = [
@@ -138,6 +138,11 @@ fn a_compaction_changes_no_table_that_consumers_build_from_transactions() {
     rows.nodes.until_in_sync(&topic);
     rows.until("the restarted replicas show the same", |views| *views == after);
 
+    // Seconds after a restart, leaderships return to the preferred replicas. The writers' connections can't follow
+    // them.
+    for topic in [&topic, "__transaction_state"] {
+        rows.nodes.until(topic, "the preferred replicas lead", are_preferred);
+    }
     // The open transaction is committed, and later records fill segments, so that it is compacted too.
     for (writer, id) in [(&mut kept, "kept"), (&mut open, "open")] {
         let (coordinator, leader) = rows.connections(id);
