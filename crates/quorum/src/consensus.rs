@@ -1,8 +1,8 @@
 //! The running member: drives the Raft engine, and decides whose messages it takes and when it may be a candidate.
 
-pub(crate) mod election_delay;
 pub(crate) mod election_timeout;
 pub(crate) mod joint_consensus;
+pub(crate) mod lagging_member_holdoff;
 pub(crate) mod lost_entries;
 pub(crate) mod peer_admission;
 pub(crate) mod peer_contacts;

@@ -106,7 +106,7 @@ pub enum BootstrapStep {
 
 /// The reason why a node must not start with its settings. The text says what to do.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
-pub enum FoundingError {
+pub enum IdentityConflictError {
     /// The operator set another node id than that of the data directory.
     #[error(
         "{dir} has the data of node {stored}, but node.id={set}: remove node.id, or choose the directory of node {set} with --data"
@@ -219,7 +219,7 @@ struct FounderCandidate {
 ///
 /// # Errors
 /// The settings contradict the data directory or the named nodes, and waiting wouldn't help.
-pub fn decide(starting: &BootstrapFacts) -> Result<BootstrapStep, FoundingError> {
+pub fn decide(starting: &BootstrapFacts) -> Result<BootstrapStep, IdentityConflictError> {
     let members = starting.members();
     if let Some(stored) = starting.stored {
         return starting.check_stored(stored, &members).map(|()| BootstrapStep::Continue(stored));
@@ -231,13 +231,16 @@ pub fn decide(starting: &BootstrapFacts) -> Result<BootstrapStep, FoundingError>
     // One member is enough, also if other nodes are silent: to join creates no second cluster.
     if let Some((first, cluster, gives_ids)) = members.first() {
         if let Some((other, ..)) = members.iter().find(|(_, other, _)| other != cluster) {
-            return Err(FoundingError::TwoClusters { one: first.address.clone(), other: other.address.clone() });
+            return Err(IdentityConflictError::TwoClusters {
+                one: first.address.clone(),
+                other: other.address.clone(),
+            });
         }
         if !gives_ids && !starting.roles.broker {
-            return Err(FoundingError::NeedsBroker { address: first.address.clone() });
+            return Err(IdentityConflictError::NeedsBroker { address: first.address.clone() });
         }
         if !gives_ids && starting.own_id().is_none() {
-            return Err(FoundingError::NeedsId { address: first.address.clone() });
+            return Err(IdentityConflictError::NeedsId { address: first.address.clone() });
         }
         let through = members.iter().map(|(named, ..)| named.address.clone()).collect();
         return Ok(BootstrapStep::Join { cluster: *cluster, through });
@@ -271,32 +274,36 @@ impl BootstrapFacts {
         members
     }
 
-    fn check_stored(&self, stored: Membership, members: &[(&SeedNode, Uuid, bool)]) -> Result<(), FoundingError> {
+    fn check_stored(
+        &self,
+        stored: Membership,
+        members: &[(&SeedNode, Uuid, bool)],
+    ) -> Result<(), IdentityConflictError> {
         let dir = self.data_dir.clone();
         if let Some(set) = self.node_id.filter(|set| *set != stored.node) {
-            return Err(FoundingError::OtherNode { dir, stored: stored.node, set });
+            return Err(IdentityConflictError::OtherNode { dir, stored: stored.node, set });
         }
         match members.iter().find(|(_, cluster, _)| *cluster != stored.cluster) {
             Some((named, other, _)) => {
                 let address = named.address.clone();
-                Err(FoundingError::OtherCluster { dir, own: stored.cluster, address, other: *other })
+                Err(IdentityConflictError::OtherCluster { dir, own: stored.cluster, address, other: *other })
             }
             None => Ok(()),
         }
     }
 
     /// Refuses ids that two empty nodes share, or that differ from those in `controller.quorum.voters`.
-    fn check_ids(&self, others: &[&SeedNode]) -> Result<(), FoundingError> {
+    fn check_ids(&self, others: &[&SeedNode]) -> Result<(), IdentityConflictError> {
         let mut seen: Vec<(BrokerId, Uuid, &str)> =
             self.node_id.iter().map(|id| (*id, self.directory, "this node")).collect();
         for named in others {
             let NodeState::Empty { id: Some(id), directory, .. } = &named.state else { continue };
             let address = named.address.clone();
             if let Some(voter) = named.id.filter(|voter| voter != id) {
-                return Err(FoundingError::OtherVoter { address, set: *id, named: voter });
+                return Err(IdentityConflictError::OtherVoter { address, set: *id, named: voter });
             }
             if let Some((_, _, one)) = seen.iter().find(|(other, dir, _)| other == id && dir != directory) {
-                return Err(FoundingError::SameId { one: (*one).to_owned(), other: address, id: *id });
+                return Err(IdentityConflictError::SameId { one: (*one).to_owned(), other: address, id: *id });
             }
             seen.push((*id, *directory, &named.address));
         }
@@ -322,12 +329,12 @@ impl BootstrapFacts {
 
     /// Checks that no other controller decides apart from this node, which has metadata of its own. With `is_new`, it
     /// is about to continue those of Apache Kafka's controllers.
-    pub fn check_deciders(&self, is_new: bool) -> Result<(), FoundingError> {
+    pub fn check_deciders(&self, is_new: bool) -> Result<(), IdentityConflictError> {
         for (named, _, gives_ids) in self.members() {
             let address = named.address.clone();
             match gives_ids {
-                false => return Err(FoundingError::TwoDeciders { address }),
-                true if is_new => return Err(FoundingError::Continued { address }),
+                false => return Err(IdentityConflictError::TwoDeciders { address }),
+                true if is_new => return Err(IdentityConflictError::Continued { address }),
                 true => {}
             }
         }

@@ -10,7 +10,7 @@ use partitions::log_dirs::DuplicateLogError;
 use security::authentication::AuthenticationError;
 use security::encryption::EncryptionError;
 
-use super::bootstrap_decision::FoundingError;
+use super::bootstrap_decision::IdentityConflictError;
 use super::kafka_replacement::KafkaReplacementError;
 use super::meta_properties::IdentityError;
 
@@ -69,7 +69,7 @@ pub enum StartError {
     Replace(#[from] KafkaReplacementError),
     /// The settings for the cluster contradict the data directory or the nodes that they name.
     #[error(transparent)]
-    Founding(#[from] FoundingError),
+    Founding(#[from] IdentityConflictError),
     /// The cluster that the node is to join refused the node; the text says why, and what to do.
     #[error("the cluster does not take this node: {0}")]
     NotTaken(String),

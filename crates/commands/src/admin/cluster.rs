@@ -68,7 +68,7 @@ enum ClusterCommand {
     Remove(remove::RemoveNodeArgs),
     /// Go on without the nodes that partitions wait for; records that only they have are lost to the partitions
     #[command(after_help = elect::EXAMPLES)]
-    Elect(elect::ElectLeadersArgs),
+    Elect(elect::UncleanElectionArgs),
     /// Continue with a single controller after most of the others are lost for good; runs on the stopped node's machine
     #[command(after_help = recover::EXAMPLE)]
     Recover(recover::RecoverQuorumArgs),

@@ -40,9 +40,9 @@ pub struct CoordinatorDependencies {
 }
 
 /// Tells the thread `transactions` of decided transactions.
-struct TransactionObserver(Arc<TxnCompletionQueue>);
+struct DecidedTransactionNotifier(Arc<TxnCompletionQueue>);
 
-impl ShardObserver<TransactionalIdStates> for TransactionObserver {
+impl ShardObserver<TransactionalIdStates> for DecidedTransactionNotifier {
     fn appended(&self, partition: PartitionIndex, records: &[TransactionRecord]) {
         let is_ending = |record: &TransactionRecord| record.value.as_ref().is_some_and(|value| value.state.is_ending());
         if records.iter().any(is_ending) {
@@ -80,7 +80,7 @@ impl TransactionCoordinatorThreads {
             published: Arc::clone(&published),
             pool,
             timers: Arc::default(),
-            observer: Box::new(TransactionObserver(Arc::clone(&completion_queue))),
+            observer: Box::new(DecidedTransactionNotifier(Arc::clone(&completion_queue))),
             settings: ArcSwap::from_pointee(config.settings.clone()),
             codec: Compression::None,
             commit_timeout: groups.config().commit_timeout,

@@ -12,7 +12,7 @@ use raft::eraftpb::{self, Entry, EntryType, HardState, MessageType};
 use raft::{RawNode, Ready, SnapshotStatus, StateRole};
 use record::{BrokerId, LeaderEpoch, Offset, Uuid};
 
-use super::election_delay::ElectionDelay;
+use super::lagging_member_holdoff::LaggingMemberHoldoff;
 use super::lost_entries;
 use super::peer_contacts::PeerContacts;
 use crate::error::{ChangeError, ProposeError, QuorumError, RaftMessageError, is_full};
@@ -51,7 +51,7 @@ pub struct Quorum {
     pub(crate) contacts: PeerContacts,
     /// The index of a change of the voters that other members have committed; 0 if none is known.
     pub(crate) committed_elsewhere: u64,
-    pub(crate) awaited: ElectionDelay,
+    pub(crate) awaited: LaggingMemberHoldoff,
     /// `true` if this member was the leader after the last turn.
     pub(crate) has_led: bool,
     /// `true` once a leader has sent a message to the present address of this process.

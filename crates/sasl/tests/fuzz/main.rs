@@ -131,7 +131,7 @@ fn server(mechanism: &str) -> Server {
 fn damaged_messages_let_in_only_their_owner() {
     let run = Run::new("messages of logins", 60_000 / SHORTER);
     let (provider, stranger) = (TestIdentityProvider::new(), TestIdentityProvider::new());
-    let (door, tokens) = (TestServer::new(&provider), [provider.token("EdDSA"), stranger.token("EdDSA")]);
+    let (test_server, tokens) = (TestServer::new(&provider), [provider.token("EdDSA"), stranger.token("EdDSA")]);
     let mut let_in = 0;
     for mut case in run.each() {
         let mut random = Random::new(case.seed);
@@ -147,14 +147,14 @@ fn damaged_messages_let_in_only_their_owner() {
         let sent = if damages_first { mutate(&mut random, first.as_bytes()) } else { first.into_bytes() };
         case.note(format!("{mechanism}, first"), &sent);
         let (mut server, mut latest) = (server(mechanism), sent.clone());
-        let mut step = door.accept(&mut server, &sent);
+        let mut step = test_server.accept(&mut server, &sent);
         if let (true, Some(ServerStep::Continue(challenge))) = (mechanism.starts_with("SCRAM"), &step) {
             let exchange = (std::str::from_utf8(&sent).unwrap(), std::str::from_utf8(challenge).unwrap());
             let last = messages::sign(mechanism, secret, exchange, &messages::unsigned(exchange.0, exchange.1));
             credential = last.rsplit_once(",p=").unwrap().1.to_owned();
             latest = if damages_first { last.into_bytes() } else { mutate(&mut random, last.as_bytes()) };
             case.note(format!("{mechanism}, last"), &latest);
-            step = door.accept(&mut server, &latest);
+            step = test_server.accept(&mut server, &latest);
         }
         if let Some(ServerStep::Done(proved)) = &step {
             assert!(is_right && proved.user == "alice" && !proved.is_delegated, "{proved:?}");
@@ -163,7 +163,7 @@ fn damaged_messages_let_in_only_their_owner() {
             let_in += 1;
         }
         let is_over = !matches!(step, Some(ServerStep::Continue(_)));
-        assert!(door.accept(&mut server, &sent).is_none() || !is_over, "a login goes on after its end");
+        assert!(test_server.accept(&mut server, &sent).is_none() || !is_over, "a login goes on after its end");
     }
     assert!(run.cases() < 1_000 || let_in > run.cases() / 50, "only {let_in} clients were let in");
 }
@@ -173,7 +173,7 @@ fn damaged_messages_let_in_only_their_owner() {
 fn damaged_tokens_are_accepted_only_for_their_claims() {
     let run = Run::new("tokens", 12_000 / SHORTER);
     let provider = TestIdentityProvider::new();
-    let door = TestServer::new(&provider);
+    let test_server = TestServer::new(&provider);
     let mut accepted = 0;
     for mut case in run.each() {
         let mut random = Random::new(case.seed);
@@ -184,7 +184,7 @@ fn damaged_tokens_are_accepted_only_for_their_claims() {
         }
         case.note("header", &header);
         case.note("claims", &claims);
-        let Some(proved) = door.accept_token(&provider.sign(&header, &claims)) else { continue };
+        let Some(proved) = test_server.accept_token(&provider.sign(&header, &claims)) else { continue };
         let claims: Value = serde_json::from_slice(&claims).unwrap();
         let is_for_us = claims["aud"] == "ottla" || claims["aud"].as_array().unwrap().contains(&json!("ottla"));
         assert!(is_for_us && claims["iss"] == "issuer");
@@ -218,16 +218,16 @@ fn damaged_keys(random: &mut Random, provider: &TestIdentityProvider) -> Vec<u8>
 fn damaged_keys_accept_no_token_of_a_stranger() {
     let run = Run::new("keys", 4_000 / SHORTER);
     let (provider, stranger) = (TestIdentityProvider::new(), TestIdentityProvider::new());
-    let (mut door, token) = (TestServer::new(&provider), provider.token("EdDSA"));
+    let (mut test_server, token) = (TestServer::new(&provider), provider.token("EdDSA"));
     let foreign = ["EdDSA", "ES256", "RS256", "PS512", "none"].map(|algorithm| stranger.token(algorithm));
     let mut used = 0;
     for mut case in run.each() {
         let keys = damaged_keys(&mut Random::new(case.seed), &provider);
         case.note("keys", &keys);
         let Ok(keys) = Jwks::parse(&keys) else { continue };
-        door.keys = keys;
-        used += usize::from(door.accept_token(&token).is_some());
-        foreign.iter().for_each(|token| assert_eq!(door.accept_token(token), None));
+        test_server.keys = keys;
+        used += usize::from(test_server.accept_token(&token).is_some());
+        foreign.iter().for_each(|token| assert_eq!(test_server.accept_token(token), None));
     }
     assert!(run.cases() < 1_000 || (run.cases() / 10..run.cases()).contains(&used), "{used} sets of keys were used");
 }
@@ -239,14 +239,15 @@ fn clients_trust_no_damaged_server() {
     let run = Run::new("messages of servers", 1_000 / SHORTER);
     let (hash, password) = (ScramHash::Sha256, Password::new(PASSWORD));
     let account = ScramAccount::new(ScramCredential::new(hash, &password, 4096, [7; SALT_RANDOM_LEN]));
-    let door = TestServer { accounts: [account.clone(), account], ..TestServer::new(&TestIdentityProvider::new()) };
+    let test_server =
+        TestServer { accounts: [account.clone(), account], ..TestServer::new(&TestIdentityProvider::new()) };
     let login = Arc::new(Login::Scram { hash, user: "alice".to_owned(), password, is_delegated: false });
     let mut trusted = 0;
     for mut case in run.each() {
         let mut random = Random::new(case.seed);
         let damages_first = random.below(2) == 0;
         let (mut client, mut server) = (Client::new(Arc::clone(&login), [2; NONCE_LEN]), server("SCRAM-SHA-256"));
-        let Some(ServerStep::Continue(mut challenge)) = door.accept(&mut server, &client.first()) else {
+        let Some(ServerStep::Continue(mut challenge)) = test_server.accept(&mut server, &client.first()) else {
             panic!("the first message is right")
         };
         if damages_first {
@@ -254,7 +255,7 @@ fn clients_trust_no_damaged_server() {
             case.note("challenge", &challenge);
         }
         let Ok(ClientStep::Send(last)) = client.respond(&challenge) else { continue };
-        let Some(ServerStep::Done(proved)) = door.accept(&mut server, &last) else { continue };
+        let Some(ServerStep::Done(proved)) = test_server.accept(&mut server, &last) else { continue };
         let sent = if damages_first { proved.message.clone() } else { mutate(&mut random, &proved.message) };
         case.note("last", &sent);
         if client.respond(&sent) == Ok(ClientStep::Done) {

@@ -16,13 +16,13 @@ pub(crate) struct KeystorePasswords<'a> {
 /// The private keys and certificates that were read from a keystore or truststore.
 #[derive(Debug, Default)]
 pub(crate) struct KeystoreEntries {
-    pub(crate) keys: Vec<KeyEntry>,
+    pub(crate) keys: Vec<AliasedPrivateKey>,
     pub(crate) certificates: Vec<CertificateEntry>,
 }
 
 /// A private key with the name that it has in its store.
 #[derive(Debug)]
-pub(crate) struct KeyEntry {
+pub(crate) struct AliasedPrivateKey {
     pub(crate) alias: String,
     pub(crate) key: PrivateKeyDer<'static>,
 }

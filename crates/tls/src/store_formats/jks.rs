@@ -14,7 +14,7 @@ use rustls::pki_types::PrivatePkcs8KeyDer;
 
 use crate::der::{self, Reader};
 use crate::secret::Secret;
-use crate::store_formats::entries::{CertificateEntry, KeyEntry, KeystoreEntries, KeystorePasswords};
+use crate::store_formats::entries::{AliasedPrivateKey, CertificateEntry, KeystoreEntries, KeystorePasswords};
 use crate::store_formats::store_error::StoreError;
 
 /// The first bytes of a JKS store.
@@ -41,7 +41,7 @@ pub(crate) fn read(bytes: &[u8], passwords: KeystorePasswords<'_>) -> Result<Key
         match tag {
             1 => {
                 let key = decrypt_key(input.block()?, passwords)?;
-                contents.keys.push(KeyEntry { alias, key: PrivatePkcs8KeyDer::from(key).into() });
+                contents.keys.push(AliasedPrivateKey { alias, key: PrivatePkcs8KeyDer::from(key).into() });
                 for _ in 0..input.number()? {
                     let der = input.certificate(version)?;
                     contents.certificates.push(CertificateEntry { der, is_trusted: false });

@@ -4,7 +4,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use rustls::pki_types::{PrivateKeyDer, PrivatePkcs1KeyDer, PrivatePkcs8KeyDer, PrivateSec1KeyDer};
 
-use crate::store_formats::entries::{CertificateEntry, KeyEntry, KeystoreEntries, KeystorePasswords};
+use crate::store_formats::entries::{AliasedPrivateKey, CertificateEntry, KeystoreEntries, KeystorePasswords};
 use crate::store_formats::pkcs12;
 use crate::store_formats::store_error::StoreError;
 
@@ -35,7 +35,9 @@ pub(crate) fn read(bytes: &[u8], passwords: KeystorePasswords<'_>) -> Result<Key
         if matches!(label, "CERTIFICATE" | "X509 CERTIFICATE") {
             contents.certificates.push(CertificateEntry { der: decode(body)?, is_trusted: true });
         } else if label.ends_with("PRIVATE KEY") {
-            contents.keys.push(KeyEntry { alias: ALIAS.to_owned(), key: private_key(label, body, passwords)? });
+            contents
+                .keys
+                .push(AliasedPrivateKey { alias: ALIAS.to_owned(), key: private_key(label, body, passwords)? });
         }
     }
     Ok(contents)

@@ -7,7 +7,7 @@ use aws_lc_rs::{digest, hmac};
 use rustls::pki_types::PrivatePkcs8KeyDer;
 
 use crate::der::{self, Element, Reader};
-use crate::store_formats::entries::{CertificateEntry, KeyEntry, KeystoreEntries, KeystorePasswords};
+use crate::store_formats::entries::{AliasedPrivateKey, CertificateEntry, KeystoreEntries, KeystorePasswords};
 use crate::store_formats::password_encryption;
 use crate::store_formats::store_error::StoreError;
 
@@ -121,11 +121,11 @@ fn read_bags(
         match kind.as_str() {
             KEY_BAG => {
                 let key = PrivatePkcs8KeyDer::from(value.content.to_vec()).into();
-                contents.keys.push(KeyEntry { alias, key });
+                contents.keys.push(AliasedPrivateKey { alias, key });
             }
             ENCRYPTED_KEY_BAG => {
                 let key = PrivatePkcs8KeyDer::from(decrypt_key(value.content, passwords)?).into();
-                contents.keys.push(KeyEntry { alias, key });
+                contents.keys.push(AliasedPrivateKey { alias, key });
             }
             CERTIFICATE_BAG => {
                 let mut certificate = value.inside().sequence()?;

@@ -27,9 +27,9 @@ use super::controller_credentials::protection_to_named;
 use super::peer_requests::JoinResult;
 use super::pre_join_service::{PreClusterServer, PreClusterService};
 use super::rejoin::{PATIENCE_OF_MEMBER, ReturningNode};
-use super::seed_nodes::{JoinRefusals, PATIENCE, SeedQuery, address, ask_all, follow, join};
+use super::seed_nodes::{JoinRefusals, PATIENCE, SeedQueryContext, address, ask_all, follow, join};
 use crate::start::bootstrap_decision::{
-    BootstrapFacts, BootstrapStep, FoundingError, Membership, NodeState, SeedNode, decide,
+    BootstrapFacts, BootstrapStep, IdentityConflictError, Membership, NodeState, SeedNode, decide,
 };
 use crate::start::directories::DataDirectories;
 use crate::start::error::StartError;
@@ -145,7 +145,7 @@ pub fn find(search: ClusterDiscoveryContext<'_>) -> Result<ClusterPlacement, Sta
     if !knows_others && starting.named.iter().all(|named| named.state == NodeState::Itself) {
         return Ok(match decide(&starting)? {
             BootstrapStep::Continue(_) if only_follows => {
-                return Err(FoundingError::NoController { dir: starting.data_dir }.into());
+                return Err(IdentityConflictError::NoController { dir: starting.data_dir }.into());
             }
             BootstrapStep::Continue(membership) => {
                 ClusterPlacement { continues_kafka, ..ClusterPlacement::member(membership, Vec::new(), &starting) }
@@ -169,7 +169,7 @@ pub fn find(search: ClusterDiscoveryContext<'_>) -> Result<ClusterPlacement, Sta
         Err(_) if !starting.names_others() => ClientSecurity::default(),
         protection => protection?,
     };
-    let seed_query = SeedQuery { config, own: Arc::new(own), protection, directory: stored_id };
+    let seed_query = SeedQueryContext { config, own: Arc::new(own), protection, directory: stored_id };
     let found = match stored {
         Some(_) => {
             let member = runtime.block_on(check_member(&seed_query, starting, &search, (only_follows, roster)));
@@ -213,7 +213,7 @@ fn knows_others(search: &ClusterDiscoveryContext<'_>, roster: &Roster) -> bool {
 /// The node starts without those that don't answer. With `only_follows`, it leaves the decisions to them. `roster` has
 /// the members that it has stored.
 async fn check_member(
-    seed_query: &SeedQuery<'_>,
+    seed_query: &SeedQueryContext<'_>,
     mut starting: BootstrapFacts,
     search: &ClusterDiscoveryContext<'_>,
     (only_follows, roster): (bool, Option<Roster>),
@@ -262,7 +262,7 @@ fn overlook_lost_members(starting: &mut BootstrapFacts, roster: &Roster) {
 
 /// Asks the named nodes until this one may found a cluster or has joined one.
 async fn wait_for_cluster(
-    seed_query: &SeedQuery<'_>,
+    seed_query: &SeedQueryContext<'_>,
     mut starting: BootstrapFacts,
     search: ClusterDiscoveryContext<'_>,
     encryption: &Encryption,

@@ -21,7 +21,7 @@ use tokio::time::{Instant, sleep};
 
 use super::peer_requests::{JoinResult, connect_options};
 use super::rejoin_decision::{RejoinStep, decide};
-use super::seed_nodes::{JoinRefusals, PATIENCE, SeedQuery, address, is_own, join};
+use super::seed_nodes::{JoinRefusals, PATIENCE, SeedQueryContext, address, is_own, join};
 use crate::start::bootstrap_decision::{BootstrapFacts, Membership};
 use crate::start::error::StartError;
 use crate::start::meta_properties::METADATA;
@@ -37,7 +37,7 @@ const PAUSE: Duration = Duration::from_millis(200);
 /// A starting node that has metadata of its own.
 pub struct ReturningNode<'a> {
     /// The facts for questions to other nodes.
-    pub seed_query: &'a SeedQuery<'a>,
+    pub seed_query: &'a SeedQueryContext<'a>,
     /// The disk with the data directories.
     pub disk: &'a Disk,
     /// The cluster and the id of the node.

@@ -25,7 +25,7 @@ use crate::start::error::StartError;
 pub const PATIENCE: Duration = Duration::from_secs(2);
 
 /// The facts that each question to the named nodes needs.
-pub struct SeedQuery<'a> {
+pub struct SeedQueryContext<'a> {
     /// The settings of this node, which name the others.
     pub config: &'a Config,
     /// The addresses of this node itself.
@@ -60,7 +60,7 @@ impl JoinRefusals {
 }
 
 /// Asks all named nodes for their states at the same time, and stores the answers in `starting`.
-pub async fn ask_all(seed_query: &SeedQuery<'_>, starting: &mut BootstrapFacts, patience: Duration) {
+pub async fn ask_all(seed_query: &SeedQueryContext<'_>, starting: &mut BootstrapFacts, patience: Duration) {
     let request = NodeStateRequest {
         protocol_version: *PROTOCOL_VERSIONS.end(),
         cluster_id: starting.stored.map(|stored| stored.cluster).unwrap_or_default(),
@@ -95,7 +95,7 @@ pub async fn is_own(own: Arc<OwnAddresses>, Address { host, port }: Address, pat
 
 /// Returns the place of a broker that doesn't become a member of the quorum. Controllers take it when it registers.
 pub fn follow(
-    seed_query: &SeedQuery<'_>,
+    seed_query: &SeedQueryContext<'_>,
     starting: &BootstrapFacts,
     (cluster, through): (Uuid, &[Address]),
 ) -> JoinResult {
@@ -112,7 +112,7 @@ pub fn follow(
 
 /// Asks the members of the cluster, one after the other, to take this node. Returns the first answer.
 pub async fn join(
-    seed_query: &SeedQuery<'_>,
+    seed_query: &SeedQueryContext<'_>,
     starting: &BootstrapFacts,
     endpoints: &[Endpoint],
     (cluster, through): (Uuid, &[Address]),

@@ -23,7 +23,7 @@ A node of Ottla that returns moves them to the directory `quarantine` of its log
 
 /// Go on without the nodes that partitions wait for; records that only they have are lost to the partitions
 #[derive(Debug, clap::Args)]
-pub struct ElectLeadersArgs {
+pub struct UncleanElectionArgs {
     /// Only the partitions of this topic; may be repeated
     #[arg(long = "topic", value_name = "TOPIC")]
     topics: Vec<String>,
@@ -33,7 +33,7 @@ pub struct ElectLeadersArgs {
 }
 
 /// Holds an unclean election in each partition without a leader. Fails if any is left without one.
-pub async fn run(args: &ElectLeadersArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
+pub async fn run(args: &UncleanElectionArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
     let leaderless = leaderless(args, admin).await?;
     if !leaderless.is_empty() {
         let count = plural(leaderless.len() as u64, "partition");
@@ -69,7 +69,7 @@ pub async fn run(args: &ElectLeadersArgs, admin: &Admin, output: OutputFormat) -
 }
 
 /// Returns the partitions without a leader, of the topics that `args` name.
-async fn leaderless(args: &ElectLeadersArgs, admin: &Admin) -> Result<Vec<TopicPartition>, CommandError> {
+async fn leaderless(args: &UncleanElectionArgs, admin: &Admin) -> Result<Vec<TopicPartition>, CommandError> {
     let topics = admin.list_topics().await?;
     if let Some(unknown) = args.topics.iter().find(|name| topics.iter().all(|topic| topic.name != **name)) {
         return Err(CommandError::of(FailureKind::Existence, format!("the cluster has no topic {unknown:?}")));

@@ -10,16 +10,16 @@ const WAIT_TICKS: u32 = 100;
 
 /// The latest entry that another node has applied.
 #[derive(Debug, Default)]
-pub(crate) struct ElectionDelay {
+pub(crate) struct LaggingMemberHoldoff {
     index: u64,
     ticks_left: u32,
 }
 
-impl ElectionDelay {
+impl LaggingMemberHoldoff {
     /// Takes note that another node has applied the entry at `index`. Only a later entry begins the wait again.
     pub(crate) fn note(&mut self, index: u64) {
         if index > self.index {
-            *self = ElectionDelay { index, ticks_left: WAIT_TICKS };
+            *self = LaggingMemberHoldoff { index, ticks_left: WAIT_TICKS };
         }
     }
 
