@@ -39,14 +39,18 @@ use server::{cert, doctor, health, log_dump, serve};
 
 const EXAMPLES: &str = "\
 Examples:
-  ottla serve                                        a broker on 127.0.0.1:9092, data in ./ottla-data
+  # a broker on 127.0.0.1:9092, data in ./ottla-data
+  ottla serve
   ottla topic create greetings --partitions 3
   echo hello | ottla produce greetings
   ottla consume greetings --follow
   ottla group lag readers
-  ottla config describe                              the settings of the brokers
-  ottla topic list --bootstrap HOST:9092 --ca ca.pem an encrypted connection
-  ottla topic list --as alice --password-file FILE a login
+  # the settings of the brokers
+  ottla config describe
+  # an encrypted connection
+  ottla topic list --bootstrap HOST:9092 --ca ca.pem
+  # a login
+  ottla topic list --as alice --password-file FILE
 
 Exit codes:
   0  success
@@ -54,7 +58,7 @@ Exit codes:
   2  wrong usage
   3  no broker can be reached, or it does not respond
   4  the topic, partition or group does not exist, or already exists
-  78 the cluster has ACLs that the broker would ignore: change its settings or the ACLs before the next `ottla serve`
+  78 the broker must not run as it is; the last line on stderr has the reason and the way out
   130, 143  Ctrl-C or SIGTERM ended the command before it was finished";
 
 /// A Kafka-compatible broker and its tools.

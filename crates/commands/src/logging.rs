@@ -2,7 +2,7 @@
 
 use broker::LogLevels;
 use clap::ValueEnum;
-use tracing_subscriber::filter::ParseError;
+use tracing_subscriber::filter::{LevelFilter, ParseError};
 use tracing_subscriber::layer::{Layer, SubscriberExt};
 use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{EnvFilter, fmt, reload};
@@ -22,11 +22,22 @@ pub enum LogFormat {
 /// Starts logging to stderr. `filter` is a level or a list of `target=level`. Returns the handle that changes the
 /// filter while the process runs.
 pub fn start(filter: &str, format: LogFormat) -> Result<LogLevels, CommandError> {
-    let parsed = parse(filter)
-        .map_err(|error| CommandError::usage(format!("`{filter}` is not a log level or filter: {error}")))?;
+    let unusable = |error| CommandError::usage(format!("`{filter}` is not a log level or filter: {error}"));
+    // A mistyped level is the name of a module to `tracing`, and would silence all others. A later level wins.
+    let mistyped = filter.split(',').map(str::trim).find(|word| is_unknown_word(word));
+    let filter = &if mistyped.is_some() { format!("info,{filter}") } else { filter.to_owned() };
+    let parsed = parse(filter).map_err(unusable)?;
     let (reloadable, handle) = reload::Layer::new(parsed);
     tracing_subscriber::registry().with(reloadable).with(lines(format)).init();
+    if let Some(word) = mistyped {
+        tracing::warn!("`{word}` is not a log level: use error, warn, info, debug or trace");
+    }
     Ok(LogLevels::new(filter, Box::new(move |filter| Ok(handle.reload(parse(filter)?)?))))
+}
+
+/// Returns whether a part of a filter is a plain word that names neither a level nor a module of Ottla.
+fn is_unknown_word(part: &str) -> bool {
+    !part.contains(['=', '[', ':']) && !part.starts_with("ottla") && part.parse::<LevelFilter>().is_err()
 }
 
 fn parse(filter: &str) -> Result<EnvFilter, ParseError> {

@@ -156,3 +156,10 @@ fn connections_of_other_protocols_cannot_fill_the_log() {
         "expected 1 to {most} lines for 200 invalid connections, got {lines}"
     );
 }
+
+#[test]
+fn a_mistyped_level_is_reported_and_silences_nothing() {
+    let broker = Broker::own(&["--log-level", "warning", "--set", "num.partitons=3"]);
+    awaited_line(&broker, "`warning` is not a log level");
+    awaited_line(&broker, "num.partitons");
+}

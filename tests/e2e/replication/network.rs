@@ -50,6 +50,9 @@ impl Network {
         if std::env::var_os(INSIDE).is_some() {
             return body(&Network::new(count));
         }
+        if !rustix::process::geteuid().is_root() {
+            testkit::cannot_run("only root can create network namespaces");
+        }
         for tool in ["nft list tables", "ip link", "nsenter --version"] {
             testkit::require(Command::new("unshare").arg("--net").args(tool.split(' ')));
         }

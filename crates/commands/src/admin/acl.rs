@@ -89,7 +89,8 @@ pub struct AclAddArgs {
 #[command(after_help = "\
 Examples:
   ottla acl list
-  ottla acl list --topic orders                      also ACLs for `*` and for the beginning of the name
+  # also ACLs for `*` and for the beginning of the name
+  ottla acl list --topic orders
   ottla acl list --json | jq -r 'select(.permission == \"deny\") | .principal'")]
 pub struct AclListArgs {
     /// Show only the ACLs about this user; those about everybody have the user `*`

@@ -46,9 +46,12 @@ struct QuotaEntityArgs {
 #[command(after_help = "\
 Examples:
   ottla quota set --user alice producer_byte_rate=10000000 consumer_byte_rate=20000000
-  ottla quota set --user '*' request_percentage=50             each user gets half of the time of a core
-  ottla quota set --client-id etl controller_mutation_rate=10  partitions that are created or deleted per second
-  ottla quota set --ip 10.0.0.7 connection_creation_rate=5     new connections per second")]
+  # each user gets half of the time of a core
+  ottla quota set --user '*' request_percentage=50
+  # partitions that are created or deleted per second
+  ottla quota set --client-id etl controller_mutation_rate=10
+  # new connections per second
+  ottla quota set --ip 10.0.0.7 connection_creation_rate=5")]
 pub struct QuotaSetArgs {
     #[command(flatten)]
     owner: QuotaEntityArgs,

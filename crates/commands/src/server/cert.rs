@@ -18,7 +18,8 @@ Examples:
   ottla cert client alice                   writes alice.pem and shows how clients use it
   ottla cert node                           writes node.pem, with which a new node joins the cluster
   ottla cert show
-  ottla cert authority --data new           makes another authority, if the key of the old one is lost
+  # makes another authority, if the key of the old one is lost
+  ottla cert authority --data new
 
 `ottla serve --tls` makes the authority in the folder tls of its first data directory.";
 

@@ -26,11 +26,15 @@ Examples:
   ottla serve --set num.partitions=3 --set auto.create.topics.enable=false
   ottla serve --listen 10.0.0.2:9092 --join 10.0.0.1:9092
   ottla serve --durable
-  ottla serve --tls                         encrypted; `ottla cert client NAME` makes certificates for clients
-  ottla serve --tls --listen 10.0.0.2:9092 --join 10.0.0.1:9092 --cert node.pem      with a file of `ottla cert node`
-  ottla serve --tls --login --as admin --password-file admin.txt      clients log in; `ottla user add NAME` makes more users
+  # encrypted; `ottla cert client NAME` makes certificates for clients
+  ottla serve --tls
+  # with a file of `ottla cert node`
+  ottla serve --tls --listen 10.0.0.2:9092 --join 10.0.0.1:9092 --cert node.pem
+  # clients log in; `ottla user add NAME` makes more users
+  ottla serve --tls --login --as admin --password-file admin.txt
   ottla serve --config server.properties
-  ottla serve --config server.properties --replace-kafka      on the directories of a stopped broker of Apache Kafka
+  # on the directories of a stopped broker of Apache Kafka
+  ottla serve --config server.properties --replace-kafka
   ottla serve --metrics 127.0.0.1:9404
   KAFKA_NUM_PARTITIONS=3 ottla serve --env
 
