@@ -168,8 +168,8 @@ pub fn ask(broker: &Broker, class: &str, args: &[&str]) -> String {
     run_tool(class, &[&["--bootstrap-server", broker.bootstrap()], args].concat())
 }
 
-/// Runs a tool of Apache Kafka, given by its Java class. The tool must succeed. Returns its stdout. All tests share one
-/// JVM for tools, which ends with the process of the tests.
+/// Runs a tool of Apache Kafka, given by its Java class. The tool must succeed. Returns its stdout. All tools of a test
+/// share one JVM, which ends with the test.
 #[track_caller]
 pub fn run_tool(class: &str, args: &[&str]) -> String {
     static TOOLS: OnceLock<Mutex<Process>> = OnceLock::new();

@@ -22,6 +22,7 @@ pub fn leaderships_go_to_and_fro(nodes: &mut Nodes, (kafka, id): (&mut KafkaNode
     load.await_progress();
     assert!(nodes.partitions(load.topic()).iter().all(|partition| partition.leader != id));
     kafka.start_again();
+    kafka.await_port();
     give_back(nodes, &load);
 
     let ours = *nodes.others(id).last().expect("other nodes run");
@@ -32,6 +33,7 @@ pub fn leaderships_go_to_and_fro(nodes: &mut Nodes, (kafka, id): (&mut KafkaNode
 
     kafka.kill();
     kafka.start_again();
+    kafka.await_port();
     give_back(nodes, &load);
     nodes.node_mut(ours).kill();
     load.await_progress();

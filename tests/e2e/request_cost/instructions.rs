@@ -15,7 +15,7 @@ use crate::raw::Connection;
 use crate::tools::require;
 
 /// A kind of request, and the maximum number of user-mode instructions that the broker may need for one. The limits are
-/// 10 % above the numbers of the build that `.ci/run` makes, because compilers differ. Other release builds need fewer.
+/// a quarter above the numbers of a release build, because compilers and processors differ.
 struct RequestBudget {
     name: &'static str,
     most: u64,
@@ -23,9 +23,9 @@ struct RequestBudget {
 }
 
 const KINDS: [RequestBudget; 3] = [
-    RequestBudget { name: "produce one record", most: 17_400, send: |to| produce(to, 1) },
-    RequestBudget { name: "produce a thousand records", most: 242_000, send: |to| produce(to, 1000) },
-    RequestBudget { name: "fetch one batch", most: 23_500, send: |to| fetch(to, 0, 1) },
+    RequestBudget { name: "produce one record", most: 14_400, send: |to| produce(to, 1) },
+    RequestBudget { name: "produce a thousand records", most: 93_500, send: |to| produce(to, 1000) },
+    RequestBudget { name: "fetch one batch", most: 20_800, send: |to| fetch(to, 0, 1) },
 ];
 const TOPIC: &str = "counted";
 /// The number of requests of each kind that every run of the broker serves before the counted ones, so that one-time
