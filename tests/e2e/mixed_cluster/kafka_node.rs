@@ -12,7 +12,6 @@ use rustix::process::{Signal, kill_process};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::eventually;
 use crate::foreign_clients::session::{Process, java};
 use crate::harness::{Broker, exits_in_time, keeps, pid_of, unused_address};
 use crate::tools::kafka_tool;
@@ -110,7 +109,9 @@ impl KafkaNode {
     /// Waits until the node accepts connections. On a busy machine that takes longer than clients wait for a response.
     #[track_caller]
     pub fn await_port(&self) {
-        eventually("Apache Kafka listens", || TcpStream::connect(&self.bootstrap).is_ok());
+        // A JVM that starts beside clients at full speed, on two busy cores, can need more than a minute.
+        let connection = testkit::poll(testkit::PATIENCE * 4, || TcpStream::connect(&self.bootstrap).ok());
+        assert!(connection.is_some(), "Apache Kafka does not listen");
     }
 
     /// Stops the node in order, with SIGTERM, and waits until it has ended.
