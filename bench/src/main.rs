@@ -20,7 +20,7 @@ use anyhow::Result;
 use clap::{Parser, Subcommand};
 
 use programs::{
-    cluster, cold_reads, compaction, durable_writes, encryption, fetch_sessions, groups, idle_connections,
+    cluster, cold_reads, compaction, durable_writes, encryption, everyday, fetch_sessions, groups, idle_connections,
     idle_partitions, lookups, metadata, recovery, scale, security, soak, speed, transactions, unfinished_handshakes,
 };
 use protocol_client::{batch, raw};
@@ -55,6 +55,8 @@ struct Arguments {
 
 #[derive(Subcommand)]
 enum Program {
+    /// Measures an everyday load and a noisy neighbour, with clients of librdkafka.
+    Everyday(everyday::Options),
     /// Measures look-ups by time and by offset in a growing log.
     Lookups {
         /// The sizes in GB to which the log grows, ascending. Look-ups are measured at each size.
@@ -301,6 +303,7 @@ fn main() -> Result<()> {
     let outputs = ReportOutputs { as_json: json, save, plot, conditions: RunConditions::observe() };
     let setup = Setup { ottla: ottla.map_or_else(sibling, Ok)?, dir };
     let report = match program {
+        Program::Everyday(options) => everyday::run(&setup, &options, &outputs)?,
         Program::Lookups { sizes, count } => lookups::run(&setup, &sizes, count)?,
         Program::Recovery { partitions, bulk_gb } => recovery::run(&setup, &partitions, bulk_gb)?,
         Program::Idle { partitions } => idle_partitions::run(&setup, partitions)?,

@@ -5,6 +5,7 @@ pub mod cold_reads;
 pub mod compaction;
 pub mod durable_writes;
 pub mod encryption;
+pub mod everyday;
 pub mod fetch_sessions;
 pub mod groups;
 pub mod idle_connections;

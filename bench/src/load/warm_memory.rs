@@ -24,9 +24,16 @@ impl WarmMemory {
     /// Accesses half of the available memory, and then frees all but one page of each MiB, so that the host of a
     /// virtual machine does not take the memory back.
     pub fn prepare() -> Result<WarmMemory> {
+        WarmMemory::for_runs_of(f64::INFINITY)
+    }
+
+    /// Prepares only the memory for runs that each write `gigabytes`, which takes less time than
+    /// [`WarmMemory::prepare`].
+    pub fn for_runs_of(gigabytes: f64) -> Result<WarmMemory> {
+        const RUNS: f64 = 3.0;
         let file = memfd_create("ottla-bench-warm", MemfdFlags::CLOEXEC)?;
         let chunk = vec![1; CHUNK_BYTES];
-        let chunks = available_bytes()? / SHARE_OF_FREE / CHUNK_BYTES as u64;
+        let chunks = (available_bytes()? / SHARE_OF_FREE).min((RUNS * gigabytes * 1e9) as u64) / CHUNK_BYTES as u64;
         let position = |index: u64| index * CHUNK_BYTES as u64;
         for index in 0..chunks {
             rustix::io::pwrite(&file, &chunk, position(index)).context("cannot touch the free memory")?;

@@ -143,6 +143,11 @@ impl Workload {
         self.records() * self.value_bytes as u64
     }
 
+    /// Returns the workload with as many requests as its values need to have a size of `bytes`.
+    pub fn with_bytes(self, bytes: f64) -> Workload {
+        Workload { requests: (bytes as u64).div_ceil(self.bytes_of_batch()).max(1), ..self }
+    }
+
     /// Returns the workload with a tenth of its records, partitions or topics, for a quick look at the figures. A
     /// measurement of latencies takes one second.
     pub fn tenth(self) -> Workload {

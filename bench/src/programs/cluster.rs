@@ -6,7 +6,7 @@ mod failover;
 mod false_failovers;
 mod follower_catch_up;
 mod metadata_changes;
-mod nodes;
+pub mod nodes;
 mod outages;
 mod replication_cost;
 mod results;

@@ -77,6 +77,11 @@ impl Nodes {
         MeasuredServer::of(&self.0[id as usize - 1])
     }
 
+    /// Returns the addresses and the processes of all nodes, in the order of their ids.
+    pub fn targets(&self) -> Result<Vec<MeasuredServer>> {
+        self.0.iter().map(MeasuredServer::of).collect()
+    }
+
     /// Returns the node with this id, to kill, stop or start it.
     pub fn node_mut(&mut self, id: i32) -> &mut Broker {
         &mut self.0[id as usize - 1]

@@ -1,0 +1,106 @@
+//! The everyday load: small keyed records at a fixed rate, spread over many partitions, so that batches are small.
+
+use std::path::Path;
+use std::thread::{available_parallelism, sleep};
+use std::time::{Duration, Instant};
+
+use anyhow::{Context as _, Result};
+
+use super::brokers::create_topic;
+use crate::load::librdkafka::{Clients, Traffic};
+use crate::load::setup_requests::{REMOVAL, delete};
+use crate::report::rounds::Rounds;
+use crate::servers::measured_server::{MeasuredServer, cpu_ns_of_process};
+
+const PER_SECOND: u64 = 5_000;
+/// The share of all cores' time above which servers and clients count as overloaded. Batches then grow, so the CPU
+/// time of a record is less than the load would need.
+const BUSY_MAX: f64 = 0.9;
+/// The median latency above which a server counts as overloaded: twenty times the producer's linger.
+const MEDIAN_MS_MAX: f64 = 100.0;
+
+/// The variant and the duration of a measurement.
+#[derive(Clone, Copy)]
+pub struct Plan<'a> {
+    /// The path of a Python that has the package `confluent_kafka`.
+    pub python: &'a Path,
+    /// The number of partitions of the topic.
+    pub partitions: i32,
+    /// Lets a consumer group read the records as they arrive.
+    pub has_consumer: bool,
+    /// The duration of the load before the first round.
+    pub warm_up: Duration,
+    /// The number of rounds, which follow each other without a pause.
+    pub rounds: usize,
+    /// The duration of a round.
+    pub round: Duration,
+}
+
+/// The counters at the border between two rounds.
+struct Sample {
+    time: Instant,
+    records: usize,
+    servers_ns: u64,
+    clients_ns: u64,
+    resident_bytes: u64,
+}
+
+/// Measures the load on the brokers `nodes`, in a new topic that is deleted afterwards.
+pub fn measure(nodes: &[MeasuredServer], plan: &Plan<'_>) -> Result<Rounds> {
+    let topic = if plan.has_consumer { "everyday" } else { "everyday-unread" };
+    create_topic(nodes, topic, plan.partitions)?;
+    let rounds = run(nodes, topic, plan);
+    delete(&nodes[0], topic)?;
+    nodes[0].wait_until_idle(REMOVAL)?;
+    rounds
+}
+
+fn run(nodes: &[MeasuredServer], topic: &str, plan: &Plan<'_>) -> Result<Rounds> {
+    let (bootstrap, pids) = (&nodes[0].address, nodes.iter().map(|node| node.pid).collect::<Vec<_>>());
+    let Plan { python, has_consumer, .. } = *plan;
+    let traffic =
+        Traffic { python, bootstrap, topic, per_second: PER_SECOND, value_bytes: 300, linger_ms: 5, has_consumer };
+    let clients = Clients::start(&traffic)?;
+    sleep(plan.warm_up);
+    announce(&nodes[0].name, &pids);
+    let used = |pids: &[u32]| pids.iter().map(|&pid| cpu_ns_of_process(pid, "")).sum::<Result<u64>>();
+    let mut samples = Vec::new();
+    for border in 0..=plan.rounds {
+        if border > 0 {
+            sleep(plan.round);
+        }
+        let (servers_ns, clients_ns) = (used(&pids)?, used(&clients.pids())?);
+        let resident_bytes = nodes.iter().map(MeasuredServer::resident_bytes).sum::<Result<u64>>()?;
+        samples.push(Sample { time: Instant::now(), records: clients.due(), servers_ns, clients_ns, resident_bytes });
+    }
+    let latencies = clients.finish()?;
+    let mut rounds = Rounds::default();
+    for (begin, end) in samples.iter().zip(&samples[1..]) {
+        let since = |begin: u64, end: u64| end.checked_sub(begin).context("a thread or a process ended in a round");
+        let servers_us = since(begin.servers_ns, end.servers_ns)? as f64 / 1e3;
+        let clients_us = since(begin.clients_ns, end.clients_ns)? as f64 / 1e3;
+        let records = (end.records - begin.records) as f64;
+        let [p50, p99, _] = latencies.percentiles_ms(begin.records..end.records)?;
+        rounds.add("CPU us", servers_us / records);
+        rounds.add("clients' CPU us", clients_us / records);
+        rounds.add("p50 ms", p50);
+        rounds.add("p99 ms", p99);
+        rounds.add("MB per node", end.resident_bytes as f64 / 1e6 / nodes.len() as f64);
+        let cores = (servers_us + clients_us) / (end.time - begin.time).as_micros() as f64;
+        rounds.overload = rounds.overload.or(overload(cores / available_parallelism()?.get() as f64, p50));
+    }
+    Ok(rounds)
+}
+
+/// Prints the process ids of the nodes, so that a profiler can be attached when the rounds begin.
+pub fn announce(server: &str, pids: &[u32]) {
+    eprintln!("measuring {server}, pids {}", pids.iter().map(u32::to_string).collect::<Vec<_>>().join(","));
+}
+
+/// Returns the evidence that a round was overloaded, in which servers and clients used the share `busy` of all cores.
+fn overload(busy: f64, median_ms: f64) -> Option<String> {
+    if median_ms > MEDIAN_MS_MAX {
+        return Some(format!("half of the records of a round took more than {median_ms:.0} ms"));
+    }
+    (busy > BUSY_MAX).then(|| format!("servers and clients took {:.0} % of all cores in a round", busy * 100.0))
+}
