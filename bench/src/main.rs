@@ -255,6 +255,9 @@ enum Program {
         /// The size in GB of the records that a node copies after it was away.
         #[arg(long, default_value_t = 10)]
         missed_gb: u64,
+        /// Reduces the records of `costs` to a tenth, for a quick look at the figures.
+        #[arg(long)]
+        quick: bool,
         /// The directory of an unpacked Apache Kafka, of which three nodes are measured in the same run.
         #[arg(long, value_name = "DIST")]
         with_kafka: Option<PathBuf>,
@@ -279,14 +282,7 @@ enum Program {
         minutes: u64,
     },
     /// Runs the floor.
-    Floor {
-        /// The address to listen on, as HOST:PORT.
-        #[arg(long)]
-        listen: String,
-        /// The file in which the server keeps its records.
-        #[arg(long)]
-        file: PathBuf,
-    },
+    Floor(floor::Options),
     /// Measures the memory of idle connections.
     Connections {
         /// The numbers of idle connections whose memory is measured.
@@ -297,8 +293,8 @@ enum Program {
 
 fn main() -> Result<()> {
     let Arguments { ottla, dir, json, save, plot, program } = Arguments::parse();
-    if let Program::Floor { listen, file } = &program {
-        return floor::run(listen, file);
+    if let Program::Floor(options) = &program {
+        return floor::run(options);
     }
     let outputs = ReportOutputs { as_json: json, save, plot, conditions: RunConditions::observe() };
     let setup = Setup { ottla: ottla.map_or_else(sibling, Ok)?, dir };
@@ -338,9 +334,17 @@ fn main() -> Result<()> {
         Program::Security { rounds, with_kafka } => {
             security::run(&setup, &security::Options { rounds, kafka: with_kafka }, &outputs)?
         }
-        Program::Cluster { only, rounds, faults, kafka_faults, partitions, missed_gb, with_kafka } => {
-            let options =
-                cluster::Options { only, rounds, faults, kafka_faults, partitions, missed_gb, kafka: with_kafka };
+        Program::Cluster { only, rounds, faults, kafka_faults, partitions, missed_gb, quick, with_kafka } => {
+            let options = cluster::Options {
+                only,
+                rounds,
+                faults,
+                kafka_faults,
+                partitions,
+                missed_gb,
+                quick,
+                kafka: with_kafka,
+            };
             cluster::run(&setup, &options, &outputs)?
         }
         Program::Strangers { slow, hasty_per_second, seconds } => {

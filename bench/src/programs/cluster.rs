@@ -8,7 +8,7 @@ mod follower_catch_up;
 mod metadata_changes;
 pub mod nodes;
 mod outages;
-mod replication_cost;
+pub mod replication_cost;
 mod results;
 
 use std::path::{Path, PathBuf};
@@ -28,7 +28,7 @@ const SHORT_SESSION: [&str; 2] = ["broker.session.timeout.ms=1000", "broker.hear
 /// A measurement that the program `cluster` can run alone.
 #[derive(Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub enum Measurement {
-    /// The CPU time of the leader and of its followers.
+    /// The CPU time of the leader and of its followers, beside those of the floor.
     Costs,
     /// The latency of `acks=all` at 1,000 records per second.
     Latency,
@@ -65,6 +65,8 @@ pub struct Options {
     pub partitions: usize,
     /// The size in GB of the records that a node copies after it was away.
     pub missed_gb: u64,
+    /// Reduces the records of the measurement `costs` to a tenth.
+    pub quick: bool,
     /// The directory of an unpacked Apache Kafka, which is measured too; `None` to measure only Ottla.
     pub kafka: Option<PathBuf>,
 }
@@ -112,7 +114,7 @@ fn with_defaults(
         keep(metadata_changes::partitions(&nodes)?)?;
     }
     if options.has(Measurement::Costs) {
-        keep(replication_cost::measure(&nodes, options.rounds)?)?;
+        keep(replication_cost::measure(setup, &nodes, options.rounds, options.quick)?)?;
     }
     if options.has(Measurement::Latency) {
         keep(ack_latency::measure(&nodes, options.rounds)?)?;

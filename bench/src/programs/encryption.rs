@@ -1,11 +1,11 @@
-//! The program `encrypted`: measures what encryption costs a broker, beside unencrypted connections to the same broker
-//! and beside the cipher alone.
+//! The program `encrypted`: measures what encryption costs a broker, beside unencrypted connections to the same broker,
+//! beside the floor with TLS, and beside the cipher alone.
 //!
-//! Every server has an unencrypted and an encrypted listener. In each round all servers write, read and accept
+//! Every broker has an unencrypted and an encrypted listener. In each round all brokers write, read and accept
 //! connections over both, in turn.
 
 mod cipher;
-mod load;
+pub mod load;
 mod results;
 
 use std::path::PathBuf;
@@ -20,12 +20,14 @@ use crate::load::tls_connection;
 use crate::load::tls_connection::ClientTls;
 use crate::report::{Report, ReportOutputs};
 use crate::servers::broker_process::{Broker, Setup};
+use crate::servers::floor::FloorCluster;
 use crate::servers::measured_server::MeasuredServer;
-use load::{BATCH_RECORDS, VALUE_BYTES};
+pub use load::Transfer;
 use results::{Case, Results};
 
 /// The number of produce requests that each run sends: 1 GB of values.
-const REQUESTS: u64 = 10_000;
+pub const REQUESTS: u64 = 10_000;
+const TOPIC: &str = "encrypted";
 /// The number of connections that each run opens.
 const CONNECTIONS: usize = 2_000;
 
@@ -48,10 +50,10 @@ pub fn run(setup: &Setup, options: &Options, outputs: &ReportOutputs) -> Result<
     let encryption = Arc::new(ClientTls::trusting(&certificate)?);
     let tenth = if options.quick { 10 } else { 1 };
     let requests = REQUESTS / tenth;
-    let records = requests * BATCH_RECORDS as u64;
     let mut results = Results::new(options.rounds);
     for round in 0..options.rounds {
         results.cipher(cipher::seconds_per_gigabyte()?);
+        results.add_transfer("floor", true, floor_round(setup, &certificate, requests)?);
         for broker in &brokers {
             let server = MeasuredServer::of(broker)?;
             for encryption in [None, Some(&encryption)] {
@@ -59,29 +61,42 @@ pub fn run(setup: &Setup, options: &Options, outputs: &ReportOutputs) -> Result<
                     Some(_) => broker.second_listener()?,
                     None => broker.bootstrap(),
                 };
-                let topic = format!("encrypted-{round}-{}", encryption.is_some());
-                create(&server, &topic)?;
-                server.wait_until_idle(REMOVAL)?;
-                let mut link = tls_connection::open(address, encryption.map(AsRef::as_ref))?;
-                let meter = CpuMeter::begin(&server)?;
-                load::produce(&mut link, &topic, requests)?;
-                let bytes = records * VALUE_BYTES as u64;
-                results.add(Case::Produce, &server, encryption.is_some(), meter.end(records, bytes, Vec::new())?);
-                let meter = CpuMeter::begin(&server)?;
-                load::consume(link, &topic, records)?;
-                results.add(Case::Consume, &server, encryption.is_some(), meter.end(records, bytes, Vec::new())?);
-                delete(&server, &topic)?;
-                server.wait_until_idle(REMOVAL)?;
+                let transfer = self::round(&server, address, encryption.map(AsRef::as_ref), requests)?;
+                results.add_transfer(&server.name, encryption.is_some(), transfer);
                 let count = CONNECTIONS / tenth as usize;
                 let meter = CpuMeter::begin(&server)?;
                 load::connect(address, encryption, count)?;
-                results.add(Case::Connect, &server, encryption.is_some(), meter.end(count as u64, 0, Vec::new())?);
+                let run = meter.end(count as u64, 0, Vec::new())?;
+                results.add(Case::Connect, &server.name, encryption.is_some(), run);
             }
         }
         eprintln!("round {}/{}", round + 1, options.rounds);
         outputs.keep(&results.report())?;
     }
     Ok(results.report())
+}
+
+/// Writes `requests` batches to a new topic of the broker `server` and reads them again, over its listener at
+/// `address`.
+pub fn round(
+    server: &MeasuredServer,
+    address: &str,
+    encryption: Option<&ClientTls>,
+    requests: u64,
+) -> Result<Transfer> {
+    create(server, TOPIC)?;
+    server.wait_until_idle(REMOVAL)?;
+    let transfer = load::transfer(server, tls_connection::open(address, encryption)?, TOPIC, requests)?;
+    delete(server, TOPIC)?;
+    server.wait_until_idle(REMOVAL)?;
+    Ok(transfer)
+}
+
+/// Writes `requests` batches to a new floor over TLS, and reads them again.
+pub fn floor_round(setup: &Setup, certificate: &Certificate, requests: u64) -> Result<Transfer> {
+    let floor = FloorCluster::start_encrypted(&setup.dir, &certificate.keystore, TOPIC)?;
+    let link = tls_connection::open(&floor.bootstrap(), Some(&ClientTls::trusting(certificate)?))?;
+    load::transfer(&floor.servers()[0], link, TOPIC, requests)
 }
 
 /// Starts Ottla and, if requested, Apache Kafka. Both present the same certificate on their encrypted listeners.

@@ -6,10 +6,12 @@ use std::thread;
 use anyhow::{Result, anyhow, ensure};
 
 use crate::load::consumer::Consumer;
+use crate::load::cpu_meter::{CpuMeter, RunResult};
 use crate::load::producer::{OLDEST, request};
 use crate::load::record_values::{batch, random};
 use crate::load::tls_connection;
 use crate::load::tls_connection::{ClientTls, PlainOrTlsStream};
+use crate::servers::measured_server::MeasuredServer;
 
 /// The size of a record's value in bytes.
 pub const VALUE_BYTES: usize = 1024;
@@ -19,6 +21,26 @@ pub const BATCH_RECORDS: usize = 100;
 const IN_FLIGHT: u64 = 5;
 /// The number of clients that connect at the same time, so that the server does not wait for one of them.
 const CLIENTS: usize = 4;
+
+/// The figures of records that were written to a server and read again.
+pub struct Transfer {
+    /// The run of the producer.
+    pub produce: RunResult,
+    /// The run of the consumer, which reads from the page cache.
+    pub consume: RunResult,
+}
+
+/// Writes `requests` batches to the empty `topic` of `server` over `link`, and reads them again.
+pub fn transfer(server: &MeasuredServer, mut link: PlainOrTlsStream, topic: &str, requests: u64) -> Result<Transfer> {
+    let records = requests * BATCH_RECORDS as u64;
+    let bytes = records * VALUE_BYTES as u64;
+    let meter = CpuMeter::begin(server)?;
+    produce(&mut link, topic, requests)?;
+    let produce = meter.end(records, bytes, Vec::new())?;
+    let meter = CpuMeter::begin(server)?;
+    consume(link, topic, records)?;
+    Ok(Transfer { produce, consume: meter.end(records, bytes, Vec::new())? })
+}
 
 /// Sends `requests` produce requests with one batch each to `topic`, and waits for all acknowledgements.
 pub fn produce(link: &mut PlainOrTlsStream, topic: &str, requests: u64) -> Result<()> {

@@ -1,14 +1,14 @@
-//! Collects the figures of all runs, and compares encrypted with unencrypted connections and Ottla with Kafka.
+//! Collects all runs, and compares encrypted with unencrypted connections, and Ottla with the floor and Kafka.
 
 use serde_json::{Value, json};
 
+use super::load::Transfer;
 use crate::load::cpu_meter::RunResult;
 use crate::load::workload::Unit;
 use crate::report::{Report, rounded};
-use crate::servers::measured_server::MeasuredServer;
 
 const COLUMNS: &[&str] =
-    &["case", "server", "connection", "unit", "median", "best", "per second", "of plain + cipher", "of kafka", "runs"];
+    &["case", "server", "connection", "unit", "median", "best", "per second", "of floor", "of kafka", "runs"];
 
 /// The work that a server does in one run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -76,13 +76,18 @@ impl Results {
         self.cipher.push(seconds_per_gigabyte);
     }
 
+    /// Adds the runs of a producer and a consumer on `server`.
+    pub fn add_transfer(&mut self, server: &str, is_encrypted: bool, transfer: Transfer) {
+        self.add(Case::Produce, server, is_encrypted, transfer.produce);
+        self.add(Case::Consume, server, is_encrypted, transfer.consume);
+    }
+
     /// Adds a run of `case` on `server`, over an unencrypted or encrypted connection.
-    pub fn add(&mut self, case: Case, server: &MeasuredServer, is_encrypted: bool, run: RunResult) {
-        let is_it =
-            |line: &&mut Line| line.case == case && line.server == server.name && line.is_encrypted == is_encrypted;
+    pub fn add(&mut self, case: Case, server: &str, is_encrypted: bool, run: RunResult) {
+        let is_it = |line: &&mut Line| line.case == case && line.server == server && line.is_encrypted == is_encrypted;
         match self.lines.iter_mut().find(is_it) {
             Some(line) => line.runs.push(run),
-            None => self.lines.push(Line { case, server: server.name.clone(), is_encrypted, runs: vec![run] }),
+            None => self.lines.push(Line { case, server: server.to_owned(), is_encrypted, runs: vec![run] }),
         }
     }
 
@@ -108,8 +113,7 @@ impl Results {
             let costs = self.costs(line);
             let cost = median(costs.clone());
             let ratio = |other: Option<f64>| other.map_or(Value::Null, |other| rounded(cost / other));
-            let plain = self.cost_of(line.case, &line.server, false).filter(|_| line.is_encrypted);
-            let expected = plain.filter(|_| line.case != Case::Connect).map(|plain| plain + cipher);
+            let floor = self.cost_of(line.case, "floor", line.is_encrypted).filter(|_| line.server != "floor");
             let kafka = self.cost_of(line.case, "kafka", line.is_encrypted).filter(|_| line.server != "kafka");
             report.add(vec![
                 json!(line.case.name()),
@@ -119,7 +123,7 @@ impl Results {
                 rounded(cost),
                 rounded(costs.iter().copied().fold(f64::MAX, f64::min)),
                 rounded(median(self.counted(line).iter().map(|run| line.case.speed(run)).collect())),
-                ratio(expected),
+                ratio(floor),
                 ratio(kafka),
                 json!(line.runs.len()),
             ]);

@@ -1,202 +1,199 @@
-//! One connection of the floor: its requests, its responses, and the part of the log file that is being sent.
+//! One connection of the floor, to a client, a follower or a leader: takes its frames in order, and sends the results.
 
 use std::io::Read as _;
 use std::net::TcpStream;
 use std::ops::Range;
+use std::time::Instant;
 
-use anyhow::Result;
+use anyhow::{Context as _, Result};
 use rustix::io::Errno;
-use rustix::net::SendFlags;
+use wire::ApiKey;
 
-use super::log::Log;
-use super::requests::{Fetch, Request, parse, put_partition, put_response, put_string};
+use super::fetch::Fetch;
+use super::group::Group;
+use super::metadata::{self, Call};
+use super::output::Output;
+use super::produce;
+use super::replication::{self, LastResponse, PULL};
+use super::tls::{Opener, Sealer};
+use super::topic::Topic;
 
+/// The size in bytes of a connection's input, and thereby of the largest frame.
 const INPUT_BYTES: usize = 4 << 20;
-const CORRUPT_MESSAGE: i16 = 2;
 
-/// The state of a client's connection to the floor, after all requests were served as far as possible.
+/// All that the connections of a node share.
+pub struct Node {
+    pub topic: Topic,
+    pub group: Group,
+    pub last_response: LastResponse,
+}
+
+/// The state of a connection after its frames were served as far as possible.
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub enum ConnectionState {
-    /// All responses are sent, and the connection waits for the next request.
+    /// All responses are sent, and the connection waits for the next frame.
     Idle,
-    /// All responses are sent, except for that to a Fetch request, for which the log has no records yet.
+    /// A response waits for records or for followers.
     Waiting,
     /// Some bytes of the responses are not sent yet, because the send buffer of the socket is full.
     Blocked,
-    /// The client has closed the connection or sent an invalid request.
+    /// The peer has closed the connection or sent an invalid request.
     Closed,
 }
 
-/// The connection of one client to the floor.
+/// A request that waits for records. The requests after it wait too, because responses keep their order.
+#[derive(Clone, Copy)]
+enum Parked {
+    Fetch,
+    Pull { follower: usize },
+}
+
+/// One connection of the floor.
 pub struct Connection {
-    stream: TcpStream,
+    /// The socket, which does not block.
+    pub socket: TcpStream,
+    /// Whether the peer is a leader, whose frames are responses to the pulls of this node.
+    is_to_leader: bool,
+    /// The decryption of the connection; `None` without TLS.
+    opener: Option<Opener>,
     input: Vec<u8>,
-    read: usize,
-    filled: usize,
-    output: Vec<u8>,
-    sent: usize,
-    /// The received record batches that the floor has yet to write to its log file, as ranges of bytes in `input`.
-    appends: Vec<Range<usize>>,
-    fetch: Option<Fetch>,
-    /// The position in the log file and the length, both in bytes, of the batches to send after the bytes in `output`.
-    file: (u64, u64),
-    /// Records that the socket's send buffer is full, so that the connection waits until it can be written.
-    pub is_blocked: bool,
+    /// The positions in `input` of the bytes that were received and not taken yet.
+    unread: Range<usize>,
+    output: Output,
+    fetch: Fetch,
+    parked: Option<Parked>,
 }
 
 impl Connection {
-    /// Creates the connection for the socket `stream`, without any requests.
-    pub fn new(stream: TcpStream) -> Connection {
+    /// Creates the connection for a socket that the floor has accepted.
+    pub fn accepted(socket: TcpStream) -> Connection {
         Connection {
-            stream,
+            socket,
+            is_to_leader: false,
+            opener: None,
             input: vec![0; INPUT_BYTES],
-            read: 0,
-            filled: 0,
-            output: Vec::with_capacity(1 << 16),
-            sent: 0,
-            appends: Vec::new(),
-            fetch: None,
-            file: (0, 0),
-            is_blocked: false,
+            unread: 0..0,
+            output: Output::default(),
+            fetch: Fetch::default(),
+            parked: None,
         }
     }
 
-    /// Returns the socket of the connection to the client.
-    pub fn stream(&self) -> &TcpStream {
-        &self.stream
+    /// Creates the connection for a socket whose TLS handshake is complete.
+    pub fn encrypted(socket: TcpStream, (opener, sealer): (Opener, Sealer)) -> Connection {
+        let mut connection = Connection { opener: Some(opener), ..Connection::accepted(socket) };
+        connection.output.sealer = Some(sealer);
+        connection
     }
 
-    /// Reads from the socket once, appends the batches of all complete produce requests to `log`, and sends the
-    /// responses.
-    pub fn serve(&mut self, log: &mut Log) -> Result<ConnectionState> {
-        if self.read > 0 {
-            self.input.copy_within(self.read..self.filled, 0);
-            (self.read, self.filled) = (0, self.filled - self.read);
+    /// Creates the connection over which this node follows a leader. [`Connection::resume`] sends the first pull.
+    pub fn to_leader(socket: TcpStream, topic: &Topic) -> Connection {
+        let mut connection = Connection { is_to_leader: true, ..Connection::accepted(socket) };
+        replication::put_pull(topic, &mut connection.output);
+        connection
+    }
+
+    /// Returns the time at which the parked fetch of the connection gets a response without records.
+    pub fn deadline(&self) -> Option<Instant> {
+        self.fetch.deadline.filter(|_| matches!(self.parked, Some(Parked::Fetch)))
+    }
+
+    /// Reads from the socket once, takes all complete frames, and sends the responses.
+    pub fn receive(&mut self, node: &mut Node) -> Result<ConnectionState> {
+        if self.unread.start > 0 {
+            self.input.copy_within(self.unread.clone(), 0);
+            self.unread = 0..self.unread.len();
         }
-        match self.stream.read(&mut self.input[self.filled..]) {
+        let room = &mut self.input[self.unread.end..];
+        let received = match &mut self.opener {
+            Some(opener) => opener.read(&self.socket, room),
+            None => self.socket.read(room),
+        };
+        match received {
             Ok(0) => return Ok(ConnectionState::Closed),
-            Ok(len) => self.filled += len,
+            Ok(len) => self.unread.end += len,
             Err(error) if error.kind() == std::io::ErrorKind::WouldBlock => {}
             Err(_) => return Ok(ConnectionState::Closed),
         }
-        while let Some(end) = self.frame_end() {
-            let start = std::mem::replace(&mut self.read, end) + 4;
-            if self.take_frame(log, start..end)?.is_none() {
-                return Ok(ConnectionState::Closed);
+        self.advance(node)
+    }
+
+    /// Continues after news of the topic, a time-out, or when the socket has room again.
+    pub fn resume(&mut self, node: &mut Node) -> Result<ConnectionState> {
+        // A pull gets its response only here, after all ready connections were read, so that it carries more batches.
+        if let Some(Parked::Pull { follower }) = self.parked
+            && replication::respond(follower, &mut node.topic, &mut node.last_response, &mut self.output)?
+        {
+            self.parked = None;
+        }
+        self.advance(node)
+    }
+
+    fn advance(&mut self, node: &mut Node) -> Result<ConnectionState> {
+        loop {
+            let taken = self.take_frames(node);
+            // The records are written before any client can learn of them.
+            node.topic.write(&self.input)?;
+            match taken {
+                Err(error) if self.is_to_leader => return Err(error),
+                Err(error) => {
+                    eprintln!("the floor closes a connection: {error}");
+                    return Ok(ConnectionState::Closed);
+                }
+                Ok(()) if matches!(self.parked, Some(Parked::Fetch)) && self.fetch.is_due(&node.topic) => {
+                    self.fetch.respond(&node.topic, &mut self.output)?;
+                    self.parked = None;
+                }
+                Ok(()) => break,
             }
         }
-        // The records are written before any client can learn of them.
-        log.write(&self.input, &self.appends)?;
-        self.appends.clear();
-        self.resume(log)
+        Ok(match self.output.send(&self.socket, &node.topic.logs) {
+            Ok(()) if self.parked.is_some() || self.output.is_held() => ConnectionState::Waiting,
+            Ok(()) => ConnectionState::Idle,
+            Err(Errno::AGAIN) => ConnectionState::Blocked,
+            Err(_) => ConnectionState::Closed,
+        })
     }
 
-    /// Responds to the fetch that waits on this connection, if `log` now has records for it, and sends the response.
-    pub fn resume(&mut self, log: &Log) -> Result<ConnectionState> {
-        self.answer_fetch(log);
-        self.flush(log)
+    fn take_frames(&mut self, node: &mut Node) -> Result<()> {
+        while self.parked.is_none()
+            && let Some(size) = self.input[self.unread.clone()].first_chunk()
+        {
+            let start = self.unread.start + 4;
+            let end = start + u32::from_be_bytes(*size) as usize;
+            if end > self.unread.end {
+                break;
+            }
+            self.unread.start = end;
+            self.take_frame(node, start..end)?;
+        }
+        Ok(())
     }
 
-    fn frame_end(&self) -> Option<usize> {
-        let size = self.input[self.read..self.filled].first_chunk::<4>()?;
-        let end = self.read + 4 + u32::from_be_bytes(*size) as usize;
-        (end <= self.filled).then_some(end)
-    }
-
-    fn take_frame(&mut self, log: &mut Log, frame: Range<usize>) -> Result<Option<()>> {
-        let Some((correlation_id, request)) = parse(&self.input[frame.clone()]) else { return Ok(None) };
-        let out = &mut self.output;
-        match request {
-            Request::Produce { acks, topic, partition, records } => {
-                let within = |range: Range<usize>| frame.start + range.start..frame.start + range.end;
-                let records = within(records);
-                let placed = log.assign_offsets(&mut self.input[records.clone()]);
-                self.appends.push(records);
-                let topic = &self.input[within(topic)];
-                if acks != 0 {
-                    put_response(out, correlation_id, 0, |out| {
-                        put_partition(out, topic, partition);
-                        out.extend(placed.map_or(CORRUPT_MESSAGE, |_| 0).to_be_bytes());
-                        out.extend(placed.unwrap_or(-1).to_be_bytes());
-                        out.extend((-1_i64).to_be_bytes());
-                        out.extend(0_i32.to_be_bytes());
-                    });
+    fn take_frame(&mut self, node: &mut Node, positions: Range<usize>) -> Result<()> {
+        const INVALID: &str = "the request is invalid, or names a partition that this node does not lead";
+        let (topic, frame) = (&mut node.topic, &mut self.input[positions.clone()]);
+        if self.is_to_leader {
+            replication::copy(frame, topic)?;
+            replication::put_pull(topic, &mut self.output);
+            return Ok(());
+        }
+        match ApiKey(i16::from_be_bytes(*frame.first_chunk().context(INVALID)?)) {
+            ApiKey::PRODUCE => produce::handle(frame, positions.start, topic, &mut self.output).context(INVALID)?,
+            ApiKey::FETCH => {
+                self.fetch.decode(frame, topic).context(INVALID)?;
+                self.parked = Some(Parked::Fetch);
+            }
+            ApiKey(PULL) => {
+                self.parked = Some(Parked::Pull { follower: replication::take_pull(frame, topic).context(INVALID)? });
+            }
+            _ => {
+                let (header, body) = wire::decode_request_header(frame)?;
+                if let Some(call) = node.group.handle(Call { header, body, out: &mut self.output.bytes })? {
+                    metadata::handle(call, topic)?;
                 }
             }
-            Request::Fetch(fetch) => self.fetch = Some(fetch),
-            Request::Offsets { topic, partition } => put_response(out, correlation_id, 0, |out| {
-                put_partition(out, topic, partition);
-                out.extend(0_i16.to_be_bytes());
-                out.extend((-1_i64).to_be_bytes());
-                out.extend(log.end_offset().to_be_bytes());
-            }),
-            Request::Versions => put_response(out, correlation_id, 0, |out| {
-                out.extend(0_i16.to_be_bytes());
-                out.extend(1_i32.to_be_bytes());
-                [0_i16, 3, 3].iter().for_each(|number| out.extend(number.to_be_bytes()));
-            }),
-            Request::Create { topic } => {
-                put_response(out, correlation_id, 0, |out| {
-                    out.extend(0_i32.to_be_bytes());
-                    out.extend(1_i32.to_be_bytes());
-                    put_string(out, topic);
-                    out.extend(0_i16.to_be_bytes());
-                    out.extend((-1_i16).to_be_bytes());
-                });
-                log.clear()?;
-            }
-            Request::Delete { topic } => {
-                put_response(out, correlation_id, 0, |out| {
-                    out.extend(0_i32.to_be_bytes());
-                    out.extend(1_i32.to_be_bytes());
-                    put_string(out, topic);
-                    out.extend(0_i16.to_be_bytes());
-                });
-                log.clear()?;
-            }
         }
-        Ok(Some(()))
-    }
-
-    fn answer_fetch(&mut self, log: &Log) {
-        let Some((fetch, range)) = self.fetch.as_ref().and_then(|f| Some((f, log.range(f.offset, f.bytes_max)?)))
-        else {
-            return;
-        };
-        let (_, len) = range;
-        put_response(&mut self.output, fetch.correlation_id, len, |out| {
-            out.extend(0_i32.to_be_bytes());
-            put_partition(out, &fetch.topic, fetch.partition);
-            out.extend(0_i16.to_be_bytes());
-            out.extend(log.end_offset().to_be_bytes());
-            out.extend(log.end_offset().to_be_bytes());
-            out.extend((-1_i32).to_be_bytes());
-            out.extend((len as i32).to_be_bytes());
-        });
-        self.file = range;
-        self.fetch = None;
-    }
-
-    /// Sends the pending responses and then the batches from the log file, as many bytes as the socket accepts.
-    pub fn flush(&mut self, log: &Log) -> Result<ConnectionState> {
-        while self.sent < self.output.len() {
-            let more = if self.file.1 > 0 { SendFlags::MORE } else { SendFlags::empty() };
-            match rustix::net::send(&self.stream, &self.output[self.sent..], SendFlags::NOSIGNAL | more) {
-                Ok(len) => self.sent += len,
-                Err(Errno::AGAIN) => return Ok(ConnectionState::Blocked),
-                Err(_) => return Ok(ConnectionState::Closed),
-            }
-        }
-        self.output.clear();
-        self.sent = 0;
-        while self.file.1 > 0 {
-            let mut position = self.file.0;
-            match rustix::fs::sendfile(&self.stream, log.file(), Some(&mut position), self.file.1 as usize) {
-                Ok(0) => return Ok(ConnectionState::Closed),
-                Ok(len) => self.file = (self.file.0 + len as u64, self.file.1 - len as u64),
-                Err(Errno::AGAIN) => return Ok(ConnectionState::Blocked),
-                Err(_) => return Ok(ConnectionState::Closed),
-            }
-        }
-        Ok(if self.fetch.is_some() { ConnectionState::Waiting } else { ConnectionState::Idle })
+        Ok(())
     }
 }
