@@ -159,9 +159,9 @@ fn a_member_can_commit_and_leave_while_the_broker_stops() {
     member.sync(&[(&me, "all")]).unwrap();
     broker.interrupt();
     assert_eventually!(broker.stderr().contains("stopping"), "{}", broker.stderr());
-    for offset in 1..100 {
-        assert_eq!(member.commit(&topic, 0, offset), "None");
-    }
+    // The broker waits for members for 2 s, so the test sends no more requests than it needs.
+    testkit::pass_time(std::time::Duration::from_millis(100), "a broker that doesn't wait has stopped by then");
+    assert_eq!(member.commit(&topic, 0, 99), "None");
     assert_eq!(member.leave(), "None");
     assert!(broker.wait().success());
     broker.start_again();
