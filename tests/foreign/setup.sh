@@ -3,7 +3,7 @@
 # tools and clients (kafka), our Java programs that use them (java), kafkajs (node), and our Go programs with franz-go,
 # kafka-go and Sarama (go, sarama), and Apache Flink with a job of ours (flink-jars, flink). The distribution provides
 # kcat, and the tools that watch and harm a broker. Clients are pinned to versions, most of them by hash. The script
-# keeps what is installed already, so running it again costs nothing.
+# keeps what is installed already, so running it again costs next to nothing.
 #
 # It needs Debian or Ubuntu, and root or sudo. Elsewhere, first install the packages of `install_packages`.
 # Distributions have old versions of Go and Node.js: if one is missing or too old, both come as wheels from PyPI.
@@ -78,7 +78,8 @@ install_jars() { # DIRECTORY TO
   cp "$pom" "$to/pom.xml"
 }
 copy_jars() { # POM TO [-o]
-  mvn "${@:3}" -B -q -f "$1" org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies \
+  MAVEN_OPTS="-XX:TieredStopAtLevel=1 ${MAVEN_OPTS-}" mvn "${@:3}" -B -q -f "$1" \
+    org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies \
     -DoutputDirectory="$PWD/$2/libs" -DincludeScope=runtime
 }
 export -f copy_jars
@@ -98,8 +99,30 @@ compile() { # DIRECTORY JARS FILE...
   local from=tests/foreign/$1 to=target/foreign/$1 jars=$2 files=("${@:3}")
   if same_files "$from" "$to" "${files[@]}" && [[ -e $to/${files[0]%.java}.class ]]; then return 0; fi
   rm -rf "$to"
-  javac -Xlint:all,-path,-classfile -Werror -proc:none -cp "$jars/libs/*" -d "$to" "${files[@]/#/$from/}"
+  javac -J-XX:TieredStopAtLevel=1 -Xlint:all,-path,-classfile -Werror -proc:none \
+    -cp "$jars/libs/*" -d "$to" "${files[@]/#/$from/}"
   cp "${files[@]/#/$from/}" "$to"
+}
+
+# Stores Kafka's classes parsed and verified (AppCDS), because the tests start hundreds of JVMs. The archive lies beside
+# the jars, and so goes when they are replaced. A JVM of another version ignores it.
+archive_classes() {
+  local archive=$kafka/classes.jsa jars="$PWD/$kafka/libs/*" home
+  local java=(java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Xmx512m)
+  if "${java[@]}" -Xshare:on -XX:SharedArchiveFile="$archive" -cp "$jars" -version > /dev/null 2>&1; then return 0; fi
+  compile class-archive "$kafka" Rehearsal.java
+  home=$(mktemp -d)
+  if ! {
+    timeout 300 "${java[@]}" -XX:DumpLoadedClassList="$home/classes" -cp "$jars:target/foreign/class-archive" \
+      Rehearsal "$home" &&
+      "${java[@]}" -Xshare:dump -XX:SharedClassListFile="$home/classes" -XX:SharedArchiveFile="$archive.new" \
+        -cp "$jars" &&
+      mv "$archive.new" "$archive"
+  } > "$home/log" 2>&1; then
+    tail -n 20 "$home/log" >&2
+    echo "no archive of Kafka's classes was made; the tests work without it, but take longer" >&2
+  fi
+  rm -rf "$home"
 }
 
 go_is_new() { # as go.mod wants it
@@ -156,7 +179,7 @@ build_go() { # FROM TO FILE...
 install_clients() {
   local pids=() pid status=0
   install_python_client & pids+=($!)
-  (install_jars java "$kafka"; install_jars flink "$flink"; compile_java) & pids+=($!)
+  (install_jars java "$kafka"; install_jars flink "$flink"; compile_java; archive_classes) & pids+=($!)
   install_node_client & pids+=($!)
   install_go_client & pids+=($!)
   for pid in "${pids[@]}"; do wait "$pid" || status=$?; done

@@ -28,6 +28,8 @@ impl TestKeystores {
     pub(crate) fn run(&self, lines: &str) -> String {
         let mut command = Command::new("bash");
         command.args(["-euo", "pipefail", "-c", lines]).current_dir(&self.0).env("P", PASSWORD);
+        // The JVM's optimizing compiler would double the CPU time of keytool.
+        command.env("JAVA_TOOL_OPTIONS", "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC");
         let output = command.output().expect("bash runs");
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
         assert!(output.status.success(), "{lines}\n{}{}", text(&output.stdout), text(&output.stderr));

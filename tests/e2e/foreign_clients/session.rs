@@ -12,7 +12,7 @@ use serde_json::Value;
 use super::clients::Client;
 use super::{kcat, ottla};
 use crate::harness::lines_of;
-use crate::tools::python;
+use crate::tools::{kafka_jvm, python};
 
 /// The time limit for a job, such as writing records, that a foreign client executes. It is longer than the clients'
 /// own limits, so that they can report an error first.
@@ -103,11 +103,9 @@ pub fn java(class: &str) -> Command {
 }
 
 /// Returns a command that runs a class with Kafka's libraries and the programs in the folder `dir` of `tests/foreign`.
-/// It uses only the fast compiler of the JVM, because the programs run for seconds.
 pub fn java_with(dir: &str, class: &str) -> Command {
-    let path = format!("{}:{}/*", installed(dir).display(), installed("kafka/libs").display());
-    let mut command = Command::new("java");
-    command.args(["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx512m", "-cp", &path, class]);
+    let mut command = kafka_jvm(Some(&installed(dir)));
+    command.arg(class);
     command
 }
 

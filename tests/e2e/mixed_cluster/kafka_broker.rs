@@ -29,6 +29,7 @@ fn a_broker_of_apache_kafka_joins_and_shares_the_work() {
     let cluster = shown(nodes.node(1), &["cluster"])["cluster"].as_str().unwrap().to_owned();
     let quorum = format!("controller.quorum.bootstrap.servers={}", nodes.node(3).bootstrap());
     let mut kafka = KafkaNode::broker(&cluster, 4, &quorum, &SETTINGS);
+    kafka.await_port();
     nodes.add(kafka.as_broker());
     until(nodes.node(2), &["cluster"], |cluster| row(cluster, 4).is_some() && !is_down(cluster, 4));
     share_the_work(&nodes, nodes.node(4), nodes.node(1));
@@ -46,6 +47,7 @@ fn nodes_of_both_kinds_go_and_come_back() {
     let cluster = shown(&ours, &["cluster"])["cluster"].as_str().unwrap().to_owned();
     let quorum = format!("controller.quorum.voters=1@{}", ours.bootstrap());
     let mut kafka = KafkaNode::broker(&cluster, KAFKA, &quorum, &[]);
+    kafka.await_port();
     until_kafka_serves(&ours);
     let topic = unique("kept");
     output_of(&mut ottla(&ours, &["topic", "create", &topic, "--partitions", "8", "--replication-factor", "1"]), b"");
@@ -54,6 +56,7 @@ fn nodes_of_both_kinds_go_and_come_back() {
     kafka.kill();
     until(&ours, &["cluster"], |cluster| is_down(cluster, KAFKA));
     kafka.start_again();
+    kafka.await_port();
     until_kafka_serves(&ours);
     assert_eq!(lines_in(&ours, &topic), 1_000);
 
@@ -66,6 +69,7 @@ fn nodes_of_both_kinds_go_and_come_back() {
     kafka.stop();
     assert!(is_down(&shown(&ours, &["cluster"]), KAFKA), "a broker that stops in order is fenced at once");
     kafka.start_again();
+    kafka.await_port();
     until_kafka_serves(&ours);
     assert_eq!(lines_in(&ours, &topic), 2_000);
     assert!(ours.stop().success());

@@ -40,7 +40,7 @@ impl KafkaNode {
     }
 
     /// Founds the cluster [`CLUSTER`] with a node that is only a controller, and listens at `controller`. `more` are
-    /// other settings. Returns `None` like [`KafkaNode::broker`].
+    /// other settings.
     pub fn controller(node: i64, controller: &str, more: &[&str]) -> KafkaNode {
         let settings = format!(
             "process.roles=controller\nnode.id={node}\ncontroller.quorum.bootstrap.servers={controller}\n\
@@ -50,7 +50,7 @@ impl KafkaNode {
     }
 
     /// Founds the cluster [`CLUSTER`] with nodes that are only controllers. Each listens at one of `addresses`, and
-    /// their ids count from `first`. Returns `None` like [`KafkaNode::broker`].
+    /// their ids count from `first`.
     pub fn controllers(first: i64, addresses: &[String]) -> Vec<KafkaNode> {
         let voter = |(node, address)| format!("{node}@{address}:{node:x>21}A");
         let voters = (first..).zip(addresses).map(voter).collect::<Vec<_>>().join(",");
@@ -66,7 +66,7 @@ impl KafkaNode {
 
     /// Founds a cluster whose only broker and controller is node 1, which listens for other nodes at `controller`.
     /// `quorum` is the setting that names the controller, `more` are other settings. The node knows ACLs, and all
-    /// clients are superusers. Returns `None` like [`KafkaNode::broker`].
+    /// clients are superusers.
     pub fn founder(controller: &str, quorum: &str, more: &[&str]) -> KafkaNode {
         let bootstrap = unused_address();
         let settings = format!(
@@ -101,7 +101,6 @@ impl KafkaNode {
         let log = File::options().create(true).append(true).open(self.home.path().join("log")).unwrap();
         let mut command = kafka_tool("kafka.Kafka");
         command.arg(self.settings_file());
-        command.env("JAVA_TOOL_OPTIONS", "-Xmx512m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC");
         command.stdin(Stdio::null()).stdout(log.try_clone().unwrap()).stderr(log);
         self.process = Some(command.spawn().unwrap());
     }

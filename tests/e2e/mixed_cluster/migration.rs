@@ -86,6 +86,7 @@ impl Cluster {
         assert!(self.nodes.node_mut(id).stop().success());
         let kafka = &mut self.kafkas[id as usize - 1];
         kafka.start_again();
+        kafka.await_port();
         self.nodes.put(id, kafka.as_broker());
     }
 }

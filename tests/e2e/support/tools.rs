@@ -21,13 +21,30 @@ pub fn python() -> PathBuf {
 /// the tools are missing.
 pub fn kafka_tool(class: &str) -> Command {
     require("java", &["-version"]);
-    let libs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../target/foreign/kafka/libs");
-    if !libs.is_dir() {
+    if !installed_kafka().join("libs").is_dir() {
         testkit::cannot_run("Apache Kafka is missing; run tests/foreign/setup.sh");
     }
-    let mut command = Command::new("java");
-    command.arg("-cp").arg(libs.join("*")).arg(class);
+    let mut command = kafka_jvm(None);
+    command.arg(class);
     command
+}
+
+/// Returns the command for a JVM that has Kafka's jars, and our classes in the directory `more`. The caller adds the
+/// main class. The JVM uses only its fast compiler, because the programs run for seconds.
+pub fn kafka_jvm(more: Option<&Path>) -> Command {
+    let kafka = installed_kafka();
+    let mut command = Command::new("java");
+    command.args(["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData", "-Xmx512m"]);
+    // The archive halves the time of a start. A JVM that can't use it would say so on stdout, amid a tool's output.
+    command.arg(format!("-XX:SharedArchiveFile={}", kafka.join("classes.jsa").display())).arg("-Xlog:cds*=off");
+    // The archive counts only for a class path that begins with its own.
+    let more = more.map(|dir| format!(":{}", dir.display())).unwrap_or_default();
+    command.arg("-cp").arg(format!("{}/libs/*{more}", kafka.display()));
+    command
+}
+
+fn installed_kafka() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../target/foreign/kafka")
 }
 
 /// Runs a program that must succeed, with `input` as its stdin, and returns its stdout. Panics with the program's
