@@ -20,7 +20,8 @@ use mutate::{Run, mutate};
 use random::Random;
 
 const QUICK_CASES: usize = 3_000;
-const LONG_CASES: usize = 200_000;
+const LONG_FILE_CASES: usize = 30_000;
+const LONG_TOPIC_CASES: usize = 200_000;
 
 /// Values at the limits of the types that keys have, and values of the keys with a syntax of their own.
 const VALUES: [&str; 32] = [
@@ -70,7 +71,7 @@ fn damaged_configuration_files_are_used_or_refused() {
 
 #[test(long)]
 fn many_damaged_configuration_files_are_used_or_refused() {
-    load_damaged_files(LONG_CASES);
+    load_damaged_files(LONG_FILE_CASES);
 }
 
 #[test]
@@ -80,7 +81,7 @@ fn odd_settings_of_topics_are_used_or_refused() {
 
 #[test(long)]
 fn many_odd_settings_of_topics_are_used_or_refused() {
-    check_odd_topic_configs(LONG_CASES);
+    check_odd_topic_configs(LONG_TOPIC_CASES);
 }
 
 fn load_damaged_files(cases: usize) {

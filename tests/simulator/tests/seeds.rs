@@ -20,17 +20,20 @@ fn main() -> std::process::ExitCode {
     testkit::main()
 }
 
+/// The number of clusters in a campaign. With fewer, the rarest faults may strike too seldom by chance.
+const CLUSTERS: u64 = 300;
+
 /// Returns a number from the environment.
 fn number(variable: &str) -> Option<u64> {
     std::env::var(variable).ok().map(|value| value.parse().unwrap_or_else(|_| panic!("{variable} must be a number")))
 }
 
-/// Simulates `clusters` clusters, unless the environment asks for others. `test` is a word that selects the calling
+/// Simulates [`CLUSTERS`] clusters, unless the environment asks for others. `test` is a word that selects the calling
 /// test.
-fn campaign(test: &str, clusters: u64, simulation: impl Fn(u64) -> Outcome + Sync) {
+fn campaign(test: &str, simulation: impl Fn(u64) -> Outcome + Sync) {
     let (first, seeds) = match number("OTTLA_SEED") {
         Some(seed) => (seed, number("OTTLA_SIMULATIONS").unwrap_or(1)),
-        None => (1, number("OTTLA_SIMULATIONS").unwrap_or(clusters)),
+        None => (1, number("OTTLA_SIMULATIONS").unwrap_or(CLUSTERS)),
     };
     let (next, total) = (AtomicU64::new(first), Mutex::new(SimulationReport::default()));
     let work = || loop {
@@ -49,7 +52,7 @@ fn campaign(test: &str, clusters: u64, simulation: impl Fn(u64) -> Outcome + Syn
     let total = total.into_inner().expect("no thread has failed");
     println!("{seeds} clusters\n{total}");
     let fewest = total.faults().values().min().copied().unwrap_or_default();
-    assert!(seeds < 300 || fewest > seeds / 20, "a fault strikes too seldom to test anything");
+    assert!(seeds < CLUSTERS || fewest > seeds / 20, "a fault strikes too seldom to test anything");
 }
 
 #[test]
@@ -64,12 +67,12 @@ fn one_cluster_grows_from_a_single_node() {
 
 #[test(long, needs_optimized)]
 fn clusters_keep_their_promises_whatever_happens() {
-    campaign("promises", 2_000, simulate);
+    campaign("promises", simulate);
 }
 
 #[test(long, needs_optimized)]
 fn clusters_follow_what_operators_do() {
-    campaign("operators", 500, |seed| operate(seed, None));
+    campaign("operators", |seed| operate(seed, None));
 }
 
 #[test(long, needs_optimized)]

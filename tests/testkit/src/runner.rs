@@ -21,7 +21,7 @@ pub fn main() -> ExitCode {
     arguments.test_threads.get_or_insert_with(default_threads);
     let mut tests = Test::all();
     assert!(!tests.is_empty(), "no test is registered: the root file lacks `#[macro_use] extern crate testkit;`");
-    // This lets `tests/extended` leave out the programs that it runs in an optimized build.
+    // This lets `tests/extended` leave out the programs that it runs by other calls of cargo.
     tests.retain(|test| !arguments.skip.contains(&format!("crate={}", test.crate_name())));
     let suite = Suite::selected_by(&arguments);
     // With this flag the library would drop all tests, because none is ignored before it begins.
