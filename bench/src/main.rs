@@ -20,8 +20,9 @@ use anyhow::Result;
 use clap::{Parser, Subcommand};
 
 use programs::{
-    cluster, cold_reads, compaction, durable_writes, encryption, everyday, fetch_sessions, groups, idle_connections,
-    idle_partitions, lookups, metadata, recovery, scale, security, soak, speed, transactions, unfinished_handshakes,
+    cluster, cold_reads, compaction, durable_writes, encryption, everyday, fetch_sessions, groups, headline,
+    idle_connections, idle_partitions, lookups, metadata, recovery, scale, security, soak, speed, transactions,
+    unfinished_handshakes,
 };
 use protocol_client::{batch, raw};
 use report::ReportOutputs;
@@ -55,6 +56,8 @@ struct Arguments {
 
 #[derive(Subcommand)]
 enum Program {
+    /// Measures the main cases beside the floor and Apache Kafka, and writes docs/performance.md with its chart.
+    Headline(headline::Options),
     /// Measures an everyday load and a noisy neighbour, with clients of librdkafka.
     Everyday(everyday::Options),
     /// Measures look-ups by time and by offset in a growing log.
@@ -296,8 +299,11 @@ fn main() -> Result<()> {
     if let Program::Floor(options) = &program {
         return floor::run(options);
     }
-    let outputs = ReportOutputs { as_json: json, save, plot, conditions: RunConditions::observe() };
     let setup = Setup { ottla: ottla.map_or_else(sibling, Ok)?, dir };
+    if let Program::Headline(options) = &program {
+        return headline::run(&setup, options, save);
+    }
+    let outputs = ReportOutputs { as_json: json, save, plot, conditions: RunConditions::observe() };
     let report = match program {
         Program::Everyday(options) => everyday::run(&setup, &options, &outputs)?,
         Program::Lookups { sizes, count } => lookups::run(&setup, &sizes, count)?,
@@ -352,7 +358,7 @@ fn main() -> Result<()> {
             unfinished_handshakes::run(&setup, &options, &outputs)?
         }
         Program::Steady { minutes } => soak::run(&setup, minutes, &outputs)?,
-        Program::Floor { .. } => unreachable!("it measures nothing"),
+        Program::Floor { .. } | Program::Headline(_) => unreachable!("they return no report"),
         Program::GroupCosts { beside } => groups::costs(&setup, &beside)?,
         Program::Connections { counts } => idle_connections::run(&setup, &counts)?,
     };

@@ -8,6 +8,7 @@ pub mod encryption;
 pub mod everyday;
 pub mod fetch_sessions;
 pub mod groups;
+pub mod headline;
 pub mod idle_connections;
 pub mod idle_partitions;
 pub mod lookups;

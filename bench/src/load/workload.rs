@@ -148,6 +148,11 @@ impl Workload {
         Workload { requests: (bytes as u64).div_ceil(self.bytes_of_batch()).max(1), ..self }
     }
 
+    /// Returns the workload with as many requests as it needs for this number of `records`.
+    pub fn with_records(self, records: f64) -> Workload {
+        self.with_bytes(records * self.value_bytes as f64)
+    }
+
     /// Returns the workload with a tenth of its records, partitions or topics, for a quick look at the figures. A
     /// measurement of latencies takes one second.
     pub fn tenth(self) -> Workload {

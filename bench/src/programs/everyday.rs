@@ -51,6 +51,8 @@ pub struct Options {
 
 /// The Python that tests/foreign/setup.sh installs, from the root of the repository.
 pub const PYTHON: &str = "target/foreign/python/bin/python";
+/// The warning of a build whose floor is too slow to compare others with it.
+pub const UNOPTIMIZED: &str = "The floor and the load generator were built without optimization.";
 /// The time for which a server without a JVM gets the load before the first round. The clients connect meanwhile.
 pub const WARM_UP: Duration = Duration::from_secs(2);
 
@@ -70,6 +72,9 @@ enum Case {
 
 /// Runs the chosen cases on all servers, and returns the table.
 pub fn run(setup: &Setup, options: &Options, outputs: &ReportOutputs) -> Result<Report> {
+    if cfg!(debug_assertions) {
+        eprintln!("{UNOPTIMIZED}");
+    }
     allow_descriptors()?;
     let mut report = Report::new("everyday", COLUMNS).plotted(&["case", "partitions", "figure"], "server", "median");
     let cases = if options.only.is_empty() { Case::value_variants() } else { &options.only };
@@ -104,6 +109,9 @@ fn measure(
         rounds,
         round: Duration::from_secs(options.seconds),
     };
+    if case != Case::Neighbour {
+        keep("floor", keyed_records::measure_floor(setup, if has_three_nodes { 3 } else { 1 }, &plan)?)?;
+    }
     for kafka in std::iter::once(None).chain(options.with_kafka.as_deref().map(Some)) {
         let warm_up = kafka.map_or(WARM_UP, |_| Duration::from_secs(options.kafka_warm_up));
         let plan = keyed_records::Plan { warm_up, ..plan };

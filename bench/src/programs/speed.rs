@@ -6,7 +6,7 @@ mod many_partitions;
 mod many_topics;
 mod options;
 pub mod servers;
-mod startup;
+pub mod startup;
 mod summary;
 
 use std::time::Duration;

@@ -13,16 +13,23 @@ const OBSERVATION: Duration = Duration::from_secs(5);
 
 /// The commit, the machine and its other load, recorded before the first measurement.
 pub struct RunConditions {
-    commit: String,
-    date: String,
-    cpu: String,
-    cores: usize,
-    memory: String,
-    kernel: String,
+    /// The commit of the working directory.
+    pub commit: String,
+    /// The time of the observation in UTC, as in ISO 8601.
+    pub date: String,
+    /// The name of the CPU's model.
+    pub cpu: String,
+    /// The number of cores.
+    pub cores: usize,
+    /// The size of the memory, as `/proc/meminfo` has it.
+    pub memory: String,
+    /// The version of Linux.
+    pub kernel: String,
     /// The TCP congestion control of connections that do not choose their own. Within one machine these are the
     /// connections of all servers except Ottla.
-    congestion: String,
-    idle: f64,
+    pub congestion: String,
+    /// The share of idle CPU time during the observation, from 0 to 1.
+    pub idle: f64,
     is_alone: bool,
     /// The lock on a file that shows other benchmarks that one is running; `None` if the file cannot be created.
     _lock: Option<File>,

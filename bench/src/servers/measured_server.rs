@@ -36,6 +36,7 @@ impl FromStr for ExternalBroker {
 }
 
 /// A server that a benchmark measures, with its address and its process id.
+#[derive(Clone)]
 pub struct MeasuredServer {
     /// The name of the server in the tables.
     pub name: String,

@@ -10,6 +10,8 @@ use super::brokers::create_topic;
 use crate::load::librdkafka::{Clients, Traffic};
 use crate::load::setup_requests::{REMOVAL, delete};
 use crate::report::rounds::Rounds;
+use crate::servers::broker_process::Setup;
+use crate::servers::floor;
 use crate::servers::measured_server::{MeasuredServer, cpu_ns_of_process};
 
 const PER_SECOND: u64 = 5_000;
@@ -53,6 +55,15 @@ pub fn measure(nodes: &[MeasuredServer], plan: &Plan<'_>) -> Result<Rounds> {
     delete(&nodes[0], topic)?;
     nodes[0].wait_until_idle(REMOVAL)?;
     rounds
+}
+
+/// Measures the load on a new floor with this number of `nodes`.
+pub fn measure_floor(setup: &Setup, nodes: usize, plan: &Plan<'_>) -> Result<Rounds> {
+    const TOPIC: &str = "everyday";
+    let floor = floor::start_cluster(&setup.dir, nodes, TOPIC, plan.partitions as usize)?;
+    let rounds = run(&floor.servers(), TOPIC, plan)?;
+    floor.check_replicas()?;
+    Ok(rounds)
 }
 
 fn run(nodes: &[MeasuredServer], topic: &str, plan: &Plan<'_>) -> Result<Rounds> {

@@ -62,8 +62,7 @@ impl Servers {
         if self.placement == CpuPlacement::Free {
             return what();
         }
-        let cores = std::fs::read_to_string("/sys/devices/system/cpu/online")?;
-        pin(std::process::id(), cores.trim())?;
+        unpin(std::process::id())?;
         let done = what();
         pin(std::process::id(), "0")?;
         done
@@ -84,6 +83,34 @@ pub fn start_floor(setup: &Setup) -> Result<(FloorProcess, MeasuredServer)> {
     let address = line.trim().strip_prefix("ready on ").context("the floor did not start")?.to_owned();
     let floor = MeasuredServer { name: "floor".to_owned(), address, pid: child.id(), metrics: None };
     Ok((FloorProcess(child, home), floor))
+}
+
+/// Processes that are restricted to core 1, while this one, the load generator, is restricted to core 0. When the value
+/// is dropped, all of them may use all cores again.
+pub struct SplitCores(Vec<u32>);
+
+impl SplitCores {
+    /// Separates the processes `servers` from the load generator.
+    pub fn new(servers: impl Iterator<Item = u32>) -> Result<SplitCores> {
+        let split = SplitCores(servers.collect());
+        split.0.iter().try_for_each(|&pid| pin(pid, "1"))?;
+        pin(std::process::id(), "0")?;
+        Ok(split)
+    }
+}
+
+impl Drop for SplitCores {
+    fn drop(&mut self) {
+        for &pid in self.0.iter().chain(&[std::process::id()]) {
+            if let Err(error) = unpin(pid) {
+                eprintln!("{error:#}");
+            }
+        }
+    }
+}
+
+fn unpin(pid: u32) -> Result<()> {
+    pin(pid, std::fs::read_to_string("/sys/devices/system/cpu/online")?.trim())
 }
 
 /// Restricts all present and future threads of the process `pid` to `cores`, such as `0` or `0-3`.

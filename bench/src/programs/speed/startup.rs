@@ -82,7 +82,7 @@ fn measure(
 }
 
 /// Returns the time from `begin` until the server at `address` responds to an ApiVersions request.
-fn first_response(address: &str, begin: Instant) -> Result<Duration> {
+pub fn first_response(address: &str, begin: Instant) -> Result<Duration> {
     let request = kafka_protocol::messages::ApiVersionsRequest::default();
     loop {
         let response = Connection::try_to(address).ok().and_then(|mut connection| connection.try_call(0, &request));

@@ -1,0 +1,98 @@
+//! The program `headline`: measures the main cases on the floor, Ottla and Apache Kafka in one run, and writes
+//! docs/performance.md with its chart.
+
+mod cell;
+mod chart;
+mod contents;
+mod facts;
+mod lengths;
+mod one_node;
+mod page;
+mod recorder;
+mod results;
+mod starts;
+mod steady_loads;
+#[cfg(test)]
+mod tests;
+mod three_nodes;
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::Instant;
+
+use anyhow::{Context as _, Result, ensure};
+use clap::builder::PossibleValuesParser;
+
+use crate::load::warm_memory::WarmMemory;
+use crate::programs::everyday::PYTHON;
+use crate::report::run_conditions::{RunConditions, stolen_ms};
+use crate::servers::broker_process::Setup;
+use crate::servers::measured_server::allow_descriptors;
+use lengths::Lengths;
+use recorder::{Plan, Recorder};
+use results::Results;
+
+/// The options of the program `headline`.
+#[derive(clap::Args)]
+pub struct Options {
+    /// The directory of an unpacked Apache Kafka. Without it, Kafka's figures are missing.
+    #[arg(long, value_name = "DIST")]
+    with_kafka: Option<PathBuf>,
+    /// Runs only these cases, and prints their tables instead of writing the page.
+    #[arg(long, value_delimiter = ',', value_parser = PossibleValuesParser::new(contents::cases()))]
+    only: Vec<String>,
+    /// Shortens all cases and warm-ups, only to see that everything works. The page says so.
+    #[arg(long)]
+    quick: bool,
+    /// Measures nothing, and writes the page from the JSON of an earlier run.
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["with_kafka", "only", "quick"])]
+    from: Option<PathBuf>,
+    /// The directory in which performance.md, performance.svg and performance.json are written.
+    #[arg(long, value_name = "DIR", default_value = "docs")]
+    docs: PathBuf,
+    /// A Python that has the package `confluent_kafka`. tests/foreign/setup.sh installs the default.
+    #[arg(long, default_value = PYTHON)]
+    python: PathBuf,
+}
+
+/// Measures the cases or reads their results, and writes the page. The results are saved after each case, to `save` or
+/// to a file beside the servers' data. Fails after writing the page if a case has failed.
+pub fn run(setup: &Setup, options: &Options, save: Option<PathBuf>) -> Result<()> {
+    let writes_page = options.only.is_empty();
+    ensure!(!writes_page || options.docs.is_dir(), "{} is no directory: see --docs", options.docs.display());
+    let results = match &options.from {
+        Some(file) => read(file).with_context(|| format!("{} has no results of `headline`", file.display()))?,
+        None => measure(setup, options, &save.unwrap_or_else(|| setup.dir.join("headline.json")))?,
+    };
+    println!("{}", page::tables(&results));
+    if writes_page {
+        fs::write(options.docs.join("performance.json"), results.to_json())?;
+        fs::write(options.docs.join("performance.md"), page::markdown(&results))?;
+        fs::write(options.docs.join("performance.svg"), chart::svg(&results))?;
+    }
+    ensure!(results.failures() == 0, "{} measurements failed", results.failures());
+    Ok(())
+}
+
+fn read(file: &Path) -> Result<Results> {
+    Results::from_json(&fs::read_to_string(file)?)
+}
+
+fn measure(setup: &Setup, options: &Options, save: &Path) -> Result<Results> {
+    let (begin, stolen) = (Instant::now(), stolen_ms());
+    let lengths = if options.quick { Lengths::QUICK } else { Lengths::FULL };
+    let plan = Plan { setup, kafka: options.with_kafka.as_deref(), python: &options.python, lengths };
+    let conditions = RunConditions::observe();
+    let mut recorder = Recorder::new(facts::before_run(&plan, &conditions)?, &options.only, save);
+    allow_descriptors()?;
+    let _warm = WarmMemory::for_runs_of(lengths.neighbour_gigabytes.max(3.0 * lengths.replicated_gigabytes))?;
+    three_nodes::measure(&plan, &mut recorder)?;
+    one_node::measure(&plan, &mut recorder)?;
+    starts::measure(&plan, &mut recorder)?;
+    let duration = format!(
+        "{:.1} minutes; the host of the machine took away {:.1} s of CPU time",
+        begin.elapsed().as_secs_f64() / 60.0,
+        (stolen_ms() - stolen) as f64 / 1e3
+    );
+    recorder.finish(duration)
+}

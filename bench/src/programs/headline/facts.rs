@@ -1,0 +1,82 @@
+//! Finds the machine and the versions of a run.
+
+use std::ffi::OsStr;
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use anyhow::{Context as _, Result, ensure};
+
+use super::lengths::Lengths;
+use super::recorder::Plan;
+use super::results::Results;
+use crate::programs::everyday::UNOPTIMIZED;
+use crate::report::run_conditions::RunConditions;
+
+/// Returns results without outcomes. Fails if Ottla, Kafka or librdkafka is missing, before any time is spent.
+pub fn before_run(plan: &Plan<'_>, conditions: &RunConditions) -> Result<Results> {
+    let is_quick = plan.lengths == Lengths::QUICK;
+    let script = "import confluent_kafka; print(confluent_kafka.libversion()[0])";
+    let librdkafka = output(plan.python, &["-c", script]).context("tests/foreign/setup.sh installs librdkafka")?;
+    let filesystem = output("df", &["--output=fstype", &plan.setup.dir.to_string_lossy()])?;
+    let filesystem = filesystem.lines().last().unwrap_or_default();
+    let with_kafka = if plan.kafka.is_some() { " --with-kafka DIST" } else { "" };
+    let facts = [
+        ("date", conditions.date.chars().take_while(|&letter| letter != 'T').collect()),
+        ("cpu", format!("{} cores of {}", conditions.cores, conditions.cpu)),
+        ("memory", gigabytes(&conditions.memory)),
+        ("system", format!("Linux {}, {filesystem}, TCP with {}", conditions.kernel, conditions.congestion)),
+        ("other load", format!("{:.0} % idle before the start", conditions.idle * 100.0)),
+        ("ottla", ottla_version(&plan.setup.ottla)?),
+        ("commit", conditions.commit.clone()),
+        ("kafka", plan.kafka.map_or(Ok("not measured".to_owned()), kafka_version)?),
+        ("librdkafka", format!("{librdkafka}, through Python")),
+        ("command", format!("ottla-bench headline{with_kafka}{}", if is_quick { " --quick" } else { "" })),
+    ];
+    let mut results = Results::default();
+    results.facts.extend(facts.into_iter().chain(plan.lengths.facts()).map(|(name, value)| (name.to_owned(), value)));
+    if is_quick {
+        results.warnings.push("A quick run: the cases are too short and Kafka is not warm. Don't quote it.".to_owned());
+    }
+    if cfg!(debug_assertions) {
+        results.warnings.push(UNOPTIMIZED.to_owned());
+    }
+    if conditions.is_noisy() {
+        results.warnings.push("A noisy run: other programs used the machine.".to_owned());
+    }
+    Ok(results)
+}
+
+/// Converts a size as `/proc/meminfo` has it.
+fn gigabytes(memory: &str) -> String {
+    let kibibytes = memory.trim_end_matches(" kB").parse::<f64>();
+    kibibytes.map_or_else(|_| memory.to_owned(), |kibibytes| format!("{:.0} GB", kibibytes * 1024.0 / 1e9))
+}
+
+/// Returns the version of the binary, with its profile if it lies where Cargo built it.
+fn ottla_version(binary: &Path) -> Result<String> {
+    let version = output(binary, &["--version"])?;
+    let version = version.trim_start_matches("ottla ");
+    Ok(match binary.parent().and_then(Path::file_name).and_then(OsStr::to_str) {
+        Some(profile @ ("debug" | "release" | "dist")) => format!("{version}, {profile} build"),
+        _ => version.to_owned(),
+    })
+}
+
+fn kafka_version(dist: &Path) -> Result<String> {
+    let missing = || format!("{} is no unpacked Apache Kafka", dist.display());
+    let version = |name: &str| Some(name.strip_prefix("kafka-clients-")?.strip_suffix(".jar")?.to_owned());
+    let mut files = fs::read_dir(dist.join("libs")).with_context(missing)?;
+    let kafka = files.find_map(|file| version(file.ok()?.file_name().to_str()?)).with_context(missing)?;
+    // Kafka's start script chooses its Java in this way.
+    let java = std::env::var_os("JAVA_HOME").map_or("java".into(), |home| Path::new(&home).join("bin/java"));
+    let java = output(java, &["--version"])?;
+    Ok(format!("{kafka} on {}", java.split_whitespace().take(2).collect::<Vec<_>>().join(" ")))
+}
+
+fn output(program: impl AsRef<OsStr>, arguments: &[&str]) -> Result<String> {
+    let name = program.as_ref().display();
+    let output = Command::new(&program).args(arguments).output().with_context(|| format!("cannot run {name}"))?;
+    ensure!(output.status.success(), "{name} failed: {}", String::from_utf8_lossy(&output.stderr));
+    Ok(String::from_utf8_lossy(&output.stdout).trim().to_owned())
+}

@@ -1,0 +1,136 @@
+//! Runs the chosen cases, turns their failures into outcomes, and saves the results after each.
+
+use std::fs;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::Path;
+use std::time::Instant;
+
+use anyhow::{Context as _, Result, anyhow, ensure};
+
+use super::lengths::Lengths;
+use super::results::{Outcome, Results, Server};
+use crate::report::rounds::Rounds;
+use crate::servers::broker_process::Setup;
+
+/// The programs that a run needs, and the lengths of its cases.
+pub struct Plan<'a> {
+    /// The binary of Ottla, and the directory for the servers' data.
+    pub setup: &'a Setup,
+    /// The directory of an unpacked Apache Kafka; `None` to leave Kafka out.
+    pub kafka: Option<&'a Path>,
+    /// The path of a Python that has the package `confluent_kafka`.
+    pub python: &'a Path,
+    /// The lengths of the cases.
+    pub lengths: Lengths,
+}
+
+impl Plan<'_> {
+    /// Returns the servers that the run measures.
+    pub fn servers(&self) -> &'static [Server] {
+        if self.kafka.is_some() { &Server::ALL } else { &[Server::Floor, Server::Ottla] }
+    }
+}
+
+/// The figures of one round, each with its name.
+pub type Figures = Vec<(&'static str, f64)>;
+
+/// The results of a run in progress.
+pub struct Recorder<'a> {
+    results: Results,
+    /// The chosen cases; empty for all.
+    only: &'a [String],
+    file: &'a Path,
+    begin: Instant,
+}
+
+impl<'a> Recorder<'a> {
+    /// Creates a recorder that adds the cases in `only` to `results`, or all if it is empty, and saves them to `file`.
+    pub fn new(results: Results, only: &'a [String], file: &'a Path) -> Recorder<'a> {
+        Recorder { results, only, file, begin: Instant::now() }
+    }
+
+    /// Returns whether any of the `cases` is chosen.
+    pub fn wants(&self, cases: &[&str]) -> bool {
+        self.only.is_empty() || self.only.iter().any(|chosen| cases.contains(&chosen.as_str()))
+    }
+
+    /// Measures all rounds of `case` on one server, if the case is chosen. Fails only if the results can't be saved.
+    pub fn record(&mut self, case: &str, server: Server, measure: impl FnOnce() -> Result<Rounds>) -> Result<()> {
+        if self.wants(&[case]) { self.keep(case, server, attempt(measure)) } else { Ok(()) }
+    }
+
+    /// Measures `case` in `rounds` rounds in which the `servers` take turns, so that changes of the machine's speed
+    /// affect all of them. `measure` gets the number of the round; round 0 comes first and doesn't count. A server that
+    /// fails takes no further turn.
+    pub fn in_turns(
+        &mut self,
+        case: &str,
+        servers: &[Server],
+        rounds: usize,
+        mut measure: impl FnMut(Server, usize) -> Result<Figures>,
+    ) -> Result<()> {
+        if !self.wants(&[case]) {
+            return Ok(());
+        }
+        let mut all: Vec<(Server, Result<Rounds>)> = servers.iter().map(|&one| (one, Ok(Rounds::default()))).collect();
+        for round in 0..=rounds {
+            for (server, outcome) in &mut all {
+                let Ok(so_far) = outcome else { continue };
+                match attempt(|| measure(*server, round)) {
+                    Ok(_) if round == 0 => {}
+                    Ok(figures) => figures.into_iter().for_each(|(figure, value)| so_far.add(figure, value)),
+                    Err(error) => *outcome = Err(error),
+                }
+            }
+        }
+        all.into_iter().try_for_each(|(server, rounds)| self.keep(case, server, rounds))
+    }
+
+    /// Saves and returns the results of the finished run, which took `duration`.
+    pub fn finish(mut self, duration: String) -> Result<Results> {
+        self.results.facts.insert("duration".to_owned(), duration);
+        self.save()?;
+        Ok(self.results)
+    }
+
+    fn keep(&mut self, case: &str, server: Server, rounds: Result<Rounds>) -> Result<()> {
+        let progress = format!("{:4} s  {case}, {}", self.begin.elapsed().as_secs(), server.name());
+        let outcome = match rounds.and_then(plausible) {
+            Ok(rounds) => {
+                eprintln!("{progress}");
+                Outcome::Measured(rounds)
+            }
+            Err(error) => {
+                eprintln!("{progress} FAILED: {error:#}");
+                // The rest may be a broker's whole log.
+                Outcome::Failed(format!("{error:#}").lines().next().unwrap_or_default().chars().take(200).collect())
+            }
+        };
+        self.results.insert(case, server, outcome);
+        self.save()
+    }
+
+    fn save(&self) -> Result<()> {
+        fs::write(self.file, self.results.to_json()).with_context(|| format!("cannot write {}", self.file.display()))
+    }
+}
+
+/// Calls `work`, and returns a panic as an error. The protocol client panics if a server closes its connection.
+pub fn attempt<T>(work: impl FnOnce() -> Result<T>) -> Result<T> {
+    catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|panic| {
+        Err(anyhow!("{}", panic.downcast_ref::<String>().map_or("the load generator panicked", String::as_str)))
+    })
+}
+
+/// Returns the servers that were `started` for several cases, or the reason why they are missing.
+pub fn running<T>(started: &Result<T>) -> Result<&T> {
+    started.as_ref().map_err(|error| anyhow!("the server did not start: {error:#}"))
+}
+
+/// Refuses values that no measurement gives, such as the CPU time 0 of a process that has ended.
+fn plausible(rounds: Rounds) -> Result<Rounds> {
+    for (figure, values) in &rounds.figures {
+        ensure!(values.iter().all(|value| value.is_finite() && *value > 0.0), "{figure} had the values {values:?}");
+    }
+    Ok(rounds)
+}

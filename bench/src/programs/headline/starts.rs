@@ -1,0 +1,47 @@
+//! The case `start`: the time until a server without topics responds, and its memory.
+
+use std::time::Instant;
+
+use anyhow::Result;
+
+use super::recorder::{Figures, Plan, Recorder};
+use super::results::Server;
+use crate::programs::speed::servers::start_floor;
+use crate::programs::speed::startup::first_response;
+use crate::servers::broker_process::Broker;
+use crate::servers::measured_server::MeasuredServer;
+
+/// Starts and stops the servers in turn. The round that doesn't count creates their data directories.
+pub fn measure(plan: &Plan<'_>, recorder: &mut Recorder<'_>) -> Result<()> {
+    let (mut ottla, mut kafka) = (None, None);
+    recorder.in_turns("start", plan.servers(), plan.lengths.starts, |server, _| {
+        let (slot, dist) = match server {
+            Server::Floor => return of_floor(plan),
+            Server::Ottla => (&mut ottla, None),
+            Server::Kafka => (&mut kafka, plan.kafka),
+        };
+        if let Some(broker) = slot {
+            return of_broker(broker);
+        }
+        let new = dist.map_or_else(|| Broker::start(plan.setup, &[]), |dist| Broker::kafka(plan.setup, dist, &[]))?;
+        slot.insert(new).stop()?;
+        Ok(Vec::new())
+    })
+}
+
+fn of_floor(plan: &Plan<'_>) -> Result<Figures> {
+    let begin = Instant::now();
+    let (_process, floor) = start_floor(plan.setup)?;
+    let first = first_response(&floor.address, begin)?;
+    Ok(vec![("ms", first.as_secs_f64() * 1e3), ("MB", floor.resident_bytes()? as f64 / 1e6)])
+}
+
+fn of_broker(broker: &mut Broker) -> Result<Figures> {
+    let begin = Instant::now();
+    broker.spawn()?;
+    let first = first_response(broker.bootstrap(), begin)?;
+    broker.wait_until_ready()?;
+    let resident = MeasuredServer::of(broker)?.resident_bytes()?;
+    broker.stop()?;
+    Ok(vec![("ms", first.as_secs_f64() * 1e3), ("MB", resident as f64 / 1e6)])
+}
