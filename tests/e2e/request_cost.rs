@@ -3,6 +3,7 @@
 
 mod cold_reads;
 mod instructions;
+mod keeping_up;
 pub mod strace;
 
 use kafka_protocol::messages::ProduceRequest;

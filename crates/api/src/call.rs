@@ -4,7 +4,7 @@
 use std::cell::{Cell, OnceCell, RefCell};
 use std::future::Future;
 use std::net::SocketAddr;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use access::{Operation, Principal, Resource};
@@ -12,6 +12,7 @@ use cluster::peers::ForwardedClient;
 use host::FileSlice;
 use metrics::requests;
 use net::{LateResponse, Outbox};
+use partitions::fetch::FullFetchPartitions;
 use partitions::view::View;
 use security::authentication::{LoginState, SaslAnswer};
 use security::authorization::ClientAuthorization;
@@ -117,6 +118,8 @@ pub struct Connection {
     pub software: RefCell<ClientSoftware>,
     /// The limits that quotas set for the client.
     pub limits: RefCell<CachedLimits>,
+    /// The partitions that the client has fetched without a session; empty until its first such fetch.
+    pub fetched: OnceCell<Arc<Mutex<FullFetchPartitions>>>,
 }
 
 impl Connection {

@@ -4,7 +4,7 @@
 //! the next request of another API, which must see the records. When their responses have to wait, the turn ends there,
 //! and the next turn takes the rest.
 
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
@@ -63,6 +63,7 @@ impl Service for RequestService {
             has_early_login: false,
             software: RefCell::default(),
             limits: RefCell::default(),
+            fetched: OnceCell::new(),
         };
         login::note_certificate(&self.0, &connection);
         connection

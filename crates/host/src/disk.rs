@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use crate::filesystem_types::{DirEntry, OpenMode};
+use crate::last_writes::LastWrite;
 use crate::os_filesystem::FilePermissions;
 use crate::sim::{SimDisk, SimFile, SimLock};
 use crate::{os_filesystem, page_cache};
@@ -301,6 +302,7 @@ impl Filesystem {
 pub struct File {
     kind: FileKind,
     misses: Option<PageCacheMissCounter>,
+    last_write: LastWrite,
 }
 
 /// A counter of the bytes that were not in the page cache when they were to be sent. Several files may add to it.
@@ -323,7 +325,7 @@ enum FileKind {
 
 impl File {
     fn new(kind: FileKind) -> File {
-        File { kind, misses: None }
+        File { kind, misses: None, last_write: LastWrite::default() }
     }
 
     /// Returns the file with `misses` as the counter to which [`File::count_cache_miss`] adds.
@@ -363,6 +365,12 @@ impl File {
             position += written as u64;
         }
         Ok(())
+    }
+
+    /// Writes like [`File::write_all_vectored_at`] bytes that nobody changes as long as this value is used to read
+    /// them. [`File::read_cached_at`] may then take them from a copy: see [`crate::keep_last_writes`].
+    pub fn write_final_at(&self, slices: &mut [IoSlice<'_>], position: u64) -> io::Result<()> {
+        self.last_write.keep(slices, position, |slices| self.write_all_vectored_at(slices, position))
     }
 
     fn write_vectored_at(&self, slices: &[IoSlice<'_>], position: u64) -> io::Result<usize> {
@@ -434,6 +442,9 @@ impl File {
     /// # Errors
     /// Those of [`File::read_exact_at`].
     pub fn read_cached_at(&self, buffer: &mut [u8], position: u64) -> io::Result<bool> {
+        if self.last_write.read(buffer, position) {
+            return Ok(true);
+        }
         if let FileKind::Real(file) = &self.kind
             && let Some(is_whole) = page_cache::read_cached(file.as_fd(), buffer, position)
         {

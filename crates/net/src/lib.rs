@@ -53,6 +53,7 @@ mod sd_notify;
 mod server;
 mod service;
 mod socket;
+mod timer;
 pub mod wake;
 
 pub use admission::connection_limits::{ConnectionLimits, ListenerLimits};
@@ -68,6 +69,7 @@ pub use server::Server;
 pub use server::loop_observer::LoopObserver;
 pub use service::{LateResponse, Peer, PendingResponse, Service, TurnResult};
 pub use socket::tls_error::HandshakeFailure;
+pub use timer::Timer;
 
 #[cfg(test)]
 mod tests;

@@ -117,8 +117,8 @@ impl Socket {
         }
     }
 
-    /// Waits until the connection is reset or closed, while no request is read. Makes one system call per event,
-    /// otherwise none. After a peer has finished sending, the kernel reports its close only in reply to sent bytes: see
+    /// Waits until the connection is reset or closed, while no request is read. Further requests that arrive cost
+    /// no system call. After a peer has finished sending, the kernel reports its close only in reply to sent bytes: see
     /// [`Socket::has_peer_finished_sending`].
     pub fn poll_gone(&mut self, cx: &mut Context<'_>) -> Poll<()> {
         while !self.has_peer_finished_sending

@@ -1,9 +1,10 @@
 //! Partition reads for fetches, and fetch sessions (KIP-227).
 //!
 //! [`PartitionRead`] is one attempt to read a partition. [`FetchSessions`] caches the sessions, and
-//! [`SessionPartitions`] knows which partitions of a session have changed. The Fetch handler of crate `api` builds on
-//! them.
+//! [`SessionPartitions`] knows which partitions of a session have changed. [`FullFetchPartitions`] knows that for a
+//! connection without a session. The Fetch handler of crate `api` builds on them.
 
+mod full_partitions;
 mod limits;
 mod partition_read;
 mod requester;
@@ -11,6 +12,7 @@ mod session;
 mod session_cache;
 mod session_partitions;
 
+pub use full_partitions::{FullFetchPartitions, FullFetchRead};
 pub use limits::{FetchLimits, READ_COMMITTED, READ_UNCOMMITTED};
 pub use partition_read::{
     FetchReadTotals, FetchedTopic, PartitionFetchRequest, PartitionRead, ReadAttemptOptions, TOPIC_IDS_FROM,

@@ -13,9 +13,9 @@
 
 mod ack_point;
 mod acknowledgement;
+mod changed_partitions;
 mod cleaner_state;
 mod errors;
-mod fetch_session_changes;
 mod flush_queue;
 mod follower;
 mod isr_change_queue;
@@ -46,9 +46,9 @@ use wire::ErrorCode;
 
 pub use ack_point::AckPoint;
 pub use acknowledgement::AckWaiter;
+pub use changed_partitions::{ChangedPartitions, PartitionChange};
 use cleaner_state::CleanerState;
 pub use errors::{DeleteRecordsError, MarkerAppendError, PartitionAppendError, RetentionError};
-pub use fetch_session_changes::FetchSessionChanges;
 use flush_queue::FlushState;
 pub use flush_queue::{FLUSHES_MAX, FlushQueue};
 pub use follower::{FollowerAppendError, FollowerFetchPosition, LeaderOffsets, RemovedFiles, Truncation};
@@ -434,6 +434,17 @@ impl Partition {
             ReadUpperBound::HighWatermark | ReadUpperBound::LastStable => Some(&self.fetch_waiters),
             ReadUpperBound::LogEnd => self.replication.get().map(|replication| &replication.follower_waiters),
         }
+    }
+
+    /// Has the partition add `number` to `changes` at its next change for a client that reads up to `end`. The caller
+    /// must read the partition after this. Returns `None` for followers of a partition that has none.
+    pub fn report_next_change(
+        &self,
+        end: ReadUpperBound,
+        changes: &Arc<ChangedPartitions>,
+        number: u32,
+    ) -> Option<WaiterId> {
+        Some(self.waiters(end)?.register_client(self.read_end(end).offset, changes, number))
     }
 
     /// Returns the registrations of requests that wait until followers have a higher log start offset; `None` without

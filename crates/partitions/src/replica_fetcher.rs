@@ -33,7 +33,9 @@ mod session;
 pub mod testing;
 
 use std::collections::HashMap;
+use std::collections::hash_map::Entry;
 use std::io;
+use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::{self, JoinHandle};
 
@@ -57,8 +59,9 @@ pub struct ReplicaFetchers(Arc<FetcherThreadPool>);
 
 struct FetcherThreadPool {
     context: Arc<FetcherContext>,
-    /// The threads `followers-N`, as far as they were needed; `None` once the node stops.
-    threads: Mutex<Option<Vec<Option<FetcherThread>>>>,
+    /// The threads `followers-N` that were needed so far, by log directory and number; `None` once the node stops. Each
+    /// log directory has its own, so that a slow disk delays no partition of another one.
+    threads: Mutex<Option<HashMap<(PathBuf, usize), FetcherThread>>>,
 }
 
 /// A thread that copies a part of the partitions, with a task for each leader.
@@ -72,8 +75,8 @@ struct FetcherThread {
 impl ReplicaFetchers {
     /// Prepares the copying of partitions. The threads start with the first partitions.
     pub fn new(context: FetcherContext) -> ReplicaFetchers {
-        let threads = (0..context.appender.settings.threads.max(1)).map(|_| None).collect();
-        ReplicaFetchers(Arc::new(FetcherThreadPool { context: Arc::new(context), threads: Mutex::new(Some(threads)) }))
+        let threads = Mutex::new(Some(HashMap::new()));
+        ReplicaFetchers(Arc::new(FetcherThreadPool { context: Arc::new(context), threads }))
     }
 
     /// Copies these partitions from their leaders, from now on. Doesn't wait. A partition that has another leader or
@@ -84,14 +87,16 @@ impl ReplicaFetchers {
         }
         let mut threads = self.0.threads.lock().unwrap_or_else(PoisonError::into_inner);
         let Some(threads) = &mut *threads else { return };
+        let per_dir = self.0.context.appender.settings.threads.max(1);
         for followed in partitions {
+            let Some(partition) = followed.partition() else { continue };
             // The partitions of a topic take turns.
             let (topic, index) = followed.key;
             let spread = usize::from(topic.0[0]).wrapping_add(usize::try_from(index.0).unwrap_or_default());
-            let number = spread % threads.len();
-            let thread = match &mut threads[number] {
-                Some(thread) => thread,
-                missing => match FetcherThread::start(number) {
+            let started_before = threads.len();
+            let thread = match threads.entry((partition.dir().path().to_owned(), spread % per_dir)) {
+                Entry::Occupied(thread) => thread.into_mut(),
+                Entry::Vacant(missing) => match FetcherThread::start(started_before) {
                     Ok(started) => missing.insert(started),
                     Err(error) => {
                         tracing::error!(%error, "cannot start a thread that copies partitions from other brokers");
@@ -107,7 +112,7 @@ impl ReplicaFetchers {
     pub fn stop(&self) {
         // Taken out for good, so that a later `follow` starts no thread.
         let threads = self.0.threads.lock().unwrap_or_else(PoisonError::into_inner).take();
-        for FetcherThread { stop, thread, .. } in threads.into_iter().flatten().flatten() {
+        for FetcherThread { stop, thread, .. } in threads.into_iter().flat_map(HashMap::into_values) {
             let _ = stop.send(());
             if thread.join().is_err() {
                 tracing::error!("a thread that copies partitions from other brokers panicked");

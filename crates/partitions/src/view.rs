@@ -4,10 +4,10 @@
 //! The thread `hosting` publishes a new view after each change. A request keeps its view, so the state doesn't change
 //! while it is handled.
 
-use std::collections::HashMap;
 use std::sync::Arc;
 
 use access::Authorizer;
+use foldhash::HashMap;
 use metadata::Image;
 use record::{PartitionIndex, Uuid};
 use security::authentication::DelegationTokenSecrets;
@@ -111,6 +111,16 @@ impl View {
     /// Returns the topic with this id, with its partitions on this node; `None` if it doesn't exist.
     pub fn topic_by_id(&self, id: Uuid) -> Option<&HostedTopic> {
         self.by_id.get(&id).map(Arc::as_ref)
+    }
+
+    /// Returns the same topic as [`View::topic`], for a caller that keeps it.
+    pub(crate) fn shared_topic(&self, name: &str) -> Option<&Arc<HostedTopic>> {
+        self.by_name.get(name)
+    }
+
+    /// Returns the same topic as [`View::topic_by_id`], for a caller that keeps it.
+    pub(crate) fn shared_topic_by_id(&self, id: Uuid) -> Option<&Arc<HostedTopic>> {
+        self.by_id.get(&id)
     }
 
     /// Returns all topics of the cluster with their partitions on this node, in no particular order.

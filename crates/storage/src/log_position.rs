@@ -42,6 +42,7 @@ impl AtomicLogPosition {
     }
 
     /// Returns the position that was stored last.
+    #[inline]
     pub fn load(&self) -> LogPosition {
         loop {
             // Pairs with the last store in `store`: the fields, and the writes to files before them, are at least this
@@ -63,6 +64,7 @@ impl AtomicLogPosition {
 
     /// Stores a new position for all threads that load it. Stores must not overlap: the owner of the [`crate::Log`] or
     /// a lock ensures that.
+    #[inline]
     pub fn store(&self, end: LogPosition) {
         // Relaxed is enough, because stores never overlap.
         let version = self.version.load(Ordering::Relaxed);

@@ -72,23 +72,27 @@ impl LogReader {
     }
 
     /// Returns the first offset of the log.
+    #[inline]
     pub fn log_start_offset(&self) -> Offset {
         self.shared.log_start_offset()
     }
 
     /// Returns the end of the log: the offset of the next record, with its segment and position. The three always
     /// belong together.
+    #[inline]
     pub fn end(&self) -> LogPosition {
         self.shared.end.load()
     }
 
     /// Returns the position below which all records of the log are on disk. It is never above [`LogReader::end`].
+    #[inline]
     pub fn durable_end(&self) -> LogPosition {
         self.shared.durable_end.load()
     }
 
     /// Returns the position up to which consumers may read. With `flush.messages` = 1 that is the durable end, so that
     /// no consumer reads what a power failure can take back.
+    #[inline]
     pub fn visible_end(&self, config: &LogConfig) -> LogPosition {
         if config.flush_messages == 1 { self.durable_end() } else { self.end() }
     }
@@ -145,6 +149,10 @@ impl LogReader {
     /// Returns the same bytes as [`LogReader::read`], and the position in the log at which they begin. The position has
     /// the smaller one of `from` and the first offset of the batch there, as that of [`LogReader::position_of`].
     pub fn read_at(&self, from: Offset, options: ReadOptions) -> Result<Option<(LogPosition, FileSlice)>, ReadError> {
+        // Many reads find nothing, which costs less to know than a load of the segments.
+        if !self.has_below(from, options.upper)? {
+            return Ok(None);
+        }
         // The segments are loaded before the log start offset: a segment that leaves the log in between is still in
         // this list.
         self.read_among(&self.shared.segments.load(), from, options)
@@ -192,6 +200,9 @@ impl LogReader {
             });
         }
         for segment in list.from(offset) {
+            if let Some(position) = segment.recent_position(offset) {
+                return Ok(LogPosition { offset, segment: segment.base_offset, position });
+            }
             let scan = segment.scan_for(offset, segment.bytes_before(end), mode).map_err(ScanError::Io);
             match scan.and_then(|scan| scan.find(offset)).map_err(|error| segment.scan_error(error)) {
                 // Somebody has removed the file. As in Kafka, the next segment takes its place.
@@ -214,7 +225,8 @@ impl LogReader {
 
     /// Returns whether `from` is below `upper`, so that there are records to read. An offset outside of the log is an
     /// error.
-    fn has_below(&self, from: Offset, upper: LogPosition) -> Result<bool, ReadError> {
+    #[inline]
+    pub(crate) fn has_below(&self, from: Offset, upper: LogPosition) -> Result<bool, ReadError> {
         let log_start_offset = self.log_start_offset();
         if from >= log_start_offset && from < upper.offset {
             return Ok(true);
@@ -270,6 +282,9 @@ fn read_in(
 ) -> Result<Option<(LogPosition, FileSlice)>, ReadError> {
     for segment in segments {
         let end = segment.bytes_before(options.upper);
+        if let Some(recent) = read_recent(segment, from, end, options.max_bytes) {
+            return Ok(Some(recent));
+        }
         let found = match find(segment, from, end, options) {
             Err(error) if error.is_missing_file() && segment.sealed_size().is_some() => continue,
             found => found?,
@@ -280,6 +295,16 @@ fn read_in(
         }
     }
     Ok(None)
+}
+
+/// Returns the batches from the offset `from` to the position `end` without a look at any file, if one of the latest
+/// writes began at `from` and all of them fit into `max_bytes`. That holds for a reader that keeps up.
+fn read_recent(segment: &Segment, from: Offset, end: u32, max_bytes: u32) -> Option<(LogPosition, FileSlice)> {
+    let position = segment.recent_position(from)?;
+    let len = end.checked_sub(position).filter(|len| (1..=max_bytes).contains(len))?;
+    // No known damage lies in between: it is found before a segment gets its first write, or replaces the segment.
+    let slice = FileSlice { file: segment.log_if_open()?, position: position.into(), len };
+    Some((LogPosition { offset: from, segment: segment.base_offset, position }, slice))
 }
 
 /// Returns the position of `batch`, which was found by a search for `offset`. If there are no records between the two,
@@ -293,7 +318,12 @@ fn position_at(segment: &Segment, batch: &LocatedBatch, offset: Offset) -> LogPo
 /// segment's file. Fails with [`ReadError::Corrupt`] if the batch is damaged.
 fn find(segment: &Segment, from: Offset, end: u32, options: &ReadOptions) -> Result<Option<LocatedBatch>, ReadError> {
     let mode = options.mode;
-    let hinted = options.hint.and_then(|hint| scan_from(segment, &hint, from, end, mode));
+    let recent = segment.recent_position(from).map(|position| LogPosition {
+        offset: from,
+        segment: segment.base_offset,
+        position,
+    });
+    let hinted = recent.or(options.hint).and_then(|hint| scan_from(segment, &hint, from, end, mode));
     let scan = hinted.map_or_else(|| segment.scan_for(from, end, mode), Ok);
     let corrupt = |position| Err(ReadError::Corrupt { segment: segment.base_offset, position });
     match scan.map_err(ScanError::Io).and_then(|scan| scan.find(from)).map_err(|error| segment.scan_error(error))? {

@@ -99,6 +99,7 @@ impl SharedLog {
         self.log_start_offset.store(offset.0, Ordering::Release);
     }
 
+    #[inline]
     pub(crate) fn log_start_offset(&self) -> Offset {
         Offset(self.log_start_offset.load(Ordering::Acquire))
     }

@@ -120,6 +120,7 @@ impl<'a> Writer<'a> {
     }
 
     /// Appends a byte string or null.
+    #[inline]
     pub fn nullable_bytes(&mut self, bytes: Option<&[u8]>) {
         self.len(bytes.map(<[u8]>::len));
         self.raw(bytes.unwrap_or_default());
@@ -136,6 +137,7 @@ impl<'a> Writer<'a> {
     ///
     /// # Panics
     /// If the length exceeds 2^31 - 1.
+    #[inline]
     pub fn len(&mut self, len: Option<usize>) {
         let len = len.map(|len| i32::try_from(len).expect("no message is longer than 2^31 - 1 bytes"));
         match self.flexible {

@@ -10,6 +10,7 @@ use std::process::{Child, Command, Stdio};
 use rustix::process::{Signal, kill_process};
 
 use crate::batch::{self, Identity, Record};
+use crate::calls::{FETCH, fetch_request};
 use crate::harness::{PATIENCE, exits_in_time, lines_of, ottla_binary, pid_of, require_optimized_binary};
 use crate::raw::Connection;
 use crate::tools::require;
@@ -22,12 +23,15 @@ struct RequestBudget {
     send: fn(&mut Connection),
 }
 
-const KINDS: [RequestBudget; 3] = [
+const KINDS: [RequestBudget; 4] = [
     RequestBudget { name: "produce one record", most: 14_400, send: |to| produce(to, 1) },
     RequestBudget { name: "produce a thousand records", most: 93_500, send: |to| produce(to, 1000) },
     RequestBudget { name: "fetch one batch", most: 20_800, send: |to| fetch(to, 0, 1) },
+    RequestBudget { name: "fetch from 100 idle partitions", most: 80_000, send: fetch_idle },
 ];
 const TOPIC: &str = "counted";
+const IDLE_TOPIC: &str = "idle";
+const IDLE_PARTITIONS: i32 = 100;
 /// The number of requests of each kind that every run of the broker serves before the counted ones, so that one-time
 /// costs are the same in all runs.
 const WARM_UP: usize = 30;
@@ -85,6 +89,7 @@ fn instructions(kind: Option<&RequestBudget>) -> u64 {
     let (_, address) = ready.split_once("ready on ").expect("the ready line must have an address");
     let mut connection = Connection::to(address.split(',').next().unwrap_or_default());
     connection.create_topic(TOPIC, 1);
+    connection.create_topic(IDLE_TOPIC, IDLE_PARTITIONS);
     for kind in &KINDS {
         (0..WARM_UP).for_each(|_| (kind.send)(&mut connection));
     }
@@ -112,4 +117,13 @@ fn produce(to: &mut Connection, records: usize) {
 
 fn fetch(to: &mut Connection, offset: i64, max_bytes: i32) {
     assert!(!to.fetch(TOPIC, 0, offset, max_bytes).records.is_empty());
+}
+
+/// Fetches from all partitions of a topic without records, as a client does that opens no fetch session.
+fn fetch_idle(to: &mut Connection) {
+    let mut request = fetch_request(IDLE_TOPIC, 0, 0, 1 << 20);
+    let first = request.topics[0].partitions[0].clone();
+    request.topics[0].partitions = (0..IDLE_PARTITIONS).map(|index| first.clone().with_partition(index)).collect();
+    let partitions = to.call(FETCH, &request).responses.remove(0).partitions;
+    assert_eq!(partitions.iter().filter(|partition| partition.error_code == 0).count(), IDLE_PARTITIONS as usize);
 }

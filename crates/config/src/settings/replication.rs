@@ -18,7 +18,7 @@ pub(crate) const FOLLOWER_RATE: &str = "follower.replication.throttled.rate";
 /// The settings of replication between brokers.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReplicationConfig {
-    /// The number of threads that copy partitions from other brokers (`num.replica.fetchers`).
+    /// The number of threads per log directory that copy partitions from other brokers (`num.replica.fetchers`).
     pub threads: usize,
     /// The number of bytes of one partition that a follower fetches at a time (`replica.fetch.max.bytes`).
     pub partition_max_bytes: u32,

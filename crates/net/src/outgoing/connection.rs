@@ -15,7 +15,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI32, Ordering};
 use std::time::Duration;
 
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
 use tokio::net::{TcpStream, lookup_host};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::AbortHandle;
@@ -36,6 +36,8 @@ const QUEUE_LEN: usize = 64;
 /// The memory that is allocated for a response before its bytes arrive, in bytes, unless the previous response was
 /// larger. The size that the broker declares is only an upper limit.
 const FIRST_READ_BYTES: usize = 64 << 10;
+/// The number of bytes that are read together with the size of a response, so that a small one takes a single read.
+const READ_AHEAD_BYTES: usize = 16 << 10;
 /// The first two bytes of a TLS alert: its type and the upper half of the version. A client without TLS takes them for
 /// the upper half of a response's size.
 const TLS_ALERT: i64 = 0x1503;
@@ -206,6 +208,7 @@ impl Connection {
         let (requests, outgoing) = mpsc::channel(QUEUE_LEN);
         let (awaiting, awaited) = mpsc::channel(QUEUE_LEN);
         let (max_bytes, tls) = (options.max_response_bytes, options.protection.tls.clone());
+        let read = BufReader::with_capacity(READ_AHEAD_BYTES, read);
         let reader = ResponseReader { address: address.clone(), max_bytes, tls, read, last_len: 0 };
         let tasks = [
             tokio::spawn(write_requests(write, outgoing, awaiting)).abort_handle(),

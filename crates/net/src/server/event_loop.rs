@@ -18,6 +18,7 @@ use crate::connection::loop_context::LoopContext;
 use crate::loop_inbox::{InboxMessages, LoopInbox, ShutdownMode};
 use crate::memory::budget::MemoryBudget;
 use crate::memory::buffer_pool::BufferPool;
+use crate::timer::SpareTimers;
 use crate::{Config, LoopStats, Service};
 
 /// A handle to a running event loop, for other threads: to send messages, to read its counters, and to wait for its
@@ -58,6 +59,8 @@ pub(crate) fn spawn<S: Service>(
                 });
                 // Before any task runs, so that each `Wake` made on this thread finds the inbox.
                 inbox.install();
+                host::keep_last_writes();
+                let _spare_timers = SpareTimers::keep();
                 let _close_at_end = InboxCloseGuard(Arc::clone(&inbox));
                 runtime.block_on(EventLoop { context, inbox, service, acceptors: Vec::new() }.run());
             }

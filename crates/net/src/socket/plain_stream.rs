@@ -6,7 +6,8 @@
 #![expect(clippy::disallowed_types, reason = "crate `net` is the only user of sockets")]
 
 use std::io::{self, ErrorKind, IoSliceMut};
-use std::task::{Context, Poll};
+use std::pin::pin;
+use std::task::{Context, Poll, Waker};
 
 use host::FileSlice;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
@@ -103,8 +104,14 @@ impl PlainStream {
         Ok(SendResult { len, is_full: false })
     }
 
-    /// Asks the kernel for the state of the connection with one `poll`. A failed call counts as a lost connection.
+    /// Returns the state of the connection after an event. Unless the event only brought bytes, it asks the kernel with
+    /// one `poll`. A failed call counts as a lost connection.
     pub fn peer_state(&self) -> TcpPeerState {
+        // A reset closes the reading side, too.
+        let event = pin!(self.0.ready(Interest::READABLE)).poll(&mut Context::from_waker(Waker::noop()));
+        if matches!(event, Poll::Ready(Ok(ready)) if !ready.is_read_closed()) {
+            return TcpPeerState { is_gone: false, has_finished_sending: false };
+        }
         let mut fds = [PollFd::new(&self.0, PollFlags::RDHUP)];
         let now = Timespec { tv_sec: 0, tv_nsec: 0 };
         let flags = poll(&mut fds, Some(&now)).map_or(PollFlags::ERR, |_| fds[0].revents());

@@ -8,13 +8,13 @@ use replica::FollowerFetch;
 use storage::{AbortedTransaction, LogPosition, ReadError, ReadMode, ReadOptions};
 use wire::messages::fetch as messages;
 use wire::messages::fetch::{EpochEndOffset, FetchPartition, FetchTopic, PartitionData};
-use wire::{ErrorCode, Records};
+use wire::{Array, ErrorCode, Records};
 
 use super::limits::FetchLimits;
 use super::requester::{FetchRequester, FollowerBroker};
 use crate::error_codes::{append_failure, read_failure};
 use crate::partition::{Partition, ReadUpperBound};
-use crate::view::View;
+use crate::view::{HostedTopic, View};
 
 /// The first version of Fetch that names topics by id (KIP-516).
 pub const TOPIC_IDS_FROM: i16 = 13;
@@ -84,6 +84,7 @@ pub struct ReadAttemptOptions<'s> {
 }
 
 /// The result of one attempt to read a partition for a fetch.
+#[derive(Clone)]
 pub struct PartitionRead {
     /// The error code for the client; `NONE` after a successful read.
     pub error_code: ErrorCode,
@@ -113,6 +114,15 @@ pub struct PartitionRead {
     pub needs_disk: bool,
 }
 
+/// The result of reading a partition that has nothing for the client but the offsets that every response has.
+#[derive(Clone, Copy)]
+pub(super) struct IdleRead {
+    end: LogPosition,
+    high_watermark: Offset,
+    last_stable_offset: Offset,
+    log_start_offset: Offset,
+}
+
 /// The bytes and errors of all partitions that one read attempt of a fetch has read so far. They decide whether the
 /// response is due.
 #[derive(Debug, Default)]
@@ -130,12 +140,32 @@ pub struct FetchReadTotals {
 impl FetchedTopic {
     /// Looks up a topic that a fetch request names by `name` or, from version 13 on, by `id`.
     pub fn new(view: &View, version: i16, name: &str, id: Uuid) -> FetchedTopic {
+        FetchedTopic::with_hosted(view, version, name, id).0
+    }
+
+    /// Looks up a topic like [`FetchedTopic::new`], and also returns its partitions on this node if it exists.
+    pub(super) fn with_hosted<'v>(
+        view: &'v View,
+        version: i16,
+        name: &str,
+        id: Uuid,
+    ) -> (FetchedTopic, Option<&'v Arc<HostedTopic>>) {
         if version >= TOPIC_IDS_FROM {
-            let name = view.topic_by_id(id).map(|topic| Arc::clone(&topic.name));
-            return FetchedTopic { key: TopicNameOrId::Id(id), name };
+            let hosted = view.shared_topic_by_id(id);
+            let name = hosted.map(|topic| Arc::clone(&topic.name));
+            return (FetchedTopic { key: TopicNameOrId::Id(id), name }, hosted);
         }
-        let name = view.topic(name).map_or_else(|| Arc::from(name), |topic| Arc::clone(&topic.name));
-        FetchedTopic { key: TopicNameOrId::Name(Arc::clone(&name)), name: Some(name) }
+        let hosted = view.shared_topic(name);
+        let name = hosted.map_or_else(|| Arc::from(name), |topic| Arc::clone(&topic.name));
+        (FetchedTopic { key: TopicNameOrId::Name(Arc::clone(&name)), name: Some(name) }, hosted)
+    }
+
+    /// Returns the error code for the partitions of a topic that didn't exist when it was looked up.
+    pub(super) fn unknown_code(&self) -> ErrorCode {
+        match self.key {
+            TopicNameOrId::Name(_) => ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
+            TopicNameOrId::Id(_) => ErrorCode::UNKNOWN_TOPIC_ID,
+        }
     }
 
     /// Looks up a topic that a fetch request names, by its name or, from version 13 on, by its id. `version` is that of
@@ -183,8 +213,7 @@ impl FetchedTopic {
         if self.name.is_none() {
             self.name = Some(Arc::clone(&topic.name));
         }
-        let partition = topic.replica(request.index).map_err(|error| error.code)?;
-        request.check_access().map(|()| partition)
+        request.partition_in(topic)
     }
 
     /// Returns Apache Kafka's error code for a topic id that no topic has. It depends on whether the id was ever known,
@@ -222,10 +251,10 @@ impl PartitionFetchRequest {
         checked(self) == checked(other)
     }
 
-    /// Returns whether this request may use a file position that was found for `other`. It may not after a change of
-    /// the leader, which may have truncated the log.
-    pub fn shares_positions(&self, other: &PartitionFetchRequest) -> bool {
-        self.current_leader_epoch == other.current_leader_epoch
+    /// Returns whether this request begins at `position`, which was found for the request `earlier`. That is unknown
+    /// after a change of the leader, which may have truncated the log.
+    pub fn continues_at(&self, position: &LogPosition, earlier: &PartitionFetchRequest) -> bool {
+        position.offset == self.fetch_offset && self.current_leader_epoch == earlier.current_leader_epoch
     }
 
     /// Notes that the client learns the offsets in `read`, so that it waits for higher ones from now on.
@@ -247,8 +276,10 @@ impl PartitionFetchRequest {
         u32::try_from(self.max_bytes).unwrap_or(0)
     }
 
-    fn check_access(&self) -> Result<(), ErrorCode> {
-        if self.max_bytes < 0 { Err(ErrorCode::INVALID_REQUEST) } else { Ok(()) }
+    /// Returns the requested partition of `topic`, or the error code for the client.
+    pub(super) fn partition_in<'t>(&self, topic: &'t HostedTopic) -> Result<&'t Arc<Partition>, ErrorCode> {
+        let partition = topic.replica(self.index).map_err(|error| error.code)?;
+        if self.max_bytes < 0 { Err(ErrorCode::INVALID_REQUEST) } else { Ok(partition) }
     }
 
     /// Checks that `partition` serves this request now: it is in service in the leader epoch that the client knows, and
@@ -351,7 +382,7 @@ impl PartitionRead {
             }
             _ => None,
         };
-        let reads_committed = matches!(options.sender, FetchRequester::Consumer { read_committed: true, .. });
+        let reads_committed = options.sender.reads_committed();
         // Loaded once, so that the records and the follower's progress refer to the same end.
         let end = partition.read_end(if reads_committed { ReadUpperBound::LastStable } else { request.end });
         let ReadAttemptOptions { position, max_bytes, at_least_one_batch, mode, .. } = options;
@@ -379,7 +410,8 @@ impl PartitionRead {
             }
         }
         // Decided after the progress was noted: the fetch of a throttled follower still counts.
-        let is_throttled = matches!(options.sender, FetchRequester::Follower(replica) if replica.must_pause(partition));
+        let is_throttled = from < end.offset
+            && matches!(options.sender, FetchRequester::Follower(replica) if replica.must_pause(partition));
         let high_watermark = match request.end {
             ReadUpperBound::HighWatermark if !reads_committed => end.offset,
             // Loaded after the progress was noted, because it may have raised the high watermark.
@@ -440,6 +472,13 @@ impl PartitionRead {
         self.preferred_read_replica.is_some() || self.error_code != ErrorCode::NONE || self.divergence.is_some()
     }
 
+    /// Returns this result of `request` in short, if the client has all records and there is no other news.
+    pub(super) fn as_idle(&self, request: &PartitionFetchRequest) -> Option<IdleRead> {
+        let end = self.end.filter(|end| end.offset <= request.fetch_offset && !self.has_news())?;
+        let PartitionRead { high_watermark, last_stable_offset, log_start_offset, .. } = *self;
+        Some(IdleRead { end, high_watermark, last_stable_offset, log_start_offset })
+    }
+
     /// Returns whether the attempt has succeeded in reading the partition.
     pub fn has_succeeded(&self) -> bool {
         self.end.is_some()
@@ -485,7 +524,7 @@ impl PartitionRead {
     ///
     /// Clients that read committed records get a list of aborted transactions. Apache Kafka sends the list also with
     /// the error for an unknown topic or partition.
-    pub fn response(&self, index: PartitionIndex, read_committed: bool) -> PartitionData<'_> {
+    pub fn response(&self, index: PartitionIndex, read_committed: bool) -> PartitionData<'static> {
         let high_watermark = self.high_watermark.0;
         let lists_aborted = match self.error_code {
             ErrorCode::NONE => read_committed,
@@ -509,6 +548,29 @@ impl PartitionRead {
             records: Some(records),
             ..Default::default()
         }
+    }
+}
+
+impl IdleRead {
+    /// Returns the same as [`PartitionRead::response`] does for this result.
+    #[inline]
+    pub(super) fn response(&self, index: PartitionIndex, read_committed: bool) -> PartitionData<'static> {
+        PartitionData {
+            partition_index: index.0,
+            high_watermark: self.high_watermark.0,
+            last_stable_offset: self.last_stable_offset.0,
+            log_start_offset: self.log_start_offset.0,
+            aborted_transactions: read_committed.then_some(Array::EMPTY),
+            records: Some(Records::Bytes(&[])),
+            ..Default::default()
+        }
+    }
+}
+
+impl From<IdleRead> for PartitionRead {
+    fn from(IdleRead { end, high_watermark, last_stable_offset, log_start_offset }: IdleRead) -> PartitionRead {
+        let without_news = PartitionRead::failed(ErrorCode::NONE);
+        PartitionRead { end: Some(end), high_watermark, last_stable_offset, log_start_offset, ..without_news }
     }
 }
 

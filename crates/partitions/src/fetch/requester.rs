@@ -93,6 +93,18 @@ impl FetchRequester {
         !matches!(self, FetchRequester::Follower(FollowerBroker { epoch: -1, .. }))
     }
 
+    /// Returns whether the sender reads only records of committed transactions.
+    pub fn reads_committed(&self) -> bool {
+        matches!(self, FetchRequester::Consumer { read_committed: true, .. })
+    }
+
+    /// Returns whether the result for a partition depends only on the request and the partition's records and offsets,
+    /// so that it holds for the sender's next fetch, too. Each fetch of a follower tells the leader something, and a
+    /// closer replica may catch up at any time.
+    pub fn may_reuse_reads(&self) -> bool {
+        matches!(self, FetchRequester::Consumer { nearer, .. } if nearer.is_empty())
+    }
+
     /// Checks that the sender may read the topic `name`.
     ///
     /// # Errors

@@ -94,13 +94,13 @@ impl FetchSessions {
 
     /// Opens a fetch session with `partitions` and returns its id. Evicts other sessions if necessary; returns 0 when
     /// there is no room.
-    pub fn open<'p>(
+    pub fn open(
         &self,
         owner: FetchSessionOwner,
         now_ms: i64,
         rng: &Rng,
         uses_topic_ids: bool,
-        partitions: impl Iterator<Item = NewSessionPartition<'p>> + Clone,
+        partitions: impl Iterator<Item = NewSessionPartition> + Clone,
     ) -> i32 {
         // Checked first, because building the partitions costs more than the check.
         let largest = SessionPartitions::size_of_new(partitions.clone());

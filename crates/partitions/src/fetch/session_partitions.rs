@@ -2,17 +2,18 @@
 //! partitions that may have changed.
 //!
 //! A partition is *queued* when the next read attempt has to read it. Otherwise the client knows everything about it,
-//! and the partition adds itself to the [`FetchSessionChanges`] at its next change. Invariant: for every partition that
+//! and the partition adds itself to the [`ChangedPartitions`] at its next change. Invariant: for every partition that
 //! is not queued, either its registration with the partition's waiters is active, or its number is among the changes.
 //!
 //! Read attempts take the partitions in the order of the queue. A partition that returned records moves to the end, so
 //! that one with many records doesn't delay the others.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::VecDeque;
 use std::mem::size_of;
 use std::sync::{Arc, Weak};
 use std::task::Context;
 
+use foldhash::HashMap;
 use record::planted::{self, Bug};
 use record::{Offset, PartitionIndex};
 use storage::{LogPosition, ReadMode};
@@ -24,12 +25,12 @@ use super::partition_read::{
     FetchReadTotals, FetchedTopic, PartitionFetchRequest, PartitionRead, ReadAttemptOptions, TopicNameOrId,
 };
 use super::requester::{FetchRequester, is_from_follower};
-use crate::partition::{FetchSessionChanges, Partition, ReadUpperBound, WaiterId};
+use crate::partition::{ChangedPartitions, Partition, PartitionChange, ReadUpperBound, WaiterId};
 use crate::view::View;
 
 /// A partition of the fetch request that opens a session. The session keeps the partition, so that later requests need
 /// not name it.
-pub struct NewSessionPartition<'p> {
+pub struct NewSessionPartition {
     /// The topic of the partition, as the fetch request names it.
     pub topic: FetchedTopic,
     /// The client's request for the partition: the offset, the limit and the epochs.
@@ -37,7 +38,7 @@ pub struct NewSessionPartition<'p> {
     /// The partition to read, or the error code that the client gets instead.
     pub partition: Result<Arc<Partition>, ErrorCode>,
     /// The partition's part of the first response, from which the client knows the partition's offsets.
-    pub read: &'p PartitionRead,
+    pub read: PartitionRead,
 }
 
 /// The memory that one partition of a fetch session takes, in bytes. Its registration for changes takes about 64 bytes
@@ -65,7 +66,7 @@ pub struct SessionPartitions {
     queue: VecDeque<u32>,
     /// The partitions of the fetch session that have changed since its latest read attempt, by their number within the
     /// session.
-    changes: Arc<FetchSessionChanges>,
+    changes: Arc<ChangedPartitions>,
     name_bytes: usize,
     /// `true` from the arrival of a request until its first complete read attempt. Only then is the client known to be
     /// alive.
@@ -147,18 +148,18 @@ impl LastReportedOffsets {
 
 impl SessionPartitions {
     /// Creates the partitions of a new fetch session from those of the fetch request that opens it.
-    pub fn new<'p>(partitions: impl Iterator<Item = NewSessionPartition<'p>>) -> SessionPartitions {
+    pub fn new(partitions: impl Iterator<Item = NewSessionPartition>) -> SessionPartitions {
         let mut new = SessionPartitions::default();
         for NewSessionPartition { topic, request, partition, read } in partitions {
             let partition = partition.as_ref().map(Arc::downgrade).map_err(|code| *code);
             let number = new.add_or_change(topic, request, partition);
             let added = new.by_number[number as usize].as_mut().expect("the partition was just added");
-            added.answered(read);
+            added.answered(&read);
             added.is_first = !read.has_succeeded();
             added.next_position = read.next_position(request.fetch_offset);
             // A follower may have left the in-sync set while its fetch waited. The next read attempt finds that out.
             let is_follower = request.end == ReadUpperBound::LogEnd;
-            if added.is_unchanged(read) && added.register(number, &new.changes) && !is_follower {
+            if added.is_unchanged(&read) && added.register_unchanged(number, &new.changes) && !is_follower {
                 added.is_queued = false;
             }
         }
@@ -182,7 +183,7 @@ impl SessionPartitions {
     }
 
     /// Returns the largest size that a new fetch session with these partitions can have.
-    pub fn size_of_new<'p>(partitions: impl Iterator<Item = NewSessionPartition<'p>>) -> FetchSessionSize {
+    pub fn size_of_new(partitions: impl Iterator<Item = NewSessionPartition>) -> FetchSessionSize {
         partitions.fold(FetchSessionSize { partitions: 0, bytes: 0 }, |size, partition| FetchSessionSize {
             partitions: size.partitions + 1,
             bytes: size.bytes + PARTITION_BYTES + partition.topic.name_bytes(),
@@ -265,12 +266,13 @@ impl SessionPartitions {
 
     /// Adds the partitions that have reported a change to the queue for the next read attempt.
     fn enqueue_changed(&mut self) {
-        for number in self.changes.take() {
-            if let Some(changed) = &mut self.by_number[number as usize] {
+        self.changes.take(|number, change| {
+            let Some(changed) = &mut self.by_number[number as usize] else { return };
+            if change == PartitionChange::Any {
                 changed.registration = None;
-                enqueue(&mut self.queue, number, changed);
             }
-        }
+            enqueue(&mut self.queue, number, changed);
+        });
     }
 
     /// Makes one attempt to read the partitions in the queue, those that may have changed. An unchanged partition
@@ -292,15 +294,21 @@ impl SessionPartitions {
             let max_bytes = limits.remaining(result.totals.bytes, queued.request.max_bytes());
             // Each request of a session repeats the offsets that it doesn't change.
             queued.is_first = queued.is_first || self.is_new_request && queued.is_awaited(sender);
-            // Only the first batch of the whole response may exceed the limits (KIP-74).
-            let read = queued.read(view, sender, max_bytes, result.totals.bytes == 0, mode);
+            let read = match queued.topic.check_sender(sender).and_then(|()| queued.partition(view)) {
+                Ok(partition) => {
+                    // Before the read, so that no change after it is missed.
+                    queued.register(&partition, number, &self.changes);
+                    // Only the first batch of the whole response may exceed the limits (KIP-74).
+                    queued.read(&partition, sender, max_bytes, result.totals.bytes == 0, mode)
+                }
+                Err(code) => PartitionRead::failed(code),
+            };
             if read.needs_disk {
                 self.queue.push_front(number);
                 result.needs_disk = true;
                 break;
             }
-            // Only a registered partition may leave the queue, or the session would miss its next change.
-            if queued.registration.is_some() && queued.is_unchanged(&read) && !queued.is_awaited(sender) {
+            if queued.may_leave_queue(&read, sender) {
                 queued.is_queued = false;
                 continue;
             }
@@ -330,12 +338,7 @@ impl SessionPartitions {
                     queued.count_sent(sender, records.len.into());
                     with_records.push(number);
                 }
-                None if queued.is_unchanged(&read)
-                    && queued.register(number, &self.changes)
-                    && !queued.is_awaited(sender) =>
-                {
-                    queued.is_queued = false
-                }
+                None if queued.may_leave_queue(&read, sender) => queued.is_queued = false,
                 None => self.queue.push_back(number),
             }
             if is_changed {
@@ -347,17 +350,10 @@ impl SessionPartitions {
         changes
     }
 
-    /// Registers the task of `cx`, which the next change of any partition of the session wakes. The caller must read
-    /// again afterwards, because a partition may have changed before.
-    pub fn register(&mut self, cx: &Context<'_>) {
-        self.changes.wake_on_change(cx);
-        // A partition that has reported a change lost its registration and gets a new one. Later reports wake the task.
-        self.enqueue_changed();
-        for &number in &self.queue {
-            if let Some(queued) = &mut self.by_number[number as usize] {
-                queued.register(number, &self.changes);
-            }
-        }
+    /// Has the task of `cx` woken as soon as a partition has changed since the latest read attempt. See
+    /// [`ChangedPartitions::wake_on_change`].
+    pub fn wake_on_change(&self, cx: &Context<'_>, responds_soon: bool) {
+        self.changes.wake_on_change(cx, responds_soon);
     }
 }
 
@@ -375,9 +371,7 @@ fn enqueue(queue: &mut VecDeque<u32>, number: u32, partition: &mut SessionPartit
 
 impl SessionPartition {
     fn change_request(&mut self, request: PartitionFetchRequest) {
-        let is_right =
-            |position: &LogPosition| position.offset == request.fetch_offset && request.shares_positions(&self.request);
-        self.next_position = self.next_position.filter(is_right);
+        self.next_position = self.next_position.filter(|known| request.continues_at(known, &self.request));
         self.is_first = true;
         if !self.request.has_same_access(&request) {
             // The next read attempt checks the access again.
@@ -405,23 +399,23 @@ impl SessionPartition {
 
     fn read(
         &mut self,
-        view: &View,
+        partition: &Arc<Partition>,
         sender: &FetchRequester,
         max_bytes: u32,
         at_least_one_batch: bool,
         mode: ReadMode,
     ) -> PartitionRead {
-        match self.topic.check_sender(sender).and_then(|()| self.partition(view)) {
-            Ok(partition) => {
-                let (is_first, position) = (self.is_first, self.next_position);
-                let options = ReadAttemptOptions { sender, is_first, position, max_bytes, at_least_one_batch, mode };
-                let read = PartitionRead::new(&partition, &self.request, options);
-                self.next_position = read.next_position(self.request.fetch_offset);
-                self.is_first &= !read.has_succeeded();
-                read
-            }
-            Err(code) => PartitionRead::failed(code),
-        }
+        let (is_first, position) = (self.is_first, self.next_position);
+        let options = ReadAttemptOptions { sender, is_first, position, max_bytes, at_least_one_batch, mode };
+        let read = PartitionRead::new(partition, &self.request, options);
+        self.next_position = read.next_position(self.request.fetch_offset);
+        self.is_first &= !read.has_succeeded();
+        read
+    }
+
+    /// Returns whether no read attempt needs the partition until it reports a change, after this `read` of it.
+    fn may_leave_queue(&self, read: &PartitionRead, sender: &FetchRequester) -> bool {
+        self.registration.is_some() && self.is_unchanged(read) && !self.is_awaited(sender)
     }
 
     /// Returns whether `sender` is a follower whose next request the partition must hear of, even if it has all
@@ -449,22 +443,25 @@ impl SessionPartition {
         !read.has_news() && read.records.is_none() && has_all_records && LastReportedOffsets::after(read) == self.known
     }
 
-    /// Registers the session for the partition's next change, unless it is registered already. Returns whether the
-    /// client still knows the partition's offsets: if so, `changes` gets every later change.
-    fn register(&mut self, number: u32, changes: &Arc<FetchSessionChanges>) -> bool {
-        let Some(partition) = self.partition.as_ref().ok().and_then(Weak::upgrade) else { return false };
-        let end = self.request.end;
+    /// Registers the session for the partition's next change, unless it is registered already.
+    fn register(&mut self, partition: &Partition, number: u32, changes: &Arc<ChangedPartitions>) {
         if self.registration.is_none() {
-            let Some(waiters) = partition.waiters(end) else { return false };
-            self.registration = Some(waiters.register_session(partition.read_end(end).offset, changes, number));
+            self.registration = partition.report_next_change(self.request.end, changes, number);
         }
+    }
+
+    /// Registers the session for a partition that was read before. Returns whether it is registered and the client
+    /// still knows the partition's offsets.
+    fn register_unchanged(&mut self, number: u32, changes: &Arc<ChangedPartitions>) -> bool {
+        let Some(partition) = self.partition.as_ref().ok().and_then(Weak::upgrade) else { return false };
+        self.register(&partition, number, changes);
         // Read after the registration: a change before it shows here, and a later one wakes the session.
         let now = LastReportedOffsets {
             high_watermark: partition.high_watermark().offset,
             log_start_offset: partition.log_start_offset(),
         };
-        let has_all_records = self.has_all_up_to(partition.read_end(end));
-        has_all_records && now == self.known && self.request.check_served(&partition).is_ok()
+        let is_known = self.has_all_up_to(partition.read_end(self.request.end)) && now == self.known;
+        self.registration.is_some() && is_known && self.request.check_served(&partition).is_ok()
     }
 
     fn count_sent(&self, sender: &FetchRequester, bytes: u64) {

@@ -187,6 +187,10 @@ impl Partition {
         }
         // After the append, because a follower's high watermark never exceeds its own log end.
         self.leaders_high_watermark(leader.high_watermark);
+        if removed.is_copied_anew {
+            // Consumers of this follower may wait at an offset that it no longer has.
+            self.wake_fetches();
+        }
         self.traffic.set_lag(Some(leader.high_watermark.0.saturating_sub(self.reader.end().offset.0)));
         // Records that aren't committed here yet can't be deleted there.
         let start = leader.log_start.min(self.high_watermark().offset);
@@ -194,6 +198,24 @@ impl Partition {
             removed.files.extend(self.advance_start(start, now).map_err(unavailable)?);
         }
         Ok(removed)
+    }
+
+    /// Applies a response without records if it only concerns the high watermark, as half of all responses do. Returns
+    /// `false`, and has changed nothing, if [`Partition::append_copies`] must apply it.
+    pub fn follow_high_watermark(&self, fetched: &FollowerFetchPosition, leader: LeaderOffsets) -> bool {
+        let is_settled = self.replication.get().is_some_and(|of| !of.follower_state().may_have_previous);
+        let is_plain = is_settled
+            && self.leadership.load() == Leadership { epoch: fetched.epoch, is_here: false }
+            && self.reader.end().offset == fetched.end
+            && self.log_start_offset() == fetched.log_start
+            && leader.log_start <= fetched.log_start
+            // A follower that lacks records may have to pause for its throttle.
+            && leader.high_watermark <= fetched.end;
+        if is_plain {
+            self.leaders_high_watermark(leader.high_watermark);
+            self.traffic.set_lag(Some(0));
+        }
+        is_plain
     }
 
     /// Removes the records after the place where this log and that of the leader diverge. `leaders` is the diverging
@@ -336,6 +358,8 @@ impl Partition {
         });
         // The high watermark must not exceed the new end.
         self.leaders_high_watermark(Offset(0));
+        // Consumers of this follower may wait at an offset that it no longer has.
+        self.wake_fetches();
         truncated
     }
 

@@ -11,6 +11,7 @@ use storage::{AppendError, LogDir};
 
 use super::Partition;
 use super::errors::{DeleteRecordsError, PartitionAppendError, RetentionError};
+use super::log_lock::LogState;
 
 impl Partition {
     /// Takes the first step of retention: finds the log start offset that `retention.ms` and `retention.bytes` demand,
@@ -100,10 +101,13 @@ impl Partition {
     /// offset.
     pub fn end_of_epoch(&self, epoch: LeaderEpoch) -> Result<Option<(LeaderEpoch, Offset)>, PartitionAppendError> {
         let present = self.leader_epoch();
+        // Each fetch of a follower asks this, and must not wait for an append that holds the lock.
+        if epoch == present && epoch != LeaderEpoch::NONE && self.log.state() == LogState::InUse {
+            return Ok(Some((present, self.reader.end().offset)));
+        }
         self.log.with(|log| match epoch {
             LeaderEpoch::NONE => None,
             newer if newer > present => None,
-            current if current == present => Some((current, self.reader.end().offset)),
             // This leader's own epoch may have no records yet. Then the latest one that has records ends at the log
             // end.
             older => log

@@ -4,14 +4,13 @@
 //! waiters. Each side stores before it loads, with a full fence between, so at least one of them sees the other and no
 //! wake-up is lost. An append that wakes nobody reads `wake_at` and skips the lock.
 
-use std::collections::HashMap;
 use std::sync::atomic::{AtomicI64, Ordering, fence};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use net::wake::Wake;
 use record::Offset;
 
-use super::fetch_session_changes::FetchSessionChanges;
+use super::changed_partitions::{ChangedPartitions, PartitionChange};
 
 /// The requests that wait until one end of a partition's log rises: the high watermark, or the durable end.
 #[derive(Default)]
@@ -26,34 +25,39 @@ struct LowestWakeOffset(AtomicI64);
 #[derive(Default)]
 struct RegisteredWaiters {
     next_id: u64,
-    waiters: HashMap<WaiterId, Waiter>,
+    /// The waiters in the order of their ids, withdrawn ones among them.
+    waiters: Vec<Waiter>,
+    /// The number of withdrawn waiters, which are at most half of all.
+    withdrawn: usize,
 }
 
-/// A waiting request or fetch session that is woken once, when the end of the log passes `beyond`.
+/// A waiting request or fetching client that is woken once, when the end of the log passes `beyond`.
 struct Waiter {
+    id: WaiterId,
     beyond: Offset,
-    target: WakeTarget,
+    /// `None` once the waiter is withdrawn.
+    target: Option<WakeTarget>,
 }
 
-/// The request or fetch session that a waiter wakes.
+/// The request or fetching client that a waiter wakes.
 enum WakeTarget {
     /// A parked request, which `Wake` wakes.
     Request(Wake),
-    /// A fetch session, and the number of the partition within it, which is added to the session's changed partitions.
-    Session(Arc<FetchSessionChanges>, u32),
+    /// The changed partitions of a fetching client, and the number by which the client knows this partition.
+    Client(Arc<ChangedPartitions>, u32),
 }
 
 impl WakeTarget {
     fn wake(self) {
         match self {
             WakeTarget::Request(wake) => wake.wake(),
-            WakeTarget::Session(changes, number) => changes.add(number),
+            WakeTarget::Client(changes, number) => changes.add(number, PartitionChange::Any),
         }
     }
 }
 
 /// The id of one waiter among those of its partition.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct WaiterId(u64);
 
 impl Default for LowestWakeOffset {
@@ -70,30 +74,37 @@ impl Waiters {
         self.add(beyond, WakeTarget::Request(wake))
     }
 
-    /// Registers a fetch session: the partition's `number` is added to `changes` once, when the end of the log that
+    /// Registers a fetching client: the partition's `number` is added to `changes` once, when the end of the log that
     /// these waiters watch passes `beyond`. The caller must read that end again after this, because it may have risen
     /// before.
-    pub fn register_session(&self, beyond: Offset, changes: &Arc<FetchSessionChanges>, number: u32) -> WaiterId {
-        self.add(beyond, WakeTarget::Session(Arc::clone(changes), number))
+    pub fn register_client(&self, beyond: Offset, changes: &Arc<ChangedPartitions>, number: u32) -> WaiterId {
+        self.add(beyond, WakeTarget::Client(Arc::clone(changes), number))
     }
 
     fn add(&self, beyond: Offset, target: WakeTarget) -> WaiterId {
         let mut registered = self.lock();
         let id = WaiterId(registered.next_id);
         registered.next_id += 1;
-        registered.waiters.insert(id, Waiter { beyond, target });
-        // Under the lock, so that `update_wake_at` can't overwrite it with a value that lacks this waiter.
+        registered.waiters.push(Waiter { id, beyond, target: Some(target) });
+        // Under the lock, so that `wake_where` can't overwrite it with a value that lacks this waiter.
         self.wake_at.0.fetch_min(beyond.0, Ordering::Relaxed);
         // Pairs with the fence in `notify`: either the caller then reads the new end, or `notify` reads this offset.
         fence(Ordering::SeqCst);
         id
     }
 
-    /// Removes a waiter, so that its request or fetch session is not woken any more. Does nothing if it was woken
+    /// Removes a waiter, so that its request or client is not woken any more. Does nothing if it was woken
     /// already.
     pub fn withdraw(&self, id: WaiterId) {
+        let mut registered = self.lock();
+        let Ok(at) = registered.waiters.binary_search_by_key(&id, |waiter| waiter.id) else { return };
         // `wake_at` may stay lower than necessary. The next append then takes the lock in vain, and corrects it.
-        self.lock().waiters.remove(&id);
+        registered.withdrawn += usize::from(registered.waiters[at].target.take().is_some());
+        // Removed in bulk, so that each of many waiters doesn't move all others.
+        if 2 * registered.withdrawn > registered.waiters.len() {
+            registered.waiters.retain(|waiter| waiter.target.is_some());
+            registered.withdrawn = 0;
+        }
     }
 
     /// Wakes the waiters whose offset lies below `end`, the new end of the log. The caller must have published `end`
@@ -104,26 +115,39 @@ impl Waiters {
         if end.0 <= self.wake_at.0.load(Ordering::Relaxed) {
             return;
         }
-        let mut registered = self.lock();
-        registered.waiters.extract_if(|_, waiter| waiter.beyond < end).for_each(|(_, waiter)| waiter.target.wake());
-        self.update_wake_at(&registered);
+        self.wake_where(|beyond| beyond < end);
     }
 
-    /// Wakes all requests and fetch sessions that wait, because something else than the end has changed, such as the
-    /// leader or the log start offset.
+    /// Wakes all requests and clients that wait, because something else than the end has changed, such as the leader or
+    /// the log start offset.
     pub fn notify_all(&self) {
-        let mut registered = self.lock();
-        registered.waiters.drain().for_each(|(_, waiter)| waiter.target.wake());
-        self.update_wake_at(&registered);
+        self.wake_where(|_| true);
     }
 
-    fn update_wake_at(&self, registered: &RegisteredWaiters) {
-        let lowest = registered.waiters.values().map(|waiter| waiter.beyond.0).min();
-        self.wake_at.0.store(lowest.unwrap_or(i64::MAX), Ordering::Relaxed);
+    /// Tells the fetching clients, which are followers, of a higher high watermark. They go on waiting for records.
+    pub fn notify_high_watermark(&self) {
+        for waiter in &self.lock().waiters {
+            if let Some(WakeTarget::Client(changes, number)) = &waiter.target {
+                changes.add(*number, PartitionChange::HighWatermark);
+            }
+        }
+    }
+
+    /// Wakes and removes the waiters for whose offset `is_due` returns `true`.
+    fn wake_where(&self, is_due: impl Fn(Offset) -> bool) {
+        let mut registered = self.lock();
+        let mut lowest = i64::MAX;
+        registered.waiters.retain_mut(|waiter| {
+            waiter.target.take_if(|_| is_due(waiter.beyond)).into_iter().for_each(WakeTarget::wake);
+            lowest = if waiter.target.is_some() { lowest.min(waiter.beyond.0) } else { lowest };
+            waiter.target.is_some()
+        });
+        registered.withdrawn = 0;
+        self.wake_at.0.store(lowest, Ordering::Relaxed);
     }
 
     fn lock(&self) -> MutexGuard<'_, RegisteredWaiters> {
-        // A panic under this lock leaves the map in order.
+        // A panic under this lock leaves the waiters in order.
         self.registered.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -25,7 +25,7 @@ pub struct ReplicationState {
     /// The offset below which all replicas in sync have the records, with its position. It changes only while `leader`
     /// is locked.
     high_watermark: AtomicLogPosition,
-    /// The state of this replica as a follower. It is locked only while the log is.
+    /// The state of this replica as a follower. It changes only while the log is locked, and that lock comes first.
     copy: Mutex<FollowerState>,
     /// The fetches of followers that wait for records, or for a higher high watermark.
     pub follower_waiters: Waiters,
@@ -45,7 +45,7 @@ impl ReplicationState {
         }
     }
 
-    /// Returns the state of this replica as a follower. The caller holds the lock of the log.
+    /// Returns the state of this replica as a follower. A caller that changes it holds the lock of the log.
     pub fn follower_state(&self) -> MutexGuard<'_, FollowerState> {
         self.copy.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -94,7 +94,7 @@ impl ReplicationState {
         self.lock().as_mut().map(work)
     }
 
-    /// Raises the high watermark if the replicas in sync have more records than before, and wakes the followers, which
+    /// Raises the high watermark if the replicas in sync have more records than before, and tells the followers, which
     /// don't know it yet. Does nothing while this node doesn't lead the partition. `own_end` returns the end of the own
     /// log that counts, and `min_in_sync` the number of replicas that must be in sync.
     pub fn advance(&self, own_end: impl FnOnce() -> LogPosition, min_in_sync: impl FnOnce(&Leader) -> usize) {
@@ -111,8 +111,8 @@ impl ReplicationState {
             is_higher
         };
         if raised {
-            // Without the lock. Followers wait for the log end, which need not have risen, so all of them are woken.
-            self.follower_waiters.notify_all();
+            // Without the lock, which the woken fetches take.
+            self.follower_waiters.notify_high_watermark();
         }
     }
 

@@ -54,6 +54,9 @@ impl FollowerAppender {
     ) -> FetchOutcome {
         let Some(partition) = followed.partition() else { return FetchOutcome::Gone };
         let apply = || match response {
+            LeaderResponse::Records([], bounds) if partition.follow_high_watermark(fetched, bounds) => {
+                Ok(FetchOutcome::SamePosition)
+            }
             LeaderResponse::Records(records, bounds) => {
                 self.append(followed, &partition, fetched, (records, bounds))?;
                 Ok(FetchOutcome::Continue)

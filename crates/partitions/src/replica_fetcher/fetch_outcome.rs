@@ -26,6 +26,8 @@ pub enum LeaderResponse<'a> {
 pub enum FetchOutcome {
     /// The partition continues. The next fetch names it if the end of its log has changed.
     Continue,
+    /// The partition continues at the position that the leader knows, because the response had only a high watermark.
+    SamePosition,
     /// The follower must learn where the leader's log begins and ends.
     OutOfRange,
     /// The node no longer copies the partition from this leader.

@@ -11,10 +11,11 @@
 //! The leader keeps the known partitions in a fetch session (KIP-227). So the work for a fetch grows with the
 //! partitions that have changed, not with all of them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
+use foldhash::fast::FixedState;
 use metrics::replica_fetchers::StalledPartitionGuard;
 use record::Offset;
 use wire::ErrorCode;
@@ -31,11 +32,12 @@ pub struct FetchStates {
     session: FollowerFetchSession,
     /// The epoch of this broker's registration with which the session was opened; -1 before the first one.
     broker_epoch: i64,
-    partitions: BTreeMap<PartitionKey, PartitionFetchState>,
-    /// The partitions that the leader has in the fetch session, with the position that it knows.
-    known: BTreeMap<PartitionKey, FollowerFetchPosition>,
-    /// The partitions whose position the leader may not know.
-    changed: BTreeSet<PartitionKey>,
+    /// The hash has no random seed, so that a simulation repeats. Topic ids are random themselves.
+    partitions: HashMap<PartitionKey, PartitionFetchState, FixedState>,
+    /// The number of partitions that the leader has in the fetch session.
+    known: usize,
+    /// The partitions whose position the leader may not know, some perhaps several times.
+    changed: Vec<PartitionKey>,
     /// The partitions that are not fetched before a time on the monotonic clock.
     resting: BTreeSet<(Duration, PartitionKey)>,
     /// The partitions that the next fetch removes from the session.
@@ -45,6 +47,8 @@ pub struct FetchStates {
 /// A partition that is copied, with its failures.
 struct PartitionFetchState {
     followed: FollowedPartition,
+    /// The position that the leader knows; `None` if the partition is not in the fetch session.
+    known: Option<FollowerFetchPosition>,
     /// The time until which the partition isn't fetched; `None` if it doesn't rest.
     rests_until: Option<Duration>,
     backoff: Option<Backoff>,
@@ -97,9 +101,9 @@ impl FetchStates {
         FetchStates {
             session,
             broker_epoch: -1,
-            partitions: BTreeMap::new(),
-            known: BTreeMap::new(),
-            changed: BTreeSet::new(),
+            partitions: HashMap::default(),
+            known: 0,
+            changed: Vec::new(),
             resting: BTreeSet::new(),
             leaving: BTreeSet::new(),
         }
@@ -111,9 +115,10 @@ impl FetchStates {
         for followed in partitions {
             let key = followed.key;
             self.wake(&key);
-            self.changed.insert(key);
-            self.partitions
-                .insert(key, PartitionFetchState { followed, rests_until: None, backoff: None, stalled: None });
+            self.changed.push(key);
+            let known = self.fetched(&key);
+            let state = PartitionFetchState { followed, known, rests_until: None, backoff: None, stalled: None };
+            self.partitions.insert(key, state);
         }
     }
 
@@ -138,7 +143,7 @@ impl FetchStates {
 
     /// Returns the position from which the leader was last asked for a partition; `None` if it isn't in the session.
     pub fn fetched(&self, key: &PartitionKey) -> Option<FollowerFetchPosition> {
-        self.known.get(key).copied()
+        self.partitions.get(key)?.known
     }
 
     /// Returns the changed partitions whose last records must be on disk before the next fetch acknowledges them.
@@ -152,20 +157,48 @@ impl FetchStates {
     pub fn next(&mut self, appender: &FollowerAppender, now: Duration) -> NextFetcherStep {
         while let Some(&(_, key)) = self.resting.first().filter(|(until, _)| *until <= now) {
             self.wake(&key);
-            self.changed.insert(key);
+            self.changed.push(key);
         }
         if self.session.names_all() {
             // A fetch that opens a session, or has none, names every partition again.
             (self.known, self.leaving) = Default::default();
+            self.partitions.values_mut().for_each(|copied| copied.known = None);
             let awake = self.partitions.iter().filter(|(_, copied)| copied.rests_until.is_none());
             self.changed = awake.map(|(key, _)| *key).collect();
         }
-        let mut named = Vec::new();
-        for key in std::mem::take(&mut self.changed) {
-            match self.readiness(&key, appender, now) {
-                FetchReadiness::Ready(from, _) if self.known.get(&key) == Some(&from) => {}
+        let named = self.name_changed(appender, now);
+        if self.known == 0 && self.leaving.is_empty() {
+            return self.resting.first().map_or(NextFetcherStep::Nothing, |(until, _)| NextFetcherStep::Wait(*until));
+        }
+        // The leader must respond by then, or a resting partition would wait longer than its pause.
+        let until_rested = self.resting.first().map_or(Duration::MAX, |(until, _)| until.saturating_sub(now));
+        // Without partitions the fetch only closes the session.
+        let longest = if self.known == 0 { Duration::ZERO } else { appender.settings.max_wait };
+        NextFetcherStep::Fetch(NextFetch {
+            session: self.session,
+            named,
+            forgotten: std::mem::take(&mut self.leaving).into_iter().collect(),
+            max_wait: longest.min(until_rested),
+        })
+    }
+
+    /// Returns the changed partitions that the next fetch names, in the order of their keys. Lets the others rest, or
+    /// removes them.
+    fn name_changed(
+        &mut self,
+        appender: &FollowerAppender,
+        now: Duration,
+    ) -> Vec<(PartitionKey, FollowerFetchPosition, Offset)> {
+        let mut changed = std::mem::take(&mut self.changed);
+        changed.sort_unstable();
+        changed.dedup();
+        let mut named = Vec::with_capacity(changed.len());
+        for key in changed.drain(..) {
+            let Some(copied) = self.partitions.get_mut(&key) else { continue };
+            match readiness(&copied.followed, self.session, appender, now) {
+                FetchReadiness::Ready(from, _) if copied.known == Some(from) => {}
                 FetchReadiness::Ready(from, high_watermark) => {
-                    self.known.insert(key, from);
+                    self.known += usize::from(copied.known.replace(from).is_none());
                     self.leaving.remove(&key);
                     named.push((key, from, high_watermark));
                 }
@@ -173,19 +206,9 @@ impl FetchStates {
                 FetchReadiness::Gone => self.remove(&key),
             }
         }
-        if self.known.is_empty() && self.leaving.is_empty() {
-            return self.resting.first().map_or(NextFetcherStep::Nothing, |(until, _)| NextFetcherStep::Wait(*until));
-        }
-        // The leader must respond by then, or a resting partition would wait longer than its pause.
-        let until_rested = self.resting.first().map_or(Duration::MAX, |(until, _)| until.saturating_sub(now));
-        // Without partitions the fetch only closes the session.
-        let longest = if self.known.is_empty() { Duration::ZERO } else { appender.settings.max_wait };
-        NextFetcherStep::Fetch(NextFetch {
-            session: self.session,
-            named,
-            forgotten: std::mem::take(&mut self.leaving).into_iter().collect(),
-            max_wait: longest.min(until_rested),
-        })
+        // Empty now, and its memory is used again.
+        self.changed = changed;
+        named
     }
 
     /// Notes the error code and the session id in the leader's response to a fetch.
@@ -204,8 +227,9 @@ impl FetchStates {
         match outcome {
             FetchOutcome::Continue => {
                 copied.end_backoff();
-                self.changed.insert(key);
+                self.changed.push(key);
             }
+            FetchOutcome::SamePosition => copied.end_backoff(),
             // The caller looks up the range of the leader's log, and notes the outcome of that.
             FetchOutcome::OutOfRange => {}
             FetchOutcome::Gone => self.remove(&key),
@@ -214,31 +238,6 @@ impl FetchStates {
                 self.rest(key, now + pause);
             }
         }
-    }
-
-    fn readiness(&self, key: &PartitionKey, appender: &FollowerAppender, now: Duration) -> FetchReadiness {
-        let Some(followed) = self.partition(key) else { return FetchReadiness::Gone };
-        let Some(partition) = followed.partition() else { return FetchReadiness::Gone };
-        let Some(from) = partition.fetch_from().filter(|from| from.epoch == followed.epoch) else {
-            return FetchReadiness::Gone;
-        };
-        if partition.dir().failed() {
-            return FetchReadiness::Rests(now + FAILED_DIR_PAUSE);
-        }
-        // A fetch acknowledges all records before its offset, so it waits until they are on disk where that is
-        // promised.
-        if !partition.flush_copies() {
-            return FetchReadiness::Rests(now + SYNC_PAUSE);
-        }
-        // A follower that has all records isn't throttled, or it would fall out of sync.
-        let may_be_throttled = partition.traffic().lag() != Some(0) && partition.is_throttled_follower(appender.this);
-        if let Some(pause) = appender.throttles.follower.pause(now).filter(|_| may_be_throttled) {
-            return FetchReadiness::Rests(now + pause);
-        }
-        // The leader responds at once if it has a higher high watermark. Without a session it would do so again and
-        // again, because a follower that lacks records can't take over the leader's.
-        let is_in_session = self.session != FollowerFetchSession::NONE;
-        FetchReadiness::Ready(from, if is_in_session { partition.high_watermark().offset } else { Offset(i64::MAX) })
     }
 
     /// Stops fetching a partition until `until`.
@@ -261,16 +260,45 @@ impl FetchStates {
     fn remove(&mut self, key: &PartitionKey) {
         self.forget(key);
         self.wake(key);
-        self.changed.remove(key);
         self.partitions.remove(key);
     }
 
     /// Has the next fetch remove a partition from the session.
     fn forget(&mut self, key: &PartitionKey) {
-        if self.known.remove(key).is_some() {
+        if self.partitions.get_mut(key).and_then(|copied| copied.known.take()).is_some() {
+            self.known -= 1;
             self.leaving.insert(*key);
         }
     }
+}
+
+fn readiness(
+    followed: &FollowedPartition,
+    session: FollowerFetchSession,
+    appender: &FollowerAppender,
+    now: Duration,
+) -> FetchReadiness {
+    let Some(partition) = followed.partition() else { return FetchReadiness::Gone };
+    let Some(from) = partition.fetch_from().filter(|from| from.epoch == followed.epoch) else {
+        return FetchReadiness::Gone;
+    };
+    if partition.dir().failed() {
+        return FetchReadiness::Rests(now + FAILED_DIR_PAUSE);
+    }
+    // A fetch acknowledges all records before its offset, so it waits until they are on disk where that is
+    // promised.
+    if !partition.flush_copies() {
+        return FetchReadiness::Rests(now + SYNC_PAUSE);
+    }
+    // A follower that has all records isn't throttled, or it would fall out of sync.
+    let may_be_throttled = partition.traffic().lag() != Some(0) && partition.is_throttled_follower(appender.this);
+    if let Some(pause) = appender.throttles.follower.pause(now).filter(|_| may_be_throttled) {
+        return FetchReadiness::Rests(now + pause);
+    }
+    // The leader responds at once if it has a higher high watermark. Without a session it would do so again and
+    // again, because a follower that lacks records can't take over the leader's.
+    let is_in_session = session != FollowerFetchSession::NONE;
+    FetchReadiness::Ready(from, if is_in_session { partition.high_watermark().offset } else { Offset(i64::MAX) })
 }
 
 impl PartitionFetchState {

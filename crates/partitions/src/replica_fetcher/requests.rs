@@ -10,6 +10,7 @@ use wire::messages::list_offsets::{ListOffsetsPartition, ListOffsetsRequest, Lis
 
 use super::fetch_states::NextFetch;
 use super::followed_partition::{FollowedPartition, PartitionKey};
+use crate::partition::FollowerFetchPosition;
 
 /// The timestamp that stands for the start of a log in a ListOffsets request.
 pub const LOG_START: i64 = -2;
@@ -30,9 +31,8 @@ pub struct FetchSizeLimits {
 /// Returns the request for `fetch`. `follower` is the id of this node, with the epoch of its registration: the leader
 /// takes a replica into the in-sync set only in the epoch that it fetched in (KIP-903).
 pub fn fetch_request(fetch: &NextFetch, follower: (BrokerId, i64), sizes: FetchSizeLimits) -> FetchRequest<'static> {
-    let mut topics: BTreeMap<_, Vec<FetchPartition>> = BTreeMap::new();
-    for ((topic, index), from, high_watermark) in &fetch.named {
-        topics.entry(*topic).or_default().push(FetchPartition {
+    let partition =
+        |((_, index), from, high_watermark): &(PartitionKey, FollowerFetchPosition, Offset)| FetchPartition {
             partition: index.0,
             current_leader_epoch: from.epoch.0,
             fetch_offset: from.end.0,
@@ -41,13 +41,17 @@ pub fn fetch_request(fetch: &NextFetch, follower: (BrokerId, i64), sizes: FetchS
             partition_max_bytes: signed(sizes.partition_max),
             replica_directory_id: Default::default(),
             high_watermark: high_watermark.0,
-        });
-    }
-    let mut forgotten: BTreeMap<_, Vec<i32>> = BTreeMap::new();
-    fetch.forgotten.iter().for_each(|(topic, index)| forgotten.entry(*topic).or_default().push(index.0));
-    let topic = |(topic_id, partitions): (_, Vec<_>)| FetchTopic { topic: "", topic_id, partitions: partitions.into() };
-    let forget =
-        |(topic_id, partitions): (_, Vec<_>)| ForgottenTopic { topic: "", topic_id, partitions: partitions.into() };
+        };
+    let topics = fetch.named.chunk_by(|one, next| one.0.0 == next.0.0).map(|named| FetchTopic {
+        topic: "",
+        topic_id: named[0].0.0,
+        partitions: named.iter().map(partition).collect(),
+    });
+    let forgotten = fetch.forgotten.chunk_by(|one, next| one.0 == next.0).map(|keys| ForgottenTopic {
+        topic: "",
+        topic_id: keys[0].0,
+        partitions: keys.iter().map(|(_, index)| index.0).collect(),
+    });
     let (BrokerId(replica_id), replica_epoch) = follower;
     FetchRequest {
         cluster_id: None,
@@ -59,8 +63,8 @@ pub fn fetch_request(fetch: &NextFetch, follower: (BrokerId, i64), sizes: FetchS
         isolation_level: 0,
         session_id: fetch.session.id,
         session_epoch: fetch.session.epoch,
-        topics: topics.into_iter().map(topic).collect(),
-        forgotten_topics_data: forgotten.into_iter().map(forget).collect(),
+        topics: topics.collect(),
+        forgotten_topics_data: forgotten.collect(),
         rack_id: "".into(),
     }
 }

@@ -338,7 +338,7 @@ impl LazyFile {
         let is_read = match mode {
             ReadMode::MayBlock => self.file()?.read_exact_at(buffer, position).map(|()| true)?,
             // Opening the file could block: its name and inode may have to be read from the disk.
-            ReadMode::CachedOnly => self.0.file.load().is_some() && self.file()?.read_cached_at(buffer, position)?,
+            ReadMode::CachedOnly => self.if_open().map_or(Ok(false), |file| file.read_cached_at(buffer, position))?,
         };
         if is_read { Ok(()) } else { Err(io::ErrorKind::WouldBlock.into()) }
     }
@@ -361,15 +361,21 @@ impl LazyFile {
     }
 
     fn opened(&self, how: OpenMode) -> io::Result<Arc<File>> {
-        let Some(file) = self.0.file.load_full() else {
-            let opened = self.0.open(|path| self.0.log.open_files.open(path, how))?;
-            return Ok(self.0.log.open_files.install(&self.0, opened.counting_misses(&self.0.log.misses)));
-        };
+        if let Some(file) = self.if_open() {
+            return Ok(file);
+        }
+        let opened = self.0.open(|path| self.0.log.open_files.open(path, how))?;
+        Ok(self.0.log.open_files.install(&self.0, opened.counting_misses(&self.0.log.misses)))
+    }
+
+    /// Returns this file if it is open, which counts as a use.
+    pub(crate) fn if_open(&self) -> Option<Arc<File>> {
+        let file = self.0.file.load_full()?;
         // A store on each use would move the cache line between the cores that read this file.
         if !self.0.is_used.load(Ordering::Relaxed) {
             self.0.is_used.store(true, Ordering::Relaxed);
         }
-        Ok(file)
+        Some(file)
     }
 
     /// Opens this file and keeps it open until its segment is no longer used. A missing index is created. From then on

@@ -212,6 +212,7 @@ impl LogReader {
     }
 
     /// Forgets the ended transactions whose markers are below the high watermark.
+    #[inline]
     pub fn forget_ended(&self, high_watermark: Offset) {
         self.shared().unstable.first(high_watermark);
     }
@@ -226,12 +227,20 @@ impl LogReader {
         from: Offset,
         options: ReadOptions,
     ) -> Result<Option<(FileSlice, Vec<AbortedTransaction>)>, ReadError> {
+        if !self.has_below(from, options.upper)? {
+            return Ok(None);
+        }
         // One list serves both searches: a position means nothing in a segment that a compaction has written since.
-        let list = self.segment_list();
+        let list = self.shared().segments.load();
         let Some((start, records)) = self.read_among(&list, from, options)? else { return Ok(None) };
         let segments = list.from(start.segment);
         // An end that is too high only lists more aborted transactions, which consumers ignore.
-        let behind = segments[0].offset_behind(start.position.saturating_add(records.len))?;
+        let (segment, end_position) = (&segments[0], start.position.saturating_add(records.len));
+        let behind = match end_position < segment.bytes_before(options.upper) {
+            true => segment.offset_behind(end_position, options.mode).map_err(|error| segment.read_error(error))?,
+            // A consumer that keeps up needs no index.
+            false => None,
+        };
         let behind = behind.or_else(|| segments.get(1).map(|next| next.base_offset));
         let end = behind.map_or(options.upper.offset, |behind| behind.min(options.upper.offset));
         let aborted = self.aborted_in(&list, start.segment, &(start.offset..end), options.mode)?;

@@ -9,6 +9,7 @@ use host::File;
 use record::Offset;
 
 use super::LogReader;
+use crate::files::open_files::ReadMode;
 use crate::segment::Segment;
 
 /// The size of a log, and the part of it that is in the page cache at one moment.
@@ -108,7 +109,7 @@ impl CachedBytes {
         let Some(file) = &self.file else { return Ok(None) };
         let from = tail_start(file, len);
         // The entry's batch begins after the last missing page, so its header is in the page cache.
-        let entry = segment.offset_index.first_where_not(|entry| entry.position < from)?;
+        let entry = segment.offset_index.first_where_not(|entry| entry.position < from, ReadMode::MayBlock)?;
         let Some(entry) = entry.filter(|entry| entry.position < len) else { return Ok(None) };
         if !segment.agrees(entry, len)? {
             return Ok(None);

@@ -157,6 +157,7 @@ impl ActiveSegment {
         self.birth.first_append.get_or_insert(now);
         // The batches come first: after the death of the process, recovery trusts every batch that has an index entry.
         self.write_batches(&file?, slices)?;
+        self.segment.recent.note(first.base_offset - self.segment.base_offset, self.position);
         self.position = self.write_index(headers)?;
         Ok(())
     }
@@ -167,7 +168,8 @@ impl ActiveSegment {
         if crate::planted_bugs::is(crate::planted_bugs::PlantedBug::AckBeforeWrite) {
             return crate::planted_bugs::write_later(file, slices, position);
         }
-        file.write_all_vectored_at(slices, position)
+        // Whoever removes batches from the end of a segment opens its file anew.
+        file.write_final_at(slices, position)
     }
 
     /// Writes the index entries of the batches that were just written. Returns the position at which these batches end.

@@ -182,7 +182,7 @@ impl<E: IndexEntry> SparseIndex<E> {
         let (mut low, mut high) = (0, self.count());
         while low < high {
             let middle = low + (high - low) / 2;
-            if keeps(&self.entry(middle)?) { low = middle + 1 } else { high = middle }
+            if keeps(&self.entry(middle, ReadMode::MayBlock)?) { low = middle + 1 } else { high = middle }
         }
         self.keep_first(low)
     }
@@ -244,7 +244,7 @@ impl<E: IndexEntry> SparseIndex<E> {
     pub(crate) fn last(&self) -> io::Result<Option<E>> {
         match self.count() {
             0 => Ok(None),
-            count => unless_missing(self.entry(count - 1).map(Some)),
+            count => unless_missing(self.entry(count - 1, ReadMode::MayBlock).map(Some)),
         }
     }
 
@@ -252,56 +252,56 @@ impl<E: IndexEntry> SparseIndex<E> {
     /// `is_before` must be `true` for the first entries and `false` for all others. In a damaged file the result may be
     /// another entry for which it is `true`.
     pub(crate) fn last_two_where(&self, is_before: impl Fn(&E) -> bool) -> io::Result<Option<[E; 2]>> {
-        let last_two = || match self.locate_last(is_before)? {
-            Some((index, last)) if index > 0 => Ok(Some([self.entry(index - 1)?, last])),
+        let last_two = || match self.locate_last(is_before, ReadMode::MayBlock)? {
+            Some((index, last)) if index > 0 => Ok(Some([self.entry(index - 1, ReadMode::MayBlock)?, last])),
             _ => Ok(None),
         };
         unless_missing(last_two())
     }
 
     /// Returns the first entry for which `is_before` is `false`. See [`SparseIndex::last_two_where`].
-    pub(crate) fn first_where_not(&self, is_before: impl Fn(&E) -> bool) -> io::Result<Option<E>> {
+    pub(crate) fn first_where_not(&self, is_before: impl Fn(&E) -> bool, mode: ReadMode) -> io::Result<Option<E>> {
         let first = || {
-            let next = self.locate_last(is_before)?.map_or(0, |(index, _)| index + 1);
-            if next < self.count() { self.entry(next).map(Some) } else { Ok(None) }
+            let next = self.locate_last(is_before, mode)?.map_or(0, |(index, _)| index + 1);
+            if next < self.count() { self.entry(next, mode).map(Some) } else { Ok(None) }
         };
         unless_missing(first())
     }
 
     /// Returns the last entry for which `is_before` is `true`, with its number in the file, from 0.
-    fn locate_last(&self, is_before: impl Fn(&E) -> bool) -> io::Result<Option<(u32, E)>> {
+    fn locate_last(&self, is_before: impl Fn(&E) -> bool, mode: ReadMode) -> io::Result<Option<(u32, E)>> {
         let count = self.count();
         if count == 0 {
             return Ok(None);
         }
         // Most lookups are for entries that were appended lately, in the last block.
         let mut block = (count - 1) / PER_BLOCK;
-        if block > 0 && !is_before(&self.entry(block * PER_BLOCK)?) {
-            block = self.search_blocks(block, &is_before)?;
+        if block > 0 && !is_before(&self.entry(block * PER_BLOCK, mode)?) {
+            block = self.search_blocks(block, &is_before, mode)?;
         }
         let first = block * PER_BLOCK;
         let mut bytes = [0; PER_BLOCK as usize * 12];
         let bytes = &mut bytes[..(count - first).min(PER_BLOCK) as usize * E::LEN];
-        self.file.read_exact_at(bytes, u64::from(first) * E::LEN as u64, ReadMode::MayBlock)?;
+        self.file.read_exact_at(bytes, u64::from(first) * E::LEN as u64, mode)?;
         let entries = (first..).zip(bytes.chunks_exact(E::LEN).map(E::decode));
         Ok(entries.take_while(|(_, entry)| is_before(entry)).last())
     }
 
     /// Returns the number of the last block, among the first `blocks` blocks of index entries, whose first entry
     /// satisfies `is_before`. Returns 0 if there is none.
-    fn search_blocks(&self, blocks: u32, is_before: impl Fn(&E) -> bool) -> io::Result<u32> {
+    fn search_blocks(&self, blocks: u32, is_before: impl Fn(&E) -> bool, mode: ReadMode) -> io::Result<u32> {
         let (mut low, mut high) = (0, blocks);
         while high - low > 1 {
             let middle = low + (high - low) / 2;
-            if is_before(&self.entry(middle * PER_BLOCK)?) { low = middle } else { high = middle }
+            if is_before(&self.entry(middle * PER_BLOCK, mode)?) { low = middle } else { high = middle }
         }
         Ok(low)
     }
 
-    fn entry(&self, index: u32) -> io::Result<E> {
+    fn entry(&self, index: u32, mode: ReadMode) -> io::Result<E> {
         let mut bytes = [0; 12];
         let bytes = &mut bytes[..E::LEN];
-        self.file.read_exact_at(bytes, u64::from(index) * E::LEN as u64, ReadMode::MayBlock)?;
+        self.file.read_exact_at(bytes, u64::from(index) * E::LEN as u64, mode)?;
         Ok(E::decode(bytes))
     }
 }

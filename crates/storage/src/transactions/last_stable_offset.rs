@@ -62,11 +62,13 @@ impl UnstableTransactions {
 
     /// Returns where the first transaction begins that is open, or whose marker is not below `high_watermark`. Forgets
     /// ended ones whose markers are.
+    #[inline]
     pub(crate) fn first(&self, high_watermark: Offset) -> Option<LogPosition> {
         // Pairs with the store in `begin`, which precedes the publication of the transaction's first batch.
-        if !self.has_any.load(Ordering::Acquire) {
-            return None;
-        }
+        if self.has_any.load(Ordering::Acquire) { self.first_of_some(high_watermark) } else { None }
+    }
+
+    fn first_of_some(&self, high_watermark: Offset) -> Option<LogPosition> {
         let mut transactions = self.lock();
         let TransactionStarts { open, ended } = &mut *transactions;
         // Until its marker is committed, a new leader may lack the marker, and the transaction would be open again.

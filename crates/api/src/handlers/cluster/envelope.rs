@@ -1,6 +1,6 @@
 //! Envelope (key 58), version 0: a client's request for the active controller, which another broker forwards (KIP-590).
 
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::net::{IpAddr, SocketAddr};
 
 use access::Principal;
@@ -41,6 +41,7 @@ pub fn handle(call: &Call<'_>, request: EnvelopeRequest<'_>, outbox: &mut Outbox
         is_delegated: Cell::new(is_delegated),
         software: RefCell::default(),
         limits: RefCell::default(),
+        fetched: OnceCell::new(),
         host: call.connection.host.clone(),
         peer,
         ..*call.connection

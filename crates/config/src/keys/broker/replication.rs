@@ -33,7 +33,7 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .at_least(1)
         .scope(UpdateMode::ClusterWide)
         .obeyed(|c: &mut Config, v| put(&mut c.replication.threads, number(v)))
-        .doc("The number of threads that fetch from other brokers, each with a connection of its own to every leader."),
+        .doc("The number of threads per log directory that fetch from other brokers, each with its own connections."),
     int("replica.fetch.backoff.ms")
         .default("1000")
         .at_least(0)

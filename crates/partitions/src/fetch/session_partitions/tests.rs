@@ -73,7 +73,7 @@ fn open(
     between();
     let topic = FetchedTopic::new(view, VERSION, "t", Uuid::ZERO);
     let partition = Ok(Arc::clone(partition));
-    SessionPartitions::new([NewSessionPartition { topic, request, partition, read: &read }].into_iter())
+    SessionPartitions::new([NewSessionPartition { topic, request, partition, read }].into_iter())
 }
 
 fn errors(session: &mut SessionPartitions, view: &View) -> Vec<ErrorCode> {

@@ -7,11 +7,11 @@ use host::{Disk, Pool, SimDisk};
 use metadata::LogEnd;
 use metadata::records::{PartitionRecord, RegisterBrokerRecord, TopicRecord};
 use metrics::Metrics;
-use net::wake::Wake;
 use record::{BatchBuilder, Compression, Timestamp, Uuid};
 use storage::{AppendOutcomes, LastShutdown, Log, LogDir};
 
 use super::*;
+use crate::partition::ChangedPartitions;
 use crate::partition::ack_point::AckPoint;
 use crate::partition::errors::PartitionAppendError;
 use crate::partition::flush_queue::FlushQueue;
@@ -102,22 +102,26 @@ fn records_are_safe_when_all_replicas_in_sync_have_them() {
 }
 
 #[test]
-fn followers_are_woken_by_new_records_and_by_a_higher_high_watermark() {
+fn followers_are_woken_by_new_records_and_at_most_once_by_higher_high_watermarks() {
     let partition = replicated(TopicConfig::default());
-    let counter = Arc::<CountingWaker>::default();
+    let (counter, changes) = (Arc::<CountingWaker>::default(), Arc::<ChangedPartitions>::default());
     let waker = Waker::from(Arc::clone(&counter));
-    let register = |beyond| {
-        let waiters = partition.waiters(ReadUpperBound::LogEnd).expect("the partition has followers");
-        waiters.register(Offset(beyond), Wake::of(&Context::from_waker(&waker)));
+    let wait = |responds_soon| {
+        changes.take(|_, _| {});
+        changes.wake_on_change(&Context::from_waker(&waker), responds_soon);
     };
-    register(0);
+    let commit = |end| [2, 3].map(|follower| fetched(&partition, follower, end, 1).unwrap());
     append(&partition);
+    append(&partition);
+    partition.report_next_change(ReadUpperBound::LogEnd, &changes, 0).expect("the partition has followers");
+    wait(false);
+    commit(1);
     assert_eq!(counter.0.load(Ordering::SeqCst), 1);
-    register(1);
-    fetched(&partition, 2, 1, 1).unwrap();
-    assert_eq!(counter.0.load(Ordering::SeqCst), 1);
-    fetched(&partition, 3, 1, 1).unwrap();
-    assert_eq!(counter.0.load(Ordering::SeqCst), 2);
+    wait(true);
+    commit(2);
+    assert_eq!(counter.0.load(Ordering::SeqCst), 1, "the response that is due will have this high watermark");
+    append(&partition);
+    assert_eq!(counter.0.load(Ordering::SeqCst), 2, "the registration for records has lasted");
 }
 
 /// Tests that a producer gets no acknowledgement of records that another leader may have removed, even if this node

@@ -126,9 +126,12 @@ impl ParkableFetch for IncrementalFetch {
         attempt.unwrap_or(FetchAttemptResult::Complete(IncrementalResponse::Overtaken))
     }
 
-    fn register(&mut self, cx: &Context<'_>) {
+    fn wake_on_change(&self, cx: &Context<'_>, responds_soon: bool) {
+        let wait = |partitions: &mut SessionPartitions| partitions.wake_on_change(cx, responds_soon);
         // An overtaken fetch doesn't wait: its next attempt completes it.
-        self.session.with_partitions(self.next_epoch, |partitions| partitions.register(cx));
+        if self.session.with_partitions(self.next_epoch, wait).is_none() {
+            cx.waker().wake_by_ref();
+        }
     }
 
     fn respond(&self, reply: IncrementalResponse, (): &(), outbox: &mut Outbox) {

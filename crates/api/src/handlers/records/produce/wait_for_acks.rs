@@ -7,10 +7,9 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use metrics::requests::WaitingRequest;
-use net::{CloseReason, LateResponse, Outbox};
+use net::{CloseReason, LateResponse, Outbox, Timer};
 use partitions::partition::{AckPoint, AckWaiter};
 use smallvec::SmallVec;
-use tokio::time::Sleep;
 use wire::ApiKey;
 
 use super::append::PartitionAppend;
@@ -31,7 +30,7 @@ pub fn respond_when_safe(
     let mut safe = AcksFuture {
         missing: ack_points(&requests, &appended),
         appended,
-        deadline: Box::pin(tokio::time::sleep(timeout)),
+        deadline: Timer::after(timeout),
         registrations: Vec::new(),
         _waiting: WaitingRequest::begin(ApiKey::PRODUCE),
     };
@@ -79,7 +78,7 @@ struct AcksFuture {
     appended: SmallVec<[PartitionAppend; 1]>,
     /// The states that partitions have not reached yet, each with the partition's index in `appended`.
     missing: Vec<(usize, AckPoint)>,
-    deadline: Pin<Box<Sleep>>,
+    deadline: Timer,
     /// The active registrations with partitions, each with the partition's index in `appended`.
     registrations: Vec<(usize, AckWaiter)>,
     _waiting: WaitingRequest,
@@ -89,7 +88,7 @@ impl Future for AcksFuture {
     type Output = SmallVec<[PartitionAppend; 1]>;
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
-        let is_expired = self.deadline.as_mut().poll(cx).is_ready();
+        let is_expired = Pin::new(&mut self.deadline).poll(cx).is_ready();
         self.withdraw();
         if !is_expired {
             // Registers before it checks, so that no change is missed.

@@ -3,7 +3,8 @@
 
 use std::future::Future;
 use std::pin::pin;
-use std::sync::{Mutex, mpsc};
+use std::sync::{Arc, Mutex, mpsc};
+use std::task::{Wake, Waker};
 use std::thread::{self, ThreadId};
 
 use host::Pool;
@@ -25,6 +26,8 @@ struct Script {
     blocked_threads: Vec<ThreadId>,
     /// The waker of the task that has registered last for changes of partitions.
     registered: Option<Waker>,
+    /// `true` when a partition has changed since the latest attempt began.
+    has_changed: bool,
 }
 
 #[derive(Clone)]
@@ -32,8 +35,9 @@ struct ScriptedFetch(Arc<Mutex<Script>>);
 
 impl ScriptedFetch {
     fn new(cached: Vec<FetchAttemptResult<u32>>, from_disk: Vec<FetchAttemptResult<u32>>) -> ScriptedFetch {
-        let (blocked_threads, registered) = Default::default();
-        let script = Script { cached, from_disk, changes_while_reading: false, blocked_threads, registered };
+        let (blocked_threads, registered, has_changed) = Default::default();
+        let script =
+            Script { cached, from_disk, changes_while_reading: false, blocked_threads, registered, has_changed };
         ScriptedFetch(Arc::new(Mutex::new(script)))
     }
 
@@ -63,9 +67,7 @@ impl ParkableFetch for ScriptedFetch {
                 script.from_disk.remove(0)
             }
         };
-        if mode == ReadMode::MayBlock && script.changes_while_reading {
-            script.registered.take().expect("a fetch registers before it reads").wake();
-        }
+        script.has_changed = mode == ReadMode::MayBlock && script.changes_while_reading;
         if is_expired && matches!(attempt, FetchAttemptResult::Incomplete) {
             FetchAttemptResult::Complete(0)
         } else {
@@ -73,8 +75,12 @@ impl ParkableFetch for ScriptedFetch {
         }
     }
 
-    fn register(&mut self, cx: &Context<'_>) {
-        self.0.lock().unwrap().registered = Some(cx.waker().clone());
+    fn wake_on_change(&self, cx: &Context<'_>, _responds_soon: bool) {
+        let mut script = self.0.lock().unwrap();
+        script.registered = Some(cx.waker().clone());
+        if script.has_changed {
+            cx.waker().wake_by_ref();
+        }
     }
 
     fn respond(&self, _data: u32, _context: &(), _outbox: &mut Outbox) {}
@@ -89,9 +95,10 @@ impl Wake for Sender {
     }
 }
 
-async fn completed(fetch: &ScriptedFetch, state: FetchWaitCondition, max_wait: Duration) -> Option<u32> {
+async fn completed(fetch: &ScriptedFetch, max_wait: Duration) -> Option<u32> {
     let lookups = BlockingPool::new(&Arc::new(Pool::new("lookups", 1).unwrap()), 8);
-    let completed = complete(fetch.clone(), state, FetchDeadline::after(max_wait), lookups).await;
+    let first = fetch.attempt(max_wait.is_zero(), ReadMode::CachedOnly);
+    let completed = complete(fetch.clone(), first, FetchDeadline::after(max_wait), lookups).await;
     completed.ok().map(|(_, data)| data)
 }
 
@@ -107,7 +114,7 @@ fn a_parked_fetch_that_needs_the_disk_reads_on_another_thread() {
         vec![FetchAttemptResult::Complete(7)],
     );
     on_a_loop(async {
-        let mut completed = pin!(completed(&fetch, FetchWaitCondition::Parked, LONG));
+        let mut completed = pin!(completed(&fetch, LONG));
         assert!(completed.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_pending(), "too few records");
         fetch.change_partition();
         assert_eq!(completed.await, Some(7));
@@ -123,22 +130,25 @@ fn a_change_during_a_read_from_the_disk_is_not_missed() {
         vec![FetchAttemptResult::Incomplete],
     );
     fetch.0.lock().unwrap().changes_while_reading = true;
-    assert_eq!(on_a_loop(completed(&fetch, FetchWaitCondition::Parked, LONG)), Some(2));
+    assert_eq!(on_a_loop(completed(&fetch, LONG)), Some(2));
 }
 
 #[test]
 fn after_a_read_from_the_disk_only_a_change_leads_to_another_attempt() {
-    let fetch = ScriptedFetch::new(vec![FetchAttemptResult::Complete(3)], vec![FetchAttemptResult::Incomplete]);
+    let fetch = ScriptedFetch::new(
+        vec![FetchAttemptResult::NeedsDisk, FetchAttemptResult::Complete(3)],
+        vec![FetchAttemptResult::Incomplete],
+    );
     let (sender, woken) = mpsc::sync_channel(16);
     let waker = Arc::new(Sender(sender)).into();
     on_a_loop(async {
-        let mut completed = pin!(completed(&fetch, FetchWaitCondition::NeedsDisk, LONG));
+        let mut completed = pin!(completed(&fetch, LONG));
         let mut cx = Context::from_waker(&waker);
-        while fetch.attempts_left() == (1, 1) {
-            assert!(completed.as_mut().poll(&mut cx).is_pending());
+        assert!(completed.as_mut().poll(&mut cx).is_pending());
+        while fetch.0.lock().unwrap().registered.is_none() {
             woken.recv_timeout(LONG).expect("the read from the disk ends");
+            assert!(completed.as_mut().poll(&mut cx).is_pending());
         }
-        assert!(completed.as_mut().poll(&mut cx).is_pending() && completed.as_mut().poll(&mut cx).is_pending());
         assert_eq!(fetch.attempts_left(), (1, 0));
         fetch.change_partition();
         assert_eq!(completed.await, Some(3));
@@ -147,13 +157,13 @@ fn after_a_read_from_the_disk_only_a_change_leads_to_another_attempt() {
 
 #[test]
 fn at_the_deadline_a_read_from_the_disk_completes_the_fetch() {
-    let fetch = ScriptedFetch::new(Vec::new(), vec![FetchAttemptResult::Incomplete]);
-    assert_eq!(on_a_loop(completed(&fetch, FetchWaitCondition::NeedsDisk, Duration::ZERO)), Some(0));
+    let fetch = ScriptedFetch::new(vec![FetchAttemptResult::NeedsDisk], vec![FetchAttemptResult::Incomplete]);
+    assert_eq!(on_a_loop(completed(&fetch, Duration::ZERO)), Some(0));
     let fetch = ScriptedFetch::new(
-        vec![FetchAttemptResult::NeedsDisk],
+        vec![FetchAttemptResult::NeedsDisk, FetchAttemptResult::NeedsDisk],
         vec![FetchAttemptResult::Incomplete, FetchAttemptResult::Incomplete],
     );
-    let completed = on_a_loop(completed(&fetch, FetchWaitCondition::NeedsDisk, Duration::from_millis(1)));
+    let completed = on_a_loop(completed(&fetch, Duration::from_millis(1)));
     assert_eq!(completed, Some(0), "the deadline leads to another attempt");
 }
 
@@ -161,17 +171,17 @@ fn at_the_deadline_a_read_from_the_disk_completes_the_fetch() {
 fn new_offsets_wait_for_records_but_only_for_a_moment() {
     let fetch = ScriptedFetch::new(vec![FetchAttemptResult::OnlyOffsets, FetchAttemptResult::Complete(4)], Vec::new());
     on_a_loop(async {
-        let mut completed = pin!(completed(&fetch, FetchWaitCondition::Parked, LONG));
+        let mut completed = pin!(completed(&fetch, LONG));
         assert!(completed.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_pending());
         fetch.change_partition();
         assert_eq!(completed.await, Some(4), "the records bring the offsets");
     });
     let fetch = ScriptedFetch::new(vec![FetchAttemptResult::OnlyOffsets, FetchAttemptResult::Incomplete], Vec::new());
-    assert_eq!(on_a_loop(completed(&fetch, FetchWaitCondition::Parked, LONG)), Some(0), "no records came");
+    assert_eq!(on_a_loop(completed(&fetch, LONG)), Some(0), "no records came");
 }
 
 #[test]
 fn a_fetch_whose_attempt_panics_stays_unfinished() {
-    let fetch = ScriptedFetch::new(Vec::new(), Vec::new());
-    assert_eq!(on_a_loop(completed(&fetch, FetchWaitCondition::NeedsDisk, LONG)), None);
+    let fetch = ScriptedFetch::new(vec![FetchAttemptResult::NeedsDisk], Vec::new());
+    assert_eq!(on_a_loop(completed(&fetch, LONG)), None);
 }

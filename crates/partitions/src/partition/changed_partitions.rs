@@ -1,0 +1,78 @@
+//! Collects the partitions of one client that have changed since its latest read attempt, and wakes the fetch that
+//! waits for a change. The client is a fetch session (KIP-227), or a connection with full fetches.
+
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::task::Context;
+
+use net::wake::Wake;
+
+/// The partitions of one client that have changed, with the waiting fetch that the next change wakes.
+#[derive(Default)]
+pub struct ChangedPartitions(Mutex<CollectedChanges>);
+
+/// The kind of change that a partition reports to a client.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PartitionChange {
+    /// New records, another leader, or another log start offset. It ends the client's registration.
+    Any,
+    /// A higher high watermark, reported to a follower. The registration for new records goes on.
+    HighWatermark,
+}
+
+#[derive(Default)]
+struct CollectedChanges {
+    /// The changed partitions, by the numbers that the client gave to them. The length is bounded: a registration ends
+    /// with the next append, and until then the high watermark can only rise to the end of the log.
+    changed: Vec<(u32, PartitionChange)>,
+    wake: Option<Wake>,
+    /// `true` while the waiting fetch has new offsets already, and so responds in a moment without a wake-up.
+    responds_soon: bool,
+}
+
+impl ChangedPartitions {
+    /// Adds the partition that the client knows as `number` to the changed ones, and wakes the fetch that waits for
+    /// such a change.
+    pub fn add(&self, number: u32, change: PartitionChange) {
+        let mut state = self.lock();
+        state.changed.push((number, change));
+        let wake = if state.is_news(change) { state.wake.take() } else { None };
+        // The task is woken without the lock, because it takes the changes first.
+        drop(state);
+        wake.into_iter().for_each(Wake::wake);
+    }
+
+    /// Has the task of `cx` woken as soon as a partition has changed since the last [`ChangedPartitions::take`], which
+    /// may be at once. With `responds_soon`, higher high watermarks wake nobody. Wakes a task that was registered
+    /// before.
+    pub fn wake_on_change(&self, cx: &Context<'_>, responds_soon: bool) {
+        let mut state = self.lock();
+        state.responds_soon = responds_soon;
+        if state.changed.iter().any(|(_, change)| state.is_news(*change)) {
+            cx.waker().wake_by_ref();
+        }
+        if state.wake.as_ref().is_some_and(|wake| wake.will_wake(cx)) {
+            return;
+        }
+        let replaced = state.wake.replace(Wake::of(cx));
+        drop(state);
+        // The replaced fetch must not sleep until its deadline: it finds that a later request has advanced the session.
+        replaced.into_iter().for_each(Wake::wake);
+    }
+
+    /// Removes the collected changes, and calls `note` with each and the number of its partition. `note` runs under a
+    /// lock that partitions take while they hold their waiters, so it must not register or withdraw anything.
+    pub fn take(&self, mut note: impl FnMut(u32, PartitionChange)) {
+        self.lock().changed.drain(..).for_each(|(number, change)| note(number, change));
+    }
+
+    fn lock(&self) -> MutexGuard<'_, CollectedChanges> {
+        // No statement under this lock can panic half-way through a change.
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl CollectedChanges {
+    fn is_news(&self, change: PartitionChange) -> bool {
+        change == PartitionChange::Any || !self.responds_soon
+    }
+}

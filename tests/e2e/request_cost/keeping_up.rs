@@ -1,0 +1,74 @@
+//! Tests of the system calls for consumers and followers that keep up with a producer of small batches.
+
+use kafka_protocol::messages::FetchRequest;
+
+use super::strace::{Call, Trace, Tracer, require_strace};
+use crate::batch::{self, Identity, Record};
+use crate::calls::{FETCH, fetch_request};
+use crate::harness::{Broker, unique};
+use crate::raw::{Connection, framed};
+use crate::replication::Nodes;
+
+const BATCHES: i64 = 60;
+/// With one event loop, the thread that appends a batch also serves the fetches.
+const ONE_LOOP: [&str; 2] = ["--set", "num.network.threads=1"];
+
+fn small_batch() -> Vec<u8> {
+    batch::encode(Identity::NONE, &[Record::of(vec![b'x'; 300])])
+}
+
+fn assert_no_file_is_read(trace: &Trace) {
+    let reads = |call: &&Call| call.is_read_of(".log") || call.is_read_of(".index");
+    assert_eq!(trace.serving().filter(reads).count(), 0, "{trace}");
+}
+
+/// Produces the batch at `offset` while `consumer` waits for it, with the defaults of librdkafka: no fetch session,
+/// committed records only, and a wait of 500 ms.
+fn pass_batch(topic: &str, offset: i64, producer: &mut Connection, consumer: &mut Connection) {
+    let request = fetch_request(topic, 0, offset, 1 << 20).with_isolation_level(1).with_min_bytes(1);
+    consumer.send(&framed(FETCH, 1, &request.clone().with_max_wait_ms(500))).unwrap();
+    // The event loop has parked the fetch when it responds to a later request.
+    producer.api_versions();
+    assert_eq!(producer.produce(topic, 0, small_batch()), Ok(offset));
+    let (_, mut response) = consumer.answer::<FetchRequest>(FETCH).unwrap();
+    // On a busy machine the wait may have ended before the batch came.
+    if response.responses[0].partitions[0].high_watermark == offset {
+        response = consumer.call(FETCH, &request);
+    }
+    assert_eq!(batch::base_offset(response.responses[0].partitions[0].records.as_ref().unwrap()), offset);
+}
+
+#[test(needs_tools)]
+fn a_waiting_consumer_costs_no_read_of_a_file_and_no_call_for_its_timer() {
+    require_strace();
+    let (broker, topic) = (Broker::own(&ONE_LOOP), unique("tail"));
+    let (mut producer, mut consumer) = (Connection::open(&broker), Connection::open(&broker));
+    producer.create_topic(&topic, 1);
+    pass_batch(&topic, 0, &mut producer, &mut consumer);
+
+    let tracer = Tracer::attach(&broker);
+    (1..=BATCHES).for_each(|offset| pass_batch(&topic, offset, &mut producer, &mut consumer));
+    let trace = tracer.finish_behind(&mut producer);
+
+    assert_no_file_is_read(&trace);
+    // A timer that has run out must be set anew, which takes half a second without a fetch.
+    let for_timers = trace.serving().filter(|call| call.is_write_to("[eventfd]")).count();
+    assert!(for_timers < BATCHES as usize / 6, "{for_timers} writes for timers\n{trace}");
+}
+
+#[test(needs_tools)]
+fn followers_cost_their_leader_no_read_of_a_file() {
+    require_strace();
+    let nodes = Nodes::start_with(3, &ONE_LOOP);
+    let topic = nodes.create("copied", &["--partitions", "1"]);
+    let leader = nodes.node(nodes.partitions(&topic)[0].leader);
+    let mut producer = Connection::open(leader);
+    assert_eq!(producer.produce(&topic, 0, small_batch()), Ok(0));
+
+    let tracer = Tracer::attach(leader);
+    (1..=BATCHES).for_each(|offset| assert_eq!(producer.produce(&topic, 0, small_batch()), Ok(offset)));
+    let trace = tracer.finish_behind(&mut producer);
+
+    assert_eq!(trace.serving().filter(|call| call.is_write_to(".log")).count(), BATCHES as usize, "{trace}");
+    assert_no_file_is_read(&trace);
+}
