@@ -27,6 +27,8 @@ pub fn java() -> Command {
     }
     testkit::require(Command::new("java").arg("-version"));
     let mut java = Command::new("java");
+    // The archive halves the time of a start. A JVM that can't use it would say so on stdout, amid a tool's output.
+    java.arg(format!("-XX:SharedArchiveFile={}", libs.with_file_name("classes.jsa").display())).arg("-Xlog:cds*=off");
     // Log messages contain times, and they aren't part of a tool's output.
     java.args(["-Xshare:auto", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Dlog4j2.level=OFF"]);
     java.args(["-Dlog4j2.statusLoggerLevel=OFF", "-cp"]).arg(libs.join("*"));

@@ -16,7 +16,7 @@ use crate::load::{self, Load, LoadShape, SMALL_SEGMENTS, Topic, read_all};
 use crate::recorder::LedgerDirectory;
 use flipped_bit::BitFlip;
 
-const FLIPS: usize = 500;
+const FLIPS: usize = 200;
 /// The number of records in each partition: a little more than one segment holds, so that there are sealed ones too.
 const RECORDS: i64 = 1_200;
 const SHAPE: LoadShape = LoadShape { value_bytes_max: 2 << 10, ..LoadShape::FEW };

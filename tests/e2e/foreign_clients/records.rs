@@ -2,6 +2,8 @@
 //! that read one record per line, such as kcat, the records are divided into runs: each run can be written with one
 //! command.
 
+use std::sync::LazyLock;
+
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
@@ -84,6 +86,7 @@ pub struct ReadRecord {
 
 /// The size of the large record's value in bytes, near the default limit of 1,048,588 bytes for a batch.
 const LARGE_LEN: usize = 1_000_000;
+static LARGE_VALUE: LazyLock<Vec<u8>> = LazyLock::new(|| letters(LARGE_LEN));
 
 /// Returns small, compressible records for all partitions, and one record of each special kind. `writer` is part of
 /// every key and of most values, so that a wrong record shows its origin. The timestamps count up from `made` in
@@ -118,7 +121,7 @@ fn special(writer: &str) -> Vec<(RecordKind, Record)> {
         (RecordKind::NullHeader, with_headers("null header", null_header)),
         (RecordKind::BinaryHeader, with_headers("binary header", binary_header)),
         (RecordKind::Binary, keyed(&key("binary"), Some((0..=255).collect()))),
-        (RecordKind::Large, keyed(&key("large"), Some(letters(LARGE_LEN)))),
+        (RecordKind::Large, keyed(&key("large"), Some(LARGE_VALUE.clone()))),
     ]
 }
 
