@@ -2,17 +2,20 @@
 
 use std::cell::{RefCell, RefMut};
 
-/// The largest number of bytes that one write to an encrypted stream encrypts. So much memory is held for a peer that
-/// reads nothing.
-pub(crate) const WRITE_BYTES_MAX: usize = 64 << 10;
+use crate::socket::write_size::WRITE_BYTES_MAX;
+
+/// The largest number of bytes that one TLS record carries.
+pub(crate) const PAYLOAD_BYTES_MAX: usize = 16 << 10;
 /// The largest TLS record, in bytes.
 pub(crate) const RECORD_BYTES_MAX: usize = 17 << 10;
 /// The size of the shared buffer for received encrypted bytes. The longest handshake message (64 KiB) fits, and a large
 /// read beside it.
 const INCOMING_BYTES: usize = 256 << 10;
-/// The size of the shared buffer for encrypted bytes to send: one write, what encryption adds to it, and a few messages
-/// of the TLS protocol itself.
-const OUTGOING_BYTES: usize = WRITE_BYTES_MAX + (16 << 10);
+/// The position in the outgoing buffer to which a file is read. Before it there is room for one encrypted record, for
+/// what encryption adds to the others, and for a few messages of the TLS protocol itself.
+pub(crate) const FILE_POSITION: usize = 2 * PAYLOAD_BYTES_MAX;
+/// The size of the shared buffer for bytes to send.
+const OUTGOING_BYTES: usize = FILE_POSITION + WRITE_BYTES_MAX;
 
 /// The buffers that the encrypted streams of one event loop share. Each is allocated at its first use, so unencrypted
 /// listeners cost nothing.
@@ -20,7 +23,6 @@ const OUTGOING_BYTES: usize = WRITE_BYTES_MAX + (16 << 10);
 pub(crate) struct TlsBuffers {
     incoming: RefCell<Vec<u8>>,
     outgoing: RefCell<Vec<u8>>,
-    file: RefCell<Vec<u8>>,
 }
 
 impl TlsBuffers {
@@ -29,20 +31,17 @@ impl TlsBuffers {
         allocated(&self.incoming, INCOMING_BYTES)
     }
 
+    /// Borrows the buffer for the bytes of one write.
     pub fn outgoing(&self) -> RefMut<'_, Vec<u8>> {
         allocated(&self.outgoing, OUTGOING_BYTES)
-    }
-
-    /// Borrows the buffer for the part of a file that is encrypted next.
-    pub fn file(&self) -> RefMut<'_, Vec<u8>> {
-        allocated(&self.file, WRITE_BYTES_MAX)
     }
 }
 
 fn allocated(buffer: &RefCell<Vec<u8>>, len: usize) -> RefMut<'_, Vec<u8>> {
     let mut buffer = buffer.borrow_mut();
     if buffer.is_empty() {
-        buffer.resize(len, 0);
+        // Unlike `resize`, this touches no page, so only the part that is used takes memory.
+        *buffer = vec![0; len];
     }
     buffer
 }

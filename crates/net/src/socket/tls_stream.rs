@@ -17,8 +17,9 @@ use rustls::unbuffered::{ConnectionState, EncodeError, EncodeTlsData, Unbuffered
 
 use crate::socket::byte_queue::ByteQueue;
 use crate::socket::plain_stream::{PlainStream, ReceiveResult, SendResult};
-use crate::socket::tls_buffers::{RECORD_BYTES_MAX, TlsBuffers, WRITE_BYTES_MAX};
+use crate::socket::tls_buffers::{FILE_POSITION, PAYLOAD_BYTES_MAX, RECORD_BYTES_MAX, TlsBuffers};
 use crate::socket::tls_error::TlsError;
+use crate::socket::write_size::WriteSize;
 
 /// The first byte of every TLS connection: the type of a record with a handshake message.
 const HANDSHAKE_RECORD: u8 = 22;
@@ -34,6 +35,7 @@ pub(crate) struct TlsStream {
     decrypted: ByteQueue,
     /// The encrypted bytes that the socket has not taken yet.
     unsent: ByteQueue,
+    write_size: WriteSize,
     /// `true` until the first bytes from the peer arrive, which show whether it uses TLS.
     is_new: bool,
     is_closed_by_peer: bool,
@@ -47,7 +49,18 @@ impl TlsStream {
     ) -> Result<TlsStream, rustls::Error> {
         let tls = UnbufferedServerConnection::new(config)?;
         let (partial, decrypted, unsent) = (Vec::new(), ByteQueue::default(), ByteQueue::default());
-        Ok(TlsStream { tcp, tls, buffers, partial, decrypted, unsent, is_new: true, is_closed_by_peer: false })
+        let write_size = WriteSize::default();
+        Ok(TlsStream {
+            tcp,
+            tls,
+            buffers,
+            partial,
+            decrypted,
+            unsent,
+            write_size,
+            is_new: true,
+            is_closed_by_peer: false,
+        })
     }
 
     /// Completes the TLS handshake. The peer gets the alert that belongs to an error, but only if it speaks TLS: a
@@ -108,19 +121,31 @@ impl TlsStream {
     pub fn send(&mut self, bytes: &[u8], more_follows: bool) -> io::Result<SendResult> {
         // Records must leave in order, and a peer that reads nothing holds at most one write.
         self.flush()?;
-        let len = bytes.len().min(WRITE_BYTES_MAX);
-        self.send_encrypted(&bytes[..len], more_follows || len < bytes.len())
+        let len = bytes.len().min(self.write_size.next());
+        let buffers = Rc::clone(&self.buffers);
+        let mut outgoing = buffers.outgoing();
+        let end = self.encrypt(&bytes[..len], &mut outgoing)?;
+        self.send_records(&outgoing[..end], len, more_follows || len < bytes.len())
     }
 
-    /// Encrypts and sends at most `len` bytes from the start of the file range `slice`. They are copied once, from the
-    /// page cache.
+    /// Encrypts and sends at most `len` bytes from the start of the file range `slice`. They are read from the page cache
+    /// with one call. `rustls` copies each record before and after it encrypts it, and in return counts the records and
+    /// renews the keys.
     pub fn send_file(&mut self, slice: &FileSlice, len: u32) -> io::Result<SendResult> {
         self.flush()?;
-        let len = slice.len.min(len).min(WRITE_BYTES_MAX as u32) as usize;
+        let len = (slice.len.min(len) as usize).min(self.write_size.next());
         let buffers = Rc::clone(&self.buffers);
-        let mut file = buffers.file();
-        slice.file.read_exact_at(&mut file[..len], slice.position)?;
-        self.send_encrypted(&file[..len], slice.len as usize > len)
+        let mut outgoing = buffers.outgoing();
+        let outgoing = &mut outgoing[..FILE_POSITION + len];
+        slice.file.read_exact_at(&mut outgoing[FILE_POSITION..], slice.position)?;
+        // Each encrypted record overwrites bytes that are encrypted already. With a second buffer, a large write would
+        // not stay in the processor's cache, and would cost more than small ones.
+        let mut end = 0;
+        for at in (FILE_POSITION..outgoing.len()).step_by(PAYLOAD_BYTES_MAX) {
+            let (done, rest) = outgoing.split_at_mut(at);
+            end += self.encrypt(&rest[..rest.len().min(PAYLOAD_BYTES_MAX)], &mut done[end..])?;
+        }
+        self.send_records(&outgoing[..end], len, slice.len as usize > len)
     }
 
     /// Sends the encrypted bytes that the socket did not take before. Fails with `WouldBlock` if the socket does not
@@ -149,18 +174,18 @@ impl TlsStream {
         &self.tcp
     }
 
-    fn send_encrypted(&mut self, bytes: &[u8], more_follows: bool) -> io::Result<SendResult> {
-        let buffers = Rc::clone(&self.buffers);
-        let mut outgoing = buffers.outgoing();
-        let len = self.encrypt(bytes, &mut outgoing)?;
-        let sent = match self.tcp.send(&outgoing[..len], more_follows) {
+    /// Sends the encrypted `records`, which carry `len` bytes, with one `send`.
+    fn send_records(&mut self, records: &[u8], len: usize, more_follows: bool) -> io::Result<SendResult> {
+        let sent = match self.tcp.send(records, more_follows) {
             Err(error) if error.kind() == ErrorKind::WouldBlock => 0,
             sent => sent?.len,
         };
         // Encrypted records have used up their sequence numbers and cannot be made again. So the rest is kept, and all
-        // of `bytes` counts as sent.
-        self.unsent.append(&outgoing[sent..len]);
-        Ok(SendResult { len: bytes.len(), is_full: sent < len })
+        // of their bytes count as sent.
+        self.unsent.append(&records[sent..]);
+        let is_full = sent < records.len();
+        self.write_size.record(sent, is_full);
+        Ok(SendResult { len, is_full })
     }
 }
 

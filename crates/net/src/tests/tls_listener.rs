@@ -1,6 +1,8 @@
 //! Requests over an encrypted listener get the same responses as over a plain one, and failed TLS handshakes are
 //! counted by reason.
 
+mod large_writes;
+
 use rustls::pki_types::ServerName;
 use rustls::{ClientConfig, ClientConnection, StreamOwned};
 use tls::{Authority, ClientAuth, Settings};
