@@ -11,7 +11,8 @@ use super::topic::Topic;
 pub fn handle(frame: &mut [u8], frame_at: usize, topic: &mut Topic, output: &mut Output) -> Option<()> {
     let mut request = Reader::new(frame);
     let header = request.header()?;
-    let _transactional_id = request.skip_string()?;
+    // The transactional id.
+    request.skip_string()?;
     let (acks, _timeout_ms) = (request.i16()?, request.i32()?);
     let name = request.only_topic(header.version)?;
     let count = request.length()?;
