@@ -16,7 +16,7 @@ use security::Security;
 
 use crate::clients::Clients;
 use crate::log_levels::LogLevels;
-use crate::pools::ThreadPools;
+use crate::thread_pools::ThreadPools;
 
 /// The parts of a node that its request handlers share.
 pub struct Node {

@@ -4,7 +4,7 @@
 mod internal_topics;
 
 use cluster::control::ControlError;
-use cluster::default_replicas::{decided_elsewhere, decided_here};
+use cluster::default_replication_factor::{decided_elsewhere, decided_here};
 use metadata::decide::{CreateTopics, NewTopic};
 use partitions::error_codes::refusal_error;
 use wire::KafkaError;

@@ -2,16 +2,16 @@
 //! serves clients.
 
 pub mod bootstrap_decision;
+mod config_files_and_initial_users;
 mod connection_security;
 mod coordinators;
 pub mod directories;
 pub mod discovery;
 pub mod error;
-pub mod kafka_replacement;
+pub mod kafka_data_dir_takeover;
 pub mod meta_properties;
 pub mod metadata_source;
 mod replication;
-mod settings_files;
 mod sockets;
 pub mod threads;
 
@@ -26,15 +26,15 @@ use access::Authorizer;
 use api::clients::Clients;
 use api::log_levels::LogLevels;
 use api::node::{Node, random_id};
-use api::pools::ThreadPools;
+use api::thread_pools::ThreadPools;
 use api::turn::RequestService;
 use arc_swap::ArcSwap;
 use cluster::Cluster;
 use cluster::control::ControllerThread;
 use cluster::features;
 use cluster::log_dir_moves::LogDirMoves;
+use cluster::membership::advertised_addresses::endpoints;
 use cluster::membership::joining_node_ids::PendingNodes;
-use cluster::membership::own_addresses::endpoints;
 use cluster::membership::peer_admission::PeerAdmission;
 use cluster::peers::{BrokerLifecycleContext, LifecycleEnd, MetadataFetcher, ReplicaDirs};
 use cluster::producer_ids::ProducerIds;
@@ -63,7 +63,7 @@ use directories::DataDirectories;
 use discovery::certificate_request::{CertificateRequestOptions, get_certificate};
 use discovery::cluster_search::{ClusterDiscoveryContext, ClusterPlacement};
 use error::StartError;
-use kafka_replacement::ReplacedKafkaNodeRole;
+use kafka_data_dir_takeover::ReplacedKafkaNodeRole;
 use replication::{BrokerRoutes, replication_parts};
 use security::authentication::{DelegationTokenSecrets, JwksThread, NodeLogin, ScramUser};
 use security::encryption::{EncryptedListener, Encryption, RenewalThread, ServeCertificateOptions};
@@ -269,7 +269,7 @@ pub fn sources(disk: &Disk, options: &Options) -> Result<StartupConfigSources, S
         environment: options.environment.clone(),
         reads_environment: options.reads_environment,
         is_container: options.is_container,
-        files: settings_files::files(disk),
+        files: config_files_and_initial_users::files(disk),
         overrides: options.overrides.clone(),
         data_dirs: options.data_dirs.clone(),
         listen: options.listen.clone(),
@@ -524,7 +524,7 @@ struct PreparedNode {
 /// Returns the users of SCRAM that a new cluster begins with. A cluster that exists keeps its users.
 fn first_users(options: &Options, config: &Config, placement: &ClusterPlacement, rng: &Rng) -> Vec<ScramUser> {
     if placement.cluster.is_none() {
-        let mut users = settings_files::users_of_variables(config, rng);
+        let mut users = config_files_and_initial_users::users_of_variables(config, rng);
         // The command line wins over the environment.
         users.retain(|user| !options.add_scram.iter().any(|added| added.name == user.name && added.hash == user.hash));
         return [users, options.add_scram.clone()].concat();

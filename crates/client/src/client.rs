@@ -14,7 +14,7 @@ use wire::{ErrorCode, Message, Request, Text};
 
 use crate::boxed_future::BoxedFuture;
 use crate::metadata::{self, ClusterMetadata};
-use crate::mutex::lock;
+use crate::mutex_poison_recovery::lock;
 use crate::{Address, AddressError, CallError, ClientConfig, ConnectError, Refusal, RequestError, Sasl, Tls, Topic};
 
 /// The number of requests for the metadata of an unknown topic before the client reports it as missing. A broker may

@@ -4,6 +4,7 @@
 //! `truncation_detection` send requests, each in a background task, so that a cancelled call cancels no request.
 
 mod aborted_transactions;
+mod background_task_result;
 mod background_tasks;
 mod config;
 mod decode;
@@ -12,7 +13,6 @@ mod fetch_session;
 mod offset_lookup;
 mod partition_reader;
 mod record;
-mod task_result;
 mod truncation_detection;
 
 use std::collections::{HashMap, HashSet, VecDeque};
@@ -25,9 +25,9 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::topic_partition::no_such_partition;
 use crate::{Client, RequestError, TopicPartition};
+use background_task_result::ConsumerTaskResult;
 use fetch_session::FetchSession;
 use partition_reader::PartitionReader;
-use task_result::ConsumerTaskResult;
 
 pub use config::{ConsumerConfig, Reset, Start};
 pub use record::{ConsumerRecord, Damage, PollError};

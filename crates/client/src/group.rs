@@ -15,15 +15,15 @@
 mod assignment_diff;
 mod assignor;
 mod classic_member;
-mod committer;
 mod config;
 mod consumer_member;
+mod coordinator_connection;
 mod error;
-mod member_common;
 mod member_state;
+mod member_state_lock;
 mod member_task;
+mod offset_committer;
 mod poll_interval;
-mod shared_state;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -38,7 +38,7 @@ use crate::coordinator::{CommittedOffset, CoordinatorClient, Membership, offsets
 use crate::{Client, Consumer, ConsumerRecord, RequestError, Start, TopicPartition};
 use config::Subscription;
 use member_state::RebalanceStep;
-use shared_state::{PollGuard, SharedMemberState};
+use member_state_lock::{PollGuard, SharedMemberState};
 
 pub use config::{Assignor, GroupConfig, GroupProtocol};
 pub use error::GroupError;
@@ -88,9 +88,9 @@ impl GroupConsumer {
     pub(crate) fn new(client: Client, config: GroupConfig) -> GroupConsumer {
         let shared = Arc::new(SharedMemberState::new(client.clone(), &config));
         let member = tokio::spawn(member_task::run(Arc::clone(&shared), config.clone()));
-        tokio::spawn(committer::run(Arc::clone(&shared)));
+        tokio::spawn(offset_committer::run(Arc::clone(&shared)));
         if let Some(interval) = config.auto_commit {
-            tokio::spawn(committer::remind(Arc::clone(&shared), interval));
+            tokio::spawn(offset_committer::remind(Arc::clone(&shared), interval));
         }
         let consumer = client.consumer(config.consumer.clone());
         GroupConsumer { consumer, config, shared, queued: BTreeMap::new(), held: Vec::new(), member: Some(member) }

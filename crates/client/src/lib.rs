@@ -45,9 +45,9 @@ mod consumer;
 mod coordinator;
 mod error;
 mod group;
-mod isolation;
+mod isolation_level;
 mod metadata;
-mod mutex;
+mod mutex_poison_recovery;
 mod producer;
 mod topic_partition;
 mod transactions;
@@ -67,7 +67,7 @@ pub use consumer::{Consumer, ConsumerConfig, ConsumerRecord, Damage, PollError, 
 pub use coordinator::CommittedOffset;
 pub use error::{Outcomes, Refusal, RequestError};
 pub use group::{Assignor, GroupConfig, GroupConsumer, GroupError, GroupEvent, GroupProtocol};
-pub use isolation::Isolation;
+pub use isolation_level::Isolation;
 pub use metadata::{Broker, Cluster, Partition, Topic};
 #[doc(inline)]
 pub use net::outgoing::{Address, AddressError, CallError, ConnectError, Sasl, SaslError, Tls, TlsError};

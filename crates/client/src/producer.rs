@@ -7,7 +7,7 @@
 mod accumulator;
 mod batch;
 mod config;
-mod delivery;
+mod delivery_result;
 mod partition_queue;
 mod partitioner;
 mod produce_request;
@@ -32,7 +32,7 @@ use shared_state::SharedProducerState;
 
 pub(crate) use batch::ProducerIdentity;
 pub use config::{Acks, ProducerConfig};
-pub use delivery::{Delivered, Delivery, SendError};
+pub use delivery_result::{Delivered, Delivery, SendError};
 pub use partitioner::{Adaptive, CustomPartitioner, Partitioner, murmur2, partition_of};
 pub use record::ProducerRecord;
 pub(crate) use transaction::TransactionScope;
@@ -235,7 +235,7 @@ impl Producer {
         let mut first_failure = Ok(());
         for batch in unfinished {
             // A failure doesn't end the wait: the caller relies on every record having a result.
-            first_failure = first_failure.and(delivery::wait_for_all(batch).await);
+            first_failure = first_failure.and(delivery_result::wait_for_all(batch).await);
         }
         first_failure
     }

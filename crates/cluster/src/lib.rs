@@ -10,7 +10,7 @@
 //! of records (`partitions`).
 
 pub mod control;
-pub mod default_replicas;
+pub mod default_replication_factor;
 pub mod features;
 pub mod log_dir_moves;
 pub mod membership;

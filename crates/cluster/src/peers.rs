@@ -2,15 +2,15 @@
 //!
 //! All of it runs on the thread `peers`. A single node has no such thread.
 
-mod forwarded_configs;
+mod broker_lifecycle;
+mod forwarded_config_changes;
 mod forwarding;
 mod last_quorum_contact;
-mod lifecycle;
+mod liveness_probes;
 mod metadata_fetcher;
-mod probes;
 mod quorum_health;
 mod raft_transport;
-pub mod reports;
+pub mod replica_reports;
 mod thread;
 
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -28,18 +28,18 @@ use tokio::sync::{oneshot, watch};
 use wire::messages::api_versions::ApiVersion;
 
 use crate::control::{Control, QuorumState};
+use crate::membership::accidental_bootstrap_detection::ForeignClusterCalls;
 use crate::membership::fatal_error::ClusterError;
-use crate::membership::foreign_cluster::ForeignClusterCalls;
-use crate::membership::roster_exchange::{RosterExchange, RosterExchangeContext};
+use crate::membership::quorum_roster_exchange::{RosterExchange, RosterExchangeContext};
+use broker_lifecycle::leadership_lease::Lease;
+pub use broker_lifecycle::{BrokerLifecycleContext, LeaderLogEnds, LifecycleEnd};
 pub use forwarding::ForwardedClient;
 use last_quorum_contact::QuorumContact;
 pub use last_quorum_contact::QuorumHealth;
-use lifecycle::lease::Lease;
-pub use lifecycle::{BrokerLifecycleContext, LeaderLogEnds, LifecycleEnd};
 pub use metadata_fetcher::MetadataFetcher;
 pub use raft_transport::PROTOCOL_VERSION;
 use raft_transport::RaftTransport;
-pub use reports::{IsrChange, IsrChangeResults, LedPartitions, ReplicaDirs};
+pub use replica_reports::{IsrChange, IsrChangeResults, LedPartitions, ReplicaDirs};
 
 /// The largest response that another node may send, in bytes.
 const RESPONSE_BYTES_MAX: usize = 64 << 20;

@@ -7,22 +7,22 @@
 //! | `server/` | `serve`, `doctor`, `health`, `cert` and `log dump`, which work on the machine of a node |
 //! | `admin/` | `topic`, `group`, `txn`, `cluster`, `config`, `acl`, `quota` and `user` |
 //! | `records/` | `produce` and `consume` |
-//! | `help/` | `completions` and `man-pages` |
-//! | `replicas/` | the placement, reassignment and lag of replicas, for `topic` and `cluster` |
+//! | `completions_and_man_pages/` | `completions` and `man-pages` |
+//! | `partition_reassignment/` | the placement, reassignment and lag of replicas, for `topic` and `cluster` |
 //! | `connection/` | the options for addresses, TLS and the login |
 //! | `input/` | values of arguments, files, confirmations and signals |
 //! | `output/` | tables for people, JSON for scripts, and the formats of times and sizes |
-//! | `failure`, `logging` | error messages with their exit codes; log lines on stderr |
+//! | `command_error`, `logging` | error messages with their exit codes; log lines on stderr |
 
 mod admin;
+mod command_error;
+mod completions_and_man_pages;
 mod connection;
-mod failure;
-mod help;
 mod input;
 mod logging;
 mod output;
+mod partition_reassignment;
 mod records;
-mod replicas;
 mod server;
 
 use std::process::ExitCode;
@@ -30,9 +30,9 @@ use std::process::ExitCode;
 use clap::{CommandFactory, Parser, Subcommand};
 
 use admin::{acl, cluster, config, group, quota, topic, txn, user};
+use command_error::CommandError;
+use completions_and_man_pages::{completions, man_pages};
 use connection::options::ConnectionArgs;
-use failure::CommandError;
-use help::{completions, man_pages};
 use output::OutputFormat;
 use records::{consume, produce};
 use server::{cert, doctor, health, log_dump, serve};
@@ -162,9 +162,10 @@ fn run(global: &GlobalArgs, command: Command) -> Result<(), CommandError> {
             Command::Health(args) => health::run(&args, output),
             Command::Completions(args) => completions::run(&args, Cli::command()),
             Command::ManPages(args) => man_pages::run(&args, Cli::command()),
-            Command::ConfigDocs => {
-                Ok(std::io::Write::write_all(&mut std::io::stdout(), ::config::docs::markdown().as_bytes())?)
-            }
+            Command::ConfigDocs => Ok(std::io::Write::write_all(
+                &mut std::io::stdout(),
+                ::config::reference_page_generator::markdown().as_bytes(),
+            )?),
         }
     })
 }

@@ -13,8 +13,8 @@ use std::sync::Arc;
 
 use metadata::{Configs, Image, Topic};
 
+use crate::definition::equivalent_broker_keys::{self, KeySynonym};
 use crate::definition::key::{ConfigKey, ConfigKeyInfo, UpdateMode};
-use crate::definition::synonyms::{self, KeySynonym};
 use crate::definition::validator::ConfigType;
 use crate::keys;
 use crate::keys::BrokerConfigKey;
@@ -331,7 +331,7 @@ fn unknown<'a>(name: &'a str, synonyms: Vec<SourcedValue<'a>>) -> DescribedConfi
 
 /// Returns all broker keys that set the same value as the key `name`, that key included; nothing for an empty name.
 fn synonyms_or_itself(name: &'static str) -> Vec<KeySynonym> {
-    match synonyms::of(name) {
+    match equivalent_broker_keys::of(name) {
         Some(synonyms) => synonyms.to_vec(),
         None if name.is_empty() => Vec::new(),
         None => vec![KeySynonym { name, unit_ms: 1, default: None }],

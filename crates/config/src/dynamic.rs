@@ -2,7 +2,7 @@
 //! them.
 
 pub mod effective_settings;
-pub(crate) mod overridden;
+pub(crate) mod overridden_static_configs;
 mod validation;
 
 pub use validation::{DynamicConfigValidator, check_protection, ignored_protection};

@@ -14,7 +14,7 @@
 //! | `load/` | the steps from the values of all sources to a checked [`Config`] |
 //! | `listeners/` | the values of TLS, SASL and limits that apply at one listener |
 //! | `dynamic/` | configs that clients change at run time |
-//! | `describe`, `docs` | the content of DescribeConfigs responses, and of `docs/configs.md` |
+//! | `describe`, `reference_page_generator` | the content of DescribeConfigs responses, and of `docs/configs.md` |
 //!
 //! # Guarantees
 //! A key is obeyed, has no effect (a warning gives the reason), is unknown (a warning), or is refused. A setting that
@@ -48,7 +48,6 @@ extern crate testkit;
 
 mod definition;
 pub mod describe;
-pub mod docs;
 pub mod dynamic;
 mod error;
 mod file_format;
@@ -57,12 +56,13 @@ mod fuzz;
 mod keys;
 mod listeners;
 mod load;
+pub mod reference_page_generator;
 mod settings;
 mod sources;
 
 pub use definition::validator as valid;
 pub use dynamic::effective_settings;
-pub use dynamic::overridden::{OverriddenValue, overridden};
+pub use dynamic::overridden_static_configs::{OverriddenValue, overridden};
 pub use error::{ConfigError, FileError, InvalidValue};
 pub use file_format::properties::{decode as read_text, read as read_properties};
 pub use file_format::{properties, text_encoding};
@@ -76,7 +76,7 @@ pub use settings::consumer_group_bounds::{ConsumerGroupBounds, ValueRange};
 pub use settings::cordoned_log_dirs;
 pub use settings::group_coordinator::GroupCoordinatorConfig;
 pub use settings::initial_credentials::{InitialScramUser, JaasFile};
-pub use settings::listener::{Endpoint, Listener};
+pub use settings::listener_addresses::{Endpoint, Listener};
 pub use settings::log_cleaner::CleanerConfig;
 pub use settings::original_values::OriginalConfigValues;
 pub use settings::quotas::{QuotaWindow, QuotaWindows};

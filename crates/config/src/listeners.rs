@@ -4,4 +4,4 @@ pub mod connection_limits;
 pub mod controller_listener;
 pub mod sasl;
 pub mod tls;
-pub mod unused_security_keys;
+pub mod unused_security_settings;

@@ -1,6 +1,6 @@
 //! Reads the settings of the node at startup from the configuration file, the environment and the command line.
 
-mod cluster_bootstrap;
+mod accidental_bootstrap_check;
 #[cfg(test)]
 mod tests;
 mod zookeeper;
@@ -10,11 +10,11 @@ use std::time::Duration;
 
 use metadata::SecurityProtocol;
 
-use crate::definition::key_support::ValueRejection;
+use crate::definition::key_support_level::ValueRejection;
 use crate::definition::validator::ConfigType;
 use crate::error::{ConfigError, HIDDEN};
 use crate::keys;
-use crate::listeners::unused_security_keys;
+use crate::listeners::unused_security_settings;
 use crate::settings::Config;
 use crate::settings::cluster::joined;
 use crate::settings::{authorization, cordoned_log_dirs};
@@ -57,7 +57,7 @@ impl Config {
         for (key, value) in values.iter() {
             loaded.config.originals.insert(key.clone(), value.clone());
             match unreadable.remove(key).map_or_else(|| loaded.set(key, value), Err) {
-                Err(error) if unused_security_keys::is_protection(key) => doubtful.push((key.as_str(), error)),
+                Err(error) if unused_security_settings::is_protection(key) => doubtful.push((key.as_str(), error)),
                 result => result?,
             }
         }
@@ -258,7 +258,7 @@ impl LoadedConfig {
             return Ok(());
         }
         let base = keys::without_listener(key);
-        if let Some(reason) = keys::refusal(base).filter(|_| unused_security_keys::may_be_misspelled(base)) {
+        if let Some(reason) = keys::refusal(base).filter(|_| unused_security_settings::may_be_misspelled(base)) {
             let shown = if keys::is_secret(base) { HIDDEN } else { value };
             let reason = format!("{reason}: check its spelling, in the file or in the name of its variable");
             return Err(ConfigError::invalid(key, shown, reason));

@@ -23,9 +23,9 @@ use crate::failure_detection::detector::FailureDetector;
 use crate::metadata_log::{MetadataLog, MetadataLogReader};
 use crate::partition_maintenance::{PartitionUpkeep, PartitionUpkeepOptions};
 use crate::quorum_members::QuorumMemberChanges;
-use crate::reported_replica_logs::ReportedReplicaLogs;
 use crate::request::{Answer, Request, RequestError, RequestTicket};
 use crate::request_queue::RequestQueue;
+use crate::unclean_recovery_reports::ReportedReplicaLogs;
 
 /// The time between two calls of [`Controller::tick`].
 const TICK: Duration = Duration::from_millis(100);

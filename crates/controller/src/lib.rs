@@ -16,7 +16,7 @@
 //! | `quorum_members/` | changes of the voters: one becomes three |
 //! | `metadata_log/` | the readable log of committed batches, with its checkpoints |
 //! | `partition_maintenance/` | changes without a request: balanced leaders, more replicas of internal topics |
-//! | `reported_replica_logs` | the logs by which partitions without a replica in sync get a leader |
+//! | `unclean_recovery_reports` | the logs by which partitions without a replica in sync get a leader |
 
 #![forbid(unsafe_code)]
 
@@ -26,9 +26,9 @@ mod failure_detection;
 mod metadata_log;
 mod partition_maintenance;
 mod quorum_members;
-mod reported_replica_logs;
 mod request;
 mod request_queue;
+mod unclean_recovery_reports;
 
 pub use controller::{Controller, ControllerEffects, Now, Options};
 pub use error::ControllerError;

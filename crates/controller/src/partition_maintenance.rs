@@ -1,7 +1,7 @@
 //! The changes that the active controller makes by itself, to keep partitions available and their leaders balanced.
 
 mod leader_failback;
-mod min_insync_replicas;
+mod min_isr_increase;
 
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -106,8 +106,7 @@ impl PartitionUpkeep {
             self.due.push_back(balance(ElectionReason::NoLeader));
             let raised = self.options.raised.iter().filter(|_| self.options.chooses_min_in_sync);
             // Before the replicas are added: afterwards nothing shows that the topic has just grown.
-            self.due
-                .extend(raised.filter_map(|(topic, factor)| min_insync_replicas::before_raise(image, topic, *factor)));
+            self.due.extend(raised.filter_map(|(topic, factor)| min_isr_increase::before_raise(image, topic, *factor)));
             let raise = |(topic, factor): &(Arc<str>, usize)| {
                 Intent::RaiseReplication(RaiseReplication {
                     topic: Arc::clone(topic),

@@ -5,7 +5,7 @@
 //! need: settings that change at run time, changes of topics, metrics, and a wait for members to leave when the node
 //! stops.
 
-mod member_departures;
+mod shutdown_wait_for_members;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -23,7 +23,7 @@ use record::{BrokerId, PartitionIndex, Timestamp};
 use wire::ErrorCode;
 
 use crate::shards::{DeletedTopic, HostedShard, HostedShards, ShardContext, ShardObserver, TimersThread};
-use member_departures::MemberDepartures;
+use shutdown_wait_for_members::MemberDepartures;
 
 /// The topic that stores the committed offsets and the members of groups.
 pub const OFFSETS_TOPIC: &str = "__consumer_offsets";

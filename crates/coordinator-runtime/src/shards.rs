@@ -5,21 +5,21 @@
 //! step before it unlocks the shard. The response leaves when the records that it depends on are committed.
 //!
 //! - `hosted_shards` has the shards of one topic, and `shard` one of them.
-//! - `handler_interface` is what request handlers call. They wait with `durability_wait` and `response_slot`.
+//! - `read_write_operations` is what request handlers call. They wait with `durability_wait` and `deferred_response`.
 //! - `append` writes the log, and `log_replay` reads it.
 //! - `timers` runs the work that is due without a request.
 
 pub(crate) mod append;
+mod deferred_response;
 mod durability_wait;
-mod handler_interface;
 mod hosted_shards;
 mod log_replay;
-mod response_slot;
+mod read_write_operations;
 mod shard;
 mod timers;
 
 pub use durability_wait::PendingCommit;
-pub use handler_interface::{CoordinatorStepResult, PendingResponse};
 pub use hosted_shards::HostedShards;
+pub use read_write_operations::{CoordinatorStepResult, PendingResponse};
 pub use shard::{DeletedTopic, HostedShard, ShardContext, ShardObserver};
 pub use timers::TimersThread;

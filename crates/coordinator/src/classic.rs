@@ -2,8 +2,8 @@
 //!
 //! This file finds the group of each request. The modules below it change the group.
 
-mod context;
 mod describe;
+mod group_mutation_context;
 mod join;
 mod rebalance;
 mod session;

@@ -6,17 +6,17 @@
 //! [`ConsumerGroup::replay`] changes durable state.
 
 mod classic_members;
-mod context;
 mod describe;
 mod group_epoch;
+mod group_mutation_context;
 mod heartbeat;
+mod heartbeat_response;
 mod leave;
 mod protocol_migration;
 pub(crate) mod re2_syntax;
 mod reconcile;
 mod regex_subscriptions;
 mod replay;
-mod response;
 mod target_assignment;
 mod timeouts;
 mod validate;
@@ -35,7 +35,7 @@ use crate::shard::Group;
 use crate::{ClientIdentity, CoordinatorStep, Record, Shard};
 
 pub use describe::{DescribedConsumerGroup, DescribedConsumerMember};
-pub use response::ConsumerHeartbeatResponse;
+pub use heartbeat_response::ConsumerHeartbeatResponse;
 
 impl Shard {
     /// Adds, updates or removes a member of a consumer group after its heartbeat (ConsumerGroupHeartbeat). The response

@@ -30,15 +30,15 @@
 #[macro_use]
 extern crate testkit;
 
-mod abbreviated_names;
 mod assignor;
 mod classic;
 mod client_identity;
 mod consumer;
 pub mod consumer_protocol;
 mod group_history;
-mod group_responses;
 mod groups;
+mod membership_responses;
+mod name_truncation;
 mod offsets;
 pub mod records;
 mod runtime;
@@ -50,13 +50,13 @@ pub use classic::{DescribedGroup, DescribedMember};
 pub use client_identity::ClientIdentity;
 pub use consumer::{ConsumerHeartbeatResponse, DescribedConsumerGroup, DescribedConsumerMember};
 pub use group_history::{DepartureReason, GroupEvent, GroupHistories, HistoryEntry, RebalanceCause};
-pub use group_responses::{
+pub use membership_responses::{
     JoinResponse, JoinedMember, LeaveGroupMemberResult, LeaveResponse, RequestTicket, Response, SyncResponse,
 };
 pub use offsets::{CommittedPartition, ListedGroup};
 pub use records::{Record, StoredRecord};
+pub use runtime::operation_input_and_result::{CoordinatorStep, Now};
 pub use runtime::state_machine::{CoordinatorStateMachine, StateMachineStep};
-pub use runtime::step::{CoordinatorStep, Now};
 pub use settings::{ConsumerGroupSettings, MigrationPolicy, Settings};
 pub use shard::{Shard, shard_of};
 

@@ -7,7 +7,7 @@ mod commit;
 mod delete;
 mod expiry;
 mod fetch;
-mod group_checks;
+mod group_state_checks;
 mod list_groups;
 mod transactional;
 

@@ -6,7 +6,7 @@
 mod decode;
 mod encode;
 mod schemas;
-mod stored_record;
+mod serde_trait;
 #[cfg(test)]
 mod tests;
 
@@ -18,7 +18,7 @@ use record::TopicId;
 pub use decode::DecodeError;
 pub(crate) use encode::BATCH_OVERHEAD;
 pub use encode::EncodedRecord;
-pub use stored_record::StoredRecord;
+pub use serde_trait::StoredRecord;
 
 /// Partitions of several topics: the partition numbers by topic id.
 pub type Partitions = BTreeMap<TopicId, BTreeSet<i32>>;

@@ -1,8 +1,8 @@
 //! The parts that the coordinators of groups and of transactions share: their interface to the broker, steps and
 //! timers.
 
+pub(crate) mod monotonic_timestamps;
+pub(crate) mod operation_input_and_result;
 pub(crate) mod producer_identity;
 pub(crate) mod state_machine;
-pub(crate) mod steady_clock;
-pub(crate) mod step;
 pub(crate) mod timers;

@@ -26,9 +26,9 @@ use std::time::Duration;
 use record::{ProducerEpoch, ProducerId, TopicId, TransactionResult};
 use wire::ErrorCode;
 
+use crate::runtime::monotonic_timestamps::SteadyClock;
+use crate::runtime::operation_input_and_result::{CoordinatorStep, Now};
 use crate::runtime::state_machine::CoordinatorStateMachine;
-use crate::runtime::steady_clock::SteadyClock;
-use crate::runtime::step::{CoordinatorStep, Now};
 use crate::runtime::timers::Timers;
 
 pub use crate::runtime::producer_identity::ProducerIdentity;

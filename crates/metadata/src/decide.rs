@@ -25,8 +25,8 @@ pub use leadership::alter_partitions::{AlterPartitions, AlteredPartition, Propos
 pub use leadership::elections::{
     BalanceLeaders, ElectLeaders, ElectionOutcome, ElectionReason, ElectionTarget, ElectionType, unclean_elections,
 };
-pub use leadership::lost_quorum::{after_lost_quorum, has_outlived_a_quorum};
 pub use leadership::partition_change::TopicReplicationDefaults;
+pub use leadership::quorum_loss_recovery::{after_lost_quorum, has_outlived_a_quorum};
 pub use leadership::replica_log_comparison::{EpochRange, ReplicaLog};
 pub use leadership::suspected_brokers::ReplaceSuspectedBrokers;
 pub use leadership::unclean_recovery::{RecoverPartitions, ReplicaLogs};

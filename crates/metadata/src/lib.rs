@@ -20,24 +20,24 @@ extern crate testkit;
 mod batch;
 pub mod checkpoint;
 pub mod codec;
+mod controller_rejection;
 pub mod decide;
-pub mod directory_ids;
 mod error;
 pub mod features;
-pub mod format1;
 pub mod image;
+pub mod legacy_format_v1;
 pub mod records;
-mod refusal;
+pub mod reserved_directory_ids;
 mod topic_name;
 
 pub use batch::{Batch, Batches, LogEnd, batches};
+pub use controller_rejection::Refusal;
 pub use decide::{Decision, Intent, Reply, decide};
 pub use error::DecodeError;
 pub use image::{
     ApplyError, Broker, Configs, ConfigsByResourceName, DelegationTokens, Image, Partition, Topic, Topics,
 };
 pub use records::{ConfigResource, Endpoint, Record, SecurityProtocol, Voter, VoterEndpoint};
-pub use refusal::Refusal;
 pub use topic_name::{MAX_TOPIC_NAME_LEN, NameError, check_topic_name};
 
 #[cfg(test)]

@@ -23,9 +23,9 @@ mod controller_discovery;
 mod error;
 mod error_codes;
 mod fetch_messages;
+mod metadata_transaction_buffer;
 mod observer;
 mod offline_replay;
-mod transaction_buffer;
 mod uncommitted_batches;
 
 pub use broker_lifecycle::{

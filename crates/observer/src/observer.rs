@@ -23,7 +23,7 @@ use crate::fetch_messages::{
     ControllerAddress, FetchResult, MetadataFetchTarget, NextMetadataFetch, ObserverFetchResponse,
     SnapshotChunkResponse,
 };
-use crate::transaction_buffer::TransactionBuffer;
+use crate::metadata_transaction_buffer::TransactionBuffer;
 use crate::uncommitted_batches::UncommittedBatches;
 
 /// The high watermark before any response has one.

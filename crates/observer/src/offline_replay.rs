@@ -5,7 +5,7 @@ use metadata::{Image, LogEnd, batches};
 use record::Uuid;
 
 use crate::error::FatalFetchError;
-use crate::transaction_buffer::TransactionBuffer;
+use crate::metadata_transaction_buffer::TransactionBuffer;
 
 /// The reason why a metadata log can't be added up.
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]

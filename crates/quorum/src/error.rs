@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use metadata::ApplyError;
 use metadata::checkpoint::CheckpointError;
 use metadata::codec::DecodeError;
-use metadata::format1::ConvertError;
+use metadata::legacy_format_v1::ConvertError;
 use record::BrokerId;
 
 use crate::membership::member::MemberId;

@@ -42,7 +42,7 @@ pub use membership::member::{MemberId, is_same_place};
 pub use membership::quorum_status::{MemberSyncState, QuorumReplica, QuorumStatus};
 pub use membership::roster::{Roster, RosterVerdict};
 pub use message::RaftMessage;
-pub use startup::lost_majority::{QuorumRecoveryResult, begin_anew, recover};
+pub use startup::lost_majority_recovery::{QuorumRecoveryResult, begin_anew, recover};
 pub use startup::open::{Options, QuorumBootstrapMode, VOTERS_MAX, has_member};
 
 #[cfg(test)]

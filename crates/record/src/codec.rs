@@ -7,12 +7,12 @@ mod gzip;
 mod lz4;
 mod output_buffer;
 mod snappy;
-mod stream;
+mod streaming_decompression;
 mod zstd;
 
 pub use compression::Compression;
 pub use error::CodecError;
-pub(crate) use stream::Decompressor;
+pub(crate) use streaming_decompression::Decompressor;
 
 /// The limits of one decompression, against input that decompresses to far more than expected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

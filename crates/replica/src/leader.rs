@@ -6,7 +6,7 @@ use record::planted::{self, Bug};
 use record::{BrokerId, LeaderEpoch, Offset};
 use storage::LogPosition;
 
-use crate::follower::{FetchError, Follower, FollowerFetch, FollowerProgress};
+use crate::follower_progress::{FetchError, Follower, FollowerFetch, FollowerProgress};
 use crate::isr_alteration::{IsrAlteration, IsrAlterationOutcome};
 
 /// The state of a partition in the cluster metadata.
@@ -332,6 +332,6 @@ impl Leader {
 }
 
 #[cfg(test)]
-mod model;
+mod randomized_model;
 #[cfg(test)]
 mod tests;

@@ -30,13 +30,13 @@ extern crate testkit;
 
 mod compaction_gaps;
 mod divergence;
-mod follower;
+mod follower_progress;
 mod isr_alteration;
 mod leader;
 
 pub use compaction_gaps::{InitialReplicaCopy, has_gap};
 pub use divergence::{EpochEnd, OutOfRangeAction, divergence, truncation};
-pub use follower::{FetchError, FollowerFetch, FollowerProgress};
+pub use follower_progress::{FetchError, FollowerFetch, FollowerProgress};
 pub use isr_alteration::{IsrAlteration, IsrAlterationOutcome};
 pub use leader::{Leader, PartitionState};
 

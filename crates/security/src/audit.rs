@@ -10,7 +10,7 @@
 //! counts them. Lines are also missing when one client would fill more than its share of the log
 //! ([`client_rate_limits`]).
 
-mod change;
+mod admin_change_event;
 mod client_rate_limits;
 mod denials;
 mod file;
@@ -27,7 +27,7 @@ use serde_json::{Value, json};
 use tokio::sync::mpsc;
 use wire::ApiKey;
 
-pub use change::AuditedChange;
+pub use admin_change_event::AuditedChange;
 use client_rate_limits::AuditLineRateLimits;
 pub use denials::{AuditedAclDecision, RequestDenials};
 use file::AuditFileQueue;

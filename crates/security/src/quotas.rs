@@ -10,10 +10,10 @@
 //! A client that has used up a quota gets its response at once, with the time for which it must pause. The connection
 //! reads no request in this time (KIP-219). A fetch gets no records meanwhile, on whichever connection it comes.
 
-mod allowance;
-mod client_allowances;
+mod client_rate_limiters;
+mod controller_mutations;
 mod forwarded_throttle;
-mod mutations;
+mod rate_limiter;
 
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -27,10 +27,10 @@ use metadata::decide::{
 };
 use metadata::image::ClientQuotas;
 
-use allowance::QuotaAllowance;
-pub use client_allowances::{CachedLimits, ClientLimits};
+pub use client_rate_limiters::{CachedLimits, ClientLimits};
+pub use controller_mutations::MutationQuota;
 pub use forwarded_throttle::throttle_time;
-pub use mutations::MutationQuota;
+use rate_limiter::QuotaAllowance;
 
 /// The number of allowances above which unused ones are removed, as soon as there are twice as many as at the last
 /// removal.

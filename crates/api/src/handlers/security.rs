@@ -1,10 +1,11 @@
 //! The handlers for logins, users, ACLs, delegation tokens and the certificates of nodes.
 
-mod acl_fields;
+mod acl_request_checks;
 pub mod alter_user_scram_credentials;
 pub mod check_access;
 pub mod create_acls;
 pub mod create_delegation_token;
+mod delegation_token_changes;
 pub mod delete_acls;
 pub mod describe_acls;
 pub mod describe_delegation_token;
@@ -14,4 +15,3 @@ pub mod node_certificate;
 pub mod renew_delegation_token;
 pub mod sasl_authenticate;
 pub mod sasl_handshake;
-mod token_requests;

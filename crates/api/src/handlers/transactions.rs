@@ -8,9 +8,9 @@ pub mod allocate_producer_ids;
 pub mod describe_producers;
 pub mod describe_transactions;
 pub mod end_txn;
-mod fresh_producer_ids;
 pub mod init_producer_id;
 pub mod list_transactions;
+mod producer_id_allocation;
 pub mod txn_offset_commit;
 pub mod write_txn_markers;
 

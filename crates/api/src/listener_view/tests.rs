@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use metadata::records::{PartitionRecord, RegisterBrokerRecord, TopicRecord};
-use metadata::{Image, LogEnd, Record, SecurityProtocol, directory_ids};
+use metadata::{Image, LogEnd, Record, SecurityProtocol, reserved_directory_ids};
 use partitions::view::HostedPartition;
 use record::LeaderEpoch;
 
@@ -29,7 +29,7 @@ fn broker(id: i32, listener: &str) -> Record {
 /// Returns a cluster whose topic `t` has a partition for each of `leaders`, in leader epoch 5, with replicas on all
 /// brokers. This node hosts them as `hosted` says.
 fn view(leaders: &[Option<i32>], hosted: &HostedPartition) -> View {
-    view_with_dirs(leaders, hosted, &[directory_ids::UNASSIGNED; 4])
+    view_with_dirs(leaders, hosted, &[reserved_directory_ids::UNASSIGNED; 4])
 }
 
 /// Returns the cluster of [`view`], in which the replicas on brokers 1 to 4 lie in the log directories with the ids
@@ -81,7 +81,7 @@ fn replicas_are_offline_with_their_broker_their_log_or_its_directory() {
         let offline = shown(&view).offline_replicas(view.topic("t"), PartitionIndex(0), partition);
         offline.iter().collect::<Vec<_>>()
     };
-    let (work, lost) = (directory_ids::UNASSIGNED, directory_ids::LOST);
+    let (work, lost) = (reserved_directory_ids::UNASSIGNED, reserved_directory_ids::LOST);
     let (working, one_lost) = ([work; 4], [work, lost, work, work]);
     let (elsewhere, failed) = (HostedPartition::Elsewhere, HostedPartition::Offline);
     assert_eq!(offline(&elsewhere, &working), [3, 4]);

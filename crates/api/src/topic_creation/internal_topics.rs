@@ -1,6 +1,6 @@
 //! Creates an internal topic, such as `__consumer_offsets`, when a client first needs it.
 
-use cluster::default_replicas;
+use cluster::default_replication_factor;
 use metadata::decide::NewTopic;
 use partitions::internal_topics::InternalTopic;
 use wire::ErrorCode;
@@ -31,7 +31,7 @@ fn new_topic(topic: InternalTopic, node: &Node) -> NewTopic {
     let configs = common.into_iter().chain(topic.configs);
     NewTopic {
         num_partitions: topic.partitions,
-        replication_factor: default_replicas::possible(node.view().image(), topic.replication_factor),
+        replication_factor: default_replication_factor::possible(node.view().image(), topic.replication_factor),
         configs: configs.map(|(key, value)| (key.to_owned(), Some(value))).collect(),
         ..node.new_topic(topic.name)
     }

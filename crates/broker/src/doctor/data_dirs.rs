@@ -7,7 +7,7 @@ use config::Config;
 use host::{Disk, system};
 
 use super::finding::Finding;
-use crate::start::kafka_replacement::{self, KafkaReplacementError, ReplacedKafkaNodeRole};
+use crate::start::kafka_data_dir_takeover::{self, KafkaReplacementError, ReplacedKafkaNodeRole};
 use crate::start::{directories, meta_properties};
 
 /// The free space in bytes below which `ottla doctor` warns that the disk is nearly full.
@@ -68,7 +68,7 @@ fn is_metadata_dir(config: &Config, dir: &Path) -> bool {
 fn replaced(disk: &Disk, config: &Config) -> Result<Option<String>, KafkaReplacementError> {
     let log_dirs: Vec<&Path> =
         config.log_dirs.iter().map(PathBuf::as_path).filter(|dir| disk.read_dir(dir).is_ok()).collect();
-    let replaced = kafka_replacement::examine(disk, config, &log_dirs)?;
+    let replaced = kafka_data_dir_takeover::examine(disk, config, &log_dirs)?;
     Ok(replaced.map(|replaced| {
         let role = match replaced {
             ReplacedKafkaNodeRole::Broker => "broker",

@@ -4,7 +4,7 @@ use std::io;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use cluster::membership::{outdated_marker, roster_request};
+use cluster::membership::{quorum_roster_request, stale_node_marker_file};
 use controller::MetadataLog;
 use host::Disk;
 use net::outgoing::Address;
@@ -51,12 +51,12 @@ impl SimulatedRosterContext {
     /// The disk has failed.
     pub fn remember(&self, own: &Roster, theirs: &Roster) -> io::Result<()> {
         let ports = theirs.own.endpoints.iter().map(|endpoint| endpoint.port).chain(worth_asking(own, theirs));
-        outdated_marker::write(&self.disk, &self.dir, own.own.directory, &ports.map(address).collect::<Vec<_>>())
+        stale_node_marker_file::write(&self.disk, &self.dir, own.own.directory, &ports.map(address).collect::<Vec<_>>())
     }
 
     /// Returns the ports of the cluster if an earlier process has found the node outdated.
     pub(super) fn outdated_marker_ports(&self, own: &Roster) -> io::Result<Option<Vec<u16>>> {
-        Ok(outdated_marker::read(&self.disk, &self.dir, own.own.directory)?.map(|addresses| ports(&addresses)))
+        Ok(stale_node_marker_file::read(&self.disk, &self.dir, own.own.directory)?.map(|addresses| ports(&addresses)))
     }
 
     /// Returns the place of the node with the roster `own`, which has asked for the time `waited`.
@@ -71,13 +71,15 @@ impl SimulatedRosterContext {
         let step = decide(own, &answers, was_outdated);
         if !was_outdated && matches!(step, RejoinStep::JoinAgain(_) | RejoinStep::Wait) {
             let cluster: Vec<Address> = answers.iter().map(|(address, _)| address.clone()).collect();
-            outdated_marker::write(&self.disk, &self.dir, own.own.directory, &cluster)?;
+            stale_node_marker_file::write(&self.disk, &self.dir, own.own.directory, &cluster)?;
         }
         let is_alone = own.votes_alone() && own.learners.is_empty() && !own.is_renewed();
         let may_be_backup = is_alone && answers.is_empty() && !self.named.is_empty();
         Ok(match step {
             RejoinStep::Continue if may_be_backup && waited < PATIENCE_OF_SOLE_VOTER => RejoinOutcome::Unknown,
-            RejoinStep::Continue => outdated_marker::remove(&self.disk, &self.dir).map(|()| RejoinOutcome::Same)?,
+            RejoinStep::Continue => {
+                stale_node_marker_file::remove(&self.disk, &self.dir).map(|()| RejoinOutcome::Same)?
+            }
             RejoinStep::Refuse(twin) => RejoinOutcome::Taken(twin.port),
             RejoinStep::Wait => RejoinOutcome::Unknown,
             RejoinStep::JoinAgain(through) => RejoinOutcome::New(ports(&through)),
@@ -89,13 +91,13 @@ impl SimulatedRosterContext {
     pub(super) fn begin_anew(&self, own: &Roster, directory: Uuid) -> io::Result<()> {
         MetadataLog::set_aside(&self.disk, &self.dir)?;
         quorum::begin_anew(&self.disk, &self.dir.join(METADATA), own.own.node, directory).map_err(io::Error::other)?;
-        outdated_marker::remove(&self.disk, &self.dir)
+        stale_node_marker_file::remove(&self.disk, &self.dir)
     }
 }
 
 /// Returns the ports that the node with the roster `own` has to ask, by the roster `known`.
 pub fn worth_asking(own: &Roster, known: &Roster) -> Vec<u16> {
-    ports(&roster_request::worth_asking(own, known, LISTENER))
+    ports(&quorum_roster_request::worth_asking(own, known, LISTENER))
 }
 
 fn address(port: u16) -> Address {

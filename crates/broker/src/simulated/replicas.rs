@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
-use cluster::peers::reports::isr_changes;
+use cluster::peers::replica_reports::isr_changes;
 use cluster::peers::{IsrChange, IsrChangeResults as Alterations};
 use config::{ReplicationConfig, TopicConfig};
 use host::{Clock, Pool, Rng};

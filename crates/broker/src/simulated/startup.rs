@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use api::handlers::quorum::voter_changes;
 use api::node::random_id;
+use cluster::membership::advertised_addresses::endpoints_for_nodes;
 use cluster::membership::join_decision::{Address, JoinError, JoiningNode, PROTOCOL_VERSIONS};
 use cluster::membership::joining_node_ids::PendingNodes;
-use cluster::membership::own_addresses::endpoints_for_nodes;
 use config::{Config, SeedAddress, StartupConfigSources};
 use controller::Controller;
 use host::{Clock, Disk, Rng};

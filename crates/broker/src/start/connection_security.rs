@@ -6,7 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
-use cluster::membership::own_addresses::{listener_between_brokers, listener_for_nodes};
+use cluster::membership::advertised_addresses::{listener_between_brokers, listener_for_nodes};
 use config::Config;
 use host::{Clock, Disk, Rng};
 use metadata::Image;
@@ -16,7 +16,7 @@ use security::authentication::{Authentication, AuthenticationError, Authenticati
 use security::encryption::{Certificates, Encryption, EncryptionSources, ListenerConfigs, ServeCertificateOptions};
 
 use super::discovery::cluster_search::ClusterPlacement;
-use super::discovery::controller_credentials::protection_to_named;
+use super::discovery::seed_node_credentials::protection_to_named;
 use super::error::StartError;
 
 /// The parts of a node that protect its connections.

@@ -3,7 +3,7 @@
 //! The node starts without a directory that cannot be read or written, unless that directory holds the metadata log. It
 //! refuses to start with a directory that belongs to another node, because that is a mistake in the configuration.
 
-mod known_dirs;
+mod known_log_dirs_file;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -17,9 +17,9 @@ use record::{BrokerId, Uuid};
 use storage::{LastShutdown, LogDir};
 
 use super::error::StartError;
-use super::kafka_replacement::{self, ReplacedKafkaNodeRole};
+use super::kafka_data_dir_takeover::{self, ReplacedKafkaNodeRole};
 use super::meta_properties::{self, IdentityError};
-use known_dirs::KnownDirs;
+use known_log_dirs_file::KnownDirs;
 
 /// The data directories of a starting node: those of `log.dirs` and that of the metadata log.
 pub struct DataDirectories {
@@ -74,7 +74,7 @@ impl DataDirectories {
             locks: Vec::new(),
         };
         if replaces_kafka {
-            taken.replaced = kafka_replacement::examine(disk, config, &taken.log_dirs())?;
+            taken.replaced = kafka_data_dir_takeover::examine(disk, config, &taken.log_dirs())?;
         }
         // Before the locks, so that a refused directory of another broker stays as it is.
         if taken.replaced.is_none() {

@@ -2,9 +2,9 @@
 
 pub mod certificate_request;
 pub mod cluster_search;
-pub mod controller_credentials;
 mod peer_requests;
 mod pre_join_service;
 mod rejoin;
 pub mod rejoin_decision;
+pub mod seed_node_credentials;
 mod seed_nodes;

@@ -11,7 +11,7 @@ use security::authentication::AuthenticationError;
 use security::encryption::EncryptionError;
 
 use super::bootstrap_decision::IdentityConflictError;
-use super::kafka_replacement::KafkaReplacementError;
+use super::kafka_data_dir_takeover::KafkaReplacementError;
 use super::meta_properties::IdentityError;
 
 /// The reason why a node did not start. The text says what to do.

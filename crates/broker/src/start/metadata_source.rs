@@ -3,9 +3,9 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use cluster::default_replicas;
+use cluster::default_replication_factor;
+use cluster::membership::advertised_addresses::{endpoints_for_nodes, voter_endpoints};
 use cluster::membership::fatal_error::ClusterError;
-use cluster::membership::own_addresses::{endpoints_for_nodes, voter_endpoints};
 use config::Config;
 use controller::{Controller, Now, PartitionUpkeepOptions};
 use host::{Clock, Disk, Rng};
@@ -105,7 +105,7 @@ fn controller_options(config: &Config) -> controller::Options {
             returns_leaders: replication.balances_leaders && replication.returns_leaders,
             suspects_silent: config.cluster.times.suspects_silent,
             raised: InternalTopic::all(config).map(raised).into(),
-            chooses_min_in_sync: default_replicas::chooses_min_in_sync(config, &Image::default()),
+            chooses_min_in_sync: default_replication_factor::chooses_min_in_sync(config, &Image::default()),
         },
     }
 }

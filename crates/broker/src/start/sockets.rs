@@ -3,7 +3,7 @@
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr, ToSocketAddrs};
 
-use cluster::membership::own_addresses::OwnAddresses;
+use cluster::membership::advertised_addresses::OwnAddresses;
 use config::Config;
 
 use super::error::StartError;

@@ -6,9 +6,9 @@ use std::sync::mpsc::{Receiver, SyncSender};
 
 use arc_swap::ArcSwap;
 use cluster::control::{Control, ControllerDriver, ControllerThread, HostingInbox, QuorumState};
+use cluster::membership::advertised_addresses::listener_for_nodes;
 use cluster::membership::fatal_error::ClusterError;
-use cluster::membership::own_addresses::listener_for_nodes;
-use cluster::membership::roster_exchange::RosterExchangeContext;
+use cluster::membership::quorum_roster_exchange::RosterExchangeContext;
 use cluster::peers::{BrokerLifecycleContext, LedPartitions, MetadataFetcher, PeerConnectOptions, Peers, ReplicaDirs};
 use config::{Authorization, Config};
 use controller::MetadataLogReader;

@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep_until};
 
+use super::background_task_result::ConsumerTaskResult;
 use super::partition_reader::PartitionReader;
-use super::task_result::ConsumerTaskResult;
 use super::{Consumer, PollError};
 use crate::{Client, RequestError, Topic};
 

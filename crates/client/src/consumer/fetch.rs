@@ -10,9 +10,9 @@ use wire::ErrorCode;
 use wire::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchTopic, ForgottenTopic, PartitionData};
 
 use super::aborted_transactions::AbortedTransactions;
+use super::background_task_result::{ConsumerTaskResult, FetchResult, LeaderChange};
 use super::fetch_session::{FetchSessionRequest, ForgottenPartition, PartitionFetchParams};
 use super::partition_reader::PartitionReader;
-use super::task_result::{ConsumerTaskResult, FetchResult, LeaderChange};
 use super::{Consumer, ConsumerConfig, PollError};
 use crate::{CallError, Client, Refusal, RequestError};
 

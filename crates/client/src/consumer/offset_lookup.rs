@@ -3,9 +3,9 @@
 use record::Offset;
 use tokio::time::Instant;
 
+use super::background_task_result::ConsumerTaskResult;
 use super::config::{Reset, Start};
 use super::partition_reader::{NO_POSITION, PartitionReader};
-use super::task_result::ConsumerTaskResult;
 use super::{Consumer, PollError};
 use crate::{Client, ErrorCode, Isolation, OffsetSpec, Refusal, RequestError, TopicPartition};
 

@@ -93,7 +93,7 @@ async fn a_pause_drops_the_error_about_damage() {
 async fn an_unknown_leader_epoch_counts_as_a_truncation() {
     let (mut consumer, _calls) = consumer(Duration::ZERO).await;
     let (leader, epoch) = (BrokerId(1), ::record::LeaderEpoch(7));
-    let changed = task_result::LeaderChange { token: 1, leader, epoch };
+    let changed = background_task_result::LeaderChange { token: 1, leader, epoch };
     let told = consumer.take_validated(&changed, Ok(Some(Offset(-1)))).unwrap_err();
     assert!(matches!(told, PollError::Truncated { end: Offset(-1), .. }));
     consumer.config.reset = Reset::Earliest;

@@ -7,8 +7,8 @@ use wire::messages::offset_for_leader_epoch::{
     OffsetForLeaderTopic,
 };
 
+use super::background_task_result::{ConsumerTaskResult, LeaderChange};
 use super::partition_reader::PartitionReader;
-use super::task_result::{ConsumerTaskResult, LeaderChange};
 use super::{Consumer, PollError, Reset};
 use crate::{Client, Refusal, RequestError, TopicPartition};
 

@@ -61,7 +61,7 @@ pub(crate) fn fetch<'a>(
     partitions: Option<&'a [TopicPartition]>,
 ) -> BoxedFuture<'a, Result<Outcomes<TopicPartition, CommittedOffset>, RequestError>> {
     Box::pin(async move {
-        let by_topic = partitions.map(super::member_metadata::by_topic);
+        let by_topic = partitions.map(super::consumer_protocol::by_topic);
         let request = fetch_request(coordinator.name(), by_topic.as_ref());
         coordinator.ask(LAST_BY_NAME, &request, |frame| read_fetched(coordinator, frame)).await
     })

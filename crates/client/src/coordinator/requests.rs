@@ -10,7 +10,7 @@ use wire::messages::find_coordinator::{FindCoordinatorRequest, FindCoordinatorRe
 use wire::{ErrorCode, Message, Request};
 
 use super::error_action::{CoordinatorErrorAction, GroupRequestKind, action_for};
-use crate::mutex::lock;
+use crate::mutex_poison_recovery::lock;
 use crate::{Address, Broker, Client, Refusal, RequestError};
 
 /// The key type that stands for groups in FindCoordinator requests.

@@ -21,13 +21,13 @@ use wire::messages::sync_group::{SyncGroupRequest, SyncGroupRequestAssignment, S
 use super::assignment_diff::{AssignmentDiff, diff};
 use super::assignor::{Assignments, SubscribedMember};
 use super::config::{Assignor, GroupConfig, Subscription};
-use super::member_common::{
+use super::coordinator_connection::{
     CoordinatorConnection, MembershipEnd, fail, is_fenced, lose, settled, subscribed, until_heartbeat, with_committed,
 };
 use super::member_state::AssignmentChange;
-use super::shared_state::SharedMemberState;
+use super::member_state_lock::SharedMemberState;
+use crate::coordinator::consumer_protocol::{self, MemberSubscription};
 use crate::coordinator::error_action::{CoordinatorErrorAction, GroupRequestKind, action_for};
-use crate::coordinator::member_metadata::{self, MemberSubscription};
 use crate::coordinator::offsets::Membership;
 use crate::{ErrorCode, Refusal, RequestError, TopicPartition};
 
@@ -335,8 +335,8 @@ impl ClassicMember {
         let told = |&assignor: &Assignor| {
             let user_data = match assignor {
                 Assignor::Range | Assignor::RoundRobin => None,
-                Assignor::Sticky => Some(member_metadata::encode_sticky(&self.had, self.had_in)),
-                Assignor::CooperativeSticky => Some(member_metadata::encode_cooperative(self.had_in)),
+                Assignor::Sticky => Some(consumer_protocol::encode_sticky(&self.had, self.had_in)),
+                Assignor::CooperativeSticky => Some(consumer_protocol::encode_cooperative(self.had_in)),
             };
             let subscription = MemberSubscription {
                 topics: topics.clone(),
@@ -355,7 +355,7 @@ impl ClassicMember {
     async fn sync(&mut self, joined: &JoinedGeneration) -> Result<Vec<TopicPartition>, MembershipEnd> {
         let assignments = self.assignments(joined).await?;
         let encode = |(id, partitions): (&String, &Vec<TopicPartition>)| {
-            (id.clone(), member_metadata::encode_assignment(partitions))
+            (id.clone(), consumer_protocol::encode_assignment(partitions))
         };
         let encoded: Vec<(String, Vec<u8>)> = assignments.iter().map(encode).collect();
         loop {
@@ -374,7 +374,7 @@ impl ClassicMember {
             let answered = self.link.call(&request, self.config.max_poll_interval).await?;
             let (code, assigned) = match answered.and_then(|frame| {
                 let response = frame.read::<SyncGroupResponse<'_>>()?;
-                Ok((response.error_code, member_metadata::decode_assignment(response.assignment)))
+                Ok((response.error_code, consumer_protocol::decode_assignment(response.assignment)))
             }) {
                 Ok((code, assigned)) => (Ok(code), assigned),
                 Err(error) => (Err(error), Ok(Vec::new())),

@@ -18,11 +18,11 @@ use wire::messages::consumer_group_heartbeat::{
 
 use super::assignment_diff::{AssignmentDiff, diff};
 use super::config::{GroupConfig, Subscription};
-use super::member_common::{
+use super::coordinator_connection::{
     CoordinatorConnection, MembershipEnd, fail, is_fenced, lose, settled, subscribed, until_heartbeat, with_committed,
 };
 use super::member_state::{AssignmentChange, MemberState};
-use super::shared_state::SharedMemberState;
+use super::member_state_lock::SharedMemberState;
 use crate::coordinator::error_action::{CoordinatorErrorAction, GroupRequestKind, action_for};
 use crate::coordinator::offsets::{CommittedOffset, Membership};
 use crate::{ErrorCode, Refusal, RequestError, TopicPartition};

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::classic_member::ClassicMember;
 use super::config::{GroupConfig, GroupProtocol};
 use super::consumer_member::ConsumerMember;
-use super::shared_state::SharedMemberState;
+use super::member_state_lock::SharedMemberState;
 
 /// Keeps the consumer in its group until it is closed or the broker refuses it for good.
 pub(super) async fn run(shared: Arc<SharedMemberState>, config: GroupConfig) {

@@ -10,7 +10,7 @@ use tokio::time::Instant;
 use wire::ErrorCode;
 
 use super::batch::{ProducerBatch, ProducerIdentity, ReadyBatch};
-use super::delivery::{self, BatchOutcome, DeliveredBatchMetadata, Delivery};
+use super::delivery_result::{self, BatchOutcome, DeliveredBatchMetadata, Delivery};
 use super::partition_queue::{PartitionQueue, QueueSettings};
 use super::sticky_partitioner::{PartitionLoad, StickyPartition};
 use super::{ProducerConfig, ProducerRecord, SendError};
@@ -137,7 +137,7 @@ impl RecordAccumulator {
     /// for those that are not in flight.
     pub(super) fn abandon(&mut self, now: Instant) -> usize {
         for outcome in self.partitions().flat_map(PartitionQueue::unfinished) {
-            delivery::complete(outcome, BatchOutcome::Done(Err(SendError::Closed)));
+            delivery_result::complete(outcome, BatchOutcome::Done(Err(SendError::Closed)));
         }
         let taken = self.partitions_mut().flat_map(|(_, _, partition)| partition.take_opened_before(now));
         taken.map(|batch| batch.reserved).sum()

@@ -9,7 +9,7 @@ use record::{
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use super::delivery::{self, BatchOutcome, DeliveredBatchMetadata, Delivery, SplitBatchPart};
+use super::delivery_result::{self, BatchOutcome, DeliveredBatchMetadata, Delivery, SplitBatchPart};
 use super::{ProducerRecord, SendError};
 use crate::{RequestError, TopicPartition};
 
@@ -162,7 +162,7 @@ impl ProducerBatch {
 
     /// Completes the deliveries of the batch's records with `result`, unless they have a result already.
     pub(super) fn complete(&self, result: Result<DeliveredBatchMetadata, SendError>) {
-        delivery::complete(&self.outcome, BatchOutcome::Done(result));
+        delivery_result::complete(&self.outcome, BatchOutcome::Done(result));
     }
 
     /// Splits the batch into parts of at most `max_bytes` before compression; a larger record gets a part of its own.
@@ -192,7 +192,7 @@ impl ProducerBatch {
             parts.last_mut().expect("there is one with room").append(&record, timestamp, len);
         }
         // The callers' deliveries wait for this batch; they follow the outcome to their parts.
-        delivery::complete(&self.outcome, BatchOutcome::Split(outcomes.into()));
+        delivery_result::complete(&self.outcome, BatchOutcome::Split(outcomes.into()));
         parts
     }
 

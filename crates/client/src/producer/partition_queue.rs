@@ -17,7 +17,7 @@ use tokio::time::Instant;
 use wire::ErrorCode;
 
 use super::batch::{BatchSequence, ProducerBatch, ProducerIdentity, sequence_after};
-use super::delivery::{BatchOutcome, Delivery};
+use super::delivery_result::{BatchOutcome, Delivery};
 use super::{Acks, ProducerConfig, ProducerRecord, SendError};
 use record::Timestamp;
 

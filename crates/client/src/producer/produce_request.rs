@@ -10,7 +10,7 @@ use wire::messages::produce::{
 use wire::{ErrorCode, Records};
 
 use super::batch::ReadyBatch;
-use super::delivery::DeliveredBatchMetadata;
+use super::delivery_result::DeliveredBatchMetadata;
 use super::partition_queue::is_sequence_error;
 use crate::{CallError, Refusal, RequestError};
 

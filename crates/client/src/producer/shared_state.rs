@@ -8,7 +8,7 @@ use super::ProducerConfig;
 use super::accumulator::RecordAccumulator;
 use super::transaction::TransactionScope;
 use crate::Client;
-use crate::mutex::lock;
+use crate::mutex_poison_recovery::lock;
 
 pub(super) struct SharedProducerState {
     pub(super) client: Client,

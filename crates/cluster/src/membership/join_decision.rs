@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 
 use record::{BrokerId, Uuid};
 
-use super::own_addresses::is_loopback;
+use super::advertised_addresses::is_loopback;
 
 /// The versions of the protocol between Ottla's nodes that this program speaks. A node that supports only older ones
 /// can't join.

@@ -11,7 +11,7 @@ use quorum::QuorumStatus;
 use record::BrokerId;
 use security::listeners::audience::ListenerAudience;
 
-use super::own_addresses::{OwnAddresses, is_loopback};
+use super::advertised_addresses::{OwnAddresses, is_loopback};
 
 /// The other nodes that may use a listener.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -28,7 +28,7 @@ use wire::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchTo
 use wire::messages::fetch_snapshot::{FetchSnapshotRequest, FetchSnapshotResponse, request};
 use wire::{Array, ErrorCode};
 
-use super::lifecycle::lifecycle_inputs::BrokerLifecycleContext;
+use super::broker_lifecycle::task_dependencies::BrokerLifecycleContext;
 use super::{ActiveController, Peers};
 use crate::control::{HostingInbox, QuorumState};
 use crate::membership::fatal_error::ClusterError;

@@ -10,10 +10,10 @@ use tokio::runtime::Builder;
 use tokio::sync::{oneshot, watch};
 use wire::messages::api_versions::ApiVersion;
 
-use super::lifecycle::address_update;
-use super::lifecycle::heartbeats::keep_alive;
-use super::lifecycle::lifecycle_inputs::{BrokerLifecycleContext, LifecycleEnd};
-use super::probes::probe_nodes;
+use super::broker_lifecycle::heartbeats::keep_alive;
+use super::broker_lifecycle::task_dependencies::{BrokerLifecycleContext, LifecycleEnd};
+use super::broker_lifecycle::voter_address_update;
+use super::liveness_probes::probe_nodes;
 use super::raft_transport::{RaftSenderContext, RaftTransport};
 use super::{ActiveController, PeerRuntime, Peers, PeersThread};
 use crate::control::QuorumState;
@@ -61,7 +61,7 @@ impl Peers {
         self.begin_probes();
         handle.spawn(self.clone().watch_quorum());
         if let Some(own) = self.0.own.get() {
-            handle.spawn(address_update::announce(self.clone(), own.clone()));
+            handle.spawn(voter_address_update::announce(self.clone(), own.clone()));
         }
         if let Some(roster_exchange) = self.roster_exchange() {
             handle.spawn(Arc::clone(roster_exchange).keep_calling(self.0.connect.clone()));
@@ -200,8 +200,8 @@ mod tests {
 
     use super::*;
     use crate::peers::PeerConnectOptions;
-    use crate::peers::reports::alter_partition::LedPartitions;
-    use crate::peers::reports::replica_dirs::ReplicaDirs;
+    use crate::peers::replica_reports::alter_partition::LedPartitions;
+    use crate::peers::replica_reports::replica_dirs::ReplicaDirs;
     use partitions::log_dirs::LogDirs;
     use partitions::partition::IsrChangeQueue;
     use partitions::view::View;

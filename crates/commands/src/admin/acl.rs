@@ -10,8 +10,8 @@ use client::{
 };
 use serde_json::{Value, json};
 
+use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
-use crate::failure::CommandError;
 use crate::input::error::InvalidInput;
 use crate::output::{OutputFormat, table};
 
@@ -288,7 +288,7 @@ async fn remove(args: &AclRemoveArgs, admin: &Admin, output: OutputFormat) -> Re
     let removed: Outcomes<AclFilter, Vec<Acl>> = admin.delete_acls(&filters).await?;
     if removed.iter().all(|(_, removed)| removed.as_ref().is_ok_and(Vec::is_empty)) {
         return Err(CommandError::of(
-            crate::failure::FailureKind::Existence,
+            crate::command_error::FailureKind::Existence,
             "no ACL matches: `ottla acl list` shows them",
         ));
     }

@@ -7,16 +7,16 @@ mod node_statuses;
 mod node_summary;
 mod overview;
 mod problems;
-mod recover;
-mod remove;
+mod recover_quorum;
+mod remove_node;
 mod replication_summary;
 mod status_poll;
 
 use client::Quorum;
 use serde_json::{Value, json};
 
+use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
-use crate::failure::CommandError;
 use crate::output::formatting::{plural, time};
 use crate::output::{OutputFormat, table};
 use overview::ClusterOverview;
@@ -65,20 +65,20 @@ enum ClusterCommand {
     Drain(drain::DrainArgs),
     /// Remove a node that was stopped for good and has no partitions
     #[command(after_help = "Example:\n  ottla cluster remove 3")]
-    Remove(remove::RemoveNodeArgs),
+    Remove(remove_node::RemoveNodeArgs),
     /// Go on without the nodes that partitions wait for; records that only they have are lost to the partitions
     #[command(after_help = elect::EXAMPLES)]
     Elect(elect::UncleanElectionArgs),
     /// Continue with a single controller after most of the others are lost for good; runs on the stopped node's machine
-    #[command(after_help = recover::EXAMPLE)]
-    Recover(recover::RecoverQuorumArgs),
+    #[command(after_help = recover_quorum::EXAMPLE)]
+    Recover(recover_quorum::RecoverQuorumArgs),
 }
 
 /// Runs a subcommand of `ottla cluster`; `describe` if none is given.
 pub async fn run(args: ClusterArgs, connect: &ConnectionArgs, output: OutputFormat) -> Result<(), CommandError> {
     let command = match args.command.unwrap_or(ClusterCommand::Describe(args.describe)) {
         // It works on the files of a stopped node, and needs no cluster.
-        ClusterCommand::Recover(args) => return recover::run(&args, output),
+        ClusterCommand::Recover(args) => return recover_quorum::run(&args, output),
         command => command,
     };
     // Connecting would request metadata, which a node without a quorum may never return.
@@ -96,7 +96,7 @@ pub async fn run(args: ClusterArgs, connect: &ConnectionArgs, output: OutputForm
     match (command, survey.quorum) {
         (ClusterCommand::Drain(args), _) => drain::run(&args, &client.admin(), &survey.answers, output).await,
         (ClusterCommand::Elect(args), _) => elect::run(&args, &survey.admin, output).await,
-        (ClusterCommand::Remove(args), _) => remove::run(&args, &survey.admin, &survey.answers, output).await,
+        (ClusterCommand::Remove(args), _) => remove_node::run(&args, &survey.admin, &survey.answers, output).await,
         (_, QuorumState::Working(described)) => quorum(&described, output),
         (_, QuorumState::Untold(error)) => Err(error.into()),
         (_, QuorumState::Lost) => unreachable!("a lost quorum is an outage"),

@@ -5,8 +5,8 @@ use std::borrow::Cow;
 use client::{Admin, BrokerId, Config, ConfigOrigin, ConfigResource};
 use serde_json::{Value, json};
 
+use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
-use crate::failure::CommandError;
 use crate::input::key_value::SettingParser;
 use crate::output::{OutputFormat, table};
 

@@ -1,7 +1,7 @@
 //! `ottla group`: lists, describes, resets and deletes groups of consumers, and shows their lag and history.
 
 mod describe;
-mod explain;
+mod event_history;
 mod lag;
 mod reset;
 mod reset_plan;
@@ -9,8 +9,8 @@ mod reset_plan;
 use client::{Admin, ErrorCode, GroupDescription, GroupListing, Operation, Refusal};
 use serde_json::json;
 
+use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
-use crate::failure::CommandError;
 use crate::input::confirmation::confirm;
 use crate::output::formatting::{or_dash, plural};
 use crate::output::{OutputFormat, table};
@@ -33,7 +33,7 @@ pub enum GroupCommand {
     Lag(lag::GroupLagArgs),
     Reset(reset::GroupResetArgs),
     Delete(GroupDeleteArgs),
-    Explain(explain::GroupExplainArgs),
+    Explain(event_history::GroupExplainArgs),
 }
 
 /// List all groups
@@ -76,7 +76,7 @@ pub async fn run(command: GroupCommand, connect: &ConnectionArgs, output: Output
         GroupCommand::Lag(args) => lag::run(&args, &admin, output).await,
         GroupCommand::Reset(args) => reset::run(&args, &admin, output).await,
         GroupCommand::Delete(args) => delete(&args, &admin, output).await,
-        GroupCommand::Explain(args) => explain::run(&args, &admin, output).await,
+        GroupCommand::Explain(args) => event_history::run(&args, &admin, output).await,
     }
 }
 

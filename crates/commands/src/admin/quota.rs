@@ -3,8 +3,8 @@
 use client::{Admin, QuotaOwner, Quotas};
 use serde_json::{Map, Value, json};
 
+use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
-use crate::failure::CommandError;
 use crate::input::error::InvalidInput;
 use crate::output::{OutputFormat, table};
 

@@ -1,17 +1,17 @@
 //! `ottla topic`: creates, lists, describes, changes and deletes topics.
 
 mod alter;
-mod compaction;
+mod compaction_status;
 mod delete_records;
 mod describe;
-mod page_cache;
-mod replicas;
+mod page_cache_residency;
+mod replication_factor;
 
 use client::{Admin, CreatedTopic, ErrorCode, NewTopic, Operation, Topic};
 use serde_json::{Value, json};
 
+use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
-use crate::failure::CommandError;
 use crate::input::confirmation::confirm;
 use crate::input::key_value::key_value;
 use crate::output::formatting::plural;
@@ -34,7 +34,7 @@ pub enum TopicCommand {
     List(TopicListArgs),
     Describe(describe::TopicDescribeArgs),
     Alter(alter::TopicAlterArgs),
-    Replicas(replicas::TopicReplicasArgs),
+    Replicas(replication_factor::TopicReplicasArgs),
     Delete(TopicDeleteArgs),
     DeleteRecords(delete_records::DeleteRecordsArgs),
 }
@@ -98,7 +98,7 @@ pub async fn run(command: TopicCommand, connect: &ConnectionArgs, output: Output
         TopicCommand::List(args) => list(&args, &admin, output).await,
         TopicCommand::Describe(args) => describe::run(&args, &admin, output).await,
         TopicCommand::Alter(args) => alter::run(args, &admin, output).await,
-        TopicCommand::Replicas(args) => replicas::run(&args, &admin, output).await,
+        TopicCommand::Replicas(args) => replication_factor::run(&args, &admin, output).await,
         TopicCommand::Delete(args) => delete(&args, &admin, output).await,
         TopicCommand::DeleteRecords(args) => delete_records::run(&args, &admin, output).await,
     }

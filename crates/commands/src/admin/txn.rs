@@ -5,8 +5,8 @@ use std::collections::HashMap;
 use client::{Admin, OpenTransaction, PartitionIndex, TransactionDescription, TransactionListing};
 use serde_json::json;
 
+use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
-use crate::failure::CommandError;
 use crate::input::confirmation::confirm;
 use crate::output::formatting::{duration, time};
 use crate::output::{OutputFormat, table};

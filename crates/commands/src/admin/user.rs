@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use client::{Admin, Mechanism, ScramHash, ScramUser};
 use serde_json::json;
 
+use crate::command_error::{CommandError, FailureKind};
 use crate::connection::options::ConnectionArgs;
 use crate::connection::password;
-use crate::failure::{CommandError, FailureKind};
 use crate::output::{OutputFormat, table};
 
 const EXAMPLES: &str = "\

@@ -3,7 +3,7 @@
 use std::io::Read;
 use std::path::Path;
 
-use crate::failure::CommandError;
+use crate::command_error::CommandError;
 use crate::input::file;
 
 /// The protection of connections that `security.protocol` demands.

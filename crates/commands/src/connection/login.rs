@@ -5,9 +5,9 @@ use std::path::PathBuf;
 use broker::NodeLogin;
 use client::{Mechanism, Sasl, ScramHash};
 
+use crate::command_error::CommandError;
 use crate::connection::client_properties::ClientProperties;
 use crate::connection::password;
-use crate::failure::CommandError;
 use crate::input::error::InvalidInput;
 
 /// The variable with the password of `--as`.

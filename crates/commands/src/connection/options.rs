@@ -4,9 +4,9 @@ use std::path::{Path, PathBuf};
 
 use client::{Client, ClientConfig, Tls};
 
+use crate::command_error::CommandError;
 use crate::connection::client_properties::ClientProperties;
 use crate::connection::login::LoginArgs;
-use crate::failure::CommandError;
 
 const DEFAULT_BOOTSTRAP: &str = "127.0.0.1:9092";
 

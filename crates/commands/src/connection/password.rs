@@ -6,7 +6,7 @@ use std::path::Path;
 
 use client::Password;
 
-use crate::failure::CommandError;
+use crate::command_error::CommandError;
 use crate::input::file;
 
 /// The longest password, in bytes.

@@ -2,7 +2,7 @@
 
 use std::io::{self, BufRead, IsTerminal, Write};
 
-use crate::failure::CommandError;
+use crate::command_error::CommandError;
 
 /// Asks the user `question`, and fails with the message `otherwise` unless the answer is yes. With `--yes`, or if stdin
 /// isn't a terminal, returns `Ok` without a question.

@@ -3,7 +3,7 @@
 use std::io::Read;
 use std::path::Path;
 
-use crate::failure::CommandError;
+use crate::command_error::CommandError;
 
 /// Opens a file for reading. Returns it with its length in bytes.
 #[expect(clippy::disallowed_methods, clippy::disallowed_types, reason = "reads a file that the user chose")]

@@ -11,8 +11,8 @@ use client::{
     TopicPartition,
 };
 
+use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
-use crate::failure::CommandError;
 use crate::output::OutputFormat;
 pub use args::ConsumeArgs;
 use args::StartPosition;

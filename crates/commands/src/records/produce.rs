@@ -13,8 +13,8 @@ use client::{Admin, Header, PartitionIndex, Producer, ProducerConfig, ProducerRe
 use serde_json::json;
 use tokio::sync::{Notify, mpsc};
 
+use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
-use crate::failure::CommandError;
 use crate::input::signals::{SignalListener, StopSignal};
 use crate::output::OutputFormat;
 use crate::output::formatting::{plural, size};

@@ -7,8 +7,8 @@ use host::{Clock, Disk};
 use serde_json::json;
 use tls::{Authority, Certificate, ClientCertificate, Server, SubjectAltName};
 
+use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
-use crate::failure::CommandError;
 use crate::input::error::InvalidInput;
 use crate::output::OutputFormat;
 use crate::output::formatting::plural;

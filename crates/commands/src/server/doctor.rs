@@ -6,8 +6,8 @@ use broker::LogLevels;
 use broker::doctor::{Finding, Severity, examine};
 use serde_json::json;
 
+use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
-use crate::failure::CommandError;
 use crate::output::OutputFormat;
 use crate::server::serve::BrokerArgs;
 

@@ -3,7 +3,7 @@
 use broker::monitoring::ask;
 use serde_json::json;
 
-use crate::failure::CommandError;
+use crate::command_error::CommandError;
 use crate::output::OutputFormat;
 use crate::server::serve::address;
 

@@ -7,7 +7,7 @@ mod index;
 use std::io::{self, BufReader, BufWriter};
 use std::path::{Path, PathBuf};
 
-use crate::failure::CommandError;
+use crate::command_error::CommandError;
 use crate::input::file;
 use crate::output::OutputFormat;
 use damage::FileDamage;

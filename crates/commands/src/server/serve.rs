@@ -9,9 +9,9 @@ use client::Password;
 use host::Rng;
 use sasl::{PasswordSource, SALT_RANDOM_LEN, ScramBootstrapUser};
 
+use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
 use crate::connection::password;
-use crate::failure::CommandError;
 use crate::input::error::InvalidInput;
 use crate::input::key_value::SettingParser;
 use crate::input::signals::{SignalListener, StopSignal};

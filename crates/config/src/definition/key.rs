@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use crate::definition::key_support::{ConfigKeySupport, ValueRejection};
+use crate::definition::key_support_level::{ConfigKeySupport, ValueRejection};
 use crate::definition::validator::{ConfigType, Validator};
 use crate::error::InvalidValue;
 

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use crate::definition::key_support::ValueRejection;
+use crate::definition::key_support_level::ValueRejection;
 
 /// The type of a configuration key's values, with its number in DescribeConfigs (KIP-569).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -10,7 +10,7 @@ use metadata::decide::ConfigRules;
 use metadata::{ConfigResource, Image, Refusal};
 
 use crate::definition::key::{ConfigKeyInfo, UpdateMode};
-use crate::definition::key_support::ValueRejection;
+use crate::definition::key_support_level::ValueRejection;
 use crate::definition::unsupported_reasons::NO_LISTENER_KEYS;
 use crate::definition::validator::ConfigType;
 use crate::error::HIDDEN;
@@ -18,7 +18,7 @@ use crate::keys;
 use crate::keys::BrokerConfigKey;
 use crate::keys::{client_metrics, group, topic};
 use crate::listeners::tls::CLIENT_AUTH;
-use crate::listeners::unused_security_keys::{self, UnusedKeyReason};
+use crate::listeners::unused_security_settings::{self, UnusedKeyReason};
 use crate::settings::Config;
 use crate::settings::consumer_group_bounds::ConsumerGroupBounds;
 use crate::settings::{connection_limits, cordoned_log_dirs};
@@ -152,7 +152,7 @@ fn refusal(key: &BrokerConfigKey, name: &str, value: &str, rejection: &ValueReje
 
 /// Returns the key of TLS or SASL that `name` sets, if Kafka can change it at run time.
 fn protection_key(name: &str) -> Option<BrokerConfigKey> {
-    keys::find_for_listener(name).filter(|key| unused_security_keys::is_protection(name) && key.info().is_dynamic())
+    keys::find_for_listener(name).filter(|key| unused_security_settings::is_protection(name) && key.info().is_dynamic())
 }
 
 /// Rejects a config of TLS or SASL that a listener of this broker uses and can't change at run time. Configs that no

@@ -30,9 +30,9 @@ use std::sync::LazyLock;
 use metadata::decide::AlterConfigs;
 
 use super::topic;
+use crate::definition::equivalent_broker_keys;
 use crate::definition::key::{ConfigKey, ConfigKeyInfo, UpdateMode};
-use crate::definition::key_support::{ConfigKeySupport, ValueRejection};
-use crate::definition::synonyms;
+use crate::definition::key_support_level::{ConfigKeySupport, ValueRejection};
 use crate::definition::unsupported_reasons::{ONE_LOGIN_SIZE, UNKNOWN_SASL, UNKNOWN_SSL};
 use crate::definition::validator::ConfigType;
 use crate::settings::Config;
@@ -253,7 +253,7 @@ impl BrokerConfigKey {
     /// or if another key for the same setting has it, as `log.retention.hours` has for `log.retention.ms`.
     pub fn default_in_force(&self) -> Option<Cow<'static, str>> {
         let info = self.info();
-        match synonyms::of(info.name) {
+        match equivalent_broker_keys::of(info.name) {
             Some(synonyms) => synonyms.iter().find(|synonym| synonym.name == info.name)?.default.map(Into::into),
             None => info.default_in_force(),
         }

@@ -8,7 +8,7 @@ use crate::error::ConfigError;
 use crate::listeners::tls::CLIENT_AUTH;
 use crate::settings::Config;
 use crate::settings::authorization::Authorization;
-use crate::settings::listener::Listener;
+use crate::settings::listener_addresses::Listener;
 
 impl Config {
     /// Returns whether `controller.listener.names` has the listener `name`, which this node may lack.

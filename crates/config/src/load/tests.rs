@@ -4,7 +4,7 @@
 use super::*;
 use crate::settings::authorization::Authorization;
 use crate::settings::interdependent_keys::RawInterdependentSettings;
-use crate::settings::listener::{Endpoint, Listener};
+use crate::settings::listener_addresses::{Endpoint, Listener};
 
 fn load(file: &str, overrides: &[(&str, &str)]) -> Result<LoadedConfig, ConfigError> {
     let overrides = overrides.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect();

@@ -9,7 +9,7 @@ use std::time::Duration;
 use metadata::SecurityProtocol;
 use record::BrokerId;
 
-use super::listener::{Endpoint, Listener};
+use super::listener_addresses::{Endpoint, Listener};
 use crate::error::{ConfigError, InvalidValue};
 
 /// The settings of a node as a member of a cluster.

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use record::BrokerId;
 
 use super::cluster::RawInterNodeSettings;
-use super::listener::RawListenerSettings;
+use super::listener_addresses::RawListenerSettings;
 use super::topic::TopicConfig;
 
 /// The values of configuration keys that depend on each other, as they were set; `None` for keys that weren't.

@@ -16,7 +16,7 @@ use regex::Regex;
 
 use crate::error::InvalidValue;
 use crate::file_format::properties;
-use crate::settings::listener::entries;
+use crate::settings::listener_addresses::entries;
 use crate::sources::StartupConfigSources;
 
 const KEY: &str = "config.providers";

@@ -14,7 +14,7 @@ use crate::keys;
 use crate::listeners::tls::CLIENT_AUTH;
 use crate::settings::Config;
 use crate::settings::authorization::Authorization;
-use crate::settings::listener::RawListenerSettings;
+use crate::settings::listener_addresses::RawListenerSettings;
 use crate::sources::StartupConfigSources;
 
 /// The variables of the images that configure the JVM, its logging or the formatting of directories. They set no key.

@@ -15,7 +15,7 @@ use crate::keys;
 use crate::settings::authorization;
 use crate::settings::config_provider_values::ConfigProviderValues;
 use crate::settings::initial_credentials::{InitialScramUser, JaasFile};
-use crate::settings::listener::RawListenerSettings;
+use crate::settings::listener_addresses::RawListenerSettings;
 use crate::sources::StartupConfigSources;
 use crate::sources::config_providers::{self, ConfigProviders};
 use crate::sources::environment::{self, bitnami, container_defaults, jaas_file, keystore_variables};

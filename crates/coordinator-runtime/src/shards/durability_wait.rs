@@ -10,7 +10,7 @@ use partitions::partition::{AckWaiter, Partition};
 use tokio::time::Instant;
 use wire::ErrorCode;
 
-use super::response_slot::ShardCommitPoint;
+use super::deferred_response::ShardCommitPoint;
 
 /// A shard whose records may take time until they are committed.
 pub trait ShardCommitStatus: Send + Sync {

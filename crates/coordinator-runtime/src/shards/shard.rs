@@ -24,9 +24,9 @@ use storage::TransactionEnd;
 use wire::ErrorCode;
 
 use super::append::{self, StepAppendError};
+use super::deferred_response::{ResponseSlot, ShardCommitPoint};
 use super::durability_wait::ShardCommitStatus;
 use super::log_replay::{self, ReplayedEntry, ShardLoadError};
-use super::response_slot::{ResponseSlot, ShardCommitPoint};
 use super::timers::Timers;
 
 /// The time after which a shard is loaded again when a load or a write has failed, or a step has panicked. Each further

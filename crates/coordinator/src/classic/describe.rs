@@ -5,9 +5,9 @@ use std::sync::Arc;
 use wire::ErrorCode;
 
 use crate::Shard;
-use crate::abbreviated_names::abbreviated;
 use crate::groups::classic_group::ClassicGroup;
 use crate::groups::classic_members::ClassicGroupMember;
+use crate::name_truncation::abbreviated;
 use crate::shard::Group;
 
 /// The first version of DescribeGroups that returns an error for a missing group (KIP-1043).

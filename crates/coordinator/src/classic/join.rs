@@ -6,7 +6,7 @@ use record::Uuid;
 use wire::ErrorCode;
 use wire::messages::join_group::JoinGroupRequest;
 
-use super::context::ClassicGroupContext;
+use super::group_mutation_context::ClassicGroupContext;
 use super::rebalance::NEW_MEMBER_JOIN_TIMEOUT;
 use crate::groups::classic_group::{GroupState, head_bytes};
 use crate::groups::classic_members::{ClassicGroupMember, MEMBER_BYTES, SupportedProtocol};

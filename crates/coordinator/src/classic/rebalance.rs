@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use wire::ErrorCode;
 
-use super::context::ClassicGroupContext;
+use super::group_mutation_context::ClassicGroupContext;
 use crate::groups::classic_group::{GroupState, InitialRebalanceDelay};
 use crate::groups::classic_members::ClassicGroupMember;
 use crate::runtime::timers::GroupTimer;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use wire::messages::heartbeat::HeartbeatRequest;
 use wire::{ErrorCode, Text};
 
-use super::context::ClassicGroupContext;
+use super::group_mutation_context::ClassicGroupContext;
 use super::rebalance::NEW_MEMBER_JOIN_TIMEOUT;
 use crate::groups::classic_group::GroupState;
 use crate::{DepartureReason, LeaveGroupMemberResult, RebalanceCause};

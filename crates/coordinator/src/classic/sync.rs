@@ -6,7 +6,7 @@ use std::sync::Arc;
 use wire::ErrorCode;
 use wire::messages::sync_group::SyncGroupRequest;
 
-use super::context::ClassicGroupContext;
+use super::group_mutation_context::ClassicGroupContext;
 use crate::groups::classic_group::GroupState;
 use crate::runtime::timers::GroupTimer;
 use crate::{DepartureReason, GroupEvent, RebalanceCause, RequestTicket, Response, SyncResponse};

@@ -13,7 +13,7 @@ use wire::messages::leave_group::LeaveGroupRequest;
 use wire::messages::sync_group::SyncGroupRequest;
 use wire::{ErrorCode, Text};
 
-use super::context::ConsumerGroupContext;
+use super::group_mutation_context::ConsumerGroupContext;
 use super::heartbeat::{RequestedMember, UpdatedMember};
 use super::protocol_migration::{encode_assignment, partitions_by_id};
 use crate::classic::SINGLE_LEAVE_UNTIL;

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use metadata::{Image, Topic};
 
-use super::context::ConsumerGroupContext;
+use super::group_mutation_context::ConsumerGroupContext;
 use crate::Record;
 use crate::group_history::{GroupEvent, RebalanceCause};
 use crate::groups::consumer_group::ConsumerGroup;

@@ -9,8 +9,8 @@ use record::TopicId;
 use wire::Array;
 use wire::messages::consumer_group_heartbeat::{ConsumerGroupHeartbeatRequest, TopicPartitions};
 
-use super::context::ConsumerGroupContext;
-use super::response::ConsumerHeartbeatResponse;
+use super::group_mutation_context::ConsumerGroupContext;
+use super::heartbeat_response::ConsumerHeartbeatResponse;
 use super::validate::{check, check_epoch};
 use super::{re2_syntax, reconcile};
 use crate::group_history::{DepartureReason, GroupEvent, RebalanceCause};

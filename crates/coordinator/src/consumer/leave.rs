@@ -6,8 +6,8 @@ use std::sync::Arc;
 use wire::ErrorCode;
 use wire::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
 
-use super::context::ConsumerGroupContext;
-use super::response::ConsumerHeartbeatResponse;
+use super::group_mutation_context::ConsumerGroupContext;
+use super::heartbeat_response::ConsumerHeartbeatResponse;
 use crate::group_history::{DepartureReason, GroupEvent, RebalanceCause};
 use crate::groups::consumer_group::ConsumerGroup;
 use crate::groups::consumer_group_error::ConsumerGroupError;

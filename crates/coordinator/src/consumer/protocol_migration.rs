@@ -10,7 +10,7 @@ use std::sync::Arc;
 use metadata::Image;
 use record::TopicId;
 
-use super::context::ConsumerGroupContext;
+use super::group_mutation_context::ConsumerGroupContext;
 use crate::consumer_protocol::{Assignment, PROTOCOL_TYPE, Subscription, TopicPartitions};
 use crate::group_history::{DepartureReason, GroupEvent, RebalanceCause};
 use crate::groups::classic_group::ClassicGroup;

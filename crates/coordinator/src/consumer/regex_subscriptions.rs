@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use ::regex::Regex;
 
-use super::context::ConsumerGroupContext;
+use super::group_mutation_context::ConsumerGroupContext;
 use super::re2_syntax::compile;
 use crate::groups::consumer_group::ConsumerGroup;
 use crate::groups::consumer_group_error::ConsumerGroupError;

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use metadata::Topic;
 
-use super::context::ConsumerGroupContext;
+use super::group_mutation_context::ConsumerGroupContext;
 use crate::assignor::{Assignor, GroupSpec, NO_OWNER, Subscriber};
 use crate::group_history::GroupEvent;
 use crate::groups::consumer_group::{ConsumerGroup, ReconciliationProgress};

@@ -23,7 +23,7 @@ use super::*;
 use crate::Settings;
 use crate::groups::consumer_member::ConsumerGroupMember;
 use crate::records::Partitions;
-use crate::runtime::step::Now;
+use crate::runtime::operation_input_and_result::Now;
 use crate::runtime::timers::GroupTimer;
 
 /// A shard with one consumer group, a clock and topics for tests. The fixture checks after each request and timer that

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::context::ConsumerGroupContext;
+use super::group_mutation_context::ConsumerGroupContext;
 use crate::group_history::DepartureReason;
 use crate::groups::consumer_member::{ConsumerGroupMember, MemberState};
 use crate::runtime::timers::GroupTimer;

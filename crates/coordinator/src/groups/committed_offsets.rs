@@ -8,8 +8,8 @@ use record::TopicId;
 
 use super::pending_transactional_offsets::PendingTxnOffsets;
 use crate::records::OffsetCommit;
-use crate::runtime::steady_clock::SteadyClock;
-use crate::runtime::step::Now;
+use crate::runtime::monotonic_timestamps::SteadyClock;
+use crate::runtime::operation_input_and_result::Now;
 
 /// The committed offsets of one group, by topic name and partition number.
 pub(crate) type GroupOffsets = BTreeMap<Arc<str>, BTreeMap<i32, OffsetCommit>>;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use wire::ErrorCode;
 
-use crate::abbreviated_names::abbreviated;
+use crate::name_truncation::abbreviated;
 
 /// The reason why a consumer group refuses a request.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

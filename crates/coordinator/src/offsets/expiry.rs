@@ -9,7 +9,7 @@ use std::ops::Bound;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::group_checks::OffsetExpiryRule;
+use super::group_state_checks::OffsetExpiryRule;
 use crate::groups::committed_offsets::OffsetExpiryCursor;
 use crate::records::OffsetCommit;
 use crate::runtime::timers::GroupTimer;

@@ -8,7 +8,7 @@ use regex::Regex;
 use super::TransactionalIdStates;
 use super::records::TransactionState;
 use crate::consumer::re2_syntax;
-use crate::runtime::step::Now;
+use crate::runtime::operation_input_and_result::Now;
 
 /// The transactional ids that a ListTransactions request asks for.
 #[derive(Clone, Debug, Default)]

@@ -4,8 +4,8 @@
 pub(super) mod alter_partitions;
 pub(super) mod elections;
 pub(super) mod eligible_leaders;
-pub(super) mod lost_quorum;
 pub(super) mod partition_change;
+pub(super) mod quorum_loss_recovery;
 pub(super) mod replica_log_comparison;
 pub(super) mod suspected_brokers;
 pub(super) mod unclean_recovery;

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use record::{BrokerId, Uuid};
 
-use crate::directory_ids;
 use crate::records::{BrokerRegistrationChangeRecord, Endpoint, FeatureRange, RegisterBrokerRecord, SecurityProtocol};
+use crate::reserved_directory_ids;
 
 /// A registered broker, with its listeners, rack, log directories and epoch.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -68,8 +68,8 @@ impl Broker {
     pub fn has_online_dir(&self, id: Uuid) -> bool {
         match id {
             // The directory isn't known yet, which must not keep the replica from leading (KIP-858).
-            directory_ids::MIGRATING | directory_ids::UNASSIGNED => true,
-            directory_ids::LOST => false,
+            reserved_directory_ids::MIGRATING | reserved_directory_ids::UNASSIGNED => true,
+            reserved_directory_ids::LOST => false,
             _ => self.log_dirs.is_empty() || self.log_dirs.contains(&id),
         }
     }

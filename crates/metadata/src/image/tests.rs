@@ -4,13 +4,13 @@ use proptest::prelude::*;
 use record::{LeaderEpoch, Offset};
 
 use super::*;
-use crate::directory_ids;
 use crate::records::{
     AccessControlEntryRecord, BrokerRegistrationChangeRecord, ClearElrRecord, ClientQuotaRecord, NoOpRecord,
     PartitionChangeRecord, PartitionRecord, ProducerIdsRecord, QuotaEntity, RegisterBrokerRecord,
     RemoveAccessControlEntryRecord, RemoveTopicRecord, TopicRecord, UnfenceBrokerRecord, UnregisterBrokerRecord,
     UserScramCredentialRecord,
 };
+use crate::reserved_directory_ids;
 use crate::testing::{add_topic, after, brokers, ids, uuid};
 
 fn config(resource: ConfigResource, key: &str, value: Option<&str>) -> Record {
@@ -133,7 +133,11 @@ fn every_named_leader_begins_an_epoch() {
 fn directories_belong_to_their_replicas() {
     let replicas = Some(ids(&[1, 0]));
     let moved = changed(PartitionChangeRecord { replicas: replicas.clone(), ..Default::default() });
-    assert_eq!(*moved.directories, [directory_ids::MIGRATING; 2], "the record names no directories for two replicas");
+    assert_eq!(
+        *moved.directories,
+        [reserved_directory_ids::MIGRATING; 2],
+        "the record names no directories for two replicas"
+    );
     let directories = Some(vec![uuid(8), uuid(9)]);
     let moved = changed(PartitionChangeRecord { replicas, directories, ..Default::default() });
     assert_eq!((moved.directory(BrokerId(0)), moved.directory(BrokerId(5))), (Some(uuid(9)), None));

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use record::{BrokerId, LeaderEpoch, PartitionIndex, TopicId, Uuid};
 
 use super::{ApplyError, Configs};
-use crate::directory_ids;
 use crate::records::{PartitionChangeRecord, PartitionRecord, TopicRecord};
+use crate::reserved_directory_ids;
 
 /// All topics of the cluster, by name and by id.
 ///
@@ -170,7 +170,7 @@ const SHARERS: usize = 8;
 pub struct Partition {
     /// The ids of the brokers that have a replica of the partition, the preferred leader first.
     pub replicas: Arc<[BrokerId]>,
-    /// The id of the log directory of each replica, in the order of `replicas`. See [`crate::directory_ids`].
+    /// The id of the log directory of each replica, in the order of `replicas`. See [`crate::reserved_directory_ids`].
     pub directories: Arc<[Uuid]>,
     /// The ids of the brokers whose replica is in sync, which means that it has every committed record.
     pub isr: Arc<[BrokerId]>,
@@ -321,7 +321,7 @@ fn assign_list(list: &mut Vec<BrokerId>, change: &Option<Vec<BrokerId>>) {
 
 /// Returns the directories of a partition's replicas. Records of old Kafka versions have none.
 fn directories(given: &[Uuid], replicas: usize) -> Vec<Uuid> {
-    if given.len() == replicas { given.to_vec() } else { vec![directory_ids::MIGRATING; replicas] }
+    if given.len() == replicas { given.to_vec() } else { vec![reserved_directory_ids::MIGRATING; replicas] }
 }
 
 fn shared<'a, T: Clone + PartialEq + 'a>(list: &[T], mut known: impl Iterator<Item = &'a Arc<[T]>>) -> Arc<[T]> {

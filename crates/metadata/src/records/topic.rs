@@ -46,7 +46,8 @@ pub struct PartitionRecord {
     /// The number of the partition's current state, which rises with each change.
     #[kafka(default = -1)]
     pub partition_epoch: i32,
-    /// The id of the log directory of each replica, in the order of `replicas` (KIP-858). See [`crate::directory_ids`].
+    /// The id of the log directory of each replica, in the order of `replicas` (KIP-858). See
+    /// [`crate::reserved_directory_ids`].
     #[kafka(versions = 1..)]
     pub directories: Vec<Uuid>,
     /// The ids of the brokers that may lead the partition if no replica is in sync (KIP-966).

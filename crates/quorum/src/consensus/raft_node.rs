@@ -13,7 +13,7 @@ use raft::{RawNode, Ready, SnapshotStatus, StateRole};
 use record::{BrokerId, LeaderEpoch, Offset, Uuid};
 
 use super::lagging_member_holdoff::LaggingMemberHoldoff;
-use super::lost_entries;
+use super::lost_entry_catch_up;
 use super::peer_contacts::PeerContacts;
 use crate::error::{ChangeError, ProposeError, QuorumError, RaftMessageError, is_full};
 use crate::membership::change;
@@ -23,8 +23,8 @@ use crate::membership::quorum_status::{MemberSyncState, QuorumReplica, QuorumSta
 use crate::message::RaftMessage;
 use crate::storage::journal::{Journal, JournalUpdate};
 use crate::storage::raft_log::RaftLogStore;
-use crate::storage::state_file;
-use crate::storage::state_file::{AppliedRaftState, RaftLogPosition, epoch};
+use crate::storage::raft_snapshot_file;
+use crate::storage::raft_snapshot_file::{AppliedRaftState, RaftLogPosition, epoch};
 
 /// One member of the quorum for the metadata log. The crate's documentation describes how to drive it.
 pub struct Quorum {
@@ -319,7 +319,7 @@ impl Quorum {
         let RaftMessage { sender, inner, .. } = message;
         // A new member must answer the leader before its log names that member.
         self.senders.insert(inner.from, sender);
-        lost_entries::step(&mut self.engine, inner, &mut self.has_lost_entries).map_err(RaftMessageError::Engine)
+        lost_entry_catch_up::step(&mut self.engine, inner, &mut self.has_lost_entries).map_err(RaftMessageError::Engine)
     }
 
     /// Checks what the engine takes for granted. It would panic otherwise.
@@ -454,7 +454,7 @@ impl Quorum {
     ) -> Result<(), QuorumError> {
         let applied = AppliedRaftState::from_snapshot(snapshot)?;
         // The state file comes first: a new journal beside the old state would lack the entries in between.
-        state_file::write(&self.disk, &self.state_path, (&*self.member).into(), &applied)?;
+        raft_snapshot_file::write(&self.disk, &self.state_path, (&*self.member).into(), &applied)?;
         // The snapshot brings a newer list of members than the one that these addresses corrected.
         self.contacts.forget_addresses();
         let store = self.engine.mut_store();
@@ -489,7 +489,7 @@ impl Quorum {
 
     fn try_compact(&mut self) -> Result<(), QuorumError> {
         // The state is durable before the journal loses the entries that it includes.
-        match state_file::write(&self.disk, &self.state_path, (&*self.member).into(), self.applied()) {
+        match raft_snapshot_file::write(&self.disk, &self.state_path, (&*self.member).into(), self.applied()) {
             // A journal above its size limit does no harm. The caller tries again.
             Err(error) if error.is_storage_full() => {
                 tracing::warn!("the disk is full: the journal of the cluster metadata was not compacted");

@@ -14,14 +14,14 @@ use record::{BrokerId, LeaderEpoch, Offset, Uuid};
 use crate::consensus::raft_node::Quorum;
 use crate::error::{OpenError, QuorumError};
 use crate::membership::member::{MemberId, QuorumMembers};
-use crate::storage::deleted_topics::DeletedTopicIds;
-use crate::storage::format1;
-use crate::storage::format1::DowngradeGuard;
+use crate::storage::deleted_topic_ids::DeletedTopicIds;
 use crate::storage::journal;
 use crate::storage::journal::{Journal, JournalUpdate};
+use crate::storage::legacy_format_v1;
+use crate::storage::legacy_format_v1::DowngradeGuard;
 use crate::storage::raft_log::RaftLogStore;
-use crate::storage::state_file;
-use crate::storage::state_file::{AppliedRaftState, RaftLogPosition, epoch};
+use crate::storage::raft_snapshot_file;
+use crate::storage::raft_snapshot_file::{AppliedRaftState, RaftLogPosition, epoch};
 
 const JOURNAL: &str = "journal";
 const STATE: &str = "state";
@@ -83,7 +83,7 @@ impl Quorum {
     /// ensure that no other process opens the directory.
     pub fn open(disk: &Disk, dir: &Path, options: &Options, new_id: impl FnMut() -> Uuid) -> Result<Quorum, OpenError> {
         let files = QuorumFiles::new(disk, dir);
-        let (guard, has_state) = (format1::guard(disk, dir)?, files.exists(&files.state)?);
+        let (guard, has_state) = (legacy_format_v1::guard(disk, dir)?, files.exists(&files.state)?);
         let is_guarded = matches!(guard, DowngradeGuard::InPlace);
         match guard {
             // Without the guard the old files count, even if an interrupted conversion has left new ones.
@@ -93,8 +93,8 @@ impl Quorum {
         }
         if !is_guarded {
             // Until now the files of an older version are unchanged and can be converted again.
-            let (identity, _) = state_file::read(disk, &files.state)?;
-            format1::write_guard(disk, dir, identity)?;
+            let (identity, _) = raft_snapshot_file::read(disk, &files.state)?;
+            legacy_format_v1::write_guard(disk, dir, identity)?;
         }
         let mut quorum = files.open(options)?;
         // Applies the committed changes of the members. The state file may lack them, and name only this node.
@@ -144,7 +144,7 @@ impl Quorum {
 /// Returns whether the directory of cluster metadata `dir` has a member, in this format or an earlier one. A first
 /// start that was interrupted leaves other files without one.
 pub fn has_member(disk: &Disk, dir: &Path) -> std::io::Result<bool> {
-    Ok(disk.exists(&dir.join(STATE))? || disk.exists(&dir.join(format1::SNAPSHOT))?)
+    Ok(disk.exists(&dir.join(STATE))? || disk.exists(&dir.join(legacy_format_v1::SNAPSHOT))?)
 }
 
 /// The files of one member in its directory of cluster metadata.
@@ -176,9 +176,10 @@ impl QuorumFiles<'_> {
 
     fn create(&self, options: &Options, mut new_id: impl FnMut() -> Uuid) -> Result<(), OpenError> {
         // The journal is written before the state. It has no history if that was interrupted.
-        for (journal, state) in
-            [(&self.journal, &self.state), (&self.dir.join(format1::LOG), &self.dir.join(format1::SNAPSHOT))]
-        {
+        for (journal, state) in [
+            (&self.journal, &self.state),
+            (&self.dir.join(legacy_format_v1::LOG), &self.dir.join(legacy_format_v1::SNAPSHOT)),
+        ] {
             if self.exists(journal)? && has_history(self.disk, journal)? {
                 return Err(damaged(state, "it is missing"));
             }
@@ -199,7 +200,7 @@ impl QuorumFiles<'_> {
 
     /// Writes the cluster metadata of an older version in the present format. The content of the old files stays as it
     /// is. On a full disk the new files take the space that the old log had reserved.
-    fn convert(&self, old: format1::Format1State, options: &Options) -> Result<(), OpenError> {
+    fn convert(&self, old: legacy_format_v1::Format1State, options: &Options) -> Result<(), OpenError> {
         if old.node != options.node {
             let path = self.dir.to_owned();
             return Err(OpenError::WrongNode { path, given: options.node, found: old.node });
@@ -209,7 +210,7 @@ impl QuorumFiles<'_> {
         let applied = sole_voter(&member, old.position, old.image, old.removed);
         match self.write(&member, old.hard_state.clone(), &applied) {
             Err(error) if error.is_storage_full() => {
-                format1::release_reserve(self.disk, self.dir)?;
+                legacy_format_v1::release_reserve(self.disk, self.dir)?;
                 self.write(&member, old.hard_state, &applied)
             }
             written => written,
@@ -227,7 +228,7 @@ impl QuorumFiles<'_> {
         let hard_state = Some(raised(hard_state, applied.position));
         // The journal comes first: a start takes the state file as the sign that both exist.
         journal::write(self.disk, &self.journal, &JournalUpdate { hard_state, entries: Vec::new() })?;
-        state_file::write(self.disk, &self.state, member.into(), applied)
+        raft_snapshot_file::write(self.disk, &self.state, member.into(), applied)
     }
 
     /// Reads the state and the journal.
@@ -237,7 +238,7 @@ impl QuorumFiles<'_> {
                 return Err(damaged(path, "it is missing"));
             }
         }
-        let (identity, applied) = state_file::read(self.disk, &self.state)?;
+        let (identity, applied) = raft_snapshot_file::read(self.disk, &self.state)?;
         let (hard_state, entries) = self.read_journal(applied.position)?;
         Ok(PersistedRaftState { identity, applied, hard_state, entries })
     }

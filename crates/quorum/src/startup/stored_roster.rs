@@ -13,7 +13,7 @@ use super::open::{Options, QuorumFiles};
 use crate::membership::change;
 use crate::membership::quorum_status::MemberSyncState;
 use crate::membership::roster::Roster;
-use crate::storage::state_file;
+use crate::storage::raft_snapshot_file;
 
 impl Roster {
     /// Returns the roster in the directory of cluster metadata `dir`, for a node that has `endpoints` now. Changes no
@@ -23,7 +23,7 @@ impl Roster {
     /// converts the files then, or reports their damage.
     pub fn stored(disk: &Disk, dir: &Path, endpoints: Vec<VoterEndpoint>, first_directory: Uuid) -> Option<Roster> {
         let files = QuorumFiles::new(disk, dir);
-        let (identity, mut applied) = state_file::read_members(disk, &files.state).ok()?;
+        let (identity, mut applied) = raft_snapshot_file::read_members(disk, &files.state).ok()?;
         let (hard_state, entries) = files.read_journal(applied.position).ok()?;
         let stored = applied.position.index + entries.len() as u64;
         // A member makes its commit index durable before it applies a change, so no applied change is missed.

@@ -4,7 +4,7 @@ use raft::eraftpb::{Entry, HardState, Snapshot};
 use raft::{GetEntriesContext, RaftState, Storage, StorageError};
 use record::Offset;
 
-use super::state_file::{AppliedRaftState, RaftLogPosition};
+use super::raft_snapshot_file::{AppliedRaftState, RaftLogPosition};
 
 /// The node's durable entries and votes, kept in memory for the Raft engine. Changes must be durable before they are
 /// made here.

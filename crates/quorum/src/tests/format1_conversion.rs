@@ -8,7 +8,7 @@ use host::OpenMode;
 use host::sim::{DiskOperationKind, Fault, InjectedFailure};
 use metadata::Image;
 use metadata::codec::{DecodeError, Reader};
-use metadata::format1::{self, ConvertError};
+use metadata::legacy_format_v1::{self, ConvertError};
 use record::{LeaderEpoch, ProducerId};
 
 use super::*;
@@ -179,7 +179,7 @@ fn refuses(snapshot: &[u8]) -> bool {
     let mut state = Reader::new(r.bytes().unwrap());
     r.finish().unwrap();
     state.list(|r| Ok((r.u64()?, r.uuid()?))).unwrap();
-    let restored = format1::Image::restore(state.u64().unwrap(), &mut state);
+    let restored = legacy_format_v1::Image::restore(state.u64().unwrap(), &mut state);
     let unknown = ConvertError::Decode(DecodeError::UnknownRecord { kind: 255, version: 0 });
     restored.is_err_and(|error| error == unknown)
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use wire::ApiKey;
 
-use super::client_allowances::has_mutations;
+use super::client_rate_limiters::has_mutations;
 
 /// Returns the time for which a client must pause by an encoded `response`, without its size field, and the index of
 /// the field `throttle_time_ms`. `None` for an API whose requests create and delete no partitions.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use broker::simulated::FollowerFetchResponse;
 use controller::{Answer, Heartbeat, RequestError};
 use metadata::decide::{AssignReplicasToDirs, DirAssignment, RecoverPartitions, RegisterBroker};
-use metadata::{Image, Intent, Refusal, Reply, directory_ids};
+use metadata::{Image, Intent, Refusal, Reply, reserved_directory_ids};
 use observer::{
     LifecycleAction, LifecycleOutcome, LifecycleResponse, LifecycleStateMachine, LifecycleTimeouts, Registration,
 };
@@ -192,8 +192,9 @@ impl SimBroker {
         let (broker, directory) = (self.id(), self.registration.log_dirs[0]);
         let mut assignments = Vec::new();
         for topic in self.image.topics().iter() {
-            let is_elsewhere =
-                |known| ![directory, directory_ids::UNASSIGNED, directory_ids::MIGRATING].contains(&known);
+            let is_elsewhere = |known| {
+                ![directory, reserved_directory_ids::UNASSIGNED, reserved_directory_ids::MIGRATING].contains(&known)
+            };
             let moved = topic.partitions().filter(|(_, of)| of.directory(broker).is_some_and(is_elsewhere));
             assignments.extend(moved.map(|(index, _)| DirAssignment { topic_id: topic.id, index, directory }));
         }

@@ -1,6 +1,6 @@
 //! NodeState (key 20003), version 0: the cluster of this node, for nodes that look for one. Only Ottla has this API.
 
-use cluster::membership::foreign_cluster::ForeignClusterCall;
+use cluster::membership::accidental_bootstrap_detection::ForeignClusterCall;
 use cluster::membership::join_decision::PROTOCOL_VERSIONS;
 use cluster::peers::is_client_id;
 use metadata::Voter;

@@ -5,7 +5,7 @@ use net::Outbox;
 use wire::messages::check_access::{AccessDecision, AccessQuestion, CheckAccessRequest, CheckAccessResponse};
 use wire::{ErrorCode, KafkaError, MESSAGE_BYTES_MAX};
 
-use super::acl_fields::NO_AUTHORIZER;
+use super::acl_request_checks::NO_AUTHORIZER;
 use crate::call::{Call, HandlerResult};
 
 /// The most questions in one request. The decisions are longer than the questions.

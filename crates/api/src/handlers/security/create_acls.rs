@@ -11,7 +11,7 @@ use security::audit::AuditedChange;
 use wire::messages::create_acls::{AclCreation, AclCreationResult, CreateAclsRequest, CreateAclsResponse};
 use wire::{ErrorCode, KafkaError};
 
-use super::acl_fields::check_may_alter;
+use super::acl_request_checks::check_may_alter;
 use crate::call::{Call, HandlerResult};
 use crate::node::random_id;
 

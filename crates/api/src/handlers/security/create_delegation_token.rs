@@ -10,7 +10,7 @@ use net::Outbox;
 use wire::ErrorCode;
 use wire::messages::create_delegation_token::{CreateDelegationTokenRequest, CreateDelegationTokenResponse};
 
-use super::token_requests::{alter, delegation};
+use super::delegation_token_changes::{alter, delegation};
 use crate::call::{Call, HandlerResult};
 use crate::node::random_id;
 

@@ -13,18 +13,18 @@ use wire::messages::delete_acls::{
 };
 use wire::{ErrorCode, KafkaError};
 
-use super::acl_fields;
+use super::acl_request_checks;
 use crate::call::{Call, HandlerResult};
 
 /// Removes the ACLs that match the filters, and responds when this node no longer decides by them. Other nodes follow.
 pub fn handle(call: &Call<'_>, request: DeleteAclsRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
-    if let Err(error) = acl_fields::check_may_alter(call) {
+    if let Err(error) = acl_request_checks::check_may_alter(call) {
         let filter_results = request.filters.iter().map(|_| result(Err(&error))).collect();
         call.respond(outbox, &DeleteAclsResponse { filter_results, ..Default::default() });
         return HandlerResult::Done;
     }
     let filters: Vec<Result<AclFilter, KafkaError>> =
-        request.filters.iter().map(|filter| acl_fields::filter(&filter)).collect();
+        request.filters.iter().map(|filter| acl_request_checks::filter(&filter)).collect();
     let intent = Intent::DeleteAcls(DeleteAcls { filters: filters.iter().flatten().cloned().collect() });
     let (responder, node, authorization) = (call.responder(), Arc::clone(call.node), call.authorization().clone());
     HandlerResult::later(async move {

@@ -9,7 +9,7 @@ use wire::ErrorCode;
 use wire::messages::delete_acls::DeleteAclsFilter;
 use wire::messages::describe_acls::{AclDescription, DescribeAclsRequest, DescribeAclsResource, DescribeAclsResponse};
 
-use super::acl_fields;
+use super::acl_request_checks;
 use crate::call::{Call, HandlerResult};
 
 /// Responds with the ACLs that match the filter, by resource.
@@ -23,7 +23,7 @@ pub fn handle(call: &Call<'_>, request: DescribeAclsRequest<'_>, outbox: &mut Ou
         call.respond(outbox, &response);
         return HandlerResult::Done;
     }
-    let filter = match acl_fields::filter(&fields(&request)) {
+    let filter = match acl_request_checks::filter(&fields(&request)) {
         Ok(filter) => filter,
         Err(error) => {
             let (error_code, error_message) = (error.code, error.message.as_deref());

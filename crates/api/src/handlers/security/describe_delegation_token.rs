@@ -11,7 +11,7 @@ use wire::messages::describe_delegation_token::{
     DescribedDelegationTokenRenewer,
 };
 
-use super::token_requests::delegation;
+use super::delegation_token_changes::delegation;
 use crate::call::{Call, HandlerResult};
 
 /// Responds with the tokens that the client may see: those that it owns, has requested or may renew, and those that

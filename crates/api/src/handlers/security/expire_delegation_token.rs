@@ -7,7 +7,7 @@ use net::Outbox;
 use wire::ErrorCode;
 use wire::messages::expire_delegation_token::{ExpireDelegationTokenRequest, ExpireDelegationTokenResponse};
 
-use super::token_requests::{alter, moved};
+use super::delegation_token_changes::{alter, moved};
 use crate::call::{Call, HandlerResult};
 
 /// Ends a token at the request of its owner or of a renewer. A negative time removes it at once.

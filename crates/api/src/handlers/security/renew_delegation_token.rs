@@ -6,7 +6,7 @@ use net::Outbox;
 use wire::ErrorCode;
 use wire::messages::renew_delegation_token::{RenewDelegationTokenRequest, RenewDelegationTokenResponse};
 
-use super::token_requests::{alter, moved};
+use super::delegation_token_changes::{alter, moved};
 use crate::call::{Call, HandlerResult};
 
 /// Renews a token at the request of its owner or of a renewer. As in Apache Kafka, no token is renewed for more than

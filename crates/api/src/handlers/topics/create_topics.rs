@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use access::{Operation, Resource};
-use cluster::{default_replicas, peers};
+use cluster::{default_replication_factor, peers};
 use config::describe::{ConfigLayers, DescribedConfig};
 use metadata::decide::{CreateTopics, CreatedTopic, NewTopic, ReplicaAssignment, TopicCreationResult};
 use net::Outbox;
@@ -46,7 +46,7 @@ pub fn handle(call: &Call<'_>, request: CreateTopicsRequest<'_>, _outbox: &mut O
         }
     }
     let creation = CreateTopics { topics: allowed, ..call.node.topic_creation(request.validate_only) };
-    let creation = default_replicas::decided_here(creation, &call.node.config, call.view.image());
+    let creation = default_replication_factor::decided_here(creation, &call.node.config, call.view.image());
     let (responder, node) = (call.responder(), Arc::clone(call.node));
     HandlerResult::later(async move {
         let names: Vec<String> = creation.topics.iter().map(|topic| topic.name.clone()).collect();

@@ -11,7 +11,7 @@ use net::Outbox;
 use wire::ErrorCode;
 use wire::messages::add_offsets_to_txn::{AddOffsetsToTxnRequest, AddOffsetsToTxnResponse};
 
-use super::fresh_producer_ids::fresh_producer_id;
+use super::producer_id_allocation::fresh_producer_id;
 use super::{identity, known_to};
 use crate::call::{Call, HandlerResult};
 use crate::node::Node;

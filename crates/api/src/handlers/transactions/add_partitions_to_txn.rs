@@ -17,7 +17,7 @@ use wire::messages::add_partitions_to_txn::{
 };
 use wire::{Array, ErrorCode};
 
-use super::fresh_producer_ids::fresh_producer_id;
+use super::producer_id_allocation::fresh_producer_id;
 use super::{identity, known_to};
 use crate::call::{Call, HandlerResult};
 use crate::node::Node;

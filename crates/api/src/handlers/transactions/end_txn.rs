@@ -10,7 +10,7 @@ use record::TransactionResult;
 use wire::ErrorCode;
 use wire::messages::end_txn::{EndTxnRequest, EndTxnResponse};
 
-use super::fresh_producer_ids::fresh_producer_id;
+use super::producer_id_allocation::fresh_producer_id;
 use super::{identity, known_to};
 use crate::call::{Call, HandlerResult, Responder};
 

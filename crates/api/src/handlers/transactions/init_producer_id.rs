@@ -11,7 +11,7 @@ use security::authorization::ClientAuthorization;
 use wire::ErrorCode;
 use wire::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
 
-use super::fresh_producer_ids::fresh_producer_id;
+use super::producer_id_allocation::fresh_producer_id;
 use super::{identity, known_to};
 use crate::call::{Call, HandlerResult, Responder};
 

@@ -7,7 +7,7 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::time::Duration;
 
-use cluster::membership::own_addresses::OwnAddresses;
+use cluster::membership::advertised_addresses::OwnAddresses;
 use config::Config;
 use host::{Clock, Disk};
 use net::outgoing::{Address, ClientSecurity, Tls};

@@ -11,8 +11,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use api::node::random_id;
-use cluster::membership::outdated_marker;
-use cluster::membership::own_addresses::{OwnAddresses, endpoints_for_nodes, voter_endpoints};
+use cluster::membership::advertised_addresses::{OwnAddresses, endpoints_for_nodes, voter_endpoints};
+use cluster::membership::stale_node_marker_file;
 use config::{Config, SeedAddress};
 use host::{Clock, Disk, Rng};
 use metadata::VoterEndpoint;
@@ -23,17 +23,17 @@ use security::authentication::{Authentication, AuthenticationSources, NodeLogin}
 use security::encryption::{Encryption, EncryptionSources, ListenerConfigs, ServeCertificateOptions};
 use tokio::time::sleep;
 
-use super::controller_credentials::protection_to_named;
 use super::peer_requests::JoinResult;
 use super::pre_join_service::{PreClusterServer, PreClusterService};
 use super::rejoin::{PATIENCE_OF_MEMBER, ReturningNode};
+use super::seed_node_credentials::protection_to_named;
 use super::seed_nodes::{JoinRefusals, PATIENCE, SeedQueryContext, address, ask_all, follow, join};
 use crate::start::bootstrap_decision::{
     BootstrapFacts, BootstrapStep, IdentityConflictError, Membership, NodeState, SeedNode, decide,
 };
 use crate::start::directories::DataDirectories;
 use crate::start::error::StartError;
-use crate::start::{kafka_replacement, meta_properties};
+use crate::start::{kafka_data_dir_takeover, meta_properties};
 
 /// The first pause before a node without a cluster asks again. Each further pause is twice as long.
 const FIRST_PAUSE: Duration = Duration::from_millis(50);
@@ -205,7 +205,7 @@ fn stored_roster(search: &ClusterDiscoveryContext<'_>, directory: Uuid) -> Optio
 
 /// Returns whether the files of the node name other nodes of its cluster.
 fn knows_others(search: &ClusterDiscoveryContext<'_>, roster: &Roster) -> bool {
-    let marker = outdated_marker::path(&search.config.metadata_dir);
+    let marker = stale_node_marker_file::path(&search.config.metadata_dir);
     roster.members().any(|member| member.node != roster.own.node) || search.disk.exists(&marker).unwrap_or(true)
 }
 
@@ -348,7 +348,7 @@ pub fn open_quorum(
         );
     }
     if placement.continues_kafka {
-        kafka_replacement::continue_quorum(disk, config, &options)?;
+        kafka_data_dir_takeover::continue_quorum(disk, config, &options)?;
     }
     if placement.cluster.is_some() {
         options.start = quorum::QuorumBootstrapMode::Join;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use cluster::membership::join_decision::PROTOCOL_VERSIONS;
-use cluster::membership::roster_request::is_kafkas_controller;
+use cluster::membership::quorum_roster_request::is_kafkas_controller;
 use net::outgoing::{Address, CallError, ClientSecurity, ConnectError, ConnectOptions, Connection};
 use record::{BrokerId, Uuid};
 use wire::ErrorCode;

@@ -9,8 +9,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cluster::membership::fatal_error::ClusterError;
-use cluster::membership::outdated_marker;
-use cluster::membership::roster_request::{self, RosterAnswer};
+use cluster::membership::quorum_roster_request::{self, RosterAnswer};
+use cluster::membership::stale_node_marker_file;
 use controller::MetadataLog;
 use host::Disk;
 use metadata::Endpoint;
@@ -62,7 +62,7 @@ impl ReturningNode<'_> {
     pub async fn find_place(&self, starting: &BootstrapFacts) -> Result<bool, StartError> {
         let (dir, member) = (&self.seed_query.config.metadata_dir, self.own.own.directory);
         let in_dir = |error| StartError::in_dir(dir, error);
-        let mut remembered = outdated_marker::read(self.disk, dir, member).map_err(in_dir)?;
+        let mut remembered = stale_node_marker_file::read(self.disk, dir, member).map_err(in_dir)?;
         let (begun, mut refusals, mut last_reason) = (Instant::now(), JoinRefusals::default(), String::new());
         loop {
             let answers = self.ask(remembered.as_deref().unwrap_or_default()).await;
@@ -70,7 +70,7 @@ impl ReturningNode<'_> {
             // Stored before the node acts: at its next start, the nodes that know better may be down.
             if remembered.is_none() && matches!(step, RejoinStep::JoinAgain(_) | RejoinStep::Wait) {
                 let cluster: Vec<Address> = answers.rosters.iter().map(|(address, _)| address.clone()).collect();
-                outdated_marker::write(self.disk, dir, member, &cluster).map_err(in_dir)?;
+                stale_node_marker_file::write(self.disk, dir, member, &cluster).map_err(in_dir)?;
                 remembered = Some(cluster);
             }
             let reason = match step {
@@ -80,7 +80,9 @@ impl ReturningNode<'_> {
                         list(&answers.missing)
                     )
                 }
-                RejoinStep::Continue => return outdated_marker::remove(self.disk, dir).map(|()| false).map_err(in_dir),
+                RejoinStep::Continue => {
+                    return stale_node_marker_file::remove(self.disk, dir).map(|()| false).map_err(in_dir);
+                }
                 RejoinStep::Refuse(address) => {
                     return Err(StartError::Cluster(ClusterError::Twin(address.to_string())));
                 }
@@ -109,7 +111,7 @@ impl ReturningNode<'_> {
         let listener = self.endpoints.first().map_or("", |endpoint| &endpoint.listener);
         let named = self.seed_query.config.cluster.named.iter().map(|node| address(&node.address));
         let mut due: Vec<Address> = named.chain(remembered.iter().cloned()).collect();
-        due.extend(roster_request::worth_asking(self.own, self.own, listener));
+        due.extend(quorum_roster_request::worth_asking(self.own, self.own, listener));
         let (mut asked, mut calls, mut answers) = (Vec::new(), JoinSet::new(), CollectedRosters::default());
         loop {
             for address in due.drain(..) {
@@ -120,7 +122,7 @@ impl ReturningNode<'_> {
             }
             match calls.join_next().await {
                 Some(Ok((address, Some(RosterAnswer::Roster(theirs) | RosterAnswer::Sketch(theirs))))) => {
-                    due = roster_request::worth_asking(self.own, &theirs, listener);
+                    due = quorum_roster_request::worth_asking(self.own, &theirs, listener);
                     answers.rosters.push((address, *theirs));
                 }
                 Some(Ok((address, Some(RosterAnswer::Vacant | RosterAnswer::Unknown)))) => {
@@ -145,13 +147,13 @@ impl ReturningNode<'_> {
         };
         let (own, options) =
             (Arc::clone(&self.seed_query.own), connect_options(self.seed_query.protection.clone(), patience));
-        let request = roster_request::request(self.membership.cluster, &self.own.own, &[]);
+        let request = quorum_roster_request::request(self.membership.cluster, &self.own.own, &[]);
         async move {
             let endpoint = config::Endpoint { host: address.host.clone(), port: address.port };
             if own.has(&endpoint) || is_own(own, address.clone(), patience).await {
                 return (address, None);
             }
-            let answer = roster_request::ask(&address, &options, &request).await;
+            let answer = quorum_roster_request::ask(&address, &options, &request).await;
             (address, Some(answer))
         }
     }
@@ -164,7 +166,7 @@ impl ReturningNode<'_> {
     }
 
     fn reason_to_wait(&self, answers: &CollectedRosters) -> String {
-        let file = outdated_marker::path(&self.seed_query.config.metadata_dir);
+        let file = stale_node_marker_file::path(&self.seed_query.config.metadata_dir);
         let running: Vec<Address> = answers.rosters.iter().map(|(address, _)| address.clone()).collect();
         match running.is_empty() {
             true => format!(
@@ -194,7 +196,7 @@ impl ReturningNode<'_> {
         // The marker goes last, so that a crash between these steps never lets the node act on its old metadata.
         MetadataLog::set_aside(self.disk, dir).map_err(in_dir)?;
         quorum::begin_anew(&self.disk.private(), &dir.join(METADATA), node, starting.directory)?;
-        outdated_marker::remove(self.disk, dir).map_err(in_dir)
+        stale_node_marker_file::remove(self.disk, dir).map_err(in_dir)
     }
 }
 

@@ -5,8 +5,8 @@ use std::net::ToSocketAddrs;
 use std::sync::Arc;
 use std::time::Duration;
 
+use cluster::membership::advertised_addresses::OwnAddresses;
 use cluster::membership::join_decision::{PROTOCOL_VERSIONS, with_last_advice};
-use cluster::membership::own_addresses::OwnAddresses;
 use config::Config;
 use metadata::Endpoint;
 use net::outgoing::{Address, ClientSecurity};

@@ -1,6 +1,6 @@
 //! The members of a classic group to which partitions are assigned.
 
-use crate::coordinator::member_metadata::MemberSubscription;
+use crate::coordinator::consumer_protocol::MemberSubscription;
 use crate::{PartitionIndex, TopicPartition};
 
 /// A member of a classic group, with what the assignment needs: its ids and its subscription.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use super::member::{SubscribedMember, named};
 use crate::TopicPartition;
-use crate::coordinator::member_metadata::{decode_cooperative, decode_sticky};
+use crate::coordinator::consumer_protocol::{decode_cooperative, decode_sticky};
 
 /// The partitions that a member says it has, and the generation of the group in which it got them.
 type ClaimedPartitions = (Vec<TopicPartition>, i32);

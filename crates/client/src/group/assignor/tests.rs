@@ -3,7 +3,7 @@ use std::collections::BTreeSet;
 use host::Rng;
 
 use super::*;
-use crate::coordinator::member_metadata::{MemberSubscription, encode_cooperative, encode_sticky};
+use crate::coordinator::consumer_protocol::{MemberSubscription, encode_cooperative, encode_sticky};
 
 const ALL: [Assignor; 4] = [Assignor::Range, Assignor::RoundRobin, Assignor::Sticky, Assignor::CooperativeSticky];
 

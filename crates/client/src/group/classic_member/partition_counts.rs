@@ -7,7 +7,7 @@ use tokio::time::sleep;
 
 use super::ClassicMember;
 use crate::group::assignor::SubscribedMember;
-use crate::group::member_common::MembershipEnd;
+use crate::group::coordinator_connection::MembershipEnd;
 use crate::{Client, ErrorCode, Refusal, RequestError};
 
 /// The number of partitions of each topic.

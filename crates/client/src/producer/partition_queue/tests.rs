@@ -1,7 +1,7 @@
 use record::{BatchHeader, Offset, PartitionIndex, ProducerEpoch};
 
 use super::*;
-use crate::producer::delivery::DeliveredBatchMetadata;
+use crate::producer::delivery_result::DeliveredBatchMetadata;
 
 const IDENTITY: ProducerIdentity =
     ProducerIdentity { id: ProducerId(9), epoch: ProducerEpoch(0), is_transactional: false };

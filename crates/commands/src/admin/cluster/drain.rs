@@ -8,11 +8,11 @@ use client::{
 use serde_json::json;
 
 use super::node_statuses::NodeStatuses;
-use crate::failure::{CommandError, FailureKind};
+use crate::command_error::{CommandError, FailureKind};
 use crate::output::OutputFormat;
 use crate::output::formatting::plural;
-use crate::replicas::placement::{CORDONED, ReplicaPlacer};
-use crate::replicas::reassignment;
+use crate::partition_reassignment::placement::{CORDONED, ReplicaPlacer};
+use crate::partition_reassignment::start_and_progress;
 
 /// The help text below the options of the command.
 pub const EXAMPLES: &str = "\
@@ -73,7 +73,7 @@ async fn drain(
             return Ok(output.line(&text, &json!({"node": id.0, "moving": partitions.len()}))?);
         }
         if !partitions.is_empty() {
-            reassignment::wait(admin, &partitions, output.json).await?;
+            start_and_progress::wait(admin, &partitions, output.json).await?;
         }
         let unfinished = Some("the drain has begun: run the command again to finish it, or with --cancel");
         let rest = async { DrainPlan::new(id, admin).await?.carry_out(admin).await };
@@ -163,7 +163,7 @@ impl DrainPlan {
 
     /// Begins the moves, and returns all partitions that are leaving the node.
     async fn carry_out(self, admin: &Admin) -> Result<Vec<TopicPartition>, CommandError> {
-        reassignment::begin(admin, &self.targets).await?;
+        start_and_progress::begin(admin, &self.targets).await?;
         Ok(self.leaving.into_iter().chain(self.targets.into_iter().map(|(partition, _)| partition)).collect())
     }
 }

@@ -3,7 +3,7 @@
 use client::{Admin, BrokerId, ErrorCode, TopicPartition};
 use serde_json::json;
 
-use crate::failure::{CommandError, FailureKind};
+use crate::command_error::{CommandError, FailureKind};
 use crate::input::confirmation::confirm;
 use crate::output::OutputFormat;
 use crate::output::formatting::plural;

@@ -3,7 +3,7 @@
 use client::{Broker, BrokerId, Quorum, RegisteredBroker, Topic};
 
 use super::status_poll::{ClusterStatus, QuorumState};
-use crate::replicas::follower_lag::FollowerLag;
+use crate::partition_reassignment::follower_lag::FollowerLag;
 
 /// A node with its share of the partitions, its role and its state.
 #[derive(Debug)]

@@ -9,10 +9,10 @@ use super::node_summary::{NodeState, NodeSummary, working};
 use super::problems::{self, IneffectiveSetting};
 use super::replication_summary::ReplicationSummary;
 use super::status_poll::ClusterStatus;
-use crate::failure::CommandError;
+use crate::command_error::CommandError;
 use crate::output::formatting::plural;
 use crate::output::{OutputFormat, table};
-use crate::replicas::follower_lag::FollowerLag;
+use crate::partition_reassignment::follower_lag::FollowerLag;
 
 /// The nodes of a cluster with their partitions and roles, and everything that is wrong with them.
 #[derive(Debug)]

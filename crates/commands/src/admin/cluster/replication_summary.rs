@@ -7,11 +7,11 @@ use client::{Admin, BrokerId, Partition, Topic, TopicPartition};
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
-use crate::failure::CommandError;
+use crate::command_error::CommandError;
 use crate::output::formatting::plural;
-use crate::replicas::follower_lag::FollowerLag;
-use crate::replicas::min_insync_replicas;
-use crate::replicas::reassignment::ReassignmentProgress;
+use crate::partition_reassignment::follower_lag::FollowerLag;
+use crate::partition_reassignment::min_isr_warning;
+use crate::partition_reassignment::start_and_progress::ReassignmentProgress;
 
 /// The time for which the command waits for the leaders' reports. A frozen node must not hide the rest of the overview.
 const REPORTS_WITHIN: Duration = Duration::from_secs(3);
@@ -96,8 +96,8 @@ async fn too_few_in_sync(topics: &[Topic], admin: &Admin) -> Result<usize, Comma
         return Ok(0);
     }
     let names: Vec<&str> = incomplete.iter().map(|topic| topic.name.as_str()).collect();
-    let configured = min_insync_replicas::configured(&names, admin).await?;
-    let exempt = min_insync_replicas::exempt_replicas(admin).await;
+    let configured = min_isr_warning::configured(&names, admin).await?;
+    let exempt = min_isr_warning::exempt_replicas(admin).await;
     let count = |topic: &&Topic| {
         let min = configured.get(&topic.name).copied().unwrap_or(1);
         let has_too_few = |partition: &&Partition| {

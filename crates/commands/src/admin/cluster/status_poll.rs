@@ -12,7 +12,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::node_statuses::{NodeStatusPollResult, NodeStatuses, PolledNode, QuorumHealthVerdict};
-use crate::failure::CommandError;
+use crate::command_error::CommandError;
 use crate::output::formatting::{duration, plural};
 
 /// The time between two questions to the same node.

@@ -3,7 +3,7 @@
 use client::{Admin, GroupDescription, GroupMember, TopicPartition};
 use serde_json::{Value, json};
 
-use crate::failure::CommandError;
+use crate::command_error::CommandError;
 use crate::output::formatting::{or_dash, plural};
 use crate::output::{OutputFormat, table};
 

@@ -5,7 +5,7 @@ use std::collections::{HashMap, HashSet};
 use client::{Admin, GroupDescription, Offset, OffsetSpec, PartitionLag, TopicPartition};
 use serde_json::{Value, json};
 
-use crate::failure::CommandError;
+use crate::command_error::CommandError;
 use crate::output::formatting::{count, or_dash, plural};
 use crate::output::{OutputFormat, table};
 

@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use super::reset_plan::{
     OffsetResetTarget, PartitionOffsets, TopicPartitions, from_file, new_offset, topic_partitions,
 };
-use crate::failure::CommandError;
+use crate::command_error::CommandError;
 use crate::input::datetime;
 use crate::input::error::InvalidInput;
 use crate::output::formatting::plural;

@@ -4,7 +4,7 @@ use client::{Admin, ConfigResource};
 use serde_json::json;
 
 use crate::admin::config::check_unset;
-use crate::failure::CommandError;
+use crate::command_error::CommandError;
 use crate::input::key_value::key_value;
 use crate::output::OutputFormat;
 

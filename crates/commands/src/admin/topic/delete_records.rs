@@ -3,7 +3,7 @@
 use client::{Admin, DeleteBefore, Offset, PartitionIndex, TopicPartition};
 use serde_json::json;
 
-use crate::failure::CommandError;
+use crate::command_error::CommandError;
 use crate::input::confirmation::confirm;
 use crate::input::error::InvalidInput;
 use crate::output::OutputFormat;

@@ -9,11 +9,11 @@ use client::{
 };
 use serde_json::{Value, json};
 
-use super::{compaction, page_cache};
-use crate::failure::CommandError;
+use super::{compaction_status, page_cache_residency};
+use crate::command_error::CommandError;
 use crate::output::formatting::{duration, or_dash, plural};
 use crate::output::{OutputFormat, table};
-use crate::replicas::follower_lag::FollowerLag;
+use crate::partition_reassignment::follower_lag::FollowerLag;
 
 /// Show the partitions of topics with their leaders, replicas and offsets
 #[derive(Debug, clap::Args)]
@@ -178,7 +178,7 @@ impl PartitionReportsByTopic {
         // Brokers of other kinds may lack this request.
         let moving = admin.list_reassignments().await.unwrap_or_default();
         partitions.exempts_adding =
-            !moving.is_empty() && crate::replicas::min_insync_replicas::exempts_adding(admin).await;
+            !moving.is_empty() && crate::partition_reassignment::min_isr_warning::exempts_adding(admin).await;
         partitions.moving = moving.into_iter().map(|found| (found.partition.clone(), found)).collect();
         Ok(partitions)
     }
@@ -208,7 +208,7 @@ struct DescribedTopic<'a> {
     topic: &'a Topic,
     partitions: &'a PartitionReportsByTopic,
     configs: TopicConfigs<'a>,
-    logs: Option<&'a page_cache::LogsByPartition>,
+    logs: Option<&'a page_cache_residency::LogsByPartition>,
 }
 
 impl DescribedTopic<'_> {
@@ -238,9 +238,9 @@ impl DescribedTopic<'_> {
         }
         if configs.is_compacted() {
             let leaders = topic.partitions.iter().filter_map(|one| Some((one.index, self.leader(one)?)));
-            compaction::show(leaders, output)?;
+            compaction_status::show(leaders, output)?;
         }
-        self.logs.map_or(Ok(()), |logs| page_cache::show(logs, output))?;
+        self.logs.map_or(Ok(()), |logs| page_cache_residency::show(logs, output))?;
         if configs.shown { show_configs(configs.known, output) } else { Ok(()) }
     }
 
@@ -250,10 +250,10 @@ impl DescribedTopic<'_> {
             described["followers"] = self.followers(partition).iter().map(follower).collect();
             described["too_few_in_sync"] = self.has_too_few_in_sync(partition).into();
             if self.configs.is_compacted() {
-                described["compaction"] = compaction::described(self.leader(partition));
+                described["compaction"] = compaction_status::described(self.leader(partition));
             }
             if let Some(logs) = self.logs {
-                described["log"] = page_cache::described(logs.get(&partition.index));
+                described["log"] = page_cache_residency::described(logs.get(&partition.index));
             }
             if let Some(moving) = self.moving(partition) {
                 described["moving"] = json!({"adding": ids(&moving.adding), "removing": ids(&moving.removing)});

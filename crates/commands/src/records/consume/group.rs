@@ -13,8 +13,8 @@ use tokio::time::{Instant, timeout_at};
 
 use super::args::{ConsumeArgs, GroupProtocolArg, StartPosition};
 use super::format::RecordFormatter;
+use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
-use crate::failure::CommandError;
 use crate::input::signals::SignalListener;
 
 /// The time between two commits of the offsets of printed records.

@@ -9,7 +9,7 @@ use tokio::time::timeout;
 
 use super::args::ProduceArgs;
 use super::progress::ProduceProgress;
-use crate::failure::{CommandError, FailureKind};
+use crate::command_error::{CommandError, FailureKind};
 use crate::input::signals::StopSignal;
 use crate::output::formatting::{count, plural};
 

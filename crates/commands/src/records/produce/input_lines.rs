@@ -6,7 +6,7 @@ use std::path::Path;
 
 use tokio::sync::mpsc;
 
-use crate::failure::CommandError;
+use crate::command_error::CommandError;
 use crate::input::file;
 
 /// The number of bytes that are read from the input at a time.

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::error::ConfigError;
 use crate::settings::initial_credentials::InitialScramUser;
-use crate::settings::listener::{RawListenerSettings, entries};
+use crate::settings::listener_addresses::{RawListenerSettings, entries};
 use crate::sources::StartupConfigSources;
 use crate::sources::config_providers::ConfigProviders;
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use crate::error::ConfigError;
-use crate::settings::listener::entries;
+use crate::settings::listener_addresses::entries;
 use crate::sources::StartupConfigSources;
 
 /// The configuration files of the images of Apache Kafka and Bitnami.

@@ -14,7 +14,7 @@ use crate::decide::leadership::{elections, eligible_leaders};
 use crate::records::{
     BrokerRegistrationChangeRecord, ConfigRecord, Endpoint, FeatureRange, RegisterBrokerRecord, UnregisterBrokerRecord,
 };
-use crate::{Broker, ConfigResource, Image, Record, Refusal, directory_ids};
+use crate::{Broker, ConfigResource, Image, Record, Refusal, reserved_directory_ids};
 
 /// A request to register a broker that has started.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -177,7 +177,7 @@ fn check_log_dirs(image: &Image, intent: &RegisterBroker) -> Result<(), Refusal>
     if intent.log_dirs.is_empty() {
         return refuse("No directories specified in request");
     }
-    if intent.log_dirs.iter().any(|id| directory_ids::is_reserved(*id)) {
+    if intent.log_dirs.iter().any(|id| reserved_directory_ids::is_reserved(*id)) {
         return refuse("Reserved directory ID in request");
     }
     if distinct.len() != intent.log_dirs.len() {

@@ -16,7 +16,7 @@ use record::planted::{self, Bug};
 use record::{BrokerId, PartitionIndex, Uuid};
 
 use crate::records::PartitionChangeRecord;
-use crate::{Image, Partition, Topic, directory_ids};
+use crate::{Image, Partition, Topic, reserved_directory_ids};
 
 /// Kafka's name for the feature of eligible leader replicas (KIP-966).
 pub(crate) const ELR_FEATURE: &str = "eligible.leader.replicas.version";
@@ -418,7 +418,7 @@ pub(crate) struct ElectedLeader {
 pub(crate) fn directory_of_new_replica(image: &Image, broker: BrokerId) -> Uuid {
     match image.broker(broker).map(|broker| &*broker.log_dirs) {
         Some([only]) => *only,
-        _ => directory_ids::UNASSIGNED,
+        _ => reserved_directory_ids::UNASSIGNED,
     }
 }
 

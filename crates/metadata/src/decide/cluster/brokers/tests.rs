@@ -83,7 +83,7 @@ fn registrations_are_refused_as_kafka_refuses_them() {
         (RegisterBroker { features: vec![range("metadata.version", 7, 29)], ..good() }, "UnsupportedVersion"),
         (RegisterBroker { features: vec![range("group.version", 0, 1)], ..good() }, "InvalidRegistration"),
         (RegisterBroker { log_dirs: Vec::new(), ..good() }, "InvalidRegistration"),
-        (RegisterBroker { log_dirs: vec![directory_ids::UNASSIGNED], ..good() }, "InvalidRegistration"),
+        (RegisterBroker { log_dirs: vec![reserved_directory_ids::UNASSIGNED], ..good() }, "InvalidRegistration"),
         (RegisterBroker { log_dirs: vec![uuid(1), uuid(1)], ..good() }, "InvalidRegistration"),
         (RegisterBroker { log_dirs: vec![uuid(205)], ..good() }, "InvalidRegistration"),
         (RegisterBroker { endpoints: Vec::new(), ..good() }, "InvalidRegistration"),

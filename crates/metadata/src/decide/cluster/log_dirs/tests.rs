@@ -80,7 +80,7 @@ fn a_broker_whose_directories_have_all_failed_gets_no_new_partitions() {
         cordoned: Some(Vec::new()),
     };
     // A replica whose directory the broker has not reported lies in a failed one, too.
-    let unassigned = vec![crate::directory_ids::UNASSIGNED; 2];
+    let unassigned = vec![crate::reserved_directory_ids::UNASSIGNED; 2];
     let unassigned = PartitionChangeRecord { topic_id: uuid(50), directories: Some(unassigned), ..Default::default() };
     let image = after(&cluster(), vec![unassigned.into()]);
     let image = committed(&image, &report(&image, &DEFAULTS, &all).unwrap());

@@ -87,7 +87,7 @@ fn a_broker_with_several_log_directories_chooses_one_itself() {
     let log_dirs = vec![uuid(1), uuid(2)];
     let image = after(&brokers(&[0, 1], &[]), vec![BrokerRegistrationChangeRecord { log_dirs, ..change_of(1) }.into()]);
     let assigned = with_isr(&image, 0, ids(&[0, 1])).ok().unwrap();
-    assert_eq!(assigned.directories, [uuid(200), crate::directory_ids::UNASSIGNED]);
+    assert_eq!(assigned.directories, [uuid(200), crate::reserved_directory_ids::UNASSIGNED]);
 }
 
 #[test]

@@ -1,0 +1,225 @@
+//! Keeps this node's broker registered with the active controller, which may be this node's own.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use controller::{Heartbeat, HeartbeatReply};
+use metadata::decide::{BrokerEpoch, RegisterBroker, ReportLogDirs};
+use metadata::{Intent, Reply};
+use net::outgoing::Connection;
+use observer::{LifecycleAction, LifecycleResponse, LifecycleStateMachine, Registration};
+use tokio::time::{Instant, sleep, timeout_at};
+use wire::messages::broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
+use wire::messages::broker_registration::{BrokerRegistrationRequest, BrokerRegistrationResponse};
+
+use super::registration_fields::{features, listeners};
+use super::task_dependencies::{BrokerLifecycleContext, LifecycleEnd};
+use crate::peers::Peers;
+
+/// The longest time until the broker notices that a log directory has failed.
+const DIRS_CHECK: Duration = Duration::from_millis(500);
+/// The longest time between two heartbeats to a controller that suspects silent nodes.
+const QUICK_INTERVAL: Duration = Duration::from_millis(500);
+/// The duration of a lease from such a controller, which replaces a silent broker no earlier.
+const QUICK_LEASE: Duration = Duration::from_secs(2);
+
+struct HeartbeatResult {
+    answer: LifecycleResponse,
+    /// `true` if the broker is in service, and its metadata show all leaderships that it has lost.
+    renews_lease: bool,
+    /// The connection over which the answer came; `None` if the controller is that of this node.
+    connection: Option<Arc<Connection>>,
+}
+
+/// Registers the broker, then sends heartbeats until the node may stop, or until the controllers don't accept the
+/// broker.
+pub async fn keep_alive(peers: &Peers, mut lifecycle: BrokerLifecycleContext) -> LifecycleEnd {
+    let (id, incarnation) = (lifecycle.registration.id, lifecycle.registration.incarnation);
+    let previous_epoch = lifecycle.registration.previous_epoch;
+    let mut manager =
+        LifecycleStateMachine::new(id, incarnation, previous_epoch, lifecycle.timing, lifecycle.clock.monotonic());
+    let dirs = Arc::clone(&lifecycle.replicas.dirs);
+    let mut stopping = peers.0.stopping.subscribe();
+    let (mut active, mut connection) = (peers.0.active.subscribe(), None);
+    // The endless lease of a single node ends here: from now on only heartbeats give one.
+    peers.0.lease.end();
+    // Newer metadata are worth a heartbeat at once if the latest one gave no lease for lack of them.
+    let mut is_behind = false;
+    loop {
+        manager.applied(&lifecycle.images.borrow_and_update());
+        if *lifecycle.logs_open.borrow_and_update() {
+            manager.logs_opened();
+            manager.directories_cordoned(dirs.cordoned_ids());
+        }
+        dirs.failed_ids().into_iter().for_each(|id| manager.directory_failed(id));
+        peers.0.fenced_from.store(manager.fenced_from().as_millis() as u64, Ordering::Relaxed);
+        let now = lifecycle.clock.monotonic();
+        if *stopping.borrow_and_update() {
+            manager.stop(now);
+        }
+        let answer = match manager.next(now) {
+            LifecycleAction::Register(attempt) => register(peers, &lifecycle.registration, attempt).await,
+            LifecycleAction::Heartbeat(heartbeat) => {
+                // Before the heartbeat, so that a change of the controller during it still ends the lease.
+                active.mark_unchanged();
+                let beat = beat(peers, &lifecycle.registration, heartbeat).await;
+                let (interval, lease) = interval_and_lease(peers, &lifecycle);
+                manager.set_heartbeat_interval(interval);
+                if beat.renews_lease {
+                    // From before the request: the controller counts from its arrival, so the lease ends first.
+                    peers.0.lease.renew(now + lease)
+                } else {
+                    peers.0.lease.end()
+                }
+                is_behind =
+                    !beat.renews_lease && matches!(beat.answer, LifecycleResponse::Heartbeat { is_fenced: false, .. });
+                connection = beat.connection;
+                beat.answer
+            }
+            LifecycleAction::End(end) => return end,
+            LifecycleAction::Wait(until) => {
+                let needs_lease = tokio::select! {
+                    () = sleep(until.saturating_sub(now).min(DIRS_CHECK)) => false,
+                    _ = lifecycle.images.changed() => is_behind,
+                    Ok(()) = lifecycle.logs_open.changed() => false,
+                    Ok(()) = stopping.changed() => false,
+                    Ok(()) = active.changed() => true,
+                    () = closed(connection.as_deref()) => true,
+                };
+                // A controller that sees its own connection closed may replace this broker at once.
+                if needs_lease {
+                    connection = None;
+                    peers.0.lease.end();
+                    manager.hurry(lifecycle.clock.monotonic());
+                }
+                continue;
+            }
+        };
+        manager.received(answer, lifecycle.clock.monotonic());
+    }
+}
+
+/// Waits until `connection` has ended; for ever without one.
+async fn closed(connection: Option<&Connection>) {
+    match connection {
+        Some(connection) => connection.closed().await,
+        None => std::future::pending().await,
+    }
+}
+
+/// Returns the time between two heartbeats to the active controller, and the duration of the lease that each one gives.
+fn interval_and_lease(peers: &Peers, lifecycle: &BrokerLifecycleContext) -> (Duration, Duration) {
+    let active = peers.0.active.borrow().as_ref().map(|active| active.node);
+    let is_quick = active.is_some_and(|node| lifecycle.images.borrow().is_self_healing(node));
+    match peers.0.suspects_silent && is_quick {
+        true => (lifecycle.timing.heartbeat_interval.min(QUICK_INTERVAL), QUICK_LEASE),
+        false => (lifecycle.timing.heartbeat_interval, lifecycle.timing.session_timeout),
+    }
+}
+
+async fn register(peers: &Peers, registration: &RegisterBroker, attempt: Registration) -> LifecycleResponse {
+    let registration = RegisterBroker {
+        incarnation: attempt.incarnation,
+        previous_epoch: attempt.previous_epoch,
+        ..registration.clone()
+    };
+    if peers.0.quorum.borrow().is_active {
+        // The lock on the data directories proves that the previous process is gone.
+        let registration = RegisterBroker { previous_is_gone: true, ..registration };
+        return match peers.control().ask(Intent::RegisterBroker(registration)).await {
+            Ok(Reply::RegisterBroker(BrokerEpoch(epoch))) => LifecycleResponse::Registration { error_code: 0, epoch },
+            Ok(other) => unreachable!("the reply does not match the request: {other:?}"),
+            Err(error) => LifecycleResponse::Registration { error_code: error.code().0, epoch: -1 },
+        };
+    }
+    let cluster = registration.cluster_id.to_string();
+    let request = BrokerRegistrationRequest {
+        broker_id: registration.id.0,
+        cluster_id: &cluster,
+        incarnation_id: registration.incarnation,
+        listeners: listeners(&registration.endpoints),
+        features: features(&registration.features),
+        rack: registration.rack.as_deref(),
+        is_migrating_zk_broker: false,
+        log_dirs: registration.log_dirs.iter().copied().collect(),
+        previous_broker_epoch: registration.previous_epoch,
+        continued_broker_epoch: registration.continued_epoch,
+    };
+    let response = peers.call_active(&request, deadline(peers)).await;
+    let Some(response) = response else { return LifecycleResponse::Nothing };
+    match response.read::<BrokerRegistrationResponse>() {
+        Ok(response) => {
+            LifecycleResponse::Registration { error_code: response.error_code.0, epoch: response.broker_epoch }
+        }
+        Err(_) => LifecycleResponse::Nothing,
+    }
+}
+
+async fn beat(peers: &Peers, registration: &RegisterBroker, heartbeat: observer::Heartbeat) -> HeartbeatResult {
+    let epoch = heartbeat.epoch;
+    let is_active = peers.0.quorum.borrow().is_active;
+    let (response, connection) = match is_active {
+        true => (Some(beat_here(peers, registration, heartbeat).await), None),
+        false => beat_there(peers, registration, heartbeat).await.unzip(),
+    };
+    let Some(BrokerHeartbeatResponse { error_code, is_caught_up, is_fenced, should_shut_down, .. }) = response else {
+        return HeartbeatResult { answer: LifecycleResponse::Nothing, renews_lease: false, connection };
+    };
+    let answer = LifecycleResponse::Heartbeat { epoch, error_code: error_code.0, is_fenced, should_shut_down };
+    HeartbeatResult { answer, renews_lease: error_code.is_none() && is_caught_up && !is_fenced, connection }
+}
+
+/// Sends a heartbeat to the controller of this node.
+async fn beat_here(
+    peers: &Peers,
+    registration: &RegisterBroker,
+    heartbeat: observer::Heartbeat,
+) -> BrokerHeartbeatResponse {
+    let report = ReportLogDirs {
+        broker: registration.id,
+        broker_epoch: heartbeat.epoch,
+        offline: heartbeat.offline_log_dirs,
+        cordoned: heartbeat.cordoned_log_dirs,
+    };
+    // A refusal is that of the heartbeat, too.
+    let _ = peers.control().ask(Intent::ReportLogDirs(report)).await;
+    let heartbeat = Heartbeat {
+        broker: registration.id,
+        epoch: heartbeat.epoch,
+        applied: heartbeat.metadata_offset,
+        wants_fence: heartbeat.want_fence,
+        wants_shut_down: heartbeat.want_shut_down,
+    };
+    match peers.control().heartbeat(heartbeat).await {
+        Ok(HeartbeatReply { is_caught_up, is_fenced, should_shut_down }) => {
+            BrokerHeartbeatResponse { is_caught_up, is_fenced, should_shut_down, ..Default::default() }
+        }
+        Err(error) => BrokerHeartbeatResponse { error_code: error.code(), ..Default::default() },
+    }
+}
+
+/// Sends a heartbeat to the active controller on another node. Returns `None` without a readable response.
+async fn beat_there(
+    peers: &Peers,
+    registration: &RegisterBroker,
+    heartbeat: observer::Heartbeat,
+) -> Option<(BrokerHeartbeatResponse, Arc<Connection>)> {
+    let request = BrokerHeartbeatRequest {
+        broker_id: registration.id.0,
+        broker_epoch: heartbeat.epoch,
+        current_metadata_offset: heartbeat.metadata_offset.0,
+        want_fence: heartbeat.want_fence,
+        want_shut_down: heartbeat.want_shut_down,
+        offline_log_dirs: heartbeat.offline_log_dirs.into_iter().collect(),
+        cordoned_log_dirs: heartbeat.cordoned_log_dirs.map(|dirs| dirs.into_iter().collect()),
+    };
+    let deadline = deadline(peers);
+    let connection = peers.heartbeat_connection(deadline).await?;
+    let response = timeout_at(deadline, connection.call(&request)).await.ok()?.ok()?;
+    Some((response.read().ok()?, connection))
+}
+
+fn deadline(peers: &Peers) -> Instant {
+    Instant::now() + peers.0.connect.request_timeout
+}

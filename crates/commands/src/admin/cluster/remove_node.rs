@@ -1,0 +1,73 @@
+//! `ottla cluster remove`: removes a node that was stopped for good.
+
+use client::{Admin, BrokerId};
+use serde_json::json;
+
+use super::node_statuses::NodeStatuses;
+use crate::command_error::{CommandError, FailureKind};
+use crate::output::OutputFormat;
+use crate::output::formatting::plural;
+
+/// Remove a node that was stopped for good and has no partitions
+#[derive(Debug, clap::Args)]
+pub struct RemoveNodeArgs {
+    /// Id of the node; `ottla cluster` lists all nodes
+    #[arg(value_name = "NODE")]
+    node: i32,
+}
+
+/// Takes the node out of the metadata quorum and out of the list of brokers. Refuses a node that runs or has
+/// partitions.
+pub async fn run(
+    args: &RemoveNodeArgs,
+    admin: &Admin,
+    answers: &NodeStatuses,
+    output: OutputFormat,
+) -> Result<(), CommandError> {
+    let id = BrokerId(args.node);
+    let running = || {
+        CommandError::failed(format!(
+            "node {id} is running: stop it first, and wait until `ottla cluster` shows it as down"
+        ))
+    };
+    let known = admin.list_registered_brokers().await?.into_iter().find(|registered| registered.broker.id == id);
+    let quorum = admin.describe_quorum().await?;
+    let voter = quorum.voters.iter().find(|voter| voter.id == id);
+    let node = match (known, voter) {
+        (Some(node), _) => node,
+        // The node is only a controller.
+        (None, Some(_)) if !answers.is_silent(id) => return Err(running()),
+        (None, Some(voter)) => {
+            admin.remove_voter(id, voter.directory).await?;
+            return removed(id, output);
+        }
+        (None, None) => return Err(CommandError::of(FailureKind::Existence, format!("the cluster has no node {id}"))),
+    };
+    let topics = admin.list_topics().await?;
+    let partitions = topics.iter().flat_map(|topic| &topic.partitions);
+    let held = partitions.filter(|partition| partition.replicas.contains(&id)).count();
+    if held > 0 {
+        let held = plural(held as u64, "partition");
+        let hint = Some("`ottla cluster drain NODE` moves them to other nodes");
+        return Err(CommandError::failed(format!("node {id} has {held}, whose records would be lost")).with_hint(hint));
+    }
+    if !answers.is_silent(id) {
+        return Err(running());
+    }
+    if !node.is_fenced {
+        let hint = Some("run the command again when `ottla cluster` shows the node as down");
+        return Err(
+            CommandError::failed(format!("node {id} doesn't answer, but its session has not ended")).with_hint(hint)
+        );
+    }
+    // The vote goes first: if the second step fails, the node is still listed as a broker for another run.
+    if let Some(voter) = voter {
+        admin.remove_voter(id, voter.directory).await?;
+    }
+    admin.unregister_broker(id).await?;
+    removed(id, output)
+}
+
+fn removed(id: BrokerId, output: OutputFormat) -> Result<(), CommandError> {
+    Ok(output.line(&format!("removed node {id} from the cluster"), &json!({ "removed": id.0 }))?)
+}

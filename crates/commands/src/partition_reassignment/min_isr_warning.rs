@@ -1,0 +1,61 @@
+//! The effect of moves on `min.insync.replicas`, which never demands more replicas than a partition has.
+//!
+//! Apache Kafka counts the replicas that a move adds at once. A partition that had fewer replicas than
+//! `min.insync.replicas` then refuses records with `acks=all` until they are copied. Ottla counts them when the move
+//! ends.
+
+use std::collections::HashMap;
+
+use client::{Admin, BrokerId, Topic, TopicPartition};
+
+use crate::command_error::CommandError;
+use crate::output::formatting::plural;
+
+/// Returns whether the cluster leaves the replicas that a move adds out of the count.
+pub async fn exempts_adding(admin: &Admin) -> bool {
+    admin.describe_node().await.ok().and_then(|node| node.status).is_some_and(|status| status.exempts_adding_replicas)
+}
+
+/// Returns the number of replicas that don't count yet, for each partition that moves.
+pub async fn exempt_replicas(admin: &Admin) -> HashMap<TopicPartition, usize> {
+    // Brokers of other kinds may lack this request.
+    let moving = admin.list_reassignments().await.unwrap_or_default();
+    if moving.is_empty() || !exempts_adding(admin).await {
+        return HashMap::new();
+    }
+    moving.into_iter().map(|found| (found.partition, found.adding.len())).collect()
+}
+
+/// Returns `min.insync.replicas` of each of the topics `names` whose configs the client may read.
+pub async fn configured(names: &[&str], admin: &Admin) -> Result<HashMap<String, usize>, CommandError> {
+    let configs = admin.describe_topic_configs(names).await?.into_iter();
+    let set = configs.filter_map(|(name, configs)| {
+        let config = configs.ok()?.into_iter().find(|config| config.key == "min.insync.replicas")?;
+        Some((name, config.value?.parse().ok()?))
+    });
+    Ok(set.collect())
+}
+
+/// Returns a warning if partitions of `topics` will refuse records while they move to `targets`; `None` otherwise.
+pub async fn warning(topics: &[Topic], targets: &[(TopicPartition, Vec<BrokerId>)], admin: &Admin) -> Option<String> {
+    if targets.is_empty() || exempts_adding(admin).await {
+        return None;
+    }
+    let names: Vec<&str> = topics.iter().map(|topic| topic.name.as_str()).collect();
+    let configured = configured(&names, admin).await.ok()?;
+    let targets: HashMap<_, _> =
+        targets.iter().map(|(key, replicas)| ((&key.topic, key.partition), replicas)).collect();
+    let partitions = topics.iter().flat_map(|topic| topic.partitions.iter().map(move |one| (&topic.name, one)));
+    let blocked = partitions.filter(|(name, partition)| {
+        let present = partition.replicas.len();
+        let grows = targets.get(&(*name, partition.index)).is_some_and(|target| target.len() > present);
+        grows && configured.get(*name).is_some_and(|min| *min > present)
+    });
+    let blocked = Some(blocked.count()).filter(|count| *count > 0)?;
+    Some(format!(
+        "{} may refuse records with acks=all until the new replicas are in sync: the cluster has nodes of Apache Kafka or \
+         of an earlier release, which count new replicas for min.insync.replicas at once. To go on meanwhile, lower it \
+         with `ottla topic alter NAME --set min.insync.replicas=1`",
+        plural(blocked as u64, "partition")
+    ))
+}
