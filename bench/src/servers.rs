@@ -5,3 +5,4 @@ pub mod apache_kafka;
 pub mod broker_process;
 pub mod floor;
 pub mod measured_server;
+pub mod thread_times;

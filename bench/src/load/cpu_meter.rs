@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use super::workload::Unit;
 use crate::servers::measured_server::MeasuredServer;
+use crate::servers::thread_times::ThreadTimes;
 
 /// The figures of one run of a workload on one server.
 #[derive(Clone, Default)]
@@ -78,20 +79,20 @@ impl RunResult {
 pub struct CpuMeter<'a> {
     server: &'a MeasuredServer,
     begin: Instant,
-    cpu_ns: u64,
+    threads: ThreadTimes,
 }
 
 impl<'a> CpuMeter<'a> {
     /// Begins to measure the CPU time of `server`.
     pub fn begin(server: &'a MeasuredServer) -> Result<CpuMeter<'a>> {
-        Ok(CpuMeter { server, begin: Instant::now(), cpu_ns: server.cpu_ns()? })
+        Ok(CpuMeter { server, begin: Instant::now(), threads: ThreadTimes::of(&[server.pid])? })
     }
 
     /// Ends the measurement and returns the figures of the run, in which `records` with values of `bytes` bytes were
     /// written or read.
     pub fn end(self, records: u64, bytes: u64, mut latencies_ns: Vec<u64>) -> Result<RunResult> {
         let wall = self.begin.elapsed();
-        let cpu_ns = self.server.cpu_ns()? - self.cpu_ns;
+        let cpu_ns = ThreadTimes::of(&[self.server.pid])?.since(&self.threads);
         latencies_ns.sort_unstable();
         Ok(RunResult { records, bytes, wall, cpu_ns, latencies_ns, ..RunResult::of(self.server, 0.0)? })
     }

@@ -26,7 +26,7 @@ pub struct RunConditions {
     /// The version of Linux.
     pub kernel: String,
     /// The TCP congestion control of connections that do not choose their own. Within one machine these are the
-    /// connections of all servers except Ottla.
+    /// connections of all servers except Ottla and the floor.
     pub congestion: String,
     /// The share of idle CPU time during the observation, from 0 to 1.
     pub idle: f64,

@@ -68,12 +68,12 @@ impl Broker {
         let controllers = (0..count).map(|_| free_address()).collect::<Result<Vec<_>>>()?;
         let mut nodes = Vec::with_capacity(count);
         for id in 1..=count {
-            let mut node = Broker::new(setup, BrokerKind::Kafka(dist.to_owned()))?;
+            let node = Broker::new(setup, BrokerKind::Kafka(dist.to_owned()))?;
             apache_kafka::format(dist, node.home.path(), &node.listeners(), id, &controllers, settings)?;
-            node.spawn()?;
             nodes.push(node);
         }
-        // No node gets ready before most of the controllers run.
+        // No node gets ready before most of the controllers run, so all start together.
+        nodes.iter_mut().try_for_each(Broker::spawn)?;
         nodes.iter_mut().try_for_each(Broker::wait_until_ready)?;
         Ok(nodes)
     }
@@ -178,7 +178,7 @@ impl Broker {
             }
             let ended = self.process.as_mut().context("the broker runs")?.try_wait()?;
             let output = || format!("{}{}", self.output_of("stdout"), self.output_of("stderr"));
-            ensure!(ended.is_none() && Instant::now() < deadline, "the broker did not get ready: {}", output());
+            ensure!(ended.is_none() && Instant::now() < deadline, "the broker did not get ready\n{}", output());
             std::thread::sleep(Duration::from_millis(1));
         }
     }

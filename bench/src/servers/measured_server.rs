@@ -116,7 +116,16 @@ impl MeasuredServer {
     /// Returns the CPU time that the running threads whose names contain `name` have used so far, in nanoseconds. Linux
     /// keeps the first 15 bytes of a name.
     pub fn cpu_ns_of(&self, name: &str) -> Result<u64> {
-        cpu_ns_of_process(self.pid, name)
+        let mut sum = 0;
+        for task in fs::read_dir(format!("/proc/{}/task", self.pid))? {
+            let task = task?.path();
+            // The thread may have ended.
+            let read = |file| fs::read_to_string(task.join(file)).unwrap_or_default();
+            if read("comm").contains(name) {
+                sum += read("schedstat").split(' ').next().and_then(|first| first.parse::<u64>().ok()).unwrap_or(0);
+            }
+        }
+        Ok(sum)
     }
 
     /// Waits up to `longest` until the server is idle. Work after a response, such as the removal of a deleted topic's
@@ -175,21 +184,6 @@ impl MeasuredServer {
         let line = status.lines().find_map(|line| line.strip_prefix(name)).context("the status has no such line")?;
         Ok(line.trim().trim_end_matches(" kB").parse::<u64>()? * 1024)
     }
-}
-
-/// Returns the CPU time in nanoseconds that the running threads of the process `pid` have used so far, if their names
-/// contain `name`.
-pub fn cpu_ns_of_process(pid: u32, name: &str) -> Result<u64> {
-    let mut sum = 0;
-    for task in fs::read_dir(format!("/proc/{pid}/task"))? {
-        let task = task?.path();
-        // The thread may have ended.
-        let read = |file| fs::read_to_string(task.join(file)).unwrap_or_default();
-        if read("comm").contains(name) {
-            sum += read("schedstat").split(' ').next().and_then(|first| first.parse::<u64>().ok()).unwrap_or(0);
-        }
-    }
-    Ok(sum)
 }
 
 /// Raises this process's limit of open files to the allowed maximum, because every group member and producer in a

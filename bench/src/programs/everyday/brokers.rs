@@ -25,7 +25,10 @@ pub fn start_one(setup: &Setup, kafka: Option<&Path>) -> Result<Broker> {
 
 /// Starts three nodes of Ottla, or of the Apache Kafka in the directory `kafka`.
 pub fn start_three(setup: &Setup, kafka: Option<&Path>) -> Result<Nodes> {
-    Nodes::start(setup, kafka, &[&NO_DELAYS[..], &["offsets.topic.replication.factor=3"]].concat())
+    let mut settings = [&NO_DELAYS[..], &["offsets.topic.replication.factor=3"]].concat();
+    // Three JVMs on a busy machine may need more than the minute after which Kafka gives up its start.
+    settings.extend(kafka.map(|_| "initial.broker.registration.timeout.ms=600000"));
+    Nodes::start(setup, kafka, &settings)
 }
 
 /// Creates a topic with a replica of each partition on each of the `nodes`, whose ids count from 1. Waits until all

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::thread::{available_parallelism, sleep};
 use std::time::{Duration, Instant};
 
-use anyhow::{Context as _, Result};
+use anyhow::Result;
 
 use super::brokers::create_topic;
 use crate::load::librdkafka::{Clients, Traffic};
@@ -12,7 +12,8 @@ use crate::load::setup_requests::{REMOVAL, delete};
 use crate::report::rounds::Rounds;
 use crate::servers::broker_process::Setup;
 use crate::servers::floor;
-use crate::servers::measured_server::{MeasuredServer, cpu_ns_of_process};
+use crate::servers::measured_server::MeasuredServer;
+use crate::servers::thread_times::ThreadTimes;
 
 const PER_SECOND: u64 = 5_000;
 /// The share of all cores' time above which servers and clients count as overloaded. Batches then grow, so the CPU
@@ -20,6 +21,8 @@ const PER_SECOND: u64 = 5_000;
 const BUSY_MAX: f64 = 0.9;
 /// The median latency above which a server counts as overloaded: twenty times the producer's linger.
 const MEDIAN_MS_MAX: f64 = 100.0;
+/// The longest time for which the measured clients run before their first round.
+const SETTLING: Duration = Duration::from_secs(4);
 
 /// The variant and the duration of a measurement.
 #[derive(Clone, Copy)]
@@ -42,14 +45,24 @@ pub struct Plan<'a> {
 struct Sample {
     time: Instant,
     records: usize,
-    servers_ns: u64,
-    clients_ns: u64,
+    servers: ThreadTimes,
+    clients: ThreadTimes,
     resident_bytes: u64,
 }
 
 /// Measures the load on the brokers `nodes`, in a new topic that is deleted afterwards.
 pub fn measure(nodes: &[MeasuredServer], plan: &Plan<'_>) -> Result<Rounds> {
+    // A cold JVM falls behind. Its backlog must not reach the rounds, so a long warm-up has clients of its own.
+    if plan.warm_up > SETTLING
+        && let Err(error) = in_new_topic(nodes, "everyday-warm-up", &Plan { rounds: 0, ..*plan })
+    {
+        eprintln!("the warm-up ended with an error: {error:#}");
+    }
     let topic = if plan.has_consumer { "everyday" } else { "everyday-unread" };
+    in_new_topic(nodes, topic, &Plan { warm_up: plan.warm_up.min(SETTLING), ..*plan })
+}
+
+fn in_new_topic(nodes: &[MeasuredServer], topic: &str, plan: &Plan<'_>) -> Result<Rounds> {
     create_topic(nodes, topic, plan.partitions)?;
     let rounds = run(nodes, topic, plan);
     delete(&nodes[0], topic)?;
@@ -73,23 +86,28 @@ fn run(nodes: &[MeasuredServer], topic: &str, plan: &Plan<'_>) -> Result<Rounds>
         Traffic { python, bootstrap, topic, per_second: PER_SECOND, value_bytes: 300, linger_ms: 5, has_consumer };
     let clients = Clients::start(&traffic)?;
     sleep(plan.warm_up);
-    announce(&nodes[0].name, &pids);
-    let used = |pids: &[u32]| pids.iter().map(|&pid| cpu_ns_of_process(pid, "")).sum::<Result<u64>>();
+    if plan.rounds > 0 {
+        announce(&nodes[0].name, &pids);
+    }
     let mut samples = Vec::new();
     for border in 0..=plan.rounds {
         if border > 0 {
             sleep(plan.round);
         }
-        let (servers_ns, clients_ns) = (used(&pids)?, used(&clients.pids())?);
         let resident_bytes = nodes.iter().map(MeasuredServer::resident_bytes).sum::<Result<u64>>()?;
-        samples.push(Sample { time: Instant::now(), records: clients.due(), servers_ns, clients_ns, resident_bytes });
+        samples.push(Sample {
+            time: Instant::now(),
+            records: clients.due(),
+            servers: ThreadTimes::of(&pids)?,
+            clients: ThreadTimes::of(&clients.pids())?,
+            resident_bytes,
+        });
     }
     let latencies = clients.finish()?;
     let mut rounds = Rounds::default();
     for (begin, end) in samples.iter().zip(&samples[1..]) {
-        let since = |begin: u64, end: u64| end.checked_sub(begin).context("a thread or a process ended in a round");
-        let servers_us = since(begin.servers_ns, end.servers_ns)? as f64 / 1e3;
-        let clients_us = since(begin.clients_ns, end.clients_ns)? as f64 / 1e3;
+        let servers_us = end.servers.since(&begin.servers) as f64 / 1e3;
+        let clients_us = end.clients.since(&begin.clients) as f64 / 1e3;
         let records = (end.records - begin.records) as f64;
         let [p50, p99, _] = latencies.percentiles_ms(begin.records..end.records)?;
         rounds.add("CPU us", servers_us / records);
@@ -110,8 +128,11 @@ pub fn announce(server: &str, pids: &[u32]) {
 
 /// Returns the evidence that a round was overloaded, in which servers and clients used the share `busy` of all cores.
 fn overload(busy: f64, median_ms: f64) -> Option<String> {
-    if median_ms > MEDIAN_MS_MAX {
-        return Some(format!("half of the records of a round took more than {median_ms:.0} ms"));
-    }
-    (busy > BUSY_MAX).then(|| format!("servers and clients took {:.0} % of all cores in a round", busy * 100.0))
+    let saturation = || format!("servers and clients took {:.0} % of all cores in a round", busy * 100.0);
+    backlog(median_ms).or_else(|| (busy > BUSY_MAX).then(saturation))
+}
+
+/// Returns the evidence that a server fell behind a fixed rate in a round with this median latency.
+pub fn backlog(median_ms: f64) -> Option<String> {
+    (median_ms > MEDIAN_MS_MAX).then(|| format!("half of the records of a round took more than {median_ms:.0} ms"))
 }

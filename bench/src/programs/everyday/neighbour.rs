@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 
-use super::keyed_records::announce;
+use super::keyed_records::{announce, backlog};
 use crate::load::librdkafka::{Clients, Traffic};
 use crate::load::producer;
 use crate::load::setup_requests::{create, delete};
@@ -68,6 +68,7 @@ pub fn measure(server: &MeasuredServer, plan: &Plan<'_>) -> Result<Rounds> {
     let mut rounds = Rounds::default();
     for (records, rate) in writes {
         let [p50, p99, max] = latencies.percentiles_ms(records)?;
+        rounds.overload = rounds.overload.or(backlog(p50));
         for (figure, value) in [("p50 ms", p50), ("p99 ms", p99), ("max ms", max), ("bulk MB/s", rate)] {
             rounds.add(figure, value);
         }

@@ -163,7 +163,8 @@ pub const METHOD: &[&str] = &[
      had to wait.",
     "**Checks.** A case fails if a record is refused or missing. Under the everyday load a server is *overloaded* if \
      in any round it took more than 90 % of all cores together with the clients, or if its median latency exceeded \
-     100 ms. Batches grow then, so its CPU time per record is less than the load would need.",
+     100 ms. Batches grow then, so its CPU time per record is less than the load would need. The limit for the median \
+     holds for the other loads at a fixed rate too.",
 ];
 
 /// The panels of the chart. The first one has the whole width.

@@ -41,6 +41,9 @@ pub fn before_run(plan: &Plan<'_>, conditions: &RunConditions) -> Result<Results
     if cfg!(debug_assertions) {
         results.warnings.push(UNOPTIMIZED.to_owned());
     }
+    if plan.kafka.is_some() && conditions.congestion == "bbr" {
+        results.warnings.push("The system's BBR paced the responses of Kafka, but not those of the others.".to_owned());
+    }
     if conditions.is_noisy() {
         results.warnings.push("A noisy run: other programs used the machine.".to_owned());
     }

@@ -41,7 +41,7 @@ impl Lengths {
         rounds: 3,
         everyday_rounds: 5,
         everyday_seconds: 3,
-        kafka_three_nodes_warm_up: 60,
+        kafka_three_nodes_warm_up: 50,
         kafka_one_node_warm_up: 20,
         kafka_warm_up: 4,
         neighbour_gigabytes: 2.5,

@@ -3,9 +3,9 @@
 use std::path::Path;
 use std::time::Duration;
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, bail};
 
-use super::recorder::{Figures, Plan, Recorder, attempt, running};
+use super::recorder::{Figures, Plan, Recorder, running, start_shared};
 use super::results::Server;
 use super::steady_loads::{SteadyLoads, Variant};
 use crate::load::setup_requests::{REMOVAL, create, delete};
@@ -16,6 +16,7 @@ use crate::load::{consumer, end_to_end_latency, producer};
 use crate::programs::cluster::replication_cost::SMALL;
 use crate::programs::encryption;
 use crate::programs::everyday::brokers::NO_DELAYS;
+use crate::programs::everyday::keyed_records::backlog;
 use crate::programs::everyday::{WARM_UP, neighbour};
 use crate::programs::speed::servers::{SplitCores, start_floor};
 use crate::servers::broker_process::Broker;
@@ -58,7 +59,7 @@ pub fn measure(plan: &Plan<'_>, recorder: &mut Recorder<'_>) -> Result<()> {
     let keystore = format!("ssl.keystore.location={}", certificate.keystore.display());
     let settings = [&NO_DELAYS[..], &["ssl.keystore.type=PEM", &keystore]].concat();
     let mut start_and_load = |server: Server, kafka: Option<&Path>| {
-        let broker = attempt(|| Broker::start_beside(plan.setup, kafka, "SSL", &settings));
+        let broker = start_shared(|| Broker::start_beside(plan.setup, kafka, "SSL", &settings));
         let node = || MeasuredServer::of(running(&broker)?);
         loads.on_broker(recorder, server, || Ok(vec![node()?]))?;
         let warm_up = kafka.map_or(WARM_UP, |_| Duration::from_secs(plan.lengths.kafka_warm_up));
@@ -84,7 +85,7 @@ fn on_one_partition(plan: &Plan<'_>, recorder: &mut Recorder<'_>, brokers: &Brok
             (0, _) => (5 * PER_SECOND, 1),
             _ => (PER_SECOND, lengths.single_seconds),
         };
-        one_record(&target(server)?, &format!("one-record-{round}"), per_second, seconds)
+        one_record(&target(server)?, round, per_second, seconds)
     })?;
     let small = SMALL.with_records(lengths.bulk_millions * 1e6);
     for (case, workload) in [("bulk-100", small), ("bulk-1k", BULK.with_bytes(lengths.bulk_gigabytes * 1e9))] {
@@ -108,11 +109,15 @@ fn on_one_partition(plan: &Plan<'_>, recorder: &mut Recorder<'_>, brokers: &Brok
     })
 }
 
-fn one_record(server: &MeasuredServer, topic: &str, per_second: u64, seconds: u64) -> Result<Figures> {
+fn one_record(server: &MeasuredServer, round: usize, per_second: u64, seconds: u64) -> Result<Figures> {
+    let topic = &format!("one-record-{round}");
     create(server, topic)?;
     let run = end_to_end_latency::run(server, topic, &HOT, per_second, seconds)?;
     delete(server, topic)?;
     let us = |share| run.latency_ns(share).map(|ns| ns as f64 / 1e3).context("too few records arrived");
+    if let Some(evidence) = backlog(us(0.5)? / 1e3).filter(|_| round > 0) {
+        bail!("overloaded: {evidence}");
+    }
     // Seconds for a million records are microseconds for one.
     Ok(vec![("CPU us", run.cost(Unit::PerMillion)), ("p50 us", us(0.5)?), ("p99 us", us(0.99)?)])
 }

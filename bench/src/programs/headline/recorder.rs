@@ -102,8 +102,7 @@ impl<'a> Recorder<'a> {
             }
             Err(error) => {
                 eprintln!("{progress} FAILED: {error:#}");
-                // The rest may be a broker's whole log.
-                Outcome::Failed(format!("{error:#}").lines().next().unwrap_or_default().chars().take(200).collect())
+                Outcome::Failed(summary(&error))
             }
         };
         self.results.insert(case, server, outcome);
@@ -116,15 +115,25 @@ impl<'a> Recorder<'a> {
 }
 
 /// Calls `work`, and returns a panic as an error. The protocol client panics if a server closes its connection.
-pub fn attempt<T>(work: impl FnOnce() -> Result<T>) -> Result<T> {
+fn attempt<T>(work: impl FnOnce() -> Result<T>) -> Result<T> {
     catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|panic| {
         Err(anyhow!("{}", panic.downcast_ref::<String>().map_or("the load generator panicked", String::as_str)))
     })
 }
 
+/// Calls `start`, which starts servers for several cases, and prints its error once.
+pub fn start_shared<T>(start: impl FnOnce() -> Result<T>) -> Result<T> {
+    attempt(start).inspect_err(|error| eprintln!("{error:#}"))
+}
+
 /// Returns the servers that were `started` for several cases, or the reason why they are missing.
 pub fn running<T>(started: &Result<T>) -> Result<&T> {
-    started.as_ref().map_err(|error| anyhow!("the server did not start: {error:#}"))
+    started.as_ref().map_err(|error| anyhow!(summary(error)))
+}
+
+/// Returns the beginning of an error. The rest may be a broker's whole log.
+fn summary(error: &anyhow::Error) -> String {
+    format!("{error:#}").lines().next().unwrap_or_default().chars().take(200).collect()
 }
 
 /// Refuses values that no measurement gives, such as the CPU time 0 of a process that has ended.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 
-use super::recorder::{Plan, Recorder, attempt, running};
+use super::recorder::{Plan, Recorder, running, start_shared};
 use super::results::Server;
 use super::steady_loads::{SteadyLoads, Variant};
 use crate::load::workload::Workload;
@@ -24,10 +24,10 @@ pub fn measure(plan: &Plan<'_>, recorder: &mut Recorder<'_>) -> Result<()> {
     ];
     let loads = SteadyLoads { plan, variants, jvm_warm_up: Duration::from_secs(lengths.kafka_three_nodes_warm_up) };
     loads.on_floor(recorder, COUNT)?;
-    let ottla = attempt(|| brokers::start_three(plan.setup, None));
+    let ottla = start_shared(|| brokers::start_three(plan.setup, None));
     loads.on_broker(recorder, Server::Ottla, || running(&ottla)?.targets())?;
     // Kafka starts only now, because even its idle nodes would disturb the latencies above.
-    let kafka = plan.kafka.map(|dist| attempt(|| brokers::start_three(plan.setup, Some(dist))));
+    let kafka = plan.kafka.map(|dist| start_shared(|| brokers::start_three(plan.setup, Some(dist))));
     if let Some(kafka) = &kafka {
         loads.on_broker(recorder, Server::Kafka, || running(kafka)?.targets())?;
     }
