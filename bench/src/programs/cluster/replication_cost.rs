@@ -40,8 +40,8 @@ pub struct Costs {
     pub follower: f64,
 }
 
-/// Runs each workload `rounds` times on the floor and on `nodes` in turn. Returns the lowest of each cost, because other
-/// load can only increase it. `quick` reduces the records to a tenth.
+/// Runs each workload `rounds` times on the floor and on `nodes` in turn. Returns the lowest of each cost, because
+/// other load can only increase it. `quick` reduces the records to a tenth.
 pub fn measure(setup: &Setup, nodes: &Nodes, rounds: usize, quick: bool) -> Result<Figures> {
     let sized = |workload: Workload| if quick { workload.tenth() } else { workload };
     let mut figures = Vec::new();

@@ -170,6 +170,7 @@ impl Connection {
         Ok(())
     }
 
+    #[inline(always)]
     fn take_frame(&mut self, node: &mut Node, positions: Range<usize>) -> Result<()> {
         const INVALID: &str = "the request is invalid, or names a partition that this node does not lead";
         let (topic, frame) = (&mut node.topic, &mut self.input[positions.clone()]);

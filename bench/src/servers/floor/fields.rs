@@ -1,5 +1,6 @@
 //! Reads and writes the fields of Produce and Fetch. The floor does this by hand, so that it shares no cost with the
-//! codec of the broker that is compared with it.
+//! codec of the broker that is compared with it. This crate is optimized for size, so the floor's path of a batch asks
+//! for inlining.
 
 use std::ops::Range;
 
@@ -32,6 +33,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads the header of a Produce or Fetch request.
+    #[inline(always)]
     pub fn header(&mut self) -> Option<Header> {
         let (key, version, correlation_id) = (self.i16()?, self.i16()?, self.i32()?);
         self.skip_string()?;
@@ -94,6 +96,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Skips a string, which may be null.
+    #[inline(always)]
     pub fn skip_string(&mut self) -> Option<()> {
         let len = if self.is_flexible { self.length()? } else { self.i16()?.max(0) as usize };
         self.skip(len).map(drop)
@@ -113,6 +116,7 @@ impl<'a> Reader<'a> {
 
     /// Reads the beginning of a list with exactly one topic. Returns the positions of the topic's encoded name or id,
     /// which the response repeats.
+    #[inline(always)]
     pub fn only_topic(&mut self, version: i16) -> Option<Range<usize>> {
         self.length().filter(|&topics| topics == 1)?;
         let begin = self.at;
@@ -127,10 +131,10 @@ impl<'a> Reader<'a> {
 
 impl Header {
     /// Appends the header of the response to `out`, with room for its size. Returns the position for [`set_size`].
+    #[inline(always)]
     pub fn begin_response(self, out: &mut Vec<u8>) -> usize {
         let start = out.len();
-        put(out, [0; 4]);
-        put(out, self.correlation_id.to_be_bytes());
+        put(out, u64::from(self.correlation_id as u32).to_be_bytes());
         self.put_tags(out);
         start
     }
@@ -166,6 +170,7 @@ pub fn put<const N: usize>(out: &mut Vec<u8>, bytes: [u8; N]) {
 
 /// Sets the size of the frame that begins at `start` and ends with `out`. `in_files` is the number of its bytes that
 /// are not in `out`, because they are sent from files.
+#[inline(always)]
 pub fn set_size(out: &mut [u8], start: usize, in_files: usize) {
     let size = out.len() - start - 4 + in_files;
     out[start..start + 4].copy_from_slice(&(size as u32).to_be_bytes());

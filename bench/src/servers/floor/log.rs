@@ -68,6 +68,7 @@ impl Log {
 
     /// Checks the checksum and the sequence number of a producer's batch, and gives the batch the next offset, which it
     /// returns. The caller still has to write the batch to the file.
+    #[inline(always)]
     pub fn assign_offset(&mut self, batch: &mut [u8]) -> Result<i64, ErrorCode> {
         let (_, records) = check(batch).filter(|&(len, _)| len == batch.len()).ok_or(ErrorCode::CORRUPT_MESSAGE)?;
         self.follow_sequence(batch, records)?;
@@ -90,6 +91,7 @@ impl Log {
         self.write(std::iter::once(batches))
     }
 
+    #[inline(always)]
     fn follow_sequence(&mut self, batch: &[u8], records: i32) -> Result<(), ErrorCode> {
         let id = i64::from_be_bytes(field(batch, PRODUCER_ID));
         if id < 0 {
@@ -107,6 +109,7 @@ impl Log {
         Ok(())
     }
 
+    #[inline(always)]
     fn push(&mut self, len: usize, records: i32) {
         self.index.push(self.end);
         self.end.offset += i64::from(records);
@@ -120,7 +123,8 @@ impl Log {
                 let part = parts.next().unwrap_or_default();
                 (rustix::io::write(&self.file, part)?, part.len())
             } else {
-                let slices: Vec<_> = parts.by_ref().take(SLICES_MAX).map(IoSlice::new).collect();
+                let mut slices = Vec::with_capacity(parts.len().min(SLICES_MAX));
+                slices.extend(parts.by_ref().take(SLICES_MAX).map(IoSlice::new));
                 (rustix::io::writev(&self.file, &slices)?, slices.iter().map(|slice| slice.len()).sum())
             };
             ensure!(written == len, "the disk took {written} of {len} bytes");
@@ -156,6 +160,7 @@ impl Log {
 
 /// Returns the size and the number of offsets of the first batch in `bytes`; `None` if the batch is incomplete or its
 /// checksum is wrong.
+#[inline(always)]
 fn check(bytes: &[u8]) -> Option<(usize, i32)> {
     let header = bytes.get(..HEADER_LEN)?;
     let len = record::LOG_OVERHEAD + u32::from_be_bytes(field(header, BATCH_LENGTH)) as usize;

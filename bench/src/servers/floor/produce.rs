@@ -2,7 +2,7 @@
 
 use wire::ErrorCode;
 
-use super::fields::{Reader, put, set_size};
+use super::fields::{Header, Reader, put, set_size};
 use super::output::Output;
 use super::topic::Topic;
 
@@ -26,25 +26,10 @@ pub fn handle(frame: &mut [u8], frame_at: usize, topic: &mut Topic, output: &mut
         let (partition, batch) = (topic.led(number)?, request.skip(len)?);
         request.skip_tags()?;
         let appended = topic.append(partition, &mut request.bytes[batch.clone()], frame_at + batch.start);
-        if let (-1, Ok(offset)) = (acks, appended) {
+        if let (-1, 2.., Ok(offset)) = (acks, topic.nodes.len(), appended) {
             output.hold(start, partition, offset);
         }
-        let out = &mut output.bytes;
-        put(out, number.to_be_bytes());
-        put(out, appended.err().unwrap_or(ErrorCode::NONE).0.to_be_bytes());
-        put(out, appended.unwrap_or(-1).to_be_bytes());
-        let (log_append_time, log_start_offset) = (-1_i64, 0_i64);
-        put(out, log_append_time.to_be_bytes());
-        if header.version >= 5 {
-            put(out, log_start_offset.to_be_bytes());
-        }
-        // No errors of single records, and a null message.
-        match header.version {
-            ..8 => {}
-            8 => put(out, [0, 0, 0, 0, 0xff, 0xff]),
-            _ => put(out, [1, 0]),
-        }
-        header.put_tags(out);
+        put_partition(&mut output.bytes, header, number, appended);
     }
     let out = &mut output.bytes;
     header.put_tags(out);
@@ -56,4 +41,22 @@ pub fn handle(frame: &mut [u8], frame_at: usize, topic: &mut Topic, output: &mut
         out.truncate(start);
     }
     Some(())
+}
+
+/// Appends the result of one partition.
+#[inline(always)]
+fn put_partition(out: &mut Vec<u8>, header: Header, number: i32, appended: Result<i64, ErrorCode>) {
+    // The time of the append stays -1.
+    let mut fields = [0xff; 22];
+    fields[..4].copy_from_slice(&number.to_be_bytes());
+    fields[4..6].copy_from_slice(&appended.err().unwrap_or(ErrorCode::NONE).0.to_be_bytes());
+    fields[6..14].copy_from_slice(&appended.unwrap_or(-1).to_be_bytes());
+    put(out, fields);
+    // The log start offset, no errors of single records, a null message, and no tagged fields.
+    match header.version {
+        ..5 => {}
+        5..8 => put(out, [0; 8]),
+        8 => put(out, [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff]),
+        9.. => put(out, [0, 0, 0, 0, 0, 0, 0, 0, 1, 0, 0]),
+    }
 }

@@ -91,6 +91,7 @@ impl Topic {
 
     /// Gives a producer's `batch` the next offset of `partition`, and returns the offset. The batch begins at `at` in
     /// the input that the next call of [`Topic::write`] gets.
+    #[inline(always)]
     pub fn append(&mut self, partition: usize, batch: &mut [u8], at: usize) -> Result<i64, ErrorCode> {
         let log = &mut self.logs[partition];
         let before = log.end;
@@ -104,7 +105,9 @@ impl Topic {
 
     /// Writes the batches that were appended since the last call, with one write for each partition.
     pub fn write(&mut self, input: &[u8]) -> Result<()> {
-        self.unwritten.sort_by_key(|(partition, _)| *partition);
+        if self.logs.len() > 1 {
+            self.unwritten.sort_by_key(|(partition, _)| *partition);
+        }
         for batches in self.unwritten.chunk_by(|a, b| a.0 == b.0) {
             let log = &mut self.logs[batches[0].0];
             log.write(batches.iter().map(|(_, batch)| &input[batch.clone()]))?;

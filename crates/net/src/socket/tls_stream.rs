@@ -128,9 +128,9 @@ impl TlsStream {
         self.send_records(&outgoing[..end], len, more_follows || len < bytes.len())
     }
 
-    /// Encrypts and sends at most `len` bytes from the start of the file range `slice`. They are read from the page cache
-    /// with one call. `rustls` copies each record before and after it encrypts it, and in return counts the records and
-    /// renews the keys.
+    /// Encrypts and sends at most `len` bytes from the start of the file range `slice`. They are read from the page
+    /// cache with one call. `rustls` copies each record before and after it encrypts it, and in return counts the
+    /// records and renews the keys.
     pub fn send_file(&mut self, slice: &FileSlice, len: u32) -> io::Result<SendResult> {
         self.flush()?;
         let len = (slice.len.min(len) as usize).min(self.write_size.next());
