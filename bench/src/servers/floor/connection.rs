@@ -52,7 +52,7 @@ enum Parked {
 pub struct Connection {
     /// The socket, which does not block.
     pub socket: TcpStream,
-    /// Whether the peer is a leader, whose frames are responses to the pulls of this node.
+    /// `true` if the peer is a leader, whose frames are responses to the pulls of this node.
     is_to_leader: bool,
     /// The decryption of the connection; `None` without TLS.
     opener: Option<Opener>,

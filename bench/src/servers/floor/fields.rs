@@ -14,7 +14,7 @@ const WITH_TOPIC_ID: i16 = 13;
 pub struct Header {
     pub version: i16,
     pub correlation_id: i32,
-    /// Whether the version has compact lengths and tagged fields (KIP-482).
+    /// `true` if the version has compact lengths and tagged fields (KIP-482).
     pub is_flexible: bool,
 }
 

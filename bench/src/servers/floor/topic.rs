@@ -24,7 +24,7 @@ pub struct Topic {
     pub node: usize,
     /// The number of nodes that lead partitions in turn.
     pub leaders: usize,
-    /// Whether something has happened that a waiting connection may wait for.
+    /// `true` if something has happened that a waiting connection may wait for.
     pub has_news: bool,
     /// The other nodes, beginning with the one after this node.
     followers: Vec<Follower>,
