@@ -25,8 +25,8 @@ use programs::{
     unfinished_handshakes,
 };
 use protocol_client::{batch, raw};
-use report::ReportOutputs;
 use report::run_conditions::RunConditions;
+use report::{Report, ReportOutputs};
 use servers::broker_process::{self as harness, Setup};
 use servers::floor;
 use servers::measured_server;
@@ -304,41 +304,47 @@ fn main() -> Result<()> {
         return headline::run(&setup, options, save);
     }
     let outputs = ReportOutputs { as_json: json, save, plot, conditions: RunConditions::observe() };
-    let report = match program {
-        Program::Everyday(options) => everyday::run(&setup, &options, &outputs)?,
-        Program::Lookups { sizes, count } => lookups::run(&setup, &sizes, count)?,
-        Program::Recovery { partitions, bulk_gb } => recovery::run(&setup, &partitions, bulk_gb)?,
-        Program::Idle { partitions } => idle_partitions::run(&setup, partitions)?,
+    let report = measure(program, &setup, &outputs)?;
+    outputs.print(&report);
+    outputs.keep(&report)
+}
+
+fn measure(program: Program, setup: &Setup, outputs: &ReportOutputs) -> Result<Report> {
+    Ok(match program {
+        Program::Everyday(options) => everyday::run(setup, &options, outputs)?,
+        Program::Lookups { sizes, count } => lookups::run(setup, &sizes, count)?,
+        Program::Recovery { partitions, bulk_gb } => recovery::run(setup, &partitions, bulk_gb)?,
+        Program::Idle { partitions } => idle_partitions::run(setup, partitions)?,
         Program::Durable { producers, seconds, rounds, with_kafka } => durable_writes::run(
-            &setup,
+            setup,
             &durable_writes::Options { producers, seconds, rounds, kafka: with_kafka },
-            &outputs,
+            outputs,
         )?,
         Program::Scale { only, connections, partitions, kafka_partitions_max, consumers, sizes, with_kafka } => {
             let kafka = with_kafka;
             let options =
                 scale::Options { only, connections, partitions, kafka_partitions_max, consumers, sizes, kafka };
-            scale::run(&setup, &options, &outputs)?
+            scale::run(setup, &options, outputs)?
         }
-        Program::Sessions { partitions } => fetch_sessions::run(&setup, partitions)?,
-        Program::Transactions { records, count, beside } => transactions::run(&setup, &records, count, &beside)?,
-        Program::Metadata { partitions } => metadata::run(&setup, partitions)?,
+        Program::Sessions { partitions } => fetch_sessions::run(setup, partitions)?,
+        Program::Transactions { records, count, beside } => transactions::run(setup, &records, count, &beside)?,
+        Program::Metadata { partitions } => metadata::run(setup, partitions)?,
         Program::Rebalances { members, partitions, rounds, beside } => {
-            groups::rebalances(&setup, &members, &partitions, rounds, &beside)?
+            groups::rebalances(setup, &members, &partitions, rounds, &beside)?
         }
         Program::Speed { rounds, only, placement, quick, with_kafka, beside } => {
             let options = speed::Options { rounds, only, placement, quick, kafka: with_kafka, beside };
-            speed::run(&setup, &options, &outputs)?
+            speed::run(setup, &options, outputs)?
         }
-        Program::Cold { gigabytes, pace } => cold_reads::run(&setup, cold_reads::Options { gigabytes, pace })?,
+        Program::Cold { gigabytes, pace } => cold_reads::run(setup, cold_reads::Options { gigabytes, pace })?,
         Program::Compaction { million_keys, value_bytes, with_kafka } => {
-            compaction::run(&setup, &compaction::Options { million_keys, value_bytes, kafka: with_kafka }, &outputs)?
+            compaction::run(setup, &compaction::Options { million_keys, value_bytes, kafka: with_kafka }, outputs)?
         }
         Program::Encrypted { rounds, quick, with_kafka } => {
-            encryption::run(&setup, &encryption::Options { rounds, quick, kafka: with_kafka }, &outputs)?
+            encryption::run(setup, &encryption::Options { rounds, quick, kafka: with_kafka }, outputs)?
         }
         Program::Security { rounds, with_kafka } => {
-            security::run(&setup, &security::Options { rounds, kafka: with_kafka }, &outputs)?
+            security::run(setup, &security::Options { rounds, kafka: with_kafka }, outputs)?
         }
         Program::Cluster { only, rounds, faults, kafka_faults, partitions, missed_gb, quick, with_kafka } => {
             let options = cluster::Options {
@@ -351,19 +357,17 @@ fn main() -> Result<()> {
                 quick,
                 kafka: with_kafka,
             };
-            cluster::run(&setup, &options, &outputs)?
+            cluster::run(setup, &options, outputs)?
         }
         Program::Strangers { slow, hasty_per_second, seconds } => {
             let options = unfinished_handshakes::Options { slow, hasty_per_second, seconds };
-            unfinished_handshakes::run(&setup, &options, &outputs)?
+            unfinished_handshakes::run(setup, &options, outputs)?
         }
-        Program::Steady { minutes } => soak::run(&setup, minutes, &outputs)?,
+        Program::Steady { minutes } => soak::run(setup, minutes, outputs)?,
         Program::Floor { .. } | Program::Headline(_) => unreachable!("they return no report"),
-        Program::GroupCosts { beside } => groups::costs(&setup, &beside)?,
-        Program::Connections { counts } => idle_connections::run(&setup, &counts)?,
-    };
-    outputs.print(&report);
-    outputs.keep(&report)
+        Program::GroupCosts { beside } => groups::costs(setup, &beside)?,
+        Program::Connections { counts } => idle_connections::run(setup, &counts)?,
+    })
 }
 
 /// Returns the path of the `ottla` binary in the directory of this program. A binary elsewhere might be older than the
