@@ -118,7 +118,8 @@ const WARM_UP: i64 = 50;
 /// Returns `None` if strace doesn't work.
 fn warm_broker() -> (Broker, String, Connection) {
     require_strace();
-    let broker = Broker::own(&[]);
+    // Under strace on a busy machine an append may take so long that its connection would move to another thread.
+    let broker = Broker::own(&["--set", "ottla.slow.disk.ms=3600000"]);
     let topic = unique("syscalls");
     let mut connection = Connection::open(&broker);
     connection.create_topic(&topic, 1);

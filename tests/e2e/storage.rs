@@ -7,3 +7,4 @@ pub mod kafka_logs;
 mod log_dirs;
 mod retention;
 mod scrubber;
+mod slow_disk;

@@ -11,7 +11,7 @@ use access::{Operation, Principal, Resource};
 use cluster::peers::ForwardedClient;
 use host::FileSlice;
 use metrics::requests;
-use net::{LateResponse, Outbox};
+use net::{Lane, LateResponse, Outbox};
 use partitions::fetch::FullFetchPartitions;
 use partitions::view::View;
 use security::authentication::{LoginState, SaslAnswer};
@@ -26,6 +26,7 @@ use wire::{
 };
 
 use crate::clients::client_software::ClientSoftware;
+use crate::clients::produce_rate::ProduceRate;
 use crate::node::Node;
 
 /// An API that the broker serves: its number, its versions and its handler.
@@ -120,6 +121,10 @@ pub struct Connection {
     pub limits: RefCell<CachedLimits>,
     /// The partitions that the client has fetched without a session; empty until its first such fetch.
     pub fetched: OnceCell<Arc<Mutex<FullFetchPartitions>>>,
+    /// The lane in which the connection's present turn runs; between two turns, that of the next one.
+    pub lane: Lane,
+    /// The bytes that the client has produced lately.
+    pub produce_rate: ProduceRate,
 }
 
 impl Connection {

@@ -2,12 +2,14 @@
 
 pub mod client_software;
 pub mod connection_limits;
+pub mod produce_rate;
 pub mod recompression_budget;
 pub mod telemetry;
 
 use config::Config;
 
 use connection_limits::DynamicConnectionLimits;
+use produce_rate::SmallProducers;
 use recompression_budget::RecompressionBudget;
 use telemetry::Telemetry;
 
@@ -19,6 +21,8 @@ pub struct Clients {
     pub connection_limits: DynamicConnectionLimits,
     /// The limit on the memory for produced batches that the pool has to decompress or recompress.
     pub recompression_budget: RecompressionBudget,
+    /// The presence of small producers, from whom bulk producers are kept apart.
+    pub small_producers: SmallProducers,
 }
 
 impl Clients {
@@ -28,6 +32,7 @@ impl Clients {
             telemetry: Telemetry::default(),
             connection_limits: DynamicConnectionLimits::default(),
             recompression_budget: RecompressionBudget::new(config.request_budget_bytes),
+            small_producers: SmallProducers::default(),
         }
     }
 }

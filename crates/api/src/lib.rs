@@ -2,7 +2,7 @@
 //!
 //! Follow one request: [`turn`] takes the requests of a connection, and [`table`] names the handler of each API. A
 //! handler in [`handlers`] gets a [`call`] with the [`node`], whose parts come from the crates `partitions`,
-//! `coordinator-runtime`, `cluster` and `security`.
+//! `coordinator-runtime`, `cluster` and `security`. `lanes` keeps requests that may wait for a disk away from others.
 //!
 //! Not in this crate: sockets (`net`), the encoding of messages (`wire`), and the start of a node (`broker`).
 
@@ -10,6 +10,7 @@ pub mod call;
 pub mod clients;
 mod cluster_authorization;
 pub mod handlers;
+mod lanes;
 mod listener_view;
 pub mod log_levels;
 pub mod login;

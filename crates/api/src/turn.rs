@@ -2,7 +2,7 @@
 //!
 //! The Produce requests of a turn are gathered and their batches appended together, at the end of the turn or before
 //! the next request of another API, which must see the records. When their responses have to wait, the turn ends there,
-//! and the next turn takes the rest.
+//! and the next turn takes the rest. So it does before a request that must be served in another lane.
 
 use std::cell::{Cell, OnceCell, RefCell};
 use std::net::{IpAddr, SocketAddr};
@@ -11,7 +11,9 @@ use std::time::Duration;
 
 use access::Principal;
 use metrics::requests;
-use net::{CloseReason, ConnectionLimits, Frames, LateResponse, Outbox, Peer, PendingResponse, Service, TurnResult};
+use net::{
+    CloseReason, ConnectionLimits, Frames, Lane, LateResponse, Outbox, Peer, PendingResponse, Service, TurnResult,
+};
 use partitions::view::View;
 use record::Timestamp;
 use security::authentication::{LoginGateDecision, LoginState};
@@ -23,12 +25,13 @@ use wire::messages::node_state::NodeStateRequest;
 use wire::{Api as _, ApiKey, Reader, RequestHeader};
 
 use crate::call::{Api, Call, Connection, Handler, HandlerResult, LazyClientAuthorization};
+use crate::clients::produce_rate::ProduceRate;
 use crate::handlers::clients::api_versions;
 use crate::handlers::records::fetch;
 use crate::handlers::records::produce::{ProduceTurn, ProduceValidationContext};
 use crate::node::Node;
 use crate::refused_request::{invalid_body, invalid_header, not_served};
-use crate::{cluster_authorization, login, table};
+use crate::{cluster_authorization, lanes, login, table};
 
 /// The node as the network layer uses it: a service that handles the requests of each connection, turn by turn.
 pub struct RequestService(pub Arc<Node>);
@@ -64,6 +67,8 @@ impl Service for RequestService {
             software: RefCell::default(),
             limits: RefCell::default(),
             fetched: OnceCell::new(),
+            lane: Lane::COMMON,
+            produce_rate: ProduceRate::default(),
         };
         login::note_certificate(&self.0, &connection);
         connection
@@ -77,14 +82,32 @@ impl Service for RequestService {
         connection.login.borrow().is_trusted()
     }
 
+    fn lane(&self, connection: &Connection) -> Lane {
+        connection.lane
+    }
+
+    fn connection_moved_in(&self) {
+        self.0.metrics.install();
+    }
+
     fn turn(&self, connection: &mut Connection, frames: &mut Frames<'_>, outbox: &mut Outbox) -> TurnResult {
         requests::turn_began();
         let now = Timestamp(self.0.clock.now_ms());
         // One view for the whole turn, so that its requests agree on the metadata.
         let view = self.0.view();
         let (produce, limits) = (ProduceTurn::default(), RefCell::default());
-        let has_early_login = connection.has_early_login;
-        let mut turn = TurnState { node: &self.0, view: &view, connection, now, produce, limits, has_early_login };
+        let Connection { has_early_login, lane: next_lane, produce_rate, .. } = *connection;
+        let mut turn = TurnState {
+            node: &self.0,
+            view: &view,
+            connection,
+            now,
+            produce,
+            limits,
+            has_early_login,
+            next_lane,
+            produce_rate,
+        };
         let result = turn.serve(frames, outbox).unwrap_or_else(|reason| {
             requests::refused();
             TurnResult::Close(reason)
@@ -96,7 +119,8 @@ impl Service for RequestService {
                 requests::throttled(outbox.pause_client(pause));
             }
         }
-        connection.has_early_login = turn.has_early_login;
+        (connection.has_early_login, connection.lane, connection.produce_rate) =
+            (turn.has_early_login, turn.next_lane, turn.produce_rate);
         result
     }
 }
@@ -123,6 +147,10 @@ struct TurnState<'t, 'f> {
     limits: RefCell<Option<Arc<ClientLimits>>>,
     /// The value that [`Connection::has_early_login`] gets after the turn.
     has_early_login: bool,
+    /// The value that [`Connection::lane`] gets after the turn.
+    next_lane: Lane,
+    /// The value that [`Connection::produce_rate`] gets after the turn.
+    produce_rate: ProduceRate,
 }
 
 /// The length of the size field before each request, in bytes.
@@ -164,9 +192,15 @@ impl<'f> TurnState<'_, 'f> {
                     HandlerResult::Later(wait) => return Ok(TurnResult::Parked(wait)),
                 }
             }
+            // Before the request is decoded, which counts it for quotas and metrics: it stays in `frames`.
+            if let Some(lane) = self.other_lane(frame) {
+                self.next_lane = lane;
+                return Ok(self.produce.flush(self.node, outbox)?.map_or(TurnResult::Move, TurnResult::Parked));
+            }
             let request = self.decode(frame);
             if let Ok(DecodedRequest::Gathered) = request {
                 frames.next();
+                self.produce_rate.add(frame.len(), host::coarse_monotonic_ms(), &self.node.clients.small_producers);
                 continue;
             }
             // Flushes even if this request is invalid, because those before it were valid. If they have to wait, this
@@ -179,6 +213,8 @@ impl<'f> TurnState<'_, 'f> {
                 unreachable!("gathered requests end the iteration above")
             };
             requests::received(header.api_key, SIZE_FIELD_LEN + frame.len());
+            // Only producers stay on a side loop. The next heartbeat of a member must not wait there for other writes.
+            self.next_lane = Lane::COMMON;
             match self.handle(frame, &header, body, outbox)? {
                 HandlerResult::Done => {}
                 HandlerResult::Later(wait) => return Ok(TurnResult::Parked(wait)),
@@ -186,6 +222,12 @@ impl<'f> TurnState<'_, 'f> {
         }
         // Produce requests at the end of the turn borrow the read buffer, so they can't stay for the next turn.
         Ok(self.produce.flush(self.node, outbox)?.map_or(TurnResult::Done, TurnResult::Parked))
+    }
+
+    /// Returns the lane to which the connection must move for the request in `frame`; `None` if it is served here.
+    fn other_lane(&self, frame: &[u8]) -> Option<Lane> {
+        let lane = lanes::choose(self.node, self.view, &self.produce_rate, frame);
+        (lane != self.connection.lane).then_some(lane)
     }
 
     /// Decodes the header of a request. Adds a Produce request to those that are appended together.

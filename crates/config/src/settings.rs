@@ -93,6 +93,8 @@ pub struct Config {
     pub cleaner: CleanerConfig,
     /// The time in which each old segment is checked once for damage (`ottla.scrub.interval.ms`); 0 for never.
     pub scrub_interval: Duration,
+    /// The duration of an operation on a log from which on its log directory counts as slow (`ottla.slow.disk.ms`).
+    pub slow_disk: Duration,
     /// The settings of replication between brokers.
     pub replication: ReplicationConfig,
     /// The settings of the group coordinator and of its topic `__consumer_offsets`.
@@ -157,6 +159,7 @@ impl Default for Config {
             tasks: LogTaskIntervals::default(),
             cleaner: CleanerConfig::default(),
             scrub_interval: Duration::from_secs(14 * 24 * 60 * 60),
+            slow_disk: Duration::from_millis(20),
             replication: ReplicationConfig::default(),
             groups: GroupCoordinatorConfig::default(),
             transactions: TransactionCoordinatorConfig::default(),

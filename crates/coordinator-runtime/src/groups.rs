@@ -167,7 +167,7 @@ impl GroupCoordinators {
     pub fn count_groups(&self) -> GroupCounts {
         let mut counts = GroupCounts::default();
         for shard in self.shards() {
-            shard.if_active(|state| {
+            shard.count_unless_stalled(|state| {
                 counts.shards += 1;
                 counts.members += state.member_count();
                 for group in state.list_groups(&[], &[]) {

@@ -98,7 +98,7 @@ impl TransactionCoordinators {
     pub fn counts(&self) -> (usize, usize) {
         let mut counts = (0, 0);
         for shard in self.shards.all() {
-            shard.if_active(|state| {
+            shard.count_unless_stalled(|state| {
                 let (all, open) = state.counts();
                 counts = (counts.0 + all, counts.1 + open);
             });

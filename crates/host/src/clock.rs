@@ -52,6 +52,18 @@ fn wall_ms() -> i64 {
     }
 }
 
+/// Returns the milliseconds since the machine started, as of the kernel's latest tick, which is up to 10 ms old. Costs
+/// a few nanoseconds, so it can time each append. No simulation moves it: it measures how long threads really wait.
+#[inline]
+#[allow(unsafe_code)]
+pub fn coarse_monotonic_ms() -> u64 {
+    let mut now = libc::timespec { tv_sec: 0, tv_nsec: 0 };
+    // Not by rustix, whose own search for the kernel's vDSO crashes under valgrind.
+    // SAFETY: the pointer is to a live `timespec`. The call can't fail, because every Linux has this clock.
+    unsafe { libc::clock_gettime(libc::CLOCK_MONOTONIC_COARSE, &raw mut now) };
+    now.tv_sec as u64 * 1000 + now.tv_nsec as u64 / NS_PER_MS
+}
+
 /// A clock that stands still until a simulation moves it. Clones move the same clock.
 #[derive(Clone, Debug)]
 pub struct SimClock(Arc<SimTime>);

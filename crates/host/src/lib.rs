@@ -32,7 +32,7 @@ pub mod sim;
 pub mod system;
 mod thread_pool;
 
-pub use clock::{Clock, SimClock};
+pub use clock::{Clock, SimClock, coarse_monotonic_ms};
 pub use direct_io::DirectFile;
 pub use disk::{DirLock, Disk, File, Filesystem, PageCacheMissCounter};
 pub use file_slice::FileSlice;

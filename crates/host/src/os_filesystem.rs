@@ -104,6 +104,14 @@ pub(crate) fn open(path: &Path, how: OpenMode, readers: FilePermissions) -> io::
     if how == OpenMode::CreatePrivate || readers == FilePermissions::Owner {
         options.mode(0o600);
     }
+    // The first read after each write would store the time of access, and wait for the filesystem's journal to do so.
+    // Only the owner may turn that off. The refusal comes after a file is created, which can't be done twice.
+    if matches!(how, OpenMode::ReadWrite | OpenMode::Create) {
+        match options.clone().custom_flags(libc::O_NOATIME).open(path) {
+            Err(error) if error.raw_os_error() == Some(libc::EPERM) => {}
+            opened => return opened.map(File),
+        }
+    }
     options.open(path).map(File)
 }
 

@@ -3,6 +3,8 @@
 //! A turn is one read, [`Service::turn`] over the complete frames, and one send. Received bytes lie in the read buffer
 //! of the event loop while the service handles them, so reading and handling happen within one poll. Only the bytes
 //! left over are copied.
+//!
+//! Between two turns a connection may move to another event loop (`transfer`), where a new task serves it.
 
 #![expect(clippy::disallowed_types, reason = "crate `net` is the only user of sockets")]
 
@@ -10,7 +12,9 @@ pub(crate) mod cold_reads;
 pub(crate) mod deadlines;
 pub(crate) mod loop_context;
 mod send_responses;
+mod transfer;
 
+use std::cell::Cell;
 use std::fmt;
 use std::future::poll_fn;
 use std::io;
@@ -23,11 +27,12 @@ use std::time::Duration;
 
 use tokio::task::yield_now;
 
-use crate::admission::connection_counts::AcceptedConnection;
+use crate::admission::connection_counts::{AcceptedConnection, ConnectionPermit};
 use crate::connection::cold_reads::ColdRead;
 use crate::connection::deadlines::{ConnectionMonitor, ConnectionPhase, EventLoopCloseCause};
 use crate::connection::loop_context::LoopContext;
 use crate::connection::send_responses::poll_send_outbox;
+use crate::connection::transfer::{MovingConnection, Placement};
 use crate::frames::{BadFrameSize, Frames, split};
 use crate::memory::budget::{BudgetCharge, MemoryUse};
 use crate::memory::receive_buffer::{NO_WAIT_BYTES_MAX, ReceiveBuffer};
@@ -48,7 +53,8 @@ const LINGER: Duration = Duration::from_millis(100);
 /// Serves one accepted connection until it ends, and logs the reason.
 pub(crate) async fn serve<S: Service>(context: Rc<LoopContext>, service: Arc<S>, accepted: AcceptedConnection) {
     let AcceptedConnection { stream, peer, listener, tls, permit } = accepted;
-    let registration = ConnectionRegistryEntry { monitor: context.registry.add(), context };
+    let registration = ConnectionRegistryEntry::new(context, permit);
+    registration.context.stats.connections_opened.add(1);
     // Pinned here: a future that is passed by value would take its memory twice, in each idle connection.
     let serving = pin!(async {
         let mut connection = match registration.open(stream, tls).await {
@@ -57,7 +63,8 @@ pub(crate) async fn serve<S: Service>(context: Rc<LoopContext>, service: Arc<S>,
             }
             Err(end) => return end,
         };
-        connection.run().await
+        let end = connection.run().await;
+        connection.finish(end, peer)
     });
     // The monitor is checked around all of `serving`, so a deadline ends the connection at whichever await it is.
     let end = registration.run(serving).await;
@@ -65,8 +72,31 @@ pub(crate) async fn serve<S: Service>(context: Rc<LoopContext>, service: Arc<S>,
     if let Some(reason) = registration.handshake_failure(&end) {
         service.handshake_failed(peer, listener, &reason);
     }
-    // Last, so that the connection counts towards `max.connections` while it is served.
-    drop(permit);
+}
+
+/// Serves a connection that has come from another event loop, until it ends or moves again.
+pub(crate) async fn resume<S: Service>(
+    context: Rc<LoopContext>,
+    service: Arc<S>,
+    moved: Box<MovingConnection<S::Session>>,
+) {
+    let MovingConnection { socket, received, session, peer, permit, is_trusted, placement } = *moved;
+    let registration = ConnectionRegistryEntry::new(context, permit);
+    let LoopContext { stats, buffers, tls_buffers, .. } = &*registration.context;
+    stats.connections_moved_in.add(1);
+    service.connection_moved_in();
+    let serving = pin!(async {
+        let socket = match socket.attach(tls_buffers) {
+            Ok(socket) => socket,
+            Err(error) => return error.into(),
+        };
+        let mut connection = Connection::of_session(&registration, &*service, socket, session, is_trusted);
+        (connection.received, connection.placement) = (received.attach(Rc::clone(buffers)), placement);
+        let end = connection.run().await;
+        connection.finish(end, peer)
+    });
+    let end = registration.run(serving).await;
+    registration.log(peer, &end);
 }
 
 /// The name of the user in the certificate of a client; `None` without a certificate.
@@ -86,6 +116,8 @@ enum ConnectionEnd {
     /// The connection ended as expected, or by an I/O error. Logged only for debugging, unless this happened during the
     /// TLS handshake.
     Closed(CloseReason),
+    /// The connection goes on in another lane.
+    Moved,
 }
 
 impl From<EventLoopCloseCause> for ConnectionEnd {
@@ -125,9 +157,15 @@ impl From<CloseReason> for ConnectionEnd {
 struct ConnectionRegistryEntry {
     context: Rc<LoopContext>,
     monitor: Rc<ConnectionMonitor>,
+    /// The permit by which the connection counts towards `max.connections`; `None` once it has moved away.
+    permit: Cell<Option<ConnectionPermit>>,
 }
 
 impl ConnectionRegistryEntry {
+    fn new(context: Rc<LoopContext>, permit: ConnectionPermit) -> ConnectionRegistryEntry {
+        ConnectionRegistryEntry { monitor: context.registry.add(), context, permit: Cell::new(Some(permit)) }
+    }
+
     /// Creates the socket of a connection, and completes the TLS handshake if the listener is encrypted. Returns the
     /// user in the client's certificate, too.
     async fn open(
@@ -154,13 +192,12 @@ impl ConnectionRegistryEntry {
     /// Runs `serving`, which serves the connection, until it ends or the event loop has a reason to close the
     /// connection, such as a passed deadline. Returns the reason for the end.
     async fn run(&self, mut serving: Pin<&mut impl Future<Output = ConnectionEnd>>) -> ConnectionEnd {
-        self.context.stats.connections_opened.add(1);
         poll_fn(|cx| {
             self.monitor.set_waker(cx);
             // Before `serving`, so that a connection that must close handles no further request.
             match self.monitor.close_cause() {
                 Some(cause) => Poll::Ready(cause.into()),
-                None => serving.as_mut().poll(cx),
+                None => self.context.stats.timed(|| serving.as_mut().poll(cx)),
             }
         })
         .await
@@ -187,6 +224,7 @@ impl ConnectionRegistryEntry {
             }
             ConnectionEnd::Refused(reason) => self.warn(peer, reason, "connection closed: a request was refused"),
             ConnectionEnd::BadFrame(bad) => self.warn(peer, bad, "connection closed: not a request"),
+            ConnectionEnd::Moved => {}
         }
     }
 
@@ -240,7 +278,11 @@ impl ConnectionRegistryEntry {
 
 impl Drop for ConnectionRegistryEntry {
     fn drop(&mut self) {
-        self.context.stats.connections_closed.add(1);
+        let stats = &self.context.stats;
+        match self.permit.get_mut() {
+            Some(_) => stats.connections_closed.add(1),
+            None => stats.connections_moved_out.add(1),
+        }
         self.context.registry.remove();
     }
 }
@@ -265,13 +307,24 @@ struct Connection<'r, S: Service> {
     /// The time for which the client must pause now, because it has used up a quota; zero without a pause.
     pause: Duration,
     turns_in_a_row: u32,
+    placement: Placement,
 }
 
 impl<'r, S: Service> Connection<'r, S> {
     fn new(registration: &'r ConnectionRegistryEntry, service: &'r S, socket: Socket, peer: Peer) -> Self {
-        let context = &registration.context;
         let session = service.connect(peer);
         let is_trusted = service.is_trusted(&session);
+        Connection::of_session(registration, service, socket, session, is_trusted)
+    }
+
+    fn of_session(
+        registration: &'r ConnectionRegistryEntry,
+        service: &'r S,
+        socket: Socket,
+        session: S::Session,
+        is_trusted: bool,
+    ) -> Self {
+        let context = &registration.context;
         if !is_trusted {
             context.registry.distrust(&registration.monitor);
         }
@@ -291,6 +344,7 @@ impl<'r, S: Service> Connection<'r, S> {
             cold_read: None,
             pause: Duration::ZERO,
             turns_in_a_row: 0,
+            placement: Placement::default(),
         }
     }
 
@@ -299,7 +353,27 @@ impl<'r, S: Service> Connection<'r, S> {
             if let Err(end) = self.take_turn().await {
                 return end;
             }
+            // Here no response is pending, so the next event loop can't send one out of order.
+            if self.service.lane(&self.session) != self.placement.lane() {
+                return ConnectionEnd::Moved;
+            }
         }
+    }
+
+    /// Hands the connection to an event loop of its new lane if `end` says so; otherwise closes it. Returns the reason
+    /// for which its task on this event loop ends.
+    fn finish(self, end: ConnectionEnd, peer: SocketAddr) -> ConnectionEnd {
+        let ConnectionEnd::Moved = end else { return end };
+        let Connection { registration, service, session, socket, received, is_trusted, placement, .. } = self;
+        let socket = match socket.detach() {
+            Ok(socket) => socket,
+            Err(error) => return error.into(),
+        };
+        let (lane, received) = (service.lane(&session), received.detach());
+        let permit = registration.permit.take().expect("a task moves its connection once");
+        let moving = MovingConnection { socket, received, session, peer, permit, is_trusted, placement };
+        moving.send_to(lane, &registration.context);
+        ConnectionEnd::Moved
     }
 
     /// Takes one turn, and waits for the response to a parked request if there is one.
@@ -315,6 +389,7 @@ impl<'r, S: Service> Connection<'r, S> {
         self.flush().await?;
         match result? {
             TurnResult::Done => self.yield_sometimes().await,
+            TurnResult::Move => {}
             TurnResult::Close(reason) => return Err(ConnectionEnd::Refused(reason)),
             TurnResult::Parked(response) => {
                 // No frame is handled meanwhile, which keeps the responses in the order of their requests.

@@ -5,7 +5,8 @@
 //! [`Server::start`] runs one thread per event loop, each with a single-threaded runtime whose tasks never leave it.
 //! Event loop 0 accepts connections and chooses the event loop that serves each. From then on one task per connection
 //! takes *turns*: one read, [`Service::turn`] over the complete frames, and one send. Work that would block an event
-//! loop runs on other threads ([`BlockingPool`]).
+//! loop runs on other threads ([`BlockingPool`]). If a turn itself may block, the service moves the whole connection to
+//! an event loop of another [`Lane`].
 //!
 //! | folder | holds |
 //! |---|---|
@@ -43,6 +44,7 @@ mod config;
 mod connection;
 mod frames;
 pub mod http;
+mod lanes;
 mod listener;
 mod loop_inbox;
 mod loop_stats;
@@ -61,12 +63,13 @@ pub use blocking_pool::{BLOCKING_CALLS_MAX, BlockingPool, BlockingWorkFailed};
 pub use close_reason::CloseReason;
 pub use config::Config;
 pub use frames::Frames;
+pub use lanes::Lane;
 pub use listener::{Listener, bind, is_listening};
 pub use loop_stats::{Counter, HandshakeFailures, LoopStats};
 pub use outbox::Outbox;
 pub use sd_notify::notify;
 pub use server::Server;
-pub use server::loop_observer::LoopObserver;
+pub use server::loop_observer::{LoopObserver, LoopObservers};
 pub use service::{LateResponse, Peer, PendingResponse, Service, TurnResult};
 pub use socket::tls_error::HandshakeFailure;
 pub use timer::Timer;

@@ -1,5 +1,6 @@
 //! Messages from other threads to an event loop.
 
+use std::any::Any;
 use std::cell::RefCell;
 use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -36,6 +37,9 @@ pub(crate) struct InboxMessages {
     /// The tasks of the event loop that other threads want to wake.
     pub wakes: Vec<Waker>,
     pub connections: Vec<AcceptedConnection>,
+    /// The connections that other event loops have given up. Their type depends on the service, which the inbox doesn't
+    /// know.
+    pub moved: Vec<Box<dyn Any + Send>>,
     /// A function that starts accepting connections on the event loop.
     pub start_accepting: Option<StartAccepting>,
     pub shutdown: Option<ShutdownMode>,

@@ -41,10 +41,17 @@ impl HandshakeFailures {
 /// The counters of one event loop since its start.
 #[derive(Debug, Default)]
 pub struct LoopStats {
-    /// The number of connections that this event loop has begun to serve.
+    /// The number of connections that began on this event loop.
     pub connections_opened: Counter,
     /// The number of connections of this event loop that have ended.
     pub connections_closed: Counter,
+    /// The number of times that a connection has moved to this event loop from another one.
+    pub connections_moved_in: Counter,
+    /// The number of times that a connection has left this event loop for another one.
+    pub connections_moved_out: Counter,
+    /// The sum of all times of at least 20 ms in which one connection kept the event loop from serving the others, in
+    /// milliseconds.
+    pub blocked_ms: Counter,
     /// The number of connections that were closed because their peers were too slow for the memory that others waited
     /// for.
     pub connections_too_slow: Counter,
@@ -71,4 +78,29 @@ pub struct LoopStats {
     /// The number of batches of messages from other threads, such as wake-ups and new connections. Each costs at most
     /// one write to an eventfd.
     pub inbox_batches: Counter,
+}
+
+/// The time that one connection must hold an event loop to count as blocking it. The coarse clock may advance by 10 ms
+/// in a moment.
+const BLOCKED_MS_MIN: u64 = 20;
+
+impl LoopStats {
+    /// Returns the number of connections that the event loop has now.
+    pub fn connections(&self) -> u64 {
+        // Read first, so that a connection that comes and goes meanwhile isn't subtracted without being added.
+        let gone = self.connections_closed.value() + self.connections_moved_out.value();
+        (self.connections_opened.value() + self.connections_moved_in.value()).saturating_sub(gone)
+    }
+
+    /// Runs `work` for one connection, and counts its duration if it blocks the event loop.
+    #[inline]
+    pub(crate) fn timed<R>(&self, work: impl FnOnce() -> R) -> R {
+        let began_ms = host::coarse_monotonic_ms();
+        let result = work();
+        let took_ms = host::coarse_monotonic_ms() - began_ms;
+        if took_ms >= BLOCKED_MS_MIN {
+            self.blocked_ms.add(took_ms);
+        }
+        result
+    }
 }

@@ -8,18 +8,21 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use crate::connection::cold_reads::PageCachePrefetchPool;
+use crate::lanes::{LoopHandle, SideLoops};
 use crate::listener::event_loop_choice::EventLoopBalancer;
 use crate::listener::{ConnectionAdmissionRules, Listener, PreparedListener, accept_on};
 use crate::loop_inbox::ShutdownMode;
 use crate::memory::budget::MemoryBudget;
-use crate::server::event_loop::LoopHandle;
-use crate::{Config, LoopObserver, LoopStats, Service};
+use crate::server::event_loop::SharedByLoops;
+use crate::{Config, LoopObserver, LoopObservers, LoopStats, Service};
 
 /// A running server with its event loops. Dropping it closes all connections at once; [`Server::shutdown`] sends
 /// pending responses first.
 #[derive(Debug)]
 pub struct Server {
+    /// The event loops of the common lane.
     loops: Vec<LoopHandle>,
+    side_loops: Arc<SideLoops>,
     local_addrs: Vec<SocketAddr>,
 }
 
@@ -35,12 +38,15 @@ impl Server {
         let listeners = listeners.into_iter().map(PreparedListener::new).collect::<io::Result<Vec<_>>>()?;
         let budget = Arc::new(MemoryBudget::new(config.budget_bytes));
         let cold_reads = Arc::new(PageCachePrefetchPool::new()?);
-        let config = Arc::new(config);
+        let loops = config.loops;
+        let shared =
+            Arc::new(SharedByLoops { config: Arc::new(config), budget, cold_reads, service: Arc::clone(&service) });
+        let for_side = Arc::clone(&shared);
+        let side_loops = SideLoops::new(loops, Box::new(move |name, all| event_loop::spawn(name, &for_side, all)));
         // Made before the loops, so that its `Drop` ends those that run if a later one fails to start.
-        let mut server = Server { loops: Vec::new(), local_addrs };
-        for index in 0..config.loops {
-            let (config, budget, cold_reads) = (Arc::clone(&config), Arc::clone(&budget), Arc::clone(&cold_reads));
-            server.loops.push(event_loop::spawn(index, config, budget, cold_reads, Arc::clone(&service))?);
+        let mut server = Server { loops: Vec::new(), side_loops: Arc::new(side_loops), local_addrs };
+        for index in 0..loops {
+            server.loops.push(event_loop::spawn(format!("loop-{index}"), &shared, &server.side_loops)?);
         }
         // Accepting starts last, when every loop can take connections.
         let placement =
@@ -55,19 +61,15 @@ impl Server {
         &self.local_addrs
     }
 
-    /// Returns the counters of each event loop.
+    /// Returns the counters of each event loop of the common lane.
     pub fn stats(&self) -> impl ExactSizeIterator<Item = &Arc<LoopStats>> {
         self.loops.iter().map(|one| &one.stats)
     }
 
-    /// Returns an observer for each event loop, for other threads. An observer may outlive the server.
-    pub fn observers(&self) -> Vec<LoopObserver> {
-        let observer = |one: &LoopHandle| LoopObserver {
-            inbox: Arc::clone(&one.inbox),
-            metrics: one.metrics.clone(),
-            stats: Arc::clone(&one.stats),
-        };
-        self.loops.iter().map(observer).collect()
+    /// Returns the observers of the event loops, for other threads. They may outlive the server.
+    pub fn observers(&self) -> LoopObservers {
+        let common = self.loops.iter().map(LoopObserver::of).collect();
+        LoopObservers { common, side_loops: Arc::clone(&self.side_loops) }
     }
 
     /// Stops accepting connections, sends pending responses for at most [`Config::drain`], closes all connections and
@@ -77,6 +79,7 @@ impl Server {
     }
 
     fn end(&mut self, shutdown: ShutdownMode) {
+        self.loops.extend(self.side_loops.close());
         // All loops are told before any is joined, so that they drain at the same time.
         for one in &self.loops {
             one.inbox.post(|messages| messages.shutdown = Some(shutdown));

@@ -8,13 +8,13 @@ use std::time::Duration;
 
 use tls::PrincipalError;
 
-use crate::{CloseReason, ConnectionLimits, Frames, Outbox};
+use crate::{CloseReason, ConnectionLimits, Frames, Lane, Outbox};
 
 /// A handler for the request frames of connections, which writes the responses. All methods run on the connection's
-/// event loop and must not block.
+/// event loop. Only a turn outside of the common [`Lane`] may block.
 pub trait Service: Send + Sync + 'static {
-    /// The service's own state for one connection. It never leaves the connection's event loop.
-    type Session;
+    /// The service's own state for one connection. It moves with the connection from one event loop to another.
+    type Session: Send;
 
     /// Returns the limits on connections that apply now. The event loop that accepts connections calls this for each
     /// one.
@@ -42,8 +42,18 @@ pub trait Service: Send + Sync + 'static {
         true
     }
 
+    /// Returns the lane in which the next turn of a connection must run. If that is not its present one, the connection
+    /// moves there once all responses so far are sent.
+    fn lane(&self, _session: &Self::Session) -> Lane {
+        Lane::COMMON
+    }
+
+    /// Prepares the calling event loop for a connection that has come from another one, as [`Service::connect`] may do
+    /// for a new connection.
+    fn connection_moved_in(&self) {}
+
     /// Handles the request frames of one turn in order, and writes their responses to `outbox`. Returns when no frame
-    /// is left, when a response has to be waited for, or when the connection must close.
+    /// is left, when a response has to be waited for, or when the connection must move or close.
     fn turn(&self, session: &mut Self::Session, frames: &mut Frames<'_>, outbox: &mut Outbox) -> TurnResult;
 }
 
@@ -67,6 +77,8 @@ pub enum TurnResult {
     /// The last frame that was taken gets its response later. The connection handles no further frames until then, as
     /// Kafka mutes the channel.
     Parked(PendingResponse),
+    /// The frames that are left must be handled in another lane, which [`Service::lane`] returns from now on.
+    Move,
     /// The connection closes after the responses in the outbox have left.
     Close(CloseReason),
 }

@@ -12,6 +12,7 @@ pub(crate) mod task_yield;
 pub(crate) mod tls_buffers;
 pub(crate) mod tls_error;
 pub(crate) mod tls_stream;
+pub(crate) mod transfer;
 mod write_size;
 
 use std::io::{self, ErrorKind};

@@ -4,6 +4,7 @@
 
 mod deadlines;
 mod framing;
+mod lanes;
 mod memory_budget;
 mod node_links;
 mod responses;
@@ -24,7 +25,7 @@ use tokio::time::Instant;
 
 use crate::wake::Wake;
 use crate::{
-    Config, ConnectionLimits, Frames, LateResponse, LoopStats, Outbox, Peer, Server, Service, TurnResult, bind,
+    Config, ConnectionLimits, Frames, Lane, LateResponse, LoopStats, Outbox, Peer, Server, Service, TurnResult, bind,
 };
 
 /// The time after which a test fails that waits for an event.
@@ -33,7 +34,8 @@ const PATIENCE: Duration = Duration::from_secs(20);
 /// A service for tests, whose request frames begin with a command letter. Its responses are frames too.
 ///
 /// `e`: echo. `n`: no response. `c`: close. `w`: echo after the gate opens. `o`: open the gate, then echo. `f`: a list
-/// of (position, length); the response has these bytes of the file, each range between `<` and `>`.
+/// of (position, length); the response has these bytes of the file, each range between `<` and `>`. `0` to `9`: echo
+/// in the lane with that number. `b`: block the event loop until the gate opens, then echo.
 #[derive(Default)]
 struct TestService {
     gate: Arc<ResponseGate>,
@@ -42,18 +44,34 @@ struct TestService {
 }
 
 impl Service for TestService {
-    type Session = ();
+    type Session = Lane;
 
     fn connection_limits(&self) -> Arc<ConnectionLimits> {
         Arc::clone(&self.limits)
     }
 
-    fn connect(&self, _: Peer) {}
+    fn connect(&self, _: Peer) -> Lane {
+        Lane::COMMON
+    }
 
-    fn turn(&self, (): &mut (), frames: &mut Frames<'_>, outbox: &mut Outbox) -> TurnResult {
-        while let Some(frame) = frames.next() {
+    fn lane(&self, lane: &Lane) -> Lane {
+        *lane
+    }
+
+    fn turn(&self, lane: &mut Lane, frames: &mut Frames<'_>, outbox: &mut Outbox) -> TurnResult {
+        while let Some(frame) = frames.peek() {
+            if let Some(wanted) = char::from(frame[0]).to_digit(10).map(Lane).filter(|wanted| wanted != lane) {
+                *lane = wanted;
+                return TurnResult::Move;
+            }
+            frames.next();
             match frame[0] {
-                b'e' => echo(outbox, frame),
+                b'e' | b'0'..=b'9' => echo(outbox, frame),
+                b'b' => {
+                    self.gate.waiting.fetch_add(1, Ordering::SeqCst);
+                    until(|| self.gate.state.lock().unwrap().0);
+                    echo(outbox, frame);
+                }
                 b'f' => self.send_file(frame, outbox),
                 b'n' => {}
                 b'c' => return TurnResult::Close("the client wants it".into()),

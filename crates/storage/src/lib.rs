@@ -81,8 +81,8 @@ pub use config::LogConfig;
 pub use files::open_files::ReadMode;
 pub use log::bulk_operations::{NewLog, OpenProgress};
 pub use log::{
-    AppendAsFollowerError, AppendError, AppendOutcome, AppendOutcomes, CloseError, EndTransactionError, Flush, Log,
-    PreviousSegments,
+    AppendAsFollowerError, AppendError, AppendOutcome, AppendOutcomes, CloseError, EndTransactionError, EpochReader,
+    Flush, Log, PreviousSegments,
 };
 pub use log_dir::{
     LastDirUse, LastShutdown, LeftoverDir, LeftoverKind, LogDir, LogDirContents, LogDirFailed, ReplicaDurabilityNote,

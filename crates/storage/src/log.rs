@@ -6,12 +6,14 @@
 //!
 //! A follower keeps the records that it removes: in `quarantine` if they may have been committed, and as
 //! `set_aside_segments` until it has copied the log again. `snapshot_schedule` decides on producer snapshots between
-//! two rolls, and `flush_tracking` knows which changes may not be durable yet.
+//! two rolls, and `flush_tracking` knows which changes may not be durable yet. `epoch_reader` shows the leader
+//! epochs to other threads.
 
 mod append;
 mod append_as_follower;
 pub(crate) mod bulk_operations;
 mod close;
+mod epoch_reader;
 mod flush;
 mod flush_tracking;
 mod open;
@@ -25,6 +27,7 @@ mod writer;
 
 pub use append::{AppendError, AppendOutcome, AppendOutcomes};
 pub use append_as_follower::AppendAsFollowerError;
+pub use epoch_reader::EpochReader;
 pub use flush::{CloseError, Flush};
 pub use set_aside_segments::PreviousSegments;
 pub use transactions::EndTransactionError;

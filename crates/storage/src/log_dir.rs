@@ -2,7 +2,8 @@
 //! checkpoints.
 //!
 //! - State: `last_shutdown` tells how the last process stopped, `closed_logs` describes the logs that it closed, and
-//!   `replica_durability` says which replicas have lost nothing. `free_space` handles a full disk.
+//!   `replica_durability` says which replicas have lost nothing. `free_space` handles a full disk, and `stalls` notices
+//!   a slow one.
 //! - Checkpoints: `offset_checkpoints` has the four files with one offset for each log.
 //! - Directories: `leftover_dirs` are those of deleted, unfinished and stray logs. `move_marker` marks the newer one of
 //!   two logs, and `old_message_format` finds logs that only Kafka reads.
@@ -16,14 +17,16 @@ pub(crate) mod move_marker;
 mod offset_checkpoints;
 mod old_message_format;
 mod replica_durability;
+mod stalls;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::time::Duration;
 
-use host::{Disk, Filesystem};
+use host::{Disk, Filesystem, coarse_monotonic_ms};
 use record::{Offset, Uuid};
 
 use crate::files::io_errors::{is_out_of_descriptors, is_storage_full};
@@ -34,6 +37,7 @@ use closed_logs::{ClosedLog, ClosedLogs};
 use free_space::FreeSpaceReserve;
 use last_shutdown::NO_EPOCH;
 use offset_checkpoints::OffsetCheckpointFile;
+use stalls::StallDetector;
 
 pub use last_shutdown::{LastDirUse, LastShutdown, last_use};
 pub use leftover_dirs::{LeftoverDir, LogDirContents};
@@ -75,6 +79,7 @@ pub struct LogDir {
     /// The offsets up to which the logs are compacted.
     compacted: OffsetCheckpointFile,
     room: FreeSpaceReserve,
+    stalls: StallDetector,
     /// The descriptions of the logs that the last process closed. Each stays here until its log is opened.
     closed: ClosedLogs,
     /// The descriptions of the logs that this process closed, which are stored for the next start.
@@ -111,6 +116,7 @@ impl LogDir {
             high_watermarks: OffsetCheckpointFile::new(HIGH_WATERMARKS),
             compacted: OffsetCheckpointFile::new(COMPACTED).with_copy(COMPACTED_COPY),
             room: FreeSpaceReserve::default(),
+            stalls: StallDetector::new(u64::MAX),
             closed: ClosedLogs::default(),
             closing: Mutex::default(),
         }
@@ -144,6 +150,29 @@ impl LogDir {
     #[must_use]
     pub fn with_reserve_bytes(self, bytes: u64) -> LogDir {
         LogDir { room: FreeSpaceReserve::with_reserve(bytes), ..self }
+    }
+
+    /// Sets the duration from which on an operation makes the directory count as slow ([`LogDir::is_slow`]). With 0 it
+    /// always does; by default never.
+    #[must_use]
+    pub fn with_stall_limit(self, limit: Duration) -> LogDir {
+        LogDir { stalls: StallDetector::new(u64::try_from(limit.as_millis()).unwrap_or(u64::MAX)), ..self }
+    }
+
+    /// Runs `operation`, which may wait for the disk or for the lock of a log. If it takes long, the directory counts
+    /// as slow.
+    #[inline]
+    pub fn timed<R>(&self, operation: impl FnOnce() -> R) -> R {
+        let running = self.stalls.begin(coarse_monotonic_ms());
+        let result = operation();
+        self.stalls.end(running, coarse_monotonic_ms());
+        result
+    }
+
+    /// Returns whether a call of [`LogDir::timed`] has taken long in the last 5 seconds, or takes long now. The next
+    /// operation on a log will probably wait, too. Does no I/O.
+    pub fn is_slow(&self) -> bool {
+        self.stalls.is_slow(coarse_monotonic_ms())
     }
 
     /// Returns whether the disk counts as full: an append was refused for want of room, and there has been no room

@@ -76,6 +76,8 @@ fn instructions(kind: Option<&RequestBudget>) -> u64 {
     let (counts, output) = (home.path().join("counts"), home.path().join("stderr"));
     let child = Command::new("valgrind")
         .args(["--tool=callgrind", &format!("--callgrind-out-file={}", counts.display()), ottla_binary(), "serve"])
+        // Valgrind makes the first appends so slow that their connection would move to another thread.
+        .args(["--set", "ottla.slow.disk.ms=3600000"])
         .args(["--set", "num.network.threads=1", "--listen", "127.0.0.1:0", "--data"])
         .arg(home.path().join("data"))
         .stdin(Stdio::null())

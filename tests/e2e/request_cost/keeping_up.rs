@@ -10,8 +10,9 @@ use crate::raw::{Connection, framed};
 use crate::replication::Nodes;
 
 const BATCHES: i64 = 60;
-/// With one event loop, the thread that appends a batch also serves the fetches.
-const ONE_LOOP: [&str; 2] = ["--set", "num.network.threads=1"];
+/// With one event loop, the thread that appends a batch also serves the fetches. The producer stays there
+/// even if strace on a busy machine makes an append look slow.
+const ONE_LOOP: [&str; 4] = ["--set", "num.network.threads=1", "--set", "ottla.slow.disk.ms=3600000"];
 
 fn small_batch() -> Vec<u8> {
     batch::encode(Identity::NONE, &[Record::of(vec![b'x'; 300])])

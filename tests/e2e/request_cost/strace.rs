@@ -102,6 +102,15 @@ impl Tracer {
     }
 }
 
+impl Drop for Tracer {
+    fn drop(&mut self) {
+        // A broker can't be reaped while strace delays one of its calls, so a test that fails would hang.
+        if std::thread::panicking() {
+            let _ = self.strace.kill();
+        }
+    }
+}
+
 impl Trace {
     /// Returns the system calls of the threads that received bytes from a socket, which are the event loops.
     pub fn serving(&self) -> impl Iterator<Item = &Call> {

@@ -13,8 +13,8 @@ use cluster::peers::Peers;
 use coordinator_runtime::groups::GroupCoordinators;
 use coordinator_runtime::transactions::TransactionCoordinators;
 use metrics::Metrics;
-use net::LoopObserver;
 use net::http::{Handler, HttpResponse};
+use net::{LoopObserver, LoopObservers};
 use partitions::log_dirs::LogDirs;
 use partitions::view::View;
 use record::BrokerId;
@@ -54,7 +54,7 @@ pub struct MonitoredServices {
     /// The connections to the other nodes, which tell whether the controllers accept this node's heartbeats.
     pub peers: Peers,
     /// The statistics of the event loops, which serve the connections.
-    pub loops: Vec<LoopObserver>,
+    pub loops: LoopObservers,
     /// The group coordinators, whose groups `/metrics` counts.
     pub coordinators: Option<Arc<GroupCoordinators>>,
     /// The transaction coordinators, whose transactions `/metrics` counts.
@@ -119,11 +119,12 @@ impl MonitoredNode {
     fn metrics_text(&self) -> String {
         let serving = self.serving.get();
         let view = serving.map_or_else(Arc::default, |serving| serving.published.load_full());
+        let no_loops = LoopObservers::default();
         let sources = ScrapeSources {
             is_ready: self.not_ready().is_empty(),
             data_dirs: &self.data_dirs,
             dirs: self.dirs.get().map_or(&[], |dirs| dirs.all()),
-            loops: serving.map_or(&[], |serving| &serving.loops),
+            loops: serving.map_or(&no_loops, |serving| &serving.loops),
             coordinators: serving.and_then(|serving| serving.coordinators.as_deref()),
             transactions: serving.and_then(|serving| serving.transactions.as_deref()),
             encrypted: serving.map_or(&[], |serving| &serving.encrypted),
@@ -141,7 +142,8 @@ impl MonitoredNode {
             return HttpResponse::text(200, "starting or stopping\n");
         };
         let deadline = tokio::time::Instant::now() + PATIENCE;
-        let pings: Vec<_> = serving.loops.iter().map(LoopObserver::ping).collect();
+        // Side loops are there to wait for slow disks, which a restart would not make faster.
+        let pings: Vec<_> = serving.loops.common().iter().map(LoopObserver::ping).collect();
         let mut problems = self.ended_threads();
         for (index, ping) in pings.into_iter().enumerate() {
             match tokio::time::timeout_at(deadline, ping).await {
@@ -260,7 +262,7 @@ mod tests {
 
     fn serving() -> MonitoredNode {
         let node = observed();
-        let (published, loops, encrypted, logins) = (Arc::default(), Vec::new(), Vec::new(), Vec::new());
+        let (published, loops, encrypted, logins) = (Arc::default(), LoopObservers::default(), Vec::new(), Vec::new());
         let (_state, quorum) = watch::channel(Arc::default());
         let connecting = PeerConnectOptions { protection: ClientSecurity::default(), listener: String::new() };
         let peers = Peers::new(BrokerId(1), Uuid::ZERO, connecting, &config::ClusterConfig::default().times, quorum);

@@ -21,7 +21,7 @@ use metrics::histogram::HistogramSnapshot;
 use metrics::prometheus_text::MetricType::{Counter, Gauge};
 use metrics::prometheus_text::{MetricType, PrometheusText};
 use metrics::requests::ApiCounters;
-use net::{HandshakeFailure, LoopObserver, LoopStats};
+use net::{HandshakeFailure, LoopObserver, LoopObservers, LoopStats};
 use partitions::partition::Partition;
 use partitions::view::{HostedPartition, HostedTopic, View};
 use security::authentication::SaslListener;
@@ -44,7 +44,7 @@ pub struct ScrapeSources<'s> {
     /// The log directories of the node; empty until they are open.
     pub dirs: &'s [Arc<LogDir>],
     /// The statistics of the event loops, which serve the connections.
-    pub loops: &'s [LoopObserver],
+    pub loops: &'s LoopObservers,
     /// The group coordinators, whose groups are counted; `None` until the node serves clients.
     pub coordinators: Option<&'s GroupCoordinators>,
     /// The transaction coordinators, whose transactions are counted; `None` until the node serves clients.
@@ -149,7 +149,12 @@ const SPACES: [SpaceValue; 3] = [
 /// The name and help text of a metric, with the function that returns its value for a log directory.
 type DirValue = (&'static str, &'static str, fn(&LogDir) -> u64);
 
-const DIRS: [DirValue; 4] = [
+const DIRS: [DirValue; 5] = [
+    (
+        "ottla_log_dir_slow",
+        "1 while writes to the log directory take long, so that side loops serve the requests that use it.",
+        |dir| dir.is_slow().into(),
+    ),
     (
         "ottla_log_dir_full",
         "1 while the broker refuses records because the disk of the log directory is full.",
@@ -171,7 +176,10 @@ const DIRS: [DirValue; 4] = [
 /// The name and help text of a metric, with the function that returns its value for an event loop.
 type LoopCounter = (&'static str, &'static str, fn(&LoopStats) -> u64);
 
-const LOOP_COUNTERS: [LoopCounter; 12] = [
+const LOOP_COUNTERS: [LoopCounter; 13] = [
+    ("ottla_loop_connections_moved_total", "Connections that have come to the event loop from another one.", |stats| {
+        stats.connections_moved_in.value()
+    }),
     ("ottla_loop_connections_opened_total", "Connections that the event loop has taken.", |stats| {
         stats.connections_opened.value()
     }),
@@ -207,27 +215,32 @@ const LOOP_COUNTERS: [LoopCounter; 12] = [
     ("ottla_loop_pings_total", "Health checks that the event loop has answered.", |stats| stats.pongs.value()),
 ];
 
-fn loops(text: &mut PrometheusText, loops: &[LoopObserver]) {
+fn loops(text: &mut PrometheusText, observers: &LoopObservers) {
+    let common = observers.common().iter().cloned().enumerate().map(|(index, one)| (index.to_string(), one));
+    let side = observers.side().into_iter().enumerate().map(|(index, one)| (format!("side-{index}"), one));
+    let loops: Vec<(String, LoopObserver)> = common.chain(side).collect();
     text.metric("ottla_loop_connections", Gauge, "Number of open connections.");
-    for (index, one) in loops.iter().enumerate() {
-        let stats = one.stats();
-        let closed = stats.connections_closed.value();
-        text.series(&[("loop", &index)], stats.connections_opened.value().saturating_sub(closed));
-    }
-    for (name, help, value) in LOOP_COUNTERS {
-        text.metric(name, Counter, help);
-        for (index, one) in loops.iter().enumerate() {
-            text.series(&[("loop", &index)], value(one.stats()));
-        }
+    loops.iter().for_each(|(name, one)| text.series(&[("loop", name)], one.stats().connections()));
+    for (metric, help, value) in LOOP_COUNTERS {
+        text.metric(metric, Counter, help);
+        loops.iter().for_each(|(name, one)| text.series(&[("loop", name)], value(one.stats())));
     }
     text.metric(
         "ottla_loop_busy_seconds_total",
         Counter,
         "Time that the event loop has worked, without the time that it waited for events.",
     );
-    loops.iter().enumerate().for_each(|(index, one)| text.series(&[("loop", &index)], one.busy().as_secs_f64()));
+    loops.iter().for_each(|(name, one)| text.series(&[("loop", name)], one.busy().as_secs_f64()));
+    text.metric(
+        "ottla_loop_blocked_seconds_total",
+        Counter,
+        "Time in which one connection held the event loop for 20 ms or more, so that its other connections waited.",
+    );
+    for (name, one) in &loops {
+        text.series(&[("loop", name)], Duration::from_millis(one.stats().blocked_ms.value()).as_secs_f64());
+    }
     text.metric("ottla_loop_parks_total", Counter, "Number of times that the event loop waited for events.");
-    loops.iter().enumerate().for_each(|(index, one)| text.series(&[("loop", &index)], one.parks()));
+    loops.iter().for_each(|(name, one)| text.series(&[("loop", name)], one.parks()));
 }
 
 /// Adds the metrics of encrypted listeners to `text`: the days until certificates end, failed replacements, and TLS
@@ -242,7 +255,7 @@ fn encryption(text: &mut PrometheusText, metrics: &Metrics, of: &ScrapeSources<'
     for one in of.encrypted {
         text.series(&[("listener", &one.name)], one.failed_replacements.load(Relaxed));
     }
-    let sum = |value: &dyn Fn(&LoopStats) -> u64| of.loops.iter().map(|one| value(one.stats())).sum::<u64>();
+    let sum = |value: &dyn Fn(&LoopStats) -> u64| of.loops.common().iter().map(|one| value(one.stats())).sum::<u64>();
     let completed = sum(&|stats| stats.handshakes.value());
     text.single("ottla_tls_handshakes_total", Counter, "TLS handshakes that clients have completed.", completed);
     text.metric("ottla_tls_handshakes_failed_total", Counter, "TLS handshakes that failed, by reason.");

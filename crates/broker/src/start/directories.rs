@@ -8,6 +8,7 @@ mod known_log_dirs_file;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
 use api::node::random_id;
 use config::Config;
@@ -196,8 +197,13 @@ impl DataDirectories {
 
     /// Opens the log directories, all at the same time; together they keep at most `open_files_max` log files open.
     /// Also returns, for each of them, the way in which the last process stopped. Doesn't begin to use them: the mark
-    /// of a clean stop must stay until the cluster has taken the node.
-    pub fn open(mut self, disk: &Disk, open_files_max: usize) -> Result<(LogDirs, Vec<LastShutdown>), StartError> {
+    /// of a clean stop must stay until the cluster has taken the node. `stall_limit` is `ottla.slow.disk.ms`.
+    pub fn open(
+        mut self,
+        disk: &Disk,
+        open_files_max: usize,
+        stall_limit: Duration,
+    ) -> Result<(LogDirs, Vec<LastShutdown>), StartError> {
         let metadata = (!self.has_metadata_dir).then_some(self.metadata);
         if self.has_metadata_dir {
             self.dirs.pop();
@@ -207,7 +213,7 @@ impl DataDirectories {
         // The directories share the open files that the process may have.
         let max = (open_files_max / self.dirs.len()).max(1);
         let opened = in_parallel(self.dirs, |DataDirectory { path, fault }| {
-            let dir = LogDir::new(disk.clone(), path.clone()).with_open_files_max(max);
+            let dir = LogDir::new(disk.clone(), path.clone()).with_open_files_max(max).with_stall_limit(stall_limit);
             match fault.map_or_else(|| dir.last_use(), Err) {
                 Ok(last) => Ok((Arc::new(dir), last.stop)),
                 Err(error) => Err((path, error)),

@@ -272,7 +272,7 @@ fn hosting(
     (trash, replication): (&Trash, ReplicationContext),
 ) -> Result<(Arc<LogDirs>, HostedLogs, ReplicaIntegrity), StartError> {
     let (log_dirs, stops) = match config.cluster.roles.broker {
-        true => directories.open(disk, open_files_max())?,
+        true => directories.open(disk, open_files_max(), config.slow_disk)?,
         false => (LogDirs::none(), Vec::new()),
     };
     let log_dirs = Arc::new(log_dirs);

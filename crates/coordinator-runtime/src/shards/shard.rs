@@ -7,7 +7,7 @@
 
 use std::collections::HashMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::{Arc, Mutex, MutexGuard, Weak};
+use std::sync::{Arc, Mutex, MutexGuard, TryLockError, Weak};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
@@ -339,6 +339,15 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
     pub fn if_active(&self, work: impl FnOnce(&mut S)) {
         if let ShardState::Active(active) = &mut self.lock().state {
             work(&mut active.shard);
+        }
+    }
+
+    /// Runs `count` on the state like [`HostedShard::if_active`], for the metrics. Skips a shard that is locked while
+    /// its disk is slow: the metrics and the health check must not wait for that write.
+    pub fn count_unless_stalled(&self, count: impl FnOnce(&mut S)) {
+        let is_locked = || matches!(self.inner.try_lock(), Err(TryLockError::WouldBlock));
+        if !(self.partition.dir().is_slow() && is_locked()) {
+            self.if_active(count);
         }
     }
 

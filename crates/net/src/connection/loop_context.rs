@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use crate::connection::cold_reads::PageCachePrefetchPool;
 use crate::connection::deadlines::{ConnectionRegistry, WarningRateLimit};
+use crate::lanes::SideLoops;
 use crate::memory::buffer_pool::BufferPool;
 use crate::socket::tls_buffers::TlsBuffers;
 use crate::{Config, LoopStats};
@@ -18,5 +19,6 @@ pub(crate) struct LoopContext {
     pub registry: ConnectionRegistry,
     /// The threads that read from the disk. All event loops share them.
     pub cold_reads: Arc<PageCachePrefetchPool>,
+    pub side_loops: Arc<SideLoops>,
     pub warning_limit: WarningRateLimit,
 }

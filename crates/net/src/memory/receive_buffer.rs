@@ -5,10 +5,11 @@
 //! the budget.
 
 use std::rc::Rc;
+use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 
 use crate::frames::{BadFrameSize, PREFIX_LEN, frame_len, split};
-use crate::memory::budget::MemoryUse;
+use crate::memory::budget::{MemoryBudget, MemoryUse};
 use crate::memory::budget_share::FrameAge;
 use crate::memory::buffer_pool::BufferPool;
 
@@ -211,6 +212,47 @@ impl ReceiveBuffer {
         if !old.is_empty() {
             self.buffers.budget.share(self.charged_to).release(old.len());
             self.buffers.give(old);
+        }
+    }
+}
+
+/// A receive buffer on its way to another event loop. It stays charged to the budget, and keeps its age there.
+pub(crate) struct DetachedReceiveBuffer {
+    budget: Arc<MemoryBudget>,
+    max_frame_bytes: u32,
+    bytes: Vec<u8>,
+    charged_to: MemoryUse,
+    start: usize,
+    end: usize,
+    reservation: Option<(MemoryUse, FrameAge)>,
+}
+
+impl ReceiveBuffer {
+    /// Separates the buffer from its event loop.
+    pub fn detach(mut self) -> DetachedReceiveBuffer {
+        let ReceiveBuffer { max_frame_bytes, charged_to, start, end, .. } = self;
+        let (bytes, reservation) = (std::mem::take(&mut self.bytes), self.reservation.take());
+        let budget = Arc::clone(&self.buffers.budget);
+        DetachedReceiveBuffer { budget, max_frame_bytes, bytes, charged_to, start, end, reservation }
+    }
+}
+
+impl DetachedReceiveBuffer {
+    /// Returns the buffer for use on the event loop that has `buffers`.
+    pub fn attach(mut self, buffers: Rc<BufferPool>) -> ReceiveBuffer {
+        let DetachedReceiveBuffer { max_frame_bytes, charged_to, start, end, .. } = self;
+        let (bytes, reservation) = (std::mem::take(&mut self.bytes), self.reservation.take());
+        ReceiveBuffer { buffers, max_frame_bytes, bytes, charged_to, start, end, reservation }
+    }
+}
+
+impl Drop for DetachedReceiveBuffer {
+    fn drop(&mut self) {
+        if !self.bytes.is_empty() {
+            self.budget.share(self.charged_to).release(self.bytes.len());
+        }
+        if let Some((purpose, age)) = self.reservation {
+            self.budget.share(purpose).finish(age);
         }
     }
 }

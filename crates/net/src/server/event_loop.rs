@@ -8,41 +8,41 @@ use std::sync::{Arc, mpsc};
 use std::thread;
 use std::time::Duration;
 
-use tokio::runtime::{Builder, LocalOptions, LocalRuntime, RuntimeMetrics};
+use tokio::runtime::{Builder, LocalOptions, LocalRuntime};
 use tokio::task::{AbortHandle, spawn_local};
 
 use crate::connection;
 use crate::connection::cold_reads::PageCachePrefetchPool;
 use crate::connection::deadlines::{ConnectionRegistry, WarningRateLimit};
 use crate::connection::loop_context::LoopContext;
+use crate::lanes::{LoopHandle, SideLoops};
 use crate::loop_inbox::{InboxMessages, LoopInbox, ShutdownMode};
 use crate::memory::budget::MemoryBudget;
 use crate::memory::buffer_pool::BufferPool;
 use crate::timer::SpareTimers;
 use crate::{Config, LoopStats, Service};
 
-/// A handle to a running event loop, for other threads: to send messages, to read its counters, and to wait for its
-/// end.
-#[derive(Debug)]
-pub(crate) struct LoopHandle {
-    pub inbox: Arc<LoopInbox>,
-    pub metrics: RuntimeMetrics,
-    pub stats: Arc<LoopStats>,
-    pub thread: thread::JoinHandle<()>,
+/// The parts of a server that all its event loops share.
+pub(crate) struct SharedByLoops<S> {
+    pub config: Arc<Config>,
+    pub budget: Arc<MemoryBudget>,
+    pub cold_reads: Arc<PageCachePrefetchPool>,
+    pub service: Arc<S>,
 }
 
-/// Starts the thread of event loop number `index`, and returns when its runtime is running.
+/// Starts an event loop on a thread with this `name`, and returns when its runtime is running.
 pub(crate) fn spawn<S: Service>(
-    index: usize,
-    config: Arc<Config>,
-    budget: Arc<MemoryBudget>,
-    cold_reads: Arc<PageCachePrefetchPool>,
-    service: Arc<S>,
+    name: String,
+    shared: &SharedByLoops<S>,
+    side_loops: &Arc<SideLoops>,
 ) -> io::Result<LoopHandle> {
+    let (config, budget) = (Arc::clone(&shared.config), Arc::clone(&shared.budget));
+    let (cold_reads, service) = (Arc::clone(&shared.cold_reads), Arc::clone(&shared.service));
+    let side_loops = Arc::clone(side_loops);
     let inbox = Arc::new(LoopInbox::default());
     let stats = Arc::new(LoopStats::default());
     let (started, starting) = mpsc::sync_channel(1);
-    let thread = thread::Builder::new().name(format!("loop-{index}")).spawn({
+    let thread = thread::Builder::new().name(name).spawn({
         let (inbox, stats) = (Arc::clone(&inbox), Arc::clone(&stats));
         move || match runtime() {
             Ok(runtime) => {
@@ -55,6 +55,7 @@ pub(crate) fn spawn<S: Service>(
                     config,
                     stats,
                     cold_reads,
+                    side_loops,
                     warning_limit: WarningRateLimit::default(),
                 });
                 // Before any task runs, so that each `Wake` made on this thread finds the inbox.
@@ -134,6 +135,10 @@ impl<S: Service> EventLoop<S> {
             }
             for accepted in messages.connections.drain(..) {
                 spawn_local(connection::serve(Rc::clone(&self.context), Arc::clone(&self.service), accepted));
+            }
+            for moved in messages.moved.drain(..) {
+                let moved = moved.downcast().expect("all event loops of a server have the same service");
+                spawn_local(connection::resume(Rc::clone(&self.context), Arc::clone(&self.service), moved));
             }
             if let Some(start_accepting) = messages.start_accepting.take() {
                 self.acceptors = start_accepting();

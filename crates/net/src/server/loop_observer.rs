@@ -8,17 +8,42 @@ use tokio::runtime::RuntimeMetrics;
 use tokio::sync::oneshot;
 
 use crate::LoopStats;
+use crate::lanes::{LoopHandle, SideLoops};
 use crate::loop_inbox::LoopInbox;
+
+/// The observers of all event loops of a server. The default observes none.
+#[derive(Debug, Default)]
+pub struct LoopObservers {
+    pub(crate) common: Vec<LoopObserver>,
+    pub(crate) side_loops: Arc<SideLoops>,
+}
+
+impl LoopObservers {
+    /// Returns the observers of the event loops of the common lane, which must always respond.
+    pub fn common(&self) -> &[LoopObserver] {
+        &self.common
+    }
+
+    /// Returns the observers of the event loops that other lanes have so far, the oldest first.
+    pub fn side(&self) -> Vec<LoopObserver> {
+        self.side_loops.map(LoopObserver::of)
+    }
+}
 
 /// An observer of one event loop, for other threads. It may outlive the event loop.
 #[derive(Clone, Debug)]
 pub struct LoopObserver {
-    pub(crate) inbox: Arc<LoopInbox>,
-    pub(crate) metrics: RuntimeMetrics,
-    pub(crate) stats: Arc<LoopStats>,
+    inbox: Arc<LoopInbox>,
+    metrics: RuntimeMetrics,
+    stats: Arc<LoopStats>,
 }
 
 impl LoopObserver {
+    pub(crate) fn of(handle: &LoopHandle) -> LoopObserver {
+        let LoopHandle { inbox, metrics, stats, .. } = handle;
+        LoopObserver { inbox: Arc::clone(inbox), metrics: metrics.clone(), stats: Arc::clone(stats) }
+    }
+
     /// Returns the counters of the event loop.
     pub fn stats(&self) -> &LoopStats {
         &self.stats

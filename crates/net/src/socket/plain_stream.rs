@@ -5,6 +5,8 @@
 
 #![expect(clippy::disallowed_types, reason = "crate `net` is the only user of sockets")]
 
+mod transfer;
+
 use std::io::{self, ErrorKind, IoSliceMut};
 use std::pin::pin;
 use std::task::{Context, Poll, Waker};

@@ -4,6 +4,8 @@
 //! an incomplete TLS record, and the part of one write that the socket did not take. So an idle or slow peer holds
 //! little memory.
 
+pub(super) mod transfer;
+
 use std::io::{self, ErrorKind};
 use std::rc::Rc;
 use std::sync::Arc;

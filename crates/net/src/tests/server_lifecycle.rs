@@ -6,9 +6,10 @@ use std::net::TcpListener;
 use super::*;
 use crate::admission::connection_counts::{AcceptedConnection, ConnectionCounter};
 use crate::connection::cold_reads::PageCachePrefetchPool;
+use crate::lanes::LoopHandle;
 use crate::loop_inbox::{InboxMessages, LoopInbox, ShutdownMode};
 use crate::memory::budget::MemoryBudget;
-use crate::server::event_loop::{self, LoopHandle};
+use crate::server::event_loop::{self, SharedByLoops};
 
 #[test]
 fn connections_are_limited_and_a_closed_one_makes_room() {
@@ -113,10 +114,8 @@ impl TwoEventLoops {
         let budget = Arc::new(MemoryBudget::new(config.budget_bytes));
         let service = Arc::new(TestService::default());
         let cold_reads = Arc::new(PageCachePrefetchPool::new().unwrap());
-        let start = |i| {
-            let (config, budget, cold_reads) = (Arc::clone(&config), Arc::clone(&budget), Arc::clone(&cold_reads));
-            event_loop::spawn(i, config, budget, cold_reads, Arc::clone(&service)).unwrap()
-        };
+        let shared = SharedByLoops { config, budget, cold_reads, service: Arc::clone(&service) };
+        let start = |i| event_loop::spawn(format!("loop-{i}"), &shared, &Arc::default()).unwrap();
         TwoEventLoops {
             loops: (0..2).map(start).collect(),
             gate: Arc::clone(&service.gate),
@@ -182,7 +181,7 @@ fn the_error_for_a_port_in_use_names_the_port() {
 #[test]
 fn an_event_loop_replies_to_pings_until_it_has_ended() {
     let fixture = TestServer::new(Config::default());
-    let observers = fixture.server.observers();
+    let observers = fixture.server.observers().common().to_vec();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
     let ping = |observer: &crate::LoopObserver| {
         let pong = observer.ping();

@@ -257,3 +257,12 @@ fn encrypted_peers_that_read_no_file_are_closed_when_memory_is_short() {
     });
     until(|| encrypted.fixture.stats().connections_too_slow.value() >= 1);
 }
+
+#[test]
+fn an_encrypted_connection_moves_between_event_loops() {
+    let encrypted = TlsTestServer::new(Config::default(), ClientAuth::None, TestService::default());
+    let (mut client, requests) = (encrypted.connect_as(None), super::lanes::hopping_requests());
+    // In pieces that end within requests, so that parts of TLS records and of frames move, too.
+    requests.chunks(50_001).for_each(|piece| client.write_all(piece).unwrap());
+    assert!(read(&mut client, requests.len()) == requests);
+}

@@ -11,7 +11,6 @@ use storage::{AppendError, LogDir};
 
 use super::Partition;
 use super::errors::{DeleteRecordsError, PartitionAppendError, RetentionError};
-use super::log_lock::LogState;
 
 impl Partition {
     /// Takes the first step of retention: finds the log start offset that `retention.ms` and `retention.bytes` demand,
@@ -92,8 +91,8 @@ impl Partition {
     /// Returns the leader epoch of the record at `offset`. For the log end offset it is the epoch that the next record
     /// will get.
     pub fn epoch_at(&self, offset: Offset) -> LeaderEpoch {
-        let written = self.log.with(|log| (offset < self.reader.end().offset).then(|| log.epoch_at(offset)));
-        written.ok().flatten().unwrap_or_else(|| self.leader_epoch())
+        let written = self.log.epochs().ok().filter(|_| offset < self.reader.end().offset);
+        written.map_or_else(|| self.leader_epoch(), |epochs| epochs.at(offset))
     }
 
     /// Returns the partition's largest leader epoch that is not above `epoch`, with its end offset (KIP-101, KIP-279);
@@ -101,19 +100,15 @@ impl Partition {
     /// offset.
     pub fn end_of_epoch(&self, epoch: LeaderEpoch) -> Result<Option<(LeaderEpoch, Offset)>, PartitionAppendError> {
         let present = self.leader_epoch();
-        // Each fetch of a follower asks this, and must not wait for an append that holds the lock.
-        if epoch == present && epoch != LeaderEpoch::NONE && self.log.state() == LogState::InUse {
-            return Ok(Some((present, self.reader.end().offset)));
-        }
-        self.log.with(|log| match epoch {
+        // The end is read before the epochs, so that these cover all records below it.
+        let (epochs, end) = (self.log.epochs()?, self.reader.end().offset);
+        Ok(match epoch {
             LeaderEpoch::NONE => None,
             newer if newer > present => None,
+            current if current == present => Some((current, end)),
             // This leader's own epoch may have no records yet. Then the latest one that has records ends at the log
             // end.
-            older => log
-                .end_of_epoch(older)
-                .or_else(|| log.end_of_epoch(log.latest_epoch()))
-                .or(Some((older, self.reader.log_start_offset()))),
+            older => epochs.end_of(older, end).or(Some((older, self.reader.log_start_offset()))),
         })
     }
 }

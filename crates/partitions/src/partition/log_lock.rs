@@ -8,9 +8,9 @@
 //! ```
 
 use std::sync::atomic::{AtomicU8, Ordering};
-use std::sync::{Mutex, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard};
 
-use storage::Log;
+use storage::{EpochReader, Log, LogDir};
 
 use super::errors::PartitionAppendError;
 
@@ -20,6 +20,8 @@ pub struct LogLock {
     log: Mutex<Option<Log>>,
     /// The state of the partition's log, as the number of a `LogState`. It changes only while `log` is locked.
     state: AtomicU8,
+    epochs: EpochReader,
+    dir: Arc<LogDir>,
 }
 
 /// The state of a partition's log, which decides whether requests can use it.
@@ -55,7 +57,8 @@ pub enum RetiredLog {
 impl LogLock {
     /// Puts `log` behind a lock, in the state [`LogState::InUse`].
     pub fn new(log: Log) -> LogLock {
-        LogLock { log: Mutex::new(Some(log)), state: AtomicU8::new(LogState::InUse as u8) }
+        let (epochs, dir) = (log.epoch_reader(), Arc::clone(log.dir()));
+        LogLock { log: Mutex::new(Some(log)), state: AtomicU8::new(LogState::InUse as u8), epochs, dir }
     }
 
     /// Returns the state of the partition's log without taking the lock.
@@ -63,15 +66,27 @@ impl LogLock {
         STATES[usize::from(self.state.load(Ordering::SeqCst))]
     }
 
-    /// Calls `work` with the log while holding its lock.
+    /// Returns the leader epochs of the log without taking the lock, which another thread may hold while it waits for
+    /// the disk.
+    ///
+    /// # Errors
+    /// The log is not in use any more.
+    pub fn epochs(&self) -> Result<&EpochReader, PartitionAppendError> {
+        match self.state() {
+            LogState::InUse => Ok(&self.epochs),
+            state => Err(state.error()),
+        }
+    }
+
+    /// Calls `work` with the log while holding its lock. If that takes long, the log directory counts as slow.
     ///
     /// # Errors
     /// The log is not in use any more.
     pub fn with<R>(&self, work: impl FnOnce(&mut Log) -> R) -> Result<R, PartitionAppendError> {
-        match &mut *self.lock() {
+        self.dir.timed(|| match &mut *self.lock() {
             Some(log) => Ok(work(log)),
             None => Err(self.state().error()),
-        }
+        })
     }
 
     /// Takes the partition's log out of service for good, and returns the log if the partition still has it. `next` is

@@ -204,6 +204,7 @@ impl Log {
         epochs.assign(epoch, base_offset);
         epochs.store(self.dir.disk(), &self.path(), Durable::No)?;
         self.epochs = epochs;
+        self.epoch_reader.publish(&self.epochs);
         self.unflushed.epochs = true;
         Ok(())
     }

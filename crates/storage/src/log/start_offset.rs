@@ -90,6 +90,7 @@ impl Log {
             // Before segments leave the list, so that a reader of their records gets "out of range".
             self.shared.set_log_start_offset(to);
             self.epochs.truncate_below(to);
+            self.epoch_reader.publish(&self.epochs);
             // DeleteRecords may have noted a higher offset and be about to raise the start.
             self.dir.watch(self.dir.raise_log_start_offset(self.name(), to))?;
         }

@@ -265,6 +265,7 @@ impl Log {
         self.producers = self.producers_at_end()?;
         self.restore_transactions();
         if self.epochs.truncate_from(end.offset) {
+            self.epoch_reader.publish(&self.epochs);
             // On a full disk the old checkpoint stays: epochs that begin above the end are ignored wherever it is read.
             let stored = self.epochs.store(dir.disk(), &path, Durable::Yes);
             stored.or_else(|error| if is_storage_full(&error) { Ok(()) } else { Err(error) })?;
@@ -360,6 +361,7 @@ impl Log {
         disk.sync_dir(&path)?;
         self.unflushed.names = false;
         (self.producers, self.epochs) = (ProducerStates::default(), crate::leader_epochs::LeaderEpochs::default());
+        self.epoch_reader.publish(&self.epochs);
         self.shared.unstable.replace(std::iter::empty());
         self.epochs.store(disk, &path, Durable::Yes)?;
         // Readers see the new log only when all of it is on disk.

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use record::{LeaderEpoch, Offset, Timestamp};
 
+use super::epoch_reader::EpochReader;
 use super::flush_tracking::UnflushedState;
 use super::snapshot_schedule::LastProducerSnapshot;
 use crate::compaction::Compaction;
@@ -36,6 +37,7 @@ pub struct Log {
     /// The producers that may begin a transaction in the log.
     pub(super) verifications: TransactionVerifications,
     pub(super) epochs: LeaderEpochs,
+    pub(super) epoch_reader: EpochReader,
     pub(super) unflushed: UnflushedState,
     pub(super) last_snapshot: LastProducerSnapshot,
     /// `true` while files of segments that left the log may still have their old names, because an error has
@@ -80,6 +82,7 @@ impl Log {
             producers,
             producer_ids,
             verifications: TransactionVerifications::default(),
+            epoch_reader: EpochReader::new(&epochs),
             epochs,
             unflushed,
             last_snapshot,
@@ -95,6 +98,11 @@ impl Log {
     /// Returns a reader of this log, which any thread may use. It stays usable after the writer is dropped.
     pub fn reader(&self) -> LogReader {
         LogReader::new(Arc::clone(&self.shared))
+    }
+
+    /// Returns a reader of this log's leader epochs, which any thread may use.
+    pub fn epoch_reader(&self) -> EpochReader {
+        self.epoch_reader.clone()
     }
 
     /// Returns the damage that recovery or the scrubber found in the log. The damaged bytes stay in the log, and

@@ -53,6 +53,15 @@ pub const KEYS: &[ConfigKey<Config>] = &[
             "The time in which the broker reads each old segment once from the disk and checks it for damage. 0 turns \
              these checks off, and the repair of damaged segments with them.",
         ),
+    long("ottla.slow.disk.ms")
+        .default("20")
+        .at_least(0)
+        .internal()
+        .obeyed(|c: &mut Config, v| put(&mut c.slow_disk, millis(v)))
+        .doc(
+            "After an operation on a log has taken this long, requests that write to its log directory are served by \
+             other threads for 5 seconds, so that they delay no other clients. With 0 they always are.",
+        ),
 ];
 
 /// Reads the name of a topic that isn't internal; an empty text stands for none.

@@ -102,3 +102,15 @@ fn a_large_buffer_is_used_again_and_still_filled_only_to_the_end_of_the_frame() 
     assert_eq!(buffer.bytes.as_ptr(), first);
     assert_eq!(buffer.unfilled().len(), 30_000);
 }
+
+#[test]
+fn a_buffer_stays_charged_on_its_way_to_another_event_loop() {
+    let (mut buffer, budget) = buffer();
+    buffer.append(&prefix(100));
+    let (before, detached) = (charged(&budget), buffer.detach());
+    assert_eq!(charged(&budget), before);
+    let buffer = detached.attach(Rc::new(BufferPool::new(Arc::clone(&budget))));
+    assert_eq!((buffer.unhandled(), charged(&budget)), (&prefix(100)[..], before));
+    drop(buffer.detach());
+    assert_eq!(charged(&budget), 0);
+}

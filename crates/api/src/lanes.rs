@@ -1,0 +1,80 @@
+//! Chooses the lane in which a request is served, so that no client waits for another one's disk (ADR 22).
+//!
+//! As long as all disks are quick and the producers are alike, every request stays on its common event loop. Two kinds
+//! of requests take their connection to a side loop: those of bulk producers beside small ones, and those
+//! that would use a log in a slow log directory (`slow_dirs`).
+
+mod slow_dirs;
+
+use host::coarse_monotonic_ms;
+use net::Lane;
+use partitions::view::View;
+use wire::ApiKey;
+
+use crate::clients::produce_rate::ProduceRate;
+use crate::node::Node;
+use slow_dirs::LogsUsed;
+
+/// The requests that share a lane. A number is the index of a slow log directory in `log.dirs`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Traffic {
+    Common,
+    /// The requests of bulk producers to quick disks.
+    Bulk,
+    /// The requests that may use logs in several directories, while one of them is slow.
+    SeveralLogs,
+    /// The requests of bulk producers. Linux slows down the threads that write most, so small writes are kept apart.
+    SlowBulk(usize),
+    SlowWrites(usize),
+    /// The heartbeats of group members, which wait only if a write of their own shard does.
+    SlowHeartbeats(usize),
+}
+
+impl Traffic {
+    fn lane(self) -> Lane {
+        Lane(match self {
+            Traffic::Common => return Lane::COMMON,
+            Traffic::Bulk => 1,
+            Traffic::SeveralLogs => 2,
+            Traffic::SlowBulk(dir) => 3 + 3 * dir as u32,
+            Traffic::SlowWrites(dir) => 4 + 3 * dir as u32,
+            Traffic::SlowHeartbeats(dir) => 5 + 3 * dir as u32,
+        })
+    }
+}
+
+/// Returns the lane for the request in `frame`, on a connection that produces at `rate`. An invalid request may get any
+/// lane.
+#[inline]
+pub(crate) fn choose(node: &Node, view: &View, rate: &ProduceRate, frame: &[u8]) -> Lane {
+    let used = frame.first_chunk().map_or(LogsUsed::None, |key| LogsUsed::by(ApiKey(i16::from_be_bytes(*key))));
+    if used == LogsUsed::None {
+        return Lane::COMMON;
+    }
+    let is_any_slow = node.partitions.log_dirs.all().iter().any(|dir| dir.is_slow());
+    let slow = is_any_slow.then(|| beside_slow_dir(node, view, rate, used, frame)).flatten();
+    // Without small producers nobody gains, and followers and consumers are woken more cheaply on the same loop.
+    let has_neighbours = || node.clients.small_producers.are_present(coarse_monotonic_ms());
+    let is_bulk = used == LogsUsed::Produced && rate.is_bulk() && has_neighbours();
+    slow.unwrap_or(if is_bulk { Traffic::Bulk } else { Traffic::Common }).lane()
+}
+
+/// Returns the traffic that a request belongs to while a log directory is slow; `None` if it uses no log there.
+#[cold]
+fn beside_slow_dir(node: &Node, view: &View, rate: &ProduceRate, used: LogsUsed, frame: &[u8]) -> Option<Traffic> {
+    let (header, body) = wire::decode_request_header(frame).ok()?;
+    let (api, version) = (ApiKey(header.api_key), header.api_version);
+    match used {
+        LogsUsed::None => None,
+        LogsUsed::Produced => {
+            let dir = slow_dirs::of_produce(node, view, body, version)?;
+            Some(if rate.is_bulk() { Traffic::SlowBulk(dir) } else { Traffic::SlowWrites(dir) })
+        }
+        LogsUsed::OfGroup if matches!(api, ApiKey::HEARTBEAT | ApiKey::CONSUMER_GROUP_HEARTBEAT) => {
+            slow_dirs::of_group(node, body, version).map(Traffic::SlowHeartbeats)
+        }
+        LogsUsed::OfGroup => slow_dirs::of_group(node, body, version).map(Traffic::SlowWrites),
+        LogsUsed::OfTransaction => slow_dirs::of_transaction(node, body, version).map(Traffic::SlowWrites),
+        LogsUsed::Several => Some(Traffic::SeveralLogs),
+    }
+}

@@ -1,0 +1,59 @@
+//! Moves a connection to an event loop of another lane, between two turns.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use crate::Lane;
+use crate::admission::connection_counts::ConnectionPermit;
+use crate::connection::loop_context::LoopContext;
+use crate::lanes::Seat;
+use crate::loop_inbox::LoopInbox;
+use crate::memory::receive_buffer::DetachedReceiveBuffer;
+use crate::socket::transfer::DetachedSocket;
+
+/// A connection on its way to another event loop, with the service's session `T`. Dropping it closes the connection.
+pub(crate) struct MovingConnection<T> {
+    pub socket: DetachedSocket,
+    pub received: DetachedReceiveBuffer,
+    pub session: T,
+    pub peer: SocketAddr,
+    pub permit: ConnectionPermit,
+    pub is_trusted: bool,
+    pub placement: Placement,
+}
+
+/// The place of a connection among the event loops. The default is the common loop on which it began.
+#[derive(Default)]
+pub(crate) struct Placement {
+    lane: Lane,
+    /// The inbox of the common loop on which the connection began and to which it returns; `None` until it moves.
+    home: Option<Arc<LoopInbox>>,
+    /// The connection's seat on a side loop; `None` on a common loop.
+    _seat: Option<Seat>,
+}
+
+impl Placement {
+    pub fn lane(&self) -> Lane {
+        self.lane
+    }
+}
+
+impl<T: Send + 'static> MovingConnection<T> {
+    /// Hands the connection from the event loop of this thread, which has `context`, to one of `lane`.
+    pub fn send_to(mut self, lane: Lane, context: &LoopContext) {
+        let home = self.placement.home.take().or_else(LoopInbox::current).expect("this thread is an event loop");
+        let seat = match (lane != Lane::COMMON).then(|| context.side_loops.seat_in(lane)) {
+            Some(Err(error)) => {
+                if !context.registry.is_draining() && context.warning_limit.allow(context.registry.tick()) {
+                    tracing::warn!(%error, "no further event loop could be started; a slow disk may delay all clients");
+                }
+                // The common loop stands in for the lane: a delay of others is better than a failed request.
+                None
+            }
+            seat => seat.and_then(Result::ok),
+        };
+        let inbox = Arc::clone(seat.as_ref().map_or(&home, Seat::inbox));
+        self.placement = Placement { lane, home: Some(home), _seat: seat };
+        inbox.post(|messages| messages.moved.push(Box::new(self)));
+    }
+}

@@ -1,0 +1,127 @@
+//! Lanes: groups of event loops that keep connections apart, so that some may block while others don't wait for them.
+//!
+//! All connections begin on the common loops. The *side loops* of the other lanes are started when the first
+//! connections move there, and run until the server ends.
+
+use std::fmt;
+use std::io;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::thread::JoinHandle;
+
+use tokio::runtime::RuntimeMetrics;
+
+use crate::LoopStats;
+use crate::loop_inbox::LoopInbox;
+
+/// A group of event loops. The service gives the numbers their meaning; connections in different lanes never share an
+/// event loop, unless the system refuses another thread.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Lane(pub u32);
+
+impl Lane {
+    /// The lane of the event loops that get all new connections.
+    pub const COMMON: Lane = Lane(0);
+}
+
+/// A handle to a running event loop, for other threads: to send messages, to read its counters, and to wait for its
+/// end.
+#[derive(Debug)]
+pub(crate) struct LoopHandle {
+    pub inbox: Arc<LoopInbox>,
+    pub metrics: RuntimeMetrics,
+    pub stats: Arc<LoopStats>,
+    pub thread: JoinHandle<()>,
+}
+
+/// The side loops of a server. The default has none, and starts none.
+#[derive(Default)]
+pub(crate) struct SideLoops(Mutex<Option<RunningSideLoops>>);
+
+/// A function that starts an event loop whose thread has the given name.
+pub(crate) type StartLoop = Box<dyn Fn(String, &Arc<SideLoops>) -> io::Result<LoopHandle> + Send>;
+
+struct RunningSideLoops {
+    start: StartLoop,
+    loops_per_lane: usize,
+    loops: Vec<SideLoop>,
+}
+
+struct SideLoop {
+    lane: Lane,
+    handle: LoopHandle,
+    /// The original of all seats on this event loop, which counts them.
+    seats: Seat,
+}
+
+/// The place of one connection on a side loop. The connection counts as the loop's until it drops the seat.
+#[expect(clippy::redundant_allocation, reason = "the outer `Arc` counts the seats; others share the inbox, too")]
+pub(crate) struct Seat(Arc<Arc<LoopInbox>>);
+
+impl Seat {
+    /// Returns the inbox of the side loop.
+    pub fn inbox(&self) -> &Arc<LoopInbox> {
+        &self.0
+    }
+}
+
+impl SideLoop {
+    fn connections(&self) -> usize {
+        Arc::strong_count(&self.seats.0) - 1
+    }
+
+    fn seat(&self) -> Seat {
+        Seat(Arc::clone(&self.seats.0))
+    }
+}
+
+impl SideLoops {
+    /// Creates an empty set, in which `start` starts up to `loops_per_lane` event loops for each lane.
+    pub fn new(loops_per_lane: usize, start: StartLoop) -> SideLoops {
+        SideLoops(Mutex::new(Some(RunningSideLoops { start, loops_per_lane, loops: Vec::new() })))
+    }
+
+    /// Returns a seat on the event loop of `lane` with the fewest connections. Starts another loop if all have some and
+    /// the lane may grow.
+    ///
+    /// # Errors
+    /// The lane has no event loop and the system refuses one, or the server is ending.
+    pub fn seat_in(self: &Arc<Self>, lane: Lane) -> io::Result<Seat> {
+        let mut running = self.lock();
+        let RunningSideLoops { start, loops_per_lane, loops } =
+            running.as_mut().ok_or_else(|| io::Error::other("the broker is shutting down"))?;
+        let of_lane = || loops.iter().filter(|one| one.lane == lane);
+        let emptiest = of_lane().min_by_key(|one| one.connections());
+        if let Some(chosen) = emptiest.filter(|one| one.connections() == 0 || of_lane().count() >= *loops_per_lane) {
+            return Ok(chosen.seat());
+        }
+        let handle = match start(format!("side-{}", loops.len()), self) {
+            Ok(handle) => handle,
+            Err(error) => return emptiest.map(SideLoop::seat).ok_or(error),
+        };
+        let started = SideLoop { lane, seats: Seat(Arc::new(Arc::clone(&handle.inbox))), handle };
+        let seat = started.seat();
+        loops.push(started);
+        Ok(seat)
+    }
+
+    /// Returns the result of `describe` for each side loop, in the order in which they were started.
+    pub fn map<T>(&self, describe: impl Fn(&LoopHandle) -> T) -> Vec<T> {
+        self.lock().iter().flat_map(|running| &running.loops).map(|one| describe(&one.handle)).collect()
+    }
+
+    /// Returns all side loops, for the caller to end them. No further one is started.
+    pub fn close(&self) -> Vec<LoopHandle> {
+        let running = self.lock().take();
+        running.into_iter().flat_map(|running| running.loops).map(|one| one.handle).collect()
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Option<RunningSideLoops>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl fmt::Debug for SideLoops {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("SideLoops").finish_non_exhaustive()
+    }
+}
