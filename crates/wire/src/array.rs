@@ -134,7 +134,14 @@ impl<'a, T: Field<'a>> EncodedElements<'a, T> {
 }
 
 fn walk<'a, T: Field<'a>>(r: &mut Reader<'a>, count: usize, version: i16) -> Result<(), DecodeError> {
-    (0..count).try_for_each(|_| T::read(r, version).map(|_| ()))
+    let fixed_len = T::fixed_fields_len(version);
+    for _ in 0..count {
+        // Any bytes are valid numbers, so a struct of numbers only needs room. A fetch has one for each partition.
+        if fixed_len == 0 || !r.skip_untagged(fixed_len) {
+            T::read(r, version)?;
+        }
+    }
+    Ok(())
 }
 
 impl<'a, T: Field<'a>> Field<'a> for Array<'a, T> {

@@ -10,6 +10,11 @@ pub trait Field<'a>: Sized {
     /// as integers; 0 for all other types.
     const FIXED_LEN: usize = 0;
 
+    /// Returns [`Message::fixed_fields_len`] for a struct, and 0 for all other types.
+    fn fixed_fields_len(_version: i16) -> usize {
+        0
+    }
+
     /// Reads a value of this type, as `version` of the message encodes it.
     ///
     /// # Errors
@@ -93,6 +98,11 @@ impl<'a, T: Nullable<'a>> Field<'a> for Option<T> {
 }
 
 impl<'a, T: Message<'a>> Field<'a> for T {
+    #[inline]
+    fn fixed_fields_len(version: i16) -> usize {
+        <T as Message<'a>>::fixed_fields_len(version)
+    }
+
     #[inline]
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         T::decode(r, version)

@@ -14,6 +14,12 @@ pub trait Message<'a>: Sized {
     /// The bytes are malformed, or the request or response does not have this version.
     fn decode(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError>;
 
+    /// Returns the size of the fields that `version` of the message has, without tagged ones, if each of them has a
+    /// [`Field::FIXED_LEN`](crate::Field::FIXED_LEN); otherwise 0.
+    fn fixed_fields_len(_version: i16) -> usize {
+        0
+    }
+
     /// Appends the fields that `version` of the message has, and ignores the others.
     ///
     /// # Panics

@@ -237,6 +237,17 @@ impl<'a> Reader<'a> {
         (0..count).try_for_each(|_| self.tagged().map(|_| ()))
     }
 
+    /// Skips a struct whose fields take `len` bytes. Returns `false`, and skips nothing, if it is incomplete or has
+    /// tagged fields.
+    #[inline]
+    pub(crate) fn skip_untagged(&mut self, len: usize) -> bool {
+        let is_plain = if self.flexible { self.bytes.get(self.at + len) == Some(&0) } else { len <= self.remaining() };
+        if is_plain {
+            self.at += len + usize::from(self.flexible);
+        }
+        is_plain
+    }
+
     /// Returns the bytes that were read since `start`, which is an earlier copy of this reader.
     pub(crate) fn bytes_since(&self, start: &Reader<'a>) -> &'a [u8] {
         &self.bytes[start.at..self.at]

@@ -16,14 +16,22 @@ pub fn expand(declared: &MessageSchema<'_>) -> TokenStream {
     let (generics, ..) = declared.generics.split_for_impl();
     let (default, decode, encode) = (default(declared), decode(declared), encode(declared));
     let api = declared.api.as_ref().map(|api| implement_api(declared, api));
+    // Structs that borrow nothing are mostly a few numbers for one partition, and messages have them by the hundred.
+    let is_small = declared.api.is_none() && declared.generics.lifetimes().next().is_none();
+    let inline = is_small.then(|| quote!(#[inline]));
+    let fixed_fields_len = is_small.then(|| fixed_fields_len(declared));
     quote! {
         impl #generics ::core::default::Default for #name #ty #bounds {
+            #inline
             fn default() -> Self {
                 #default
             }
         }
 
         impl<#lifetime> ::wire::Message<#lifetime> for #name #ty #bounds {
+            #fixed_fields_len
+
+            #inline
             fn decode(r: &mut ::wire::Reader<#lifetime>, version: i16) -> Result<Self, ::wire::DecodeError> {
                 #decode
             }
@@ -34,6 +42,21 @@ pub fn expand(declared: &MessageSchema<'_>) -> TokenStream {
         }
 
         #api
+    }
+}
+
+fn fixed_fields_len(declared: &MessageSchema<'_>) -> TokenStream {
+    let lens = declared.plain().map(|field| {
+        let (ty, is_there) = (field.ty, condition(&field.versions).unwrap_or_else(|| quote!(true)));
+        quote!((#is_there, <#ty as ::wire::Field<'_>>::FIXED_LEN))
+    });
+    quote! {
+        #[inline]
+        fn fixed_fields_len(version: i16) -> usize {
+            let fields: &[(bool, usize)] = &[#(#lens),*];
+            let mut lens = fields.iter().filter(|(is_there, _)| *is_there).map(|(_, len)| *len);
+            lens.try_fold(0, |sum, len| (len > 0).then_some(sum + len)).unwrap_or(0)
+        }
     }
 }
 

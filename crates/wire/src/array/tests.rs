@@ -56,3 +56,24 @@ fn elements_of_fixed_length_are_bounded_too() {
     assert_eq!(decoded::<i32>(&[0, 0, 0, 2, 0, 0, 0, 1, 0, 0, 0], false), Err(DecodeErrorKind::Truncated));
     assert_eq!(decoded::<i32>(&[0, 0, 0, 9, 0, 0, 0, 1, 0, 0, 0], false), Err(DecodeErrorKind::FalseCount));
 }
+
+#[test]
+fn structs_of_numbers_are_checked_with_and_without_tagged_fields() {
+    use crate::messages::fetch::FetchPartition;
+
+    let plain = FetchPartition { partition: 1, fetch_offset: 7, ..Default::default() };
+    for (version, flexible, high_watermark) in [(4, false, i64::MAX), (11, false, i64::MAX), (18, true, 5)] {
+        let partitions = [plain.clone(), FetchPartition { high_watermark, ..plain.clone() }, plain.clone()];
+        let (mut out, mut cuts) = (Vec::new(), Vec::new());
+        let mut w = Writer::new(&mut out, &mut cuts);
+        w.set_flexible(flexible);
+        Array::from(&partitions).write(&mut w, version);
+        let read = |bytes| {
+            let mut r = Reader::new(bytes);
+            r.set_flexible(flexible);
+            Array::<FetchPartition>::read(&mut r, version).map(|array| (array.to_vec(), r.remaining()))
+        };
+        assert_eq!(read(&out), Ok((partitions.to_vec(), 0)), "{version}");
+        assert!((0..out.len()).all(|len| read(&out[..len]).is_err()), "{version}");
+    }
+}
