@@ -373,6 +373,11 @@ impl File {
         self.last_write.keep(slices, position, |slices| self.write_all_vectored_at(slices, position))
     }
 
+    /// Returns whether this thread has a copy of `len` bytes from `position` on, as [`File::write_final_at`] got them.
+    pub fn has_copy_of(&self, position: u64, len: usize) -> bool {
+        self.last_write.with_copy(position, len, |_| ())
+    }
+
     fn write_vectored_at(&self, slices: &[IoSlice<'_>], position: u64) -> io::Result<usize> {
         match &self.kind {
             FileKind::Real(file) => file.write_vectored_at(slices, position),

@@ -70,12 +70,17 @@ impl LastWrite {
 
     /// Fills `buffer` with the file's bytes from `position` on, if this thread has a copy of all of them.
     pub(crate) fn read(&self, buffer: &mut [u8], position: u64) -> bool {
+        self.with_copy(position, buffer.len(), |bytes| buffer.copy_from_slice(bytes))
+    }
+
+    /// Calls `work` with the `len` bytes of the file from `position` on, if this thread has a copy of all of them.
+    /// Returns whether it has.
+    pub(crate) fn with_copy(&self, position: u64, len: usize, work: impl FnOnce(&[u8])) -> bool {
         let number = self.0.load(Relaxed);
         KEPT.with_borrow(|kept| {
             let copy = &kept.as_ref().filter(|_| number != 0)?.writes[(number % WRITES) as usize];
             let start = position.checked_sub(copy.position).filter(|_| copy.number == number)?;
-            buffer.copy_from_slice(copy.bytes.get(usize::try_from(start).ok()?..)?.get(..buffer.len())?);
-            Some(())
+            copy.bytes.get(usize::try_from(start).ok()?..)?.get(..len).map(work)
         })
         .is_some()
     }

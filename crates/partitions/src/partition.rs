@@ -444,7 +444,16 @@ impl Partition {
         changes: &Arc<ChangedPartitions>,
         number: u32,
     ) -> Option<WaiterId> {
-        Some(self.waiters(end)?.register_client(self.read_end(end).offset, changes, number))
+        let waiters = self.waiters(end)?;
+        loop {
+            let beyond = self.read_end(end).offset;
+            let registration = waiters.register_client(beyond, changes, number);
+            // After a truncation in between, the end could rise for a long time without passing `beyond`.
+            if self.read_end(end).offset >= beyond {
+                return Some(registration);
+            }
+            waiters.withdraw(registration);
+        }
     }
 
     /// Returns the registrations of requests that wait until followers have a higher log start offset; `None` without

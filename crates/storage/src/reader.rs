@@ -282,8 +282,8 @@ fn read_in(
 ) -> Result<Option<(LogPosition, FileSlice)>, ReadError> {
     for segment in segments {
         let end = segment.bytes_before(options.upper);
-        if let Some(recent) = read_recent(segment, from, end, options.max_bytes) {
-            return Ok(Some(recent));
+        if let Some(just_written) = read_just_written(segment, from, end, options.max_bytes) {
+            return Ok(Some(just_written));
         }
         let found = match find(segment, from, end, options) {
             Err(error) if error.is_missing_file() && segment.sealed_size().is_some() => continue,
@@ -297,14 +297,15 @@ fn read_in(
     Ok(None)
 }
 
-/// Returns the batches from the offset `from` to the position `end` without a look at any file, if one of the latest
-/// writes began at `from` and all of them fit into `max_bytes`. That holds for a reader that keeps up.
-fn read_recent(segment: &Segment, from: Offset, end: u32, max_bytes: u32) -> Option<(LogPosition, FileSlice)> {
+/// Returns the batches from the offset `from` to the position `end` without a look at any file, if this thread has just
+/// written them and they fit into `max_bytes`. That holds for a reader that an append has woken.
+fn read_just_written(segment: &Segment, from: Offset, end: u32, max_bytes: u32) -> Option<(LogPosition, FileSlice)> {
     let position = segment.recent_position(from)?;
     let len = end.checked_sub(position).filter(|len| (1..=max_bytes).contains(len))?;
-    // No known damage lies in between: it is found before a segment gets its first write, or replaces the segment.
-    let slice = FileSlice { file: segment.log_if_open()?, position: position.into(), len };
-    Some((LogPosition { offset: from, segment: segment.base_offset, position }, slice))
+    // Bytes that come from the file need a check of their header: no checksum covers its offset and length.
+    let file = segment.log_if_open().filter(|file| file.has_copy_of(position.into(), len as usize))?;
+    let start = LogPosition { offset: from, segment: segment.base_offset, position };
+    Some((start, FileSlice { file, position: position.into(), len }))
 }
 
 /// Returns the position of `batch`, which was found by a search for `offset`. If there are no records between the two,

@@ -72,9 +72,9 @@ fn the_lookup_of_a_parked_cold_fetch_runs_on_another_thread() {
     let broker = Broker::own(&[]);
     let mut writer = Connection::open(&broker);
     let topic = filled(&mut writer);
-    // The last two batches have fewer than `min_bytes`, so the fetch is parked.
+    // The last 20 batches have fewer than `min_bytes`, so the fetch is parked. Later ones are found without the index.
     let mut request =
-        fetch_request(&topic, 0, BATCHES - 2, 1 << 20).with_max_wait_ms(FOREVER_MS).with_min_bytes(20_000);
+        fetch_request(&topic, 0, BATCHES - 20, 1 << 20).with_max_wait_ms(FOREVER_MS).with_min_bytes(120_000);
     let other = FetchPartition::default().with_partition(1).with_current_leader_epoch(-1);
     for (next, is_session) in [(0, false), (1, true)] {
         let mut connection = Connection::open(&broker);
@@ -97,7 +97,7 @@ fn the_lookup_of_a_parked_cold_fetch_runs_on_another_thread() {
         let trace = tracer.finish_behind(&mut connection);
         let given =
             |at: usize| response.responses[0].partitions[at].records.as_ref().map_or(0, |records| records.len());
-        assert!(given(0) > 5_000 && given(0) + given(1) > 20_000, "{response:?}");
+        assert!(given(0) > 5_000 && given(0) + given(1) > 120_000, "{response:?}");
         assert_no_wait_on_the_event_loop(&trace);
     }
 }

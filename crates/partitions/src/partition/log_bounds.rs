@@ -54,21 +54,26 @@ impl Partition {
     /// longer needed, which the caller removes. Appends continue in between: the lock is held for a few segments at a
     /// time.
     pub fn advance_start(&self, start: Offset, now: Timestamp) -> Result<Vec<PathBuf>, PartitionAppendError> {
-        let has_expired = start > self.log_start_offset();
+        let before = self.log_start_offset();
+        let removed = self.expire_below(start, now);
+        // Also after an error, which may come when the start has risen already.
+        if self.log_start_offset() > before {
+            // A fetch that waits below the new start must fail with OFFSET_OUT_OF_RANGE.
+            self.wake_fetches();
+        }
+        removed
+    }
+
+    fn expire_below(&self, start: Offset, now: Timestamp) -> Result<Vec<PathBuf>, PartitionAppendError> {
         let mut removed = Vec::new();
         loop {
             // The lock is released after a few segments, because their removal syncs and appends wait for it.
             let some = self.log.with(|log| log.expire_some(start, now, SEGMENTS_AT_A_TIME))??;
             if some.is_empty() {
-                break;
+                return Ok(removed);
             }
             removed.extend(some);
         }
-        if has_expired {
-            // A fetch that waits below the new start must fail with OFFSET_OUT_OF_RANGE.
-            self.wake_fetches();
-        }
-        Ok(removed)
     }
 
     /// Stores the partition's high watermark for the next checkpoint of the log directory.

@@ -12,6 +12,9 @@ use record::Offset;
 
 use super::changed_partitions::{ChangedPartitions, PartitionChange};
 
+/// The number of waiters for which a partition may keep room without having any.
+const ROOM_KEPT: usize = 32;
+
 /// The requests that wait until one end of a partition's log rises: the high watermark, or the durable end.
 #[derive(Default)]
 pub struct Waiters {
@@ -45,6 +48,18 @@ enum WakeTarget {
     Request(Wake),
     /// The changed partitions of a fetching client, and the number by which the client knows this partition.
     Client(Arc<ChangedPartitions>, u32),
+}
+
+impl RegisteredWaiters {
+    /// Keeps the waiters for which `stays` returns `true`. It must return `false` for the withdrawn ones.
+    fn retain(&mut self, stays: impl FnMut(&mut Waiter) -> bool) {
+        self.waiters.retain_mut(stays);
+        self.withdrawn = 0;
+        // A crowd that has left must not keep its memory in the partition.
+        if self.waiters.capacity() > ROOM_KEPT.max(4 * self.waiters.len()) {
+            self.waiters.shrink_to(ROOM_KEPT.max(2 * self.waiters.len()));
+        }
+    }
 }
 
 impl WakeTarget {
@@ -102,8 +117,7 @@ impl Waiters {
         registered.withdrawn += usize::from(registered.waiters[at].target.take().is_some());
         // Removed in bulk, so that each of many waiters doesn't move all others.
         if 2 * registered.withdrawn > registered.waiters.len() {
-            registered.waiters.retain(|waiter| waiter.target.is_some());
-            registered.withdrawn = 0;
+            registered.retain(|waiter| waiter.target.is_some());
         }
     }
 
@@ -137,12 +151,11 @@ impl Waiters {
     fn wake_where(&self, is_due: impl Fn(Offset) -> bool) {
         let mut registered = self.lock();
         let mut lowest = i64::MAX;
-        registered.waiters.retain_mut(|waiter| {
+        registered.retain(|waiter| {
             waiter.target.take_if(|_| is_due(waiter.beyond)).into_iter().for_each(WakeTarget::wake);
             lowest = if waiter.target.is_some() { lowest.min(waiter.beyond.0) } else { lowest };
             waiter.target.is_some()
         });
-        registered.withdrawn = 0;
         self.wake_at.0.store(lowest, Ordering::Relaxed);
     }
 

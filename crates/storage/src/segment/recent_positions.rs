@@ -1,5 +1,5 @@
-//! The positions of a segment's latest writes. A reader that keeps up continues at one of them, and so needs neither
-//! the index nor a batch header.
+//! The positions of a segment's latest writes. A reader that keeps up continues at one of them, and so needs no
+//! index.
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use config::TopicConfig;
+use host::sim::{DiskOperationKind, Fault, InjectedFailure};
 use host::{Disk, Pool, SimDisk};
 use metrics::Metrics;
 use record::{BatchBuilder, Compression, Uuid};
@@ -13,6 +14,7 @@ use storage::{Log, LogConfig, LogDir};
 use super::*;
 use crate::partition::flush_queue::FlushQueue;
 use crate::partition::testing::led_alone;
+use crate::partition::{ChangedPartitions, ReadUpperBound};
 
 const NOW: Timestamp = Timestamp(1_000_000);
 
@@ -34,7 +36,11 @@ fn two_records() -> Vec<u8> {
 /// Returns an empty partition that this node leads in epoch 5. `before` changes the log first, as an earlier leader may
 /// have done.
 fn partition_after(before: impl FnOnce(&mut Log)) -> Arc<Partition> {
-    let disk = Disk::sim(SimDisk::new());
+    partition_on(&SimDisk::new(), before)
+}
+
+fn partition_on(sim: &SimDisk, before: impl FnOnce(&mut Log)) -> Arc<Partition> {
+    let disk = Disk::sim(sim.clone());
     disk.create_dir_all(Path::new("/data")).unwrap();
     let dir = Arc::new(LogDir::new(disk, PathBuf::from("/data")));
     let mut log = Log::create(&dir, "t-0", Uuid([7; 16]), LogConfig::default()).unwrap();
@@ -91,4 +97,18 @@ fn a_retired_partition_refuses_to_delete_records_and_to_find_epochs() {
     let deleted = partition.mark_deleted(Offset(1));
     assert!(matches!(deleted, Err(DeleteRecordsError::Partition(PartitionAppendError::Deleted))), "{deleted:?}");
     assert!(matches!(partition.end_of_epoch(LeaderEpoch(5)), Err(PartitionAppendError::Deleted)));
+}
+
+#[test]
+fn clients_learn_of_a_higher_start_although_the_segments_could_not_be_removed() {
+    let (sim, bytes, changes) = (SimDisk::new(), two_records(), Arc::<ChangedPartitions>::default());
+    let partition = partition_on(&sim, |_| {});
+    let batch = record::validate(&bytes, &partition.rules(NOW)).unwrap();
+    partition.append(&[batch], NOW, &mut storage::AppendOutcomes::new()).unwrap();
+    partition.report_next_change(ReadUpperBound::HighWatermark, &changes, 7).unwrap();
+    sim.inject(Fault::next(DiskOperationKind::Open, InjectedFailure::NoDescriptors).times(u64::MAX));
+    partition.advance_start(Offset(2), NOW).unwrap_err();
+    let mut changed = Vec::new();
+    changes.take(|number, _| changed.push(number));
+    assert_eq!((partition.log_start_offset(), changed), (Offset(2), vec![7]));
 }

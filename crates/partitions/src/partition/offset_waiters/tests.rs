@@ -65,6 +65,17 @@ fn notify_all_wakes_every_waiter() {
     assert_eq!(count.get(), 1);
 }
 
+#[test]
+fn many_waiters_leave_no_memory_behind() {
+    let waiters = Waiters::default();
+    let crowd = || (0..1000).map(|_| park(&waiters, 1).1).collect::<Vec<_>>();
+    crowd().into_iter().for_each(|id| waiters.withdraw(id));
+    assert!(waiters.lock().waiters.capacity() <= ROOM_KEPT);
+    crowd();
+    waiters.notify(Offset(2));
+    assert!(waiters.lock().waiters.capacity() <= ROOM_KEPT);
+}
+
 /// No wake-up is lost when a request registers during an append: either the request sees the new end of the log, or the
 /// append sees the request and wakes it.
 #[test]

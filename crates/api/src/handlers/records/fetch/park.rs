@@ -93,8 +93,11 @@ async fn complete<F: ParkableFetch>(
                 let is_expired = deadline.is_expired;
                 // Boxed, because most parked fetches never need the disk and should not reserve memory for this future.
                 let reading = Box::pin(lookups.run(move || {
-                    let attempt = fetch.attempt(is_expired, ReadMode::MayBlock);
-                    (fetch, attempt)
+                    match fetch.attempt(is_expired, ReadMode::MayBlock) {
+                        // A filesystem may refuse even this read for now. Another one at once would be no better.
+                        FetchAttemptResult::NeedsDisk => (fetch, FetchAttemptResult::Incomplete),
+                        attempt => (fetch, attempt),
+                    }
                 }));
                 (fetch, latest) = reading.await?;
                 continue;
