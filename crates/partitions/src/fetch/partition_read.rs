@@ -376,12 +376,7 @@ impl PartitionRead {
             Ok(divergence) => divergence,
             Err(error_code) => return PartitionRead::failed(error_code),
         };
-        let preferred_read_replica = match options.sender {
-            FetchRequester::Consumer { nearer, .. } if !nearer.is_empty() => {
-                partition.closest_of(nearer, request.fetch_offset)
-            }
-            _ => None,
-        };
+        let preferred_read_replica = options.sender.closer_replica(partition, request.fetch_offset);
         let reads_committed = options.sender.reads_committed();
         // Loaded once, so that the records and the follower's progress refer to the same end.
         let end = partition.read_end(if reads_committed { ReadUpperBound::LastStable } else { request.end });
@@ -410,8 +405,7 @@ impl PartitionRead {
             }
         }
         // Decided after the progress was noted: the fetch of a throttled follower still counts.
-        let is_throttled = from < end.offset
-            && matches!(options.sender, FetchRequester::Follower(replica) if replica.must_pause(partition));
+        let is_throttled = from < end.offset && options.sender.must_pause(partition);
         let high_watermark = match request.end {
             ReadUpperBound::HighWatermark if !reads_committed => end.offset,
             // Loaded after the progress was noted, because it may have raised the high watermark.

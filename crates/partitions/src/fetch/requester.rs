@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use access::{Operation, Resource};
 use host::Clock;
-use record::BrokerId;
+use record::{BrokerId, Offset};
 use security::authorization::ClientAuthorization;
 use wire::ErrorCode;
 use wire::messages::fetch::FetchRequest;
@@ -118,6 +118,20 @@ impl FetchRequester {
             FetchRequester::Follower(_) => Ok(()),
             FetchRequester::UnauthorizedFollower => Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED),
         }
+    }
+
+    /// Returns the broker from which the sender should read the record at `offset` in `partition`, because it is closer
+    /// than this node (KIP-392).
+    pub fn closer_replica(&self, partition: &Partition, offset: Offset) -> Option<BrokerId> {
+        match self {
+            FetchRequester::Consumer { nearer, .. } if !nearer.is_empty() => partition.closest_of(nearer, offset),
+            _ => None,
+        }
+    }
+
+    /// Returns whether the sender is a follower to which `partition` must not send records now.
+    pub fn must_pause(&self, partition: &Partition) -> bool {
+        matches!(self, FetchRequester::Follower(follower) if follower.must_pause(partition))
     }
 
     /// Counts the bytes of records that a response to this sender has for `partition`.
