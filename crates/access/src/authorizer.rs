@@ -15,7 +15,7 @@ const NOBODYS_NAME: &str = "hardcode";
 
 /// The settings of an authorizer, which the operator sets for each node.
 #[derive(Debug, Clone, Default)]
-pub struct Settings {
+pub struct AuthorizerSettings {
     /// The principals that may do everything (`super.users`).
     pub super_users: HashSet<Principal>,
     /// `true` if everybody may use a resource that no ACL is about (`allow.everyone.if.no.acl.found`).
@@ -25,13 +25,13 @@ pub struct Settings {
 /// The settings of a node together with the ACLs of its cluster.
 #[derive(Debug, Default)]
 pub struct Authorizer {
-    settings: Arc<Settings>,
+    settings: Arc<AuthorizerSettings>,
     acls: AclIndex,
 }
 
 /// A decision, with its reason.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Decision<'r> {
+pub enum AuthorizationDecision<'r> {
     /// The client may do everything (`super.users`).
     SuperUser,
     /// The ACL in the field allows or denies the operation.
@@ -46,7 +46,7 @@ pub enum Decision<'r> {
 
 impl Authorizer {
     /// Creates the authorizer of a node, which decides by `acls`.
-    pub fn new(settings: Settings, acls: impl IntoIterator<Item = Arc<Acl>>) -> Authorizer {
+    pub fn new(settings: AuthorizerSettings, acls: impl IntoIterator<Item = Arc<Acl>>) -> Authorizer {
         Authorizer { settings: Arc::new(settings), acls: acls.into_iter().collect() }
     }
 
@@ -56,49 +56,67 @@ impl Authorizer {
     }
 
     /// Decides whether the client may use `operation` on `resource`.
-    pub fn decide(&self, client: &Client<'_>, operation: Operation, resource: Resource<'_>) -> Decision<'_> {
+    pub fn decide(
+        &self,
+        client: &Client<'_>,
+        operation: Operation,
+        resource: Resource<'_>,
+    ) -> AuthorizationDecision<'_> {
         // First: as in Kafka, not even a denying ACL binds a super user.
         if self.settings.super_users.contains(client.principal) {
-            return Decision::SuperUser;
+            return AuthorizationDecision::SuperUser;
         }
         match self.acls.decide(client, operation, resource) {
-            Some(acl) => Decision::Acl(acl),
+            Some(acl) => AuthorizationDecision::Acl(acl),
             // An ACL for any principal on the resource ends the default for all.
-            None if self.settings.allows_everyone_without_acl && !self.acls.has_any_for(resource) => Decision::NoAcl,
-            None => Decision::NotAllowed,
+            None if self.settings.allows_everyone_without_acl && !self.acls.has_any_for(resource) => {
+                AuthorizationDecision::NoAcl
+            }
+            None => AuthorizationDecision::NotAllowed,
         }
     }
 
     /// Decides whether the client may use `operation` on at least one resource of the type `kind`, whatever its name.
-    pub fn decide_any(&self, client: &Client<'_>, operation: Operation, kind: ResourceType) -> Decision<'_> {
+    pub fn decide_any(
+        &self,
+        client: &Client<'_>,
+        operation: Operation,
+        kind: ResourceType,
+    ) -> AuthorizationDecision<'_> {
         let without_acl = self.decide(client, operation, Resource { kind, name: NOBODYS_NAME });
         if without_acl.is_allowed() {
             return without_acl;
         }
-        self.acls.decide_any(client, operation, kind).map_or(Decision::NotAllowed, Decision::Acl)
+        self.acls
+            .decide_any(client, operation, kind)
+            .map_or(AuthorizationDecision::NotAllowed, AuthorizationDecision::Acl)
     }
 }
 
-impl Decision<'_> {
+impl AuthorizationDecision<'_> {
     /// Returns whether the client may use the operation.
     pub fn is_allowed(&self) -> bool {
         match self {
-            Decision::SuperUser | Decision::NoAcl | Decision::NoAuthorizer => true,
-            Decision::Acl(acl) => acl.permission == Permission::Allow,
-            Decision::NotAllowed => false,
+            AuthorizationDecision::SuperUser | AuthorizationDecision::NoAcl | AuthorizationDecision::NoAuthorizer => {
+                true
+            }
+            AuthorizationDecision::Acl(acl) => acl.permission == Permission::Allow,
+            AuthorizationDecision::NotAllowed => false,
         }
     }
 }
 
 /// Writes the reason for the decision.
-impl fmt::Display for Decision<'_> {
+impl fmt::Display for AuthorizationDecision<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Decision::SuperUser => f.write_str("super.users has the principal"),
-            Decision::Acl(acl) => write!(f, "{acl}"),
-            Decision::NoAcl => f.write_str("no ACL is about the resource, and allow.everyone.if.no.acl.found is true"),
-            Decision::NotAllowed => f.write_str("no ACL allows it"),
-            Decision::NoAuthorizer => f.write_str("there is no authorizer"),
+            AuthorizationDecision::SuperUser => f.write_str("super.users has the principal"),
+            AuthorizationDecision::Acl(acl) => write!(f, "{acl}"),
+            AuthorizationDecision::NoAcl => {
+                f.write_str("no ACL is about the resource, and allow.everyone.if.no.acl.found is true")
+            }
+            AuthorizationDecision::NotAllowed => f.write_str("no ACL allows it"),
+            AuthorizationDecision::NoAuthorizer => f.write_str("there is no authorizer"),
         }
     }
 }

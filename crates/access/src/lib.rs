@@ -28,6 +28,6 @@ pub use acl_filter::{AclFilter, PatternFilter};
 pub use acl_hosts::AclHosts;
 pub use acl_index::AclIndex;
 pub use acl_types::{Operation, Pattern, Permission, ResourceType, UnknownAclValue};
-pub use authorizer::{Authorizer, Decision, Settings};
+pub use authorizer::{AuthorizationDecision, Authorizer, AuthorizerSettings};
 pub use client_identity::Client;
 pub use principal::Principal;

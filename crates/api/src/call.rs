@@ -11,13 +11,13 @@ use access::{Operation, Principal, Resource};
 use cluster::peers::ForwardedClient;
 use host::FileSlice;
 use metrics::requests;
-use net::{Lane, LateResponse, Outbox};
+use net::{DeferredResponse, Lane, Outbox};
 use partitions::fetch::FullFetchPartitions;
 use partitions::view::View;
 use security::authentication::{LoginState, SaslAnswer};
 use security::authorization::ClientAuthorization;
 use security::listeners::audience::ListenerAudience;
-use security::quotas::{CachedLimits, ClientLimits, MutationQuota, throttle_time};
+use security::quotas::{CachedClientQuotas, ClientQuotaAllowances, ControllerMutationQuota, throttle_time};
 use wire::messages::fetch::FetchResponse;
 use wire::messages::node_state::NodeStateRequest;
 use wire::{
@@ -48,14 +48,14 @@ pub struct Api {
     pub is_for_nodes: bool,
     /// `true` if controllers serve the API, too.
     pub is_for_controllers: bool,
-    /// The function that handles the requests of the API one by one. Produce has `Handler::PerTurn` instead, because
+    /// The function that handles the requests of the API one by one. Produce has `ApiHandler::PerTurn` instead, because
     /// its batches are appended together.
-    pub handler: Handler,
+    pub handler: ApiHandler,
 }
 
 /// The way in which the requests of one API reach their handler: one by one, or all of a turn together.
 #[derive(Clone, Copy)]
-pub enum Handler {
+pub enum ApiHandler {
     /// A function that decodes the body of one request and handles the request.
     PerRequest(fn(&Call<'_>, Reader<'_>, &mut Outbox) -> Result<HandlerResult, DecodeError>),
     /// The Produce handler, which appends the requests of a whole turn together.
@@ -118,7 +118,7 @@ pub struct Connection {
     /// The client software that the latest ApiVersions request named (KIP-511).
     pub software: RefCell<ClientSoftware>,
     /// The limits that quotas set for the client.
-    pub limits: RefCell<CachedLimits>,
+    pub limits: RefCell<CachedClientQuotas>,
     /// The partitions that the client has fetched without a session; empty until its first such fetch.
     pub fetched: OnceCell<Arc<Mutex<FullFetchPartitions>>>,
     /// The lane in which the connection's present turn runs; between two turns, that of the next one.
@@ -136,7 +136,7 @@ impl Connection {
 
     /// Returns the limits that quotas set for the client with this id; `None` without limits.
     #[inline]
-    pub fn limits(&self, node: &Node, view: &View, client_id: Option<Text<'_>>) -> Option<Arc<ClientLimits>> {
+    pub fn limits(&self, node: &Node, view: &View, client_id: Option<Text<'_>>) -> Option<Arc<ClientQuotaAllowances>> {
         let quotas = view.image().quotas();
         // Every request passes here, so a cluster without quotas skips the lookup.
         if quotas.is_empty() {
@@ -178,7 +178,7 @@ pub struct Responder {
     arrival: Duration,
     /// The limits of the client, which has to pause after the response if it has used up a quota; `None` without
     /// limits.
-    limits: Option<Arc<ClientLimits>>,
+    limits: Option<Arc<ClientQuotaAllowances>>,
 }
 
 impl Api {
@@ -222,7 +222,7 @@ impl Call<'_> {
     }
 
     /// Returns the limits that quotas set for the client; `None` without limits, and for requests of other nodes.
-    pub fn limits(&self) -> Option<Arc<ClientLimits>> {
+    pub fn limits(&self) -> Option<Arc<ClientQuotaAllowances>> {
         match self.is_exempt.get() {
             true => None,
             false => self.connection.limits(self.node, self.view, self.header.client_id),
@@ -244,8 +244,8 @@ impl Call<'_> {
 
     /// Prepares to count the partitions that the request creates or deletes. From the version `strict_from` on, the
     /// client knows the error for a used-up quota.
-    pub fn mutations(&self, strict_from: i16) -> MutationQuota {
-        MutationQuota::new(self.limits(), self.version() >= strict_from)
+    pub fn mutations(&self, strict_from: i16) -> ControllerMutationQuota {
+        ControllerMutationQuota::new(self.limits(), self.version() >= strict_from)
     }
 
     /// Writes the response to the outbox.
@@ -262,7 +262,7 @@ impl HandlerResult {
         F: Future<Output = W> + 'static,
         W: FnOnce(&mut Outbox) + 'static,
     {
-        HandlerResult::Later(Box::pin(async move { LateResponse::Write(Box::new(work.await)) }))
+        HandlerResult::Later(Box::pin(async move { DeferredResponse::Write(Box::new(work.await)) }))
     }
 }
 
@@ -279,7 +279,7 @@ impl Responder {
     }
 
     /// Returns the same responder for a client with these `limits`.
-    pub fn limited(self, limits: Option<Arc<ClientLimits>>) -> Responder {
+    pub fn limited(self, limits: Option<Arc<ClientQuotaAllowances>>) -> Responder {
         Responder { limits, ..self }
     }
 

@@ -8,7 +8,7 @@ use wire::{Api as _, ApiKey, ErrorCode};
 use crate::call::Call;
 
 /// An API that needs an operation on the cluster.
-struct ClusterOperationApi {
+struct ClusterAclProtectedApi {
     key: ApiKey,
     operation: Operation,
     /// The function that writes the response of the API with an error code.
@@ -18,7 +18,7 @@ struct ClusterOperationApi {
 /// Builds the table of these APIs from the names of their responses, by operation.
 macro_rules! guarded {
     ($($operation:ident { $($name:ident::$response:ident)* })*) => {
-        &[$($(ClusterOperationApi {
+        &[$($(ClusterAclProtectedApi {
             key: wire::messages::$name::$response::API_KEY,
             operation: Operation::$operation,
             refuse: |call, error_code, outbox| {
@@ -28,7 +28,7 @@ macro_rules! guarded {
     };
 }
 
-const GUARDED: &[ClusterOperationApi] = guarded! {
+const GUARDED: &[ClusterAclProtectedApi] = guarded! {
     Describe {
         check_access::CheckAccessResponse
         describe_acls::DescribeAclsResponse

@@ -11,7 +11,7 @@ use crate::node::Node;
 
 /// The cluster as the clients of one listener see it.
 #[derive(Clone, Copy)]
-pub struct ListenerView<'v> {
+pub struct ListenerClusterView<'v> {
     view: &'v View,
     /// The name of the listener at which the request of a client arrived.
     listener: &'v str,
@@ -19,11 +19,11 @@ pub struct ListenerView<'v> {
     this: BrokerId,
 }
 
-impl<'v> ListenerView<'v> {
+impl<'v> ListenerClusterView<'v> {
     /// Shows the cluster in `view` to the clients of a listener of `node`. `listener` is its index in the config
     /// `listeners`.
-    pub fn new(view: &'v View, node: &'v Node, listener: usize) -> ListenerView<'v> {
-        ListenerView { view, listener: &node.config.listeners[listener].name, this: node.config.node_id }
+    pub fn new(view: &'v View, node: &'v Node, listener: usize) -> ListenerClusterView<'v> {
+        ListenerClusterView { view, listener: &node.config.listeners[listener].name, this: node.config.node_id }
     }
 
     /// Returns the view of the cluster on which this one is based.
@@ -91,15 +91,15 @@ impl<'v> ListenerView<'v> {
 
 /// The present leaders of partitions that this node doesn't lead, for a response that tells clients where to go
 /// (KIP-951).
-pub struct CurrentLeaders<'v> {
-    cluster: ListenerView<'v>,
+pub struct CurrentLeaderHints<'v> {
+    cluster: ListenerClusterView<'v>,
     endpoints: Vec<NodeEndpoint<'v>>,
 }
 
-impl<'v> CurrentLeaders<'v> {
+impl<'v> CurrentLeaderHints<'v> {
     /// Creates an empty list of leaders in `cluster`.
-    pub fn new(cluster: ListenerView<'v>) -> CurrentLeaders<'v> {
-        CurrentLeaders { cluster, endpoints: Vec::new() }
+    pub fn new(cluster: ListenerClusterView<'v>) -> CurrentLeaderHints<'v> {
+        CurrentLeaderHints { cluster, endpoints: Vec::new() }
     }
 
     /// Returns the leader and leader epoch of a partition, -1 if unknown, and adds the leader's address to the list. A

@@ -46,10 +46,10 @@ const ALIASES: [(&str, &[&str]); 2] = [
 
 /// The level of a logger: the least important events that it still logs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Level {
+pub enum LoggerLevel {
     /// The logger logs nothing. Only the command line can set this level.
     Off,
-    /// Apache Kafka's highest level. The logger logs the same as with [`Level::Error`].
+    /// Apache Kafka's highest level. The logger logs the same as with [`LoggerLevel::Error`].
     Fatal,
     /// The logger logs failures only.
     Error,
@@ -63,23 +63,23 @@ pub enum Level {
     Trace,
 }
 
-const NAMES: [(Level, &str); 7] = [
-    (Level::Off, "OFF"),
-    (Level::Fatal, "FATAL"),
-    (Level::Error, "ERROR"),
-    (Level::Warn, "WARN"),
-    (Level::Info, "INFO"),
-    (Level::Debug, "DEBUG"),
-    (Level::Trace, "TRACE"),
+const NAMES: [(LoggerLevel, &str); 7] = [
+    (LoggerLevel::Off, "OFF"),
+    (LoggerLevel::Fatal, "FATAL"),
+    (LoggerLevel::Error, "ERROR"),
+    (LoggerLevel::Warn, "WARN"),
+    (LoggerLevel::Info, "INFO"),
+    (LoggerLevel::Debug, "DEBUG"),
+    (LoggerLevel::Trace, "TRACE"),
 ];
 
-impl Level {
+impl LoggerLevel {
     /// Returns the log level with this name, which must be in capitals; `None` for a name that clients cannot use.
-    pub fn from_kafka(name: &str) -> Option<Level> {
+    pub fn from_kafka(name: &str) -> Option<LoggerLevel> {
         NAMES[1..].iter().find(|(_, known)| *known == name).map(|(level, _)| *level)
     }
 
-    fn from_filter(name: &str) -> Option<Level> {
+    fn from_filter(name: &str) -> Option<LoggerLevel> {
         NAMES.iter().find(|(_, known)| known.eq_ignore_ascii_case(name)).map(|(level, _)| *level)
     }
 
@@ -90,12 +90,12 @@ impl Level {
 
     fn in_filter(self) -> &'static str {
         match self {
-            Level::Off => "off",
-            Level::Fatal | Level::Error => "error",
-            Level::Warn => "warn",
-            Level::Info => "info",
-            Level::Debug => "debug",
-            Level::Trace => "trace",
+            LoggerLevel::Off => "off",
+            LoggerLevel::Fatal | LoggerLevel::Error => "error",
+            LoggerLevel::Warn => "warn",
+            LoggerLevel::Info => "info",
+            LoggerLevel::Debug => "debug",
+            LoggerLevel::Trace => "trace",
         }
     }
 }
@@ -116,7 +116,7 @@ struct SharedLogLevels {
     /// The parts of the initial log filter other than `<level>` and `<logger>=<level>`. They stay in the filter after
     /// each change of a level.
     rest: Vec<String>,
-    levels: Mutex<BTreeMap<String, Level>>,
+    levels: Mutex<BTreeMap<String, LoggerLevel>>,
     apply: ApplyFilter,
 }
 
@@ -151,7 +151,7 @@ impl LogLevels {
     }
 
     /// Returns all loggers with their levels, ordered by name.
-    pub fn all(&self) -> Vec<(&str, Level)> {
+    pub fn all(&self) -> Vec<(&str, LoggerLevel)> {
         let levels = self.lock();
         self.0.names.iter().map(|name| (name.as_str(), effective_level(&levels, name))).collect()
     }
@@ -162,7 +162,10 @@ impl LogLevels {
     }
 
     /// Changes the levels of loggers at once. A logger with `None` inherits its level again. Ignores unknown names.
-    pub fn change<'c>(&self, changes: impl IntoIterator<Item = (&'c str, Option<Level>)>) -> Result<(), FilterError> {
+    pub fn change<'c>(
+        &self,
+        changes: impl IntoIterator<Item = (&'c str, Option<LoggerLevel>)>,
+    ) -> Result<(), FilterError> {
         let mut levels = self.lock();
         for (name, level) in changes.into_iter().filter(|(name, _)| self.has(name)) {
             match level {
@@ -178,7 +181,7 @@ impl LogLevels {
         (self.0.apply)(&filter.join(","))
     }
 
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<String, Level>> {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<String, LoggerLevel>> {
         self.0.levels.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -198,23 +201,23 @@ impl fmt::Debug for LogLevels {
 
 /// Returns the logger and its level for a part `<level>` or `<target>=<level>` of a log filter; `None` for any other
 /// part.
-fn parse(directive: &str) -> Option<(&str, Level)> {
+fn parse(directive: &str) -> Option<(&str, LoggerLevel)> {
     match directive.split_once('=') {
-        None => Some((ROOT, Level::from_filter(directive)?)),
+        None => Some((ROOT, LoggerLevel::from_filter(directive)?)),
         Some((target, level)) => {
             let is_plain = target.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b':'));
-            is_plain.then_some((target, Level::from_filter(level)?))
+            is_plain.then_some((target, LoggerLevel::from_filter(level)?))
         }
     }
 }
 
 /// Returns the level in force for the logger `name`: that of the longest logger name in `levels` that `name` begins
 /// with, as in `tracing`.
-fn effective_level(levels: &BTreeMap<String, Level>, name: &str) -> Level {
+fn effective_level(levels: &BTreeMap<String, LoggerLevel>, name: &str) -> LoggerLevel {
     let own = levels.iter().filter(|(known, _)| known.as_str() != ROOT && name.starts_with(known.as_str()));
     let nearest = own.max_by_key(|(known, _)| known.len()).map(|(_, level)| *level);
     // Without a level for the root logger, `tracing` logs only errors.
-    nearest.or_else(|| levels.get(ROOT).copied()).unwrap_or(Level::Error)
+    nearest.or_else(|| levels.get(ROOT).copied()).unwrap_or(LoggerLevel::Error)
 }
 
 #[cfg(test)]
@@ -267,10 +270,10 @@ mod tests {
     #[test]
     fn a_changed_level_is_applied_and_can_be_removed() {
         let (levels, applied) = levels("info,odd[span]=trace");
-        levels.change([("ottla_net", Some(Level::Trace)), ("no.such", Some(Level::Trace))]).unwrap();
+        levels.change([("ottla_net", Some(LoggerLevel::Trace)), ("no.such", Some(LoggerLevel::Trace))]).unwrap();
         assert_eq!(*applied.lock().unwrap(), "odd[span]=trace,ottla_net=trace,info");
         assert_eq!(of(&levels, "ottla_net::connection"), "TRACE");
-        levels.change([("ottla_net", None), ("root", Some(Level::Fatal))]).unwrap();
+        levels.change([("ottla_net", None), ("root", Some(LoggerLevel::Fatal))]).unwrap();
         assert_eq!(*applied.lock().unwrap(), "odd[span]=trace,error");
         assert_eq!(of(&levels, "ottla_net"), "FATAL");
     }

@@ -5,10 +5,10 @@ use std::net::IpAddr;
 
 use access::Principal;
 use metrics::requests;
-use net::{CloseReason, LateResponse, Outbox, PendingResponse};
+use net::{CloseReason, DeferredResponse, Outbox, PendingResponse};
 use partitions::view::View;
 use security::audit::AuditedClient;
-use security::authentication::{LoginContext, LoginFailure, LoginGateDecision, LoginState, SaslAnswer};
+use security::authentication::{LoginContext, LoginFailure, LoginState, RequestAuthenticationCheck, SaslAnswer};
 use security::listeners::audience::ListenerAudience;
 use tokio::time::sleep;
 use wire::messages::sasl_authenticate::SaslAuthenticateRequest;
@@ -21,10 +21,10 @@ use crate::node::Node;
 ///
 /// # Errors
 /// The client has to log in first. The connection must close.
-pub fn admit(connection: &Connection, frame: &[u8]) -> Result<LoginGateDecision, CloseReason> {
+pub fn admit(connection: &Connection, frame: &[u8]) -> Result<RequestAuthenticationCheck, CloseReason> {
     let state = connection.login.borrow();
     if state.is_open() {
-        return Ok(LoginGateDecision::Serve);
+        return Ok(RequestAuthenticationCheck::Serve);
     }
     state.admit(|| wire::decode_request_header(frame).ok().map(|(header, _)| header.api_key), requests::arrival())
 }
@@ -63,7 +63,7 @@ pub fn until_keys(node: &Node, connection: &Connection, frame: &[u8]) -> Option<
     let wait = listener.until_keys(&mut state, message, node.clock.now_ms())?;
     Some(Box::pin(async move {
         wait.await;
-        LateResponse::None
+        DeferredResponse::None
     }))
 }
 
@@ -175,6 +175,6 @@ pub fn refuse(
         node.security.authentication.at(connection.listener).map(|listener| listener.failure_delay).unwrap_or_default();
     HandlerResult::Later(Box::pin(async move {
         sleep(delay).await;
-        LateResponse::WriteAndClose(Box::new(write), reason.into())
+        DeferredResponse::WriteAndClose(Box::new(write), reason.into())
     }))
 }

@@ -12,7 +12,7 @@ use metrics::Metrics;
 use partitions::Partitions;
 use partitions::view::View;
 use record::Uuid;
-use security::Security;
+use security::NodeSecurityState;
 
 use crate::clients::Clients;
 use crate::log_levels::LogLevels;
@@ -35,7 +35,7 @@ pub struct Node {
     /// The controller, the quorum and the other nodes.
     pub cluster: Cluster,
     /// The logins, certificates, audit log and quotas.
-    pub security: Security,
+    pub security: NodeSecurityState,
     /// The telemetry of clients, and limits on their connections and batches.
     pub clients: Clients,
     /// The counters for Prometheus.

@@ -6,7 +6,7 @@
 use wire::messages::produce::ProduceRequest;
 use wire::{Api as _, RequestHeader};
 
-use crate::call::{Api, Handler};
+use crate::call::{Api, ApiHandler};
 use crate::handlers;
 
 /// Builds the entry of an API in `TABLE`, with its key, versions and handler, from the type of its requests. For
@@ -44,7 +44,7 @@ macro_rules! api {
             key: wire::messages::$name::$request::API_KEY,
             versions: wire::messages::$name::$request::VERSIONS,
             advertised_min: wire::messages::$name::$request::VERSIONS.min,
-            handler: Handler::PerRequest(|call, body, outbox| {
+            handler: ApiHandler::PerRequest(|call, body, outbox| {
                 let request: wire::messages::$name::$request = wire::decode_request(body, call.version())?;
                 Ok(handlers::$subject::$name::handle(call, request, outbox))
             }),
@@ -64,7 +64,7 @@ pub const TABLE: &[Api] = &[
         is_prepared: false,
         is_for_nodes: false,
         is_for_controllers: false,
-        handler: Handler::PerTurn,
+        handler: ApiHandler::PerTurn,
     },
     api!(everywhere records::fetch::FetchRequest),
     api!(records::list_offsets::ListOffsetsRequest),

@@ -3,7 +3,7 @@
 
 mod internal_topics;
 
-use cluster::control::ControlError;
+use cluster::control::ControllerCommandError;
 use cluster::default_replication_factor::{decided_elsewhere, decided_here};
 use metadata::decide::{CreateTopics, NewTopic};
 use partitions::error_codes::refusal_error;
@@ -13,7 +13,7 @@ use crate::node::Node;
 pub use internal_topics::create_internal_topic;
 
 /// A topic that was not created.
-pub struct FailedTopic {
+pub struct TopicCreationFailure {
     /// The name of the topic.
     pub name: String,
     /// The reason why the topic was not created, such as TOPIC_ALREADY_EXISTS.
@@ -21,26 +21,26 @@ pub struct FailedTopic {
 }
 
 /// Has the active controller create `topics`, whichever node it is. Returns those that were not created.
-pub async fn create(node: &Node, topics: Vec<NewTopic>) -> Vec<FailedTopic> {
+pub async fn create(node: &Node, topics: Vec<NewTopic>) -> Vec<TopicCreationFailure> {
     let names: Vec<String> = topics.iter().map(|topic| topic.name.clone()).collect();
     let creation = CreateTopics { topics, ..node.topic_creation(false) };
     let here = decided_here(creation.clone(), &node.config, node.view().image());
     // This node's controller is tried first: only its reply says for certain whether it is the active one.
     let error = match node.cluster.control.create_topics(here).await {
         Ok(results) => {
-            let failed = |(name, refusal)| FailedTopic { name, error: refusal_error(&refusal) };
+            let failed = |(name, refusal)| TopicCreationFailure { name, error: refusal_error(&refusal) };
             return results.into_iter().filter_map(|one| Some((one.name, one.result.err()?))).map(failed).collect();
         }
-        Err(ControlError::NotController) => {
+        Err(ControllerCommandError::NotController) => {
             match node.cluster.peers.create_topics(&decided_elsewhere(creation, &node.config)).await {
                 Ok(results) => {
                     let failed = results.into_iter().filter(|(_, error)| !error.code.is_none());
-                    return failed.map(|(name, error)| FailedTopic { name, error }).collect();
+                    return failed.map(|(name, error)| TopicCreationFailure { name, error }).collect();
                 }
                 Err(code) => code.into(),
             }
         }
         Err(error) => KafkaError::new(error.code(), error.to_string()),
     };
-    names.into_iter().map(|name| FailedTopic { name, error: error.clone() }).collect()
+    names.into_iter().map(|name| TopicCreationFailure { name, error: error.clone() }).collect()
 }

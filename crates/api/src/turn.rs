@@ -12,23 +12,24 @@ use std::time::Duration;
 use access::Principal;
 use metrics::requests;
 use net::{
-    CloseReason, ConnectionLimits, Frames, Lane, LateResponse, Outbox, Peer, PendingResponse, Service, TurnResult,
+    CloseReason, ConnectedClient, ConnectionLimits, DeferredResponse, Frames, Lane, Outbox, PendingResponse,
+    RequestHandlingResult, Service,
 };
 use partitions::view::View;
 use record::Timestamp;
-use security::authentication::{LoginGateDecision, LoginState};
+use security::authentication::{LoginState, RequestAuthenticationCheck};
 use security::authorization::ClientAuthorization;
 use security::listeners::audience::ListenerAudience;
-use security::quotas::ClientLimits;
+use security::quotas::ClientQuotaAllowances;
 use wire::messages::describe_cluster::DescribeClusterRequest;
 use wire::messages::node_state::NodeStateRequest;
 use wire::{Api as _, ApiKey, Reader, RequestHeader};
 
-use crate::call::{Api, Call, Connection, Handler, HandlerResult, LazyClientAuthorization};
+use crate::call::{Api, ApiHandler, Call, Connection, HandlerResult, LazyClientAuthorization};
 use crate::clients::produce_rate::ProduceRate;
 use crate::handlers::clients::api_versions;
 use crate::handlers::records::fetch;
-use crate::handlers::records::produce::{ProduceTurn, ProduceValidationContext};
+use crate::handlers::records::produce::{BatchedProduce, ProduceValidationContext};
 use crate::node::Node;
 use crate::refused_request::{invalid_body, invalid_header, not_served};
 use crate::{cluster_authorization, lanes, login, table};
@@ -47,7 +48,7 @@ impl Service for RequestService {
         self.0.security.quotas.excess_connection(self.0.view().image().quotas(), address)
     }
 
-    fn connect(&self, Peer { address, listener, certified_user }: Peer) -> Connection {
+    fn connect(&self, ConnectedClient { address, listener, certified_user }: ConnectedClient) -> Connection {
         self.0.metrics.install();
         // At a listener with SASL, only the login counts.
         let (user, login) = match (self.0.security.authentication.at(listener), certified_user) {
@@ -90,12 +91,12 @@ impl Service for RequestService {
         self.0.metrics.install();
     }
 
-    fn turn(&self, connection: &mut Connection, frames: &mut Frames<'_>, outbox: &mut Outbox) -> TurnResult {
+    fn turn(&self, connection: &mut Connection, frames: &mut Frames<'_>, outbox: &mut Outbox) -> RequestHandlingResult {
         requests::turn_began();
         let now = Timestamp(self.0.clock.now_ms());
         // One view for the whole turn, so that its requests agree on the metadata.
         let view = self.0.view();
-        let (produce, limits) = (ProduceTurn::default(), RefCell::default());
+        let (produce, limits) = (BatchedProduce::default(), RefCell::default());
         let Connection { has_early_login, lane: next_lane, produce_rate, .. } = *connection;
         let mut turn = TurnState {
             node: &self.0,
@@ -110,12 +111,12 @@ impl Service for RequestService {
         };
         let result = turn.serve(frames, outbox).unwrap_or_else(|reason| {
             requests::refused();
-            TurnResult::Close(reason)
+            RequestHandlingResult::Close(reason)
         });
         if let Some(limits) = turn.limits.take() {
             let pause = limits.was_busy(requests::arrival());
             // After a request that waits, the client pauses when it gets the response.
-            if !matches!(result, TurnResult::Parked(_)) {
+            if !matches!(result, RequestHandlingResult::Parked(_)) {
                 requests::throttled(outbox.pause_client(pause));
             }
         }
@@ -142,9 +143,9 @@ struct TurnState<'t, 'f> {
     view: &'t Arc<View>,
     connection: &'t Connection,
     now: Timestamp,
-    produce: ProduceTurn<'f>,
+    produce: BatchedProduce<'f>,
     /// The limits of the client that has sent the latest request of the turn which quotas limit; `None` without limits.
-    limits: RefCell<Option<Arc<ClientLimits>>>,
+    limits: RefCell<Option<Arc<ClientQuotaAllowances>>>,
     /// The value that [`Connection::has_early_login`] gets after the turn.
     has_early_login: bool,
     /// The value that [`Connection::lane`] gets after the turn.
@@ -166,14 +167,14 @@ enum DecodedRequest<'f> {
 }
 
 impl<'f> TurnState<'_, 'f> {
-    fn serve(&mut self, frames: &mut Frames<'f>, outbox: &mut Outbox) -> Result<TurnResult, CloseReason> {
+    fn serve(&mut self, frames: &mut Frames<'f>, outbox: &mut Outbox) -> Result<RequestHandlingResult, CloseReason> {
         while let Some(frame) = frames.peek() {
             // The login comes first: a client that hasn't logged in must not reach a handler or the decoder of a body.
             let admission = login::admit(self.connection, frame)?;
             if !self.node.partitions.logs_open.is_open() {
                 if !self.is_early(frame) {
                     // The request stays in `frames` until the logs are open.
-                    return Ok(TurnResult::Parked(self.until_logs_open()));
+                    return Ok(RequestHandlingResult::Parked(self.until_logs_open()));
                 }
                 // Such a login is checked against the stored users, which may be outdated.
                 self.has_early_login |= self.logs_in_as_node(frame);
@@ -182,20 +183,23 @@ impl<'f> TurnState<'_, 'f> {
             }
             if let Some(wait) = login::until_keys(self.node, self.connection, frame) {
                 // The request stays in `frames` until then.
-                return Ok(TurnResult::Parked(wait));
+                return Ok(RequestHandlingResult::Parked(wait));
             }
             // After SaslHandshake v0, SASL messages have no request header (KIP-43), so they can't be decoded below.
-            if admission == LoginGateDecision::Message {
+            if admission == RequestAuthenticationCheck::Message {
                 frames.next();
                 match login::take_message(self.node, self.connection, self.view, frame, outbox) {
                     HandlerResult::Done => continue,
-                    HandlerResult::Later(wait) => return Ok(TurnResult::Parked(wait)),
+                    HandlerResult::Later(wait) => return Ok(RequestHandlingResult::Parked(wait)),
                 }
             }
             // Before the request is decoded, which counts it for quotas and metrics: it stays in `frames`.
             if let Some(lane) = self.other_lane(frame) {
                 self.next_lane = lane;
-                return Ok(self.produce.flush(self.node, outbox)?.map_or(TurnResult::Move, TurnResult::Parked));
+                return Ok(self
+                    .produce
+                    .flush(self.node, outbox)?
+                    .map_or(RequestHandlingResult::Move, RequestHandlingResult::Parked));
             }
             let request = self.decode(frame);
             if let Ok(DecodedRequest::Gathered) = request {
@@ -206,7 +210,7 @@ impl<'f> TurnState<'_, 'f> {
             // Flushes even if this request is invalid, because those before it were valid. If they have to wait, this
             // request stays in `frames` for the next turn.
             if let Some(wait) = self.produce.flush(self.node, outbox)? {
-                return Ok(TurnResult::Parked(wait));
+                return Ok(RequestHandlingResult::Parked(wait));
             }
             frames.next();
             let DecodedRequest::Other(header, body) = request? else {
@@ -217,11 +221,11 @@ impl<'f> TurnState<'_, 'f> {
             self.next_lane = Lane::COMMON;
             match self.handle(frame, &header, body, outbox)? {
                 HandlerResult::Done => {}
-                HandlerResult::Later(wait) => return Ok(TurnResult::Parked(wait)),
+                HandlerResult::Later(wait) => return Ok(RequestHandlingResult::Parked(wait)),
             }
         }
         // Produce requests at the end of the turn borrow the read buffer, so they can't stay for the next turn.
-        Ok(self.produce.flush(self.node, outbox)?.map_or(TurnResult::Done, TurnResult::Parked))
+        Ok(self.produce.flush(self.node, outbox)?.map_or(RequestHandlingResult::Done, RequestHandlingResult::Parked))
     }
 
     /// Returns the lane to which the connection must move for the request in `frame`; `None` if it is served here.
@@ -233,7 +237,7 @@ impl<'f> TurnState<'_, 'f> {
     /// Decodes the header of a request. Adds a Produce request to those that are appended together.
     fn decode(&mut self, frame: &'f [u8]) -> Result<DecodedRequest<'f>, CloseReason> {
         let (header, body) = wire::decode_request_header(frame).map_err(|error| invalid_header(frame, &error))?;
-        if let Some(Handler::PerTurn) = self.find(&header).map(|api| api.handler) {
+        if let Some(ApiHandler::PerTurn) = self.find(&header).map(|api| api.handler) {
             requests::received(header.api_key, SIZE_FIELD_LEN + frame.len());
             let has_right_headers = self.connection.software.borrow().has_right_headers;
             let (view, now, Connection { listener, principal, peer, .. }) = (self.view, self.now, self.connection);
@@ -316,7 +320,7 @@ impl<'f> TurnState<'_, 'f> {
             return Ok(forward(call, frame));
         }
         match api.map(|api| api.handler) {
-            Some(Handler::PerRequest(handle)) => {
+            Some(ApiHandler::PerRequest(handle)) => {
                 if cluster_authorization::refuses(call, outbox) {
                     return Ok(HandlerResult::Done);
                 }
@@ -334,7 +338,7 @@ impl<'f> TurnState<'_, 'f> {
 
 impl TurnState<'_, '_> {
     /// Has the client with these `limits` pay for the time of the turn; `None` changes nothing.
-    fn charge(&self, limits: Option<Arc<ClientLimits>>) {
+    fn charge(&self, limits: Option<Arc<ClientQuotaAllowances>>) {
         if limits.is_some() {
             *self.limits.borrow_mut() = limits;
         }
@@ -381,7 +385,7 @@ impl TurnState<'_, '_> {
         Box::pin(async move {
             // Fails when the node stops, which also closes the connection.
             let _ = opened.wait_for(|is_open| *is_open).await;
-            LateResponse::None
+            DeferredResponse::None
         })
     }
 }
@@ -392,8 +396,8 @@ fn forward(call: &Call<'_>, frame: &[u8]) -> HandlerResult {
     let (client, responder, api) = (call.connection.forwarded(), call.responder(), ApiKey(call.header.api_key));
     HandlerResult::Later(Box::pin(async move {
         match node.cluster.peers.forward(&request, &client).await {
-            Ok(response) => LateResponse::write(move |outbox| responder.pass_on(api, &response, outbox)),
-            Err(error) => LateResponse::Close(format!("no active controller took a request: {error}").into()),
+            Ok(response) => DeferredResponse::write(move |outbox| responder.pass_on(api, &response, outbox)),
+            Err(error) => DeferredResponse::Close(format!("no active controller took a request: {error}").into()),
         }
     }))
 }

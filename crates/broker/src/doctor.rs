@@ -14,12 +14,12 @@ mod system;
 use config::{Config, LoadedConfig};
 use host::Disk;
 
-use crate::start::{Options, sources};
-pub use finding::{Finding, Severity};
+use crate::start::{ServeOptions, sources};
+pub use finding::{DoctorFinding, DoctorSeverity};
 
 /// Checks the machine and the settings with which `ottla serve` would start, for `ottla doctor`. Returns one finding or
 /// more for each check.
-pub fn examine(options: &Options) -> Vec<Finding> {
+pub fn examine(options: &ServeOptions) -> Vec<DoctorFinding> {
     let disk = Disk::real();
     let loaded = sources(&disk, options).and_then(|sources| Ok(Config::load(&sources)?));
     let mut findings = Vec::new();
@@ -27,9 +27,10 @@ pub fn examine(options: &Options) -> Vec<Finding> {
         Ok(LoadedConfig { config, warnings }) => {
             let source =
                 options.config_file.as_ref().map_or("the defaults".to_owned(), |file| file.display().to_string());
-            findings.push(Finding::ok("config", format!("{source} can be read, node.id={}", config.node_id.0)));
-            findings
-                .extend(warnings.into_iter().map(|text| Finding::warn("config", text, "remove or correct the key")));
+            findings.push(DoctorFinding::ok("config", format!("{source} can be read, node.id={}", config.node_id.0)));
+            findings.extend(
+                warnings.into_iter().map(|text| DoctorFinding::warn("config", text, "remove or correct the key")),
+            );
             findings.extend(overridden_settings::examine(&disk, &config));
             let is_running = data_dirs::examine(&disk, &config, options.replaces_kafka, &mut findings);
             findings.extend(stray_logs::examine(&disk, &config));
@@ -38,7 +39,7 @@ pub fn examine(options: &Options) -> Vec<Finding> {
             authentication::examine(&disk, &config, options, &mut findings);
             system::examine(&config, &mut findings);
         }
-        Err(error) => findings.push(Finding::fail(
+        Err(error) => findings.push(DoctorFinding::fail(
             "config",
             error.to_string(),
             "correct the setting; the other checks need valid settings",

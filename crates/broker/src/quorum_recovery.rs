@@ -24,7 +24,7 @@ pub struct RecoveredQuorum {
 
 /// The reason why a node can't continue alone. Nothing was changed then.
 #[derive(Debug, thiserror::Error)]
-pub enum RecoveryError {
+pub enum QuorumRecoveryError {
     /// The node still runs, or its directory can't be used.
     #[error("cannot lock {path}: {source}. Stop the node first, and name the directory that has its {METADATA}")]
     Lock {
@@ -40,9 +40,9 @@ pub enum RecoveryError {
 
 /// Makes the stopped node with the data directory `data` the only controller of its cluster, with all metadata that it
 /// has.
-pub fn recover(data: &Path) -> Result<RecoveredQuorum, RecoveryError> {
+pub fn recover(data: &Path) -> Result<RecoveredQuorum, QuorumRecoveryError> {
     let disk = Disk::real();
-    let _lock = disk.lock_dir(data).map_err(|source| RecoveryError::Lock { path: data.to_path_buf(), source })?;
+    let _lock = disk.lock_dir(data).map_err(|source| QuorumRecoveryError::Lock { path: data.to_path_buf(), source })?;
     let quorum::QuorumRecoveryResult { node, cluster, lost, unconfirmed, .. } =
         quorum::recover(&disk.private(), &data.join(METADATA), random_id(&Rng::os()))?;
     Ok(RecoveredQuorum { node, cluster, lost: lost.iter().map(|voter| voter.node).collect(), unconfirmed })

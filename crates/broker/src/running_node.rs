@@ -14,13 +14,13 @@ use host::{DirLock, absolute};
 use metadata::Image;
 use net::http::HttpServer;
 use security::authentication::JwksThread;
-use security::encryption::{EncryptedListener, RenewalThread};
-use security::listeners::insecure::{self, ListenerProtection};
+use security::encryption::{CertificateRenewalThread, EncryptedListener};
+use security::listeners::insecure::{self, ListenerSecurityLevel};
 use tokio::sync::watch;
 
 use crate::monitoring::MonitoredNode;
 use crate::threads::audit::AuditThreads;
-use crate::threads::hosting::HostingThread;
+use crate::threads::hosting::LogHostingThread;
 use crate::threads::log_maintenance::LogMaintenanceThreads;
 
 /// The threads of the coordinators.
@@ -37,12 +37,12 @@ pub struct RunningNode {
     pub(crate) tasks: LogMaintenanceThreads,
     pub(crate) node: Arc<Node>,
     pub(crate) controller: Option<ControllerThread>,
-    pub(crate) hosting: HostingThread,
+    pub(crate) hosting: LogHostingThread,
     pub(crate) coordinators: CoordinatorThreads,
     pub(crate) addresses: Vec<SocketAddr>,
     /// The encryption of each listener, in the order of `addresses`; `None` for an unencrypted one.
     pub(crate) protected: Vec<Option<Arc<EncryptedListener>>>,
-    pub(crate) renewal: Option<RenewalThread>,
+    pub(crate) renewal: Option<CertificateRenewalThread>,
     pub(crate) jwks: Option<JwksThread>,
     pub(crate) audit: AuditThreads,
     /// The newest cluster metadata.
@@ -73,7 +73,7 @@ impl RunningNode {
         let addresses: Vec<_> = self.addresses.iter().enumerate().map(address).collect();
         // Absolute paths, because somebody who reads the log later doesn't know the working directory.
         let data_dirs: Vec<_> = self.data_dirs.iter().map(|dir| absolute(dir)).collect();
-        let guards = ListenerProtection::all(&self.node.config, &self.addresses, &self.protected);
+        let guards = ListenerSecurityLevel::all(&self.node.config, &self.addresses, &self.protected);
         let access = match insecure::unlimited_users(&guards, &self.node.config.authorization) {
             _ if !is_any_protected => ", access: no encryption, no login",
             Some(_) => ", access: every user may do everything",
@@ -117,7 +117,7 @@ impl RunningNode {
         self.coordinators.groups.stop();
         self.coordinators.transactions.stop();
         self.server.shutdown();
-        self.renewal.into_iter().for_each(RenewalThread::stop);
+        self.renewal.into_iter().for_each(CertificateRenewalThread::stop);
         self.jwks.into_iter().for_each(JwksThread::stop);
         // After the server, so that the last requests have their lines, and before the logs close: one may be its
         // topic.

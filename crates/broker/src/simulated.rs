@@ -19,12 +19,12 @@ mod rejoin;
 mod replicas;
 mod startup;
 
-pub use crate::start::bootstrap_decision::{BootstrapStep, Membership, NO_ANSWER, NodeState};
-pub use cluster::membership::join_decision::JoinError;
+pub use crate::start::bootstrap_decision::{BootstrapStep, NO_ANSWER, SeedNodeState, StoredClusterMembership};
+pub use cluster::membership::join_decision::ClusterJoinError;
 pub use leader::{FollowerFetchResponse, ParkedFetch};
 pub use log_writes::UnacknowledgedBatch;
 pub use partitions::partition::Partition;
 pub use partitions::replica_fetcher::PartitionKey;
 pub use rejoin::{RejoinOutcome, SimulatedRosterContext, worth_asking};
 pub use replicas::SimulatedReplicas;
-pub use startup::{JoinRequest, NodeAdmissions, StartedNode, StartingNode};
+pub use startup::{AdmittedNodes, ClusterJoinRequest, SimulatedStartedNode, SimulatedStartingNode};

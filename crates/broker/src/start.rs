@@ -34,11 +34,11 @@ use cluster::control::ControllerThread;
 use cluster::features;
 use cluster::log_dir_moves::LogDirMoves;
 use cluster::membership::advertised_addresses::endpoints;
-use cluster::membership::joining_node_ids::PendingNodes;
+use cluster::membership::joining_node_ids::UnregisteredJoinedNodes;
 use cluster::membership::peer_admission::PeerAdmission;
 use cluster::peers::{BrokerLifecycleContext, LifecycleEnd, MetadataFetcher, ReplicaDirs};
-use cluster::producer_ids::ProducerIds;
-use config::{Authorization, Config, StartupConfigSources};
+use cluster::producer_ids::ProducerIdAllocator;
+use config::{AuthorizerMode, Config, StartupConfigSources};
 use coordinator_runtime::Coordinators;
 use host::{Clock, Disk, Rng};
 use metadata::Image;
@@ -50,24 +50,24 @@ use partitions::fetch::FetchSessions;
 use partitions::log_dirs::Trash;
 use partitions::view::View;
 use record::Uuid;
-use security::Security;
+use security::NodeSecurityState;
 use tokio::sync::watch;
 
 use crate::monitoring::{MonitoredNode, MonitoredServices, http_endpoints};
 use crate::running_node::{CoordinatorThreads, RunningNode};
 use crate::threads::audit::{AuditThreads, UnstartedAuditLog};
-use crate::threads::hosting::HostingThread;
+use crate::threads::hosting::LogHostingThread;
 use crate::threads::log_maintenance::LogMaintenanceThreads;
-use connection_security::{CredentialSources, Credentials};
+use connection_security::{NodeSecurity, NodeSecuritySources};
 use directories::DataDirectories;
 use discovery::certificate_request::{CertificateRequestOptions, get_certificate};
 use discovery::cluster_search::{ClusterDiscoveryContext, ClusterPlacement};
 use error::StartError;
 use kafka_data_dir_takeover::ReplacedKafkaNodeRole;
 use replication::{BrokerRoutes, replication_parts};
-use security::authentication::{DelegationTokenSecrets, JwksThread, NodeLogin, ScramUser};
-use security::encryption::{EncryptedListener, Encryption, RenewalThread, ServeCertificateOptions};
-use security::listeners::insecure::{self, ListenerProtection};
+use security::authentication::{DelegationTokenSecrets, InterNodeCredentials, JwksThread, ScramUser};
+use security::encryption::{CertificateRenewalThread, EncryptedListener, Encryption, ServeCertificateOptions};
+use security::listeners::insecure::{self, ListenerSecurityLevel};
 use security::quotas::Quotas;
 use sockets::ListeningSockets;
 use threads::{ThreadParts, start_threads};
@@ -77,7 +77,7 @@ const DIRECTORIES_MAX: Duration = Duration::from_secs(5);
 
 /// The options with which `ottla serve` starts a node. Without `Debug`, because they may have passwords.
 #[derive(Clone, Default)]
-pub struct Options {
+pub struct ServeOptions {
     /// The path of a `server.properties` (`--config`); `None` for the defaults.
     pub config_file: Option<PathBuf>,
     /// The names and values of all environment variables.
@@ -117,7 +117,7 @@ pub struct Options {
     pub authenticate: bool,
     /// The user and the password with which this node logs in at others, and others at it (`--as`, `--password-file`);
     /// `None` without the options.
-    pub login: Option<NodeLogin>,
+    pub login: Option<InterNodeCredentials>,
     /// The users of SCRAM that a new cluster begins with (`--add-scram`). Without effect if the cluster exists.
     pub add_scram: Vec<ScramUser>,
     /// The address for metrics and health checks over HTTP (`--metrics HOST:PORT`); `None` to serve none.
@@ -135,7 +135,7 @@ pub struct Options {
 pub const PARTITION_SERIES_MAX: usize = 4000;
 
 /// Starts a node with these options. It serves clients when this function returns.
-pub fn start(options: &Options) -> Result<RunningNode, StartError> {
+pub fn start(options: &ServeOptions) -> Result<RunningNode, StartError> {
     let disk = Disk::real();
     let loaded = Config::load(&sources(&disk, options)?)?;
     loaded.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
@@ -171,14 +171,14 @@ pub fn start(options: &Options) -> Result<RunningNode, StartError> {
     let protected = encryption.listeners.clone();
     let listeners = with_tls(sockets, &protected);
     let server = net::Server::start(net_config(&node.config), listeners, requests).map_err(StartError::Threads)?;
-    let renewal = RenewalThread::start(Arc::clone(&node.security.certificates), encryption.authority)
+    let renewal = CertificateRenewalThread::start(Arc::clone(&node.security.certificates), encryption.authority)
         .map_err(StartError::Threads)?;
     let jwks = JwksThread::start(node.security.authentication.jwks()).map_err(StartError::Threads)?;
     // Clients wait until the logs are open. Other nodes are served at once, because this node may need them.
     let (incarnation, images) = (lifecycle.registration.incarnation, lifecycle.images.clone());
     begin_lifecycle(&node, follower, lifecycle, placement.names_others).map_err(StartError::Threads)?;
     let durability = wait_until_in_service(&node, &mut hosting, incarnation, images.clone())?;
-    insecure::warn(&node.config, &ListenerProtection::all(&node.config, &addresses, &protected));
+    insecure::warn(&node.config, &ListenerSecurityLevel::all(&node.config, &addresses, &protected));
     node.security.authentication.warn(node.partitions.published.load().image());
     let ignored = config::dynamic::ignored_protection(&node.config, node.partitions.published.load().image());
     ignored.iter().for_each(|warning| tracing::warn!("{warning}"));
@@ -224,7 +224,7 @@ fn serving(node: &Node, server: &net::Server, protected: &[Option<Arc<EncryptedL
     }
 }
 
-fn invited(options: &Options) -> CertificateRequestOptions<'_> {
+fn invited(options: &ServeOptions) -> CertificateRequestOptions<'_> {
     CertificateRequestOptions {
         serve: options.tls.as_ref(),
         invitation: options.invitation.as_deref(),
@@ -233,7 +233,7 @@ fn invited(options: &Options) -> CertificateRequestOptions<'_> {
     }
 }
 
-fn observed(config: &Config, options: &Options) -> MonitoredNode {
+fn observed(config: &Config, options: &ServeOptions) -> MonitoredNode {
     MonitoredNode {
         metrics: Metrics::new(Clock::real()),
         data_dirs: config.log_dirs.clone(),
@@ -257,7 +257,7 @@ fn metrics_server(address: &str, observed: &Arc<MonitoredNode>) -> Result<HttpSe
 }
 
 /// Reads the configuration file, and collects the settings from all options.
-pub fn sources(disk: &Disk, options: &Options) -> Result<StartupConfigSources, StartError> {
+pub fn sources(disk: &Disk, options: &ServeOptions) -> Result<StartupConfigSources, StartError> {
     let read = |path: &PathBuf| {
         let bytes = disk.read(path).map_err(|source| StartError::ConfigFile { path: path.clone(), source })?;
         let name = path.display().to_string();
@@ -309,7 +309,7 @@ fn begin_lifecycle(
 /// `incarnation`. Returns what an acknowledgement guarantees.
 fn wait_until_in_service(
     node: &Node,
-    hosting: &mut HostingThread,
+    hosting: &mut LogHostingThread,
     incarnation: Uuid,
     images: watch::Receiver<Arc<Image>>,
 ) -> Result<String, StartError> {
@@ -367,14 +367,14 @@ struct BoundNode<'a> {
 
 /// Opens the metadata log and starts the threads of the node, which open the logs of all partitions. Only the listeners
 /// are missing then.
-fn prepare(bound: BoundNode<'_>, observed: &MonitoredNode, options: &Options) -> Result<PreparedNode, StartError> {
+fn prepare(bound: BoundNode<'_>, observed: &MonitoredNode, options: &ServeOptions) -> Result<PreparedNode, StartError> {
     let BoundNode { disk, config, placement, mut directories, addresses } = bound;
     let (metrics, clock, rng) = (Arc::clone(&observed.metrics), observed.metrics.clock.clone(), Rng::os());
     let joined = metadata_source::open((&disk, &config, &rng, &clock), placement, &mut directories, addresses)?;
     let (cluster, directory, stored) = (joined.cluster, joined.directory, joined.source.image());
     let registration = registration(&config, addresses, cluster, directories.log_dir_ids(), &rng);
     let published = Arc::new(ArcSwap::from_pointee(first_view(&config, &stored)));
-    let Credentials { encryption, certificates, authentication, between_brokers, to_controllers: protection } =
+    let NodeSecurity { encryption, certificates, authentication, between_brokers, to_controllers: protection } =
         open_credentials((&disk, &config, &rng, &clock), options, placement, addresses, stored, &published)?;
     let pools = ThreadPools::start().map_err(StartError::Threads)?;
     let trash = Trash::new(disk.clone(), Arc::clone(&pools.general));
@@ -398,8 +398,8 @@ fn prepare(bound: BoundNode<'_>, observed: &MonitoredNode, options: &Options) ->
         metadata_log: started.source.metadata_log,
         peers: started.peers,
         peer_admission,
-        pending_nodes: PendingNodes::default(),
-        producer_ids: ProducerIds::default(),
+        pending_nodes: UnregisteredJoinedNodes::default(),
+        producer_ids: ProducerIdAllocator::default(),
     };
     let (log_dirs, logs_open) = (started.log_dirs, started.logs_open);
     let fetch_sessions = FetchSessions::new(config.fetch_sessions_max);
@@ -414,7 +414,7 @@ fn prepare(bound: BoundNode<'_>, observed: &MonitoredNode, options: &Options) ->
             transactions: started.coordinators.transactions,
         },
         cluster,
-        security: Security { authentication, certificates, audit: audit.log.clone(), quotas },
+        security: NodeSecurityState { authentication, certificates, audit: audit.log.clone(), quotas },
         clients: Clients::new(&config),
         metrics,
         log_levels: options.log_levels.clone(),
@@ -440,11 +440,11 @@ fn prepare(bound: BoundNode<'_>, observed: &MonitoredNode, options: &Options) ->
 fn first_view(config: &Config, stored: &Image) -> View {
     let delegation = DelegationTokenSecrets::of(config).map(|delegation| delegation.with_tokens(stored.tokens()));
     let view = match &config.authorization {
-        Authorization::On(settings) => {
+        AuthorizerMode::On(settings) => {
             let acls = stored.acls().iter().map(|(_, acl)| Arc::clone(acl));
             View::restricted(Authorizer::new(settings.clone(), acls))
         }
-        Authorization::Unset | Authorization::Off => View::default(),
+        AuthorizerMode::Unset | AuthorizerMode::Off => View::default(),
     };
     view.with_delegation(delegation)
 }
@@ -460,13 +460,13 @@ fn open_audit_log(disk: &Disk, config: &Config, metrics: &Metrics) -> Result<Uns
 /// stored.
 fn open_credentials(
     (disk, config, rng, clock): (&Disk, &Config, &Rng, &Clock),
-    options: &Options,
+    options: &ServeOptions,
     placement: &ClusterPlacement,
     addresses: &[SocketAddr],
     image: Arc<Image>,
     published: &Arc<ArcSwap<View>>,
-) -> Result<Credentials, StartError> {
-    Credentials::open(&CredentialSources {
+) -> Result<NodeSecurity, StartError> {
+    NodeSecurity::open(&NodeSecuritySources {
         disk,
         config,
         serve: options.tls.as_ref(),
@@ -510,7 +510,7 @@ struct PreparedNode {
     node: Arc<Node>,
     /// The thread that changes the cluster metadata; `None` if this node has no controller.
     controller: Option<ControllerThread>,
-    hosting: HostingThread,
+    hosting: LogHostingThread,
     coordinators: CoordinatorThreads,
     tasks: LogMaintenanceThreads,
     audit: AuditThreads,
@@ -522,7 +522,7 @@ struct PreparedNode {
 }
 
 /// Returns the users of SCRAM that a new cluster begins with. A cluster that exists keeps its users.
-fn first_users(options: &Options, config: &Config, placement: &ClusterPlacement, rng: &Rng) -> Vec<ScramUser> {
+fn first_users(options: &ServeOptions, config: &Config, placement: &ClusterPlacement, rng: &Rng) -> Vec<ScramUser> {
     if placement.cluster.is_none() {
         let mut users = config_files_and_initial_users::users_of_variables(config, rng);
         // The command line wins over the environment.

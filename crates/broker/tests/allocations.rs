@@ -195,7 +195,7 @@ fn produce_fetch_and_heartbeat_allocate_nothing() {
         ("allow.everyone.if.no.acl.found", "true"),
     ];
     let overrides = overrides.map(|(key, value)| (key.to_owned(), value.to_owned())).to_vec();
-    let options = ottla_broker::Options {
+    let options = ottla_broker::ServeOptions {
         data_dirs: vec![data.path().to_owned()],
         listen: Some("127.0.0.1:0".to_owned()),
         overrides,

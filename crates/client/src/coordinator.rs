@@ -8,6 +8,6 @@ pub(crate) mod requests;
 pub(crate) use consumer_protocol::{assigned_in, by_topic, subscribed_in};
 pub use offsets::CommittedOffset;
 pub(crate) use offsets::{
-    Membership, check_partitions, commit as commit_offsets, fetch as fetch_offsets, partition_outcomes,
+    CommitMemberIdentity, check_partitions, commit as commit_offsets, fetch as fetch_offsets, partition_outcomes,
 };
 pub(crate) use requests::CoordinatorClient;

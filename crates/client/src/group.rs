@@ -34,11 +34,11 @@ use record::Offset;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout_at};
 
-use crate::coordinator::{CommittedOffset, CoordinatorClient, Membership, offsets};
+use crate::coordinator::{CommitMemberIdentity, CommittedOffset, CoordinatorClient, offsets};
 use crate::{Client, Consumer, ConsumerRecord, RequestError, Start, TopicPartition};
 use config::Subscription;
 use member_state::RebalanceStep;
-use member_state_lock::{PollGuard, SharedMemberState};
+use member_state_lock::{PollInProgressGuard, SharedMemberState};
 
 pub use config::{Assignor, GroupConfig, GroupProtocol};
 pub use error::GroupError;
@@ -129,7 +129,7 @@ impl GroupConsumer {
         if let Some(record) = self.next_now() {
             return Ok(GroupEvent::Record(record));
         }
-        let _polling = PollGuard::begin(Arc::clone(&self.shared));
+        let _polling = PollInProgressGuard::begin(Arc::clone(&self.shared));
         loop {
             if let Some(event) = self.take_news()? {
                 return Ok(event);
@@ -346,7 +346,7 @@ impl GroupConsumer {
 
     /// Returns the coordinator of the group and the member's present identity; `None` while the consumer is not a
     /// member.
-    pub(crate) fn member(&self) -> Option<(&CoordinatorClient, Membership)> {
+    pub(crate) fn member(&self) -> Option<(&CoordinatorClient, CommitMemberIdentity)> {
         let membership = self.shared.with_state(|state| state.membership.clone())?;
         Some((&self.shared.coordinator, membership))
     }
@@ -393,7 +393,7 @@ impl GroupConsumer {
     /// Returns the member id together with the generation (classic protocol) or the member epoch (consumer protocol);
     /// `None` while the consumer is not a member.
     pub fn membership(&self) -> Option<(String, i32)> {
-        let pair = |membership: &Membership| (membership.member_id.clone(), membership.generation);
+        let pair = |membership: &CommitMemberIdentity| (membership.member_id.clone(), membership.generation);
         self.shared.with_state(|state| state.membership.as_ref().map(pair))
     }
 

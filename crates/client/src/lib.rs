@@ -35,7 +35,7 @@
 /// The manual `docs/client.md`, included so that its examples are compiled as doc tests.
 #[cfg(doctest)]
 #[doc = include_str!("../../../docs/client.md")]
-struct Manual;
+struct ClientManualDoctests;
 
 mod admin;
 mod boxed_future;

@@ -35,7 +35,7 @@ pub use config::{Acks, ProducerConfig};
 pub use delivery_result::{Delivered, Delivery, SendError};
 pub use partitioner::{Adaptive, CustomPartitioner, Partitioner, murmur2, partition_of};
 pub use record::ProducerRecord;
-pub(crate) use transaction::TransactionScope;
+pub(crate) use transaction::ProducerTransactionState;
 
 /// A producer of records. Clones are cheap and share batches. After the last clone is dropped, the records that it took
 /// are still delivered, as long as the runtime lives. [`Producer::flush`] and [`Producer::close`] wait for that.
@@ -57,17 +57,17 @@ impl Drop for ProducerCloseGuard {
 
 /// Counts a caller that waits for room in the producer's buffer, until it is dropped. Meanwhile batches do not linger,
 /// because no further records can join them.
-struct BufferWaiter<'a>(&'a SharedProducerState);
+struct BufferMemoryWaiter<'a>(&'a SharedProducerState);
 
-impl BufferWaiter<'_> {
-    fn begin(shared: &SharedProducerState) -> BufferWaiter<'_> {
+impl BufferMemoryWaiter<'_> {
+    fn begin(shared: &SharedProducerState) -> BufferMemoryWaiter<'_> {
         shared.queues().buffer_waiters += 1;
         shared.work.notify_one();
-        BufferWaiter(shared)
+        BufferMemoryWaiter(shared)
     }
 }
 
-impl Drop for BufferWaiter<'_> {
+impl Drop for BufferMemoryWaiter<'_> {
     fn drop(&mut self) {
         self.0.queues().buffer_waiters -= 1;
     }
@@ -89,13 +89,13 @@ impl Producer {
     pub(crate) fn in_transaction(
         client: Client,
         config: ProducerConfig,
-        transaction: Arc<TransactionScope>,
+        transaction: Arc<ProducerTransactionState>,
     ) -> Producer {
         let config = ProducerConfig { acks: Acks::All, idempotence: true, ..config };
         Producer::start(client, config, Some(transaction))
     }
 
-    fn start(client: Client, config: ProducerConfig, transaction: Option<Arc<TransactionScope>>) -> Producer {
+    fn start(client: Client, config: ProducerConfig, transaction: Option<Arc<ProducerTransactionState>>) -> Producer {
         // A permit stands for a byte, and tokio takes at most `u32::MAX` permits at a time.
         let buffer_bytes = config.buffer_bytes.min(Semaphore::MAX_PERMITS).min(u32::MAX as usize);
         let mut queues = RecordAccumulator::new(&config);
@@ -176,7 +176,7 @@ impl Producer {
             let permit = match room.try_acquire_many(permits(len)) {
                 Ok(permit) => permit,
                 Err(_) => {
-                    let _short = BufferWaiter::begin(&self.shared);
+                    let _short = BufferMemoryWaiter::begin(&self.shared);
                     let waited = timeout_at(deadline, room.acquire_many(permits(len))).await;
                     waited.map_err(blocked("the buffer is full"))?.map_err(|_| SendError::Closed)?
                 }

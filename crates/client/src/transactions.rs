@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use crate::coordinator::CoordinatorClient;
-use crate::producer::{ProducerIdentity, TransactionScope};
+use crate::producer::{ProducerIdentity, ProducerTransactionState};
 use crate::{
     Client, CommittedOffset, Delivery, GroupConsumer, Producer, ProducerConfig, ProducerRecord, RequestError,
     SendError, TopicPartition,
@@ -49,7 +49,7 @@ pub struct TransactionalProducer {
     /// (KIP-890).
     has_own_epochs: bool,
     pending_step: PendingTransactionStep,
-    last: Option<Arc<TransactionScope>>,
+    last: Option<Arc<ProducerTransactionState>>,
 }
 
 /// The work that is left from the last transaction. The next one begins after it.
@@ -98,7 +98,7 @@ impl TransactionalProducer {
     /// The broker refused or did not respond.
     pub async fn begin(&mut self) -> Result<Transaction<'_>, TransactionError> {
         self.finish().await?;
-        let scope = TransactionScope::new(Arc::clone(&self.coordinator), self.identity, !self.has_own_epochs);
+        let scope = ProducerTransactionState::new(Arc::clone(&self.coordinator), self.identity, !self.has_own_epochs);
         let scope = Arc::clone(self.last.insert(Arc::new(scope)));
         let records = Producer::in_transaction(self.client.clone(), self.config.producer.clone(), scope);
         Ok(Transaction { producer: self, records, has_begun: AtomicBool::new(false), lost_offsets: None })

@@ -1,6 +1,6 @@
 //! Changes the cluster metadata, and opens, closes and deletes the logs of this node to match it.
 //!
-//! Two threads do that, and [`Control`] sends them orders. The thread `controller` decides and commits
+//! Two threads do that, and [`MetadataControlHandle`] sends them orders. The thread `controller` decides and commits
 //! ([`ControllerDriver`]). The thread `hosting` puts each new state of the metadata in force on this node, and only
 //! then answers. So a client that gets the reply to a CreateTopics request can use the topic at once.
 
@@ -13,39 +13,39 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::sync::mpsc::{self, SyncSender, TrySendError};
 
-use controller::{Answer, Heartbeat, HeartbeatReply, ProbeResult, ProbeTarget, Request};
+use controller::{ControllerResponse, Heartbeat, HeartbeatReply, ProbeResult, ProbeTarget, Request};
 use metadata::decide::{AlterConfigs, CreatePartitions, CreateTopics, DeleteTopics, ElectLeaders, UpdateFeatures};
-use metadata::{Intent, Reply};
+use metadata::{MetadataOp, Reply};
 use partitions::hosting::FinishedFutureLog;
 use record::BrokerId;
 use tokio::sync::{Semaphore, oneshot, watch};
 use wire::ErrorCode;
 
-use controller_inbox::ControllerOrder;
+use controller_inbox::ControllerCommand;
 pub use controller_inbox::RaftDeliveryReport;
 pub use controller_thread::{ControllerDriver, ControllerThread, QuorumState};
-pub use error::ControlError;
+pub use error::ControllerCommandError;
 use error::ControllerReply;
-pub use hosting_inbox::{HostingInbox, HostingOrders, HostingReceiver};
+pub use hosting_inbox::{MetadataApplierInbox, MetadataApplierOrders, MetadataApplierReceiver};
 
 /// A handle that sends orders to the threads which change the cluster metadata and host its partitions. A clone sends
 /// to the same threads.
 #[derive(Clone)]
-pub struct Control {
+pub struct MetadataControlHandle {
     /// The queue of this node's controller; `None` if the node has none.
-    to_controller: Option<SyncSender<ControllerOrder>>,
+    to_controller: Option<SyncSender<ControllerCommand>>,
     /// The places for requests of clients among the orders. The other places are kept for nodes.
     client_places: Arc<Semaphore>,
     probe_targets: watch::Receiver<Vec<ProbeTarget>>,
-    hosting: HostingInbox,
+    hosting: MetadataApplierInbox,
 }
 
-impl Control {
+impl MetadataControlHandle {
     /// Creates the handle of a node without a controller. Changes of the cluster metadata fail with
-    /// [`ControlError::NotController`], as on a node whose controller isn't the active one.
-    pub fn without_controller(hosting: HostingInbox) -> Control {
+    /// [`ControllerCommandError::NotController`], as on a node whose controller isn't the active one.
+    pub fn without_controller(hosting: MetadataApplierInbox) -> MetadataControlHandle {
         let (client_places, (_, probe_targets)) = (Arc::new(Semaphore::new(1)), watch::channel(Vec::new()));
-        Control { to_controller: None, client_places, probe_targets, hosting }
+        MetadataControlHandle { to_controller: None, client_places, probe_targets, hosting }
     }
 
     /// Returns whether this node has a controller, active or not.
@@ -57,8 +57,8 @@ impl Control {
     pub async fn create_topics(
         &self,
         wanted: CreateTopics,
-    ) -> Result<Vec<metadata::decide::TopicCreationResult>, ControlError> {
-        match self.ask(Intent::CreateTopics(wanted)).await? {
+    ) -> Result<Vec<metadata::decide::TopicCreationResult>, ControllerCommandError> {
+        match self.ask(MetadataOp::CreateTopics(wanted)).await? {
             Reply::CreateTopics(results) => Ok(results),
             other => unreachable!("the reply does not match the request: {other:?}"),
         }
@@ -68,8 +68,8 @@ impl Control {
     pub async fn create_partitions(
         &self,
         wanted: CreatePartitions,
-    ) -> Result<Vec<metadata::decide::PartitionCreationResult>, ControlError> {
-        match self.ask(Intent::CreatePartitions(wanted)).await? {
+    ) -> Result<Vec<metadata::decide::PartitionCreationResult>, ControllerCommandError> {
+        match self.ask(MetadataOp::CreatePartitions(wanted)).await? {
             Reply::CreatePartitions(results) => Ok(results),
             other => unreachable!("the reply does not match the request: {other:?}"),
         }
@@ -79,8 +79,8 @@ impl Control {
     pub async fn delete_topics(
         &self,
         topics: DeleteTopics,
-    ) -> Result<Vec<metadata::decide::TopicDeletion>, ControlError> {
-        match self.ask(Intent::DeleteTopics(topics)).await? {
+    ) -> Result<Vec<metadata::decide::TopicDeletionResult>, ControllerCommandError> {
+        match self.ask(MetadataOp::DeleteTopics(topics)).await? {
             Reply::DeleteTopics(results) => Ok(results),
             other => unreachable!("the reply does not match the request: {other:?}"),
         }
@@ -91,8 +91,8 @@ impl Control {
     pub async fn alter_configs(
         &self,
         wanted: AlterConfigs,
-    ) -> Result<Vec<metadata::decide::ConfigAlteration>, ControlError> {
-        match self.ask(Intent::AlterConfigs(wanted)).await? {
+    ) -> Result<Vec<metadata::decide::ConfigAlterationResult>, ControllerCommandError> {
+        match self.ask(MetadataOp::AlterConfigs(wanted)).await? {
             Reply::AlterConfigs(results) => Ok(results),
             other => unreachable!("the reply does not match the request: {other:?}"),
         }
@@ -102,35 +102,35 @@ impl Control {
     pub async fn elect_leaders(
         &self,
         wanted: ElectLeaders,
-    ) -> Result<Vec<metadata::decide::ElectionOutcome>, ControlError> {
-        match self.ask(Intent::ElectLeaders(wanted)).await? {
+    ) -> Result<Vec<metadata::decide::ElectionOutcome>, ControllerCommandError> {
+        match self.ask(MetadataOp::ElectLeaders(wanted)).await? {
             Reply::ElectLeaders(results) => Ok(results),
             other => unreachable!("the reply does not match the request: {other:?}"),
         }
     }
 
     /// Changes the levels of cluster features (KIP-584): all that the request names, or none after an error.
-    pub async fn update_features(&self, wanted: UpdateFeatures) -> Result<(), ControlError> {
-        match self.ask(Intent::UpdateFeatures(wanted)).await? {
+    pub async fn update_features(&self, wanted: UpdateFeatures) -> Result<(), ControllerCommandError> {
+        match self.ask(MetadataOp::UpdateFeatures(wanted)).await? {
             Reply::UpdateFeatures => Ok(()),
             other => unreachable!("the reply does not match the request: {other:?}"),
         }
     }
 
     /// Carries out the heartbeat of a broker, and returns the state that the broker has now.
-    pub async fn heartbeat(&self, heartbeat: Heartbeat) -> Result<HeartbeatReply, ControlError> {
+    pub async fn heartbeat(&self, heartbeat: Heartbeat) -> Result<HeartbeatReply, ControllerCommandError> {
         let request = Request::Heartbeat(heartbeat);
-        match self.send(|answered| ControllerOrder::Request { request, answered }).await? {
-            Answer::Heartbeat(reply) => Ok(reply),
+        match self.send(|answered| ControllerCommand::Request { request, answered }).await? {
+            ControllerResponse::Heartbeat(reply) => Ok(reply),
             other => unreachable!("the reply does not match the request: {other:?}"),
         }
     }
 
     /// Changes the members of the quorum, and waits until the change is committed.
-    pub async fn change_members(&self, change: quorum::MembershipChange) -> Result<(), ControlError> {
+    pub async fn change_members(&self, change: quorum::MembershipChange) -> Result<(), ControllerCommandError> {
         let request = Request::Members(change);
-        match self.send(|answered| ControllerOrder::Request { request, answered }).await? {
-            Answer::Members => Ok(()),
+        match self.send(|answered| ControllerCommand::Request { request, answered }).await? {
+            ControllerResponse::Members => Ok(()),
             other => unreachable!("the reply does not match the request: {other:?}"),
         }
     }
@@ -138,7 +138,7 @@ impl Control {
     /// Passes a message from the controller of another node to this node's controller. Drops the message if too many
     /// orders wait: the sender repeats what is still needed.
     pub fn receive(&self, message: quorum::RaftMessage) {
-        self.tell(ControllerOrder::Received(Box::new(message)));
+        self.tell(ControllerCommand::Received(Box::new(message)));
     }
 
     /// Returns the nodes that this node's controller wants probed.
@@ -148,35 +148,35 @@ impl Control {
 
     /// Passes the result of a probe of `node` to this node's controller.
     pub fn probed(&self, node: BrokerId, probe: ProbeResult) {
-        self.tell(ControllerOrder::Probed(node, probe));
+        self.tell(ControllerCommand::Probed(node, probe));
     }
 
     /// Has this node's controller tell the others that it leads them, if it does, because one of them has just started.
     pub fn greeted(&self) {
-        self.tell(ControllerOrder::Greeted);
+        self.tell(ControllerCommand::Greeted);
     }
 
     /// Passes what another node knows of the quorum's members to this node's controller.
     pub fn meet(&self, roster: quorum::Roster) {
-        self.tell(ControllerOrder::Met(Box::new(roster)));
+        self.tell(ControllerCommand::Met(Box::new(roster)));
     }
 
     /// Has this node's controller hand its leadership of the quorum to another node. Does not wait for the result.
     pub fn resign(&self) {
-        self.tell(ControllerOrder::Resign);
+        self.tell(ControllerCommand::Resign);
     }
 
     /// Reports to this node's controller that a message to the controller of another node was not delivered, or that
     /// one with a snapshot was.
     pub fn report(&self, report: RaftDeliveryReport) {
-        self.tell(ControllerOrder::Delivery(report));
+        self.tell(ControllerCommand::Delivery(report));
     }
 
     /// Allocates a block of ids for idempotent producers to this node, and returns the block.
     pub async fn allocate_producer_ids(&self) -> Result<Range<i64>, ErrorCode> {
-        let allocated = self.send(|answered| ControllerOrder::AllocateProducerIds { answered }).await;
+        let allocated = self.send(|answered| ControllerCommand::AllocateProducerIds { answered }).await;
         match allocated.map_err(|error| error.code())? {
-            Answer::Change(Reply::AllocateProducerIds(block)) => {
+            ControllerResponse::Change(Reply::AllocateProducerIds(block)) => {
                 Ok(block.first.0..block.first.0 + i64::from(block.len))
             }
             other => unreachable!("the reply does not match the request: {other:?}"),
@@ -199,34 +199,39 @@ impl Control {
     }
 
     /// Has this node's controller carry out a change of the cluster metadata, and returns the reply.
-    pub async fn ask(&self, intent: Intent) -> Result<Reply, ControlError> {
+    pub async fn ask(&self, intent: MetadataOp) -> Result<Reply, ControllerCommandError> {
         let request = Request::Change(intent);
-        match self.send(|answered| ControllerOrder::Request { request, answered }).await? {
-            Answer::Change(reply) => Ok(reply),
+        match self.send(|answered| ControllerCommand::Request { request, answered }).await? {
+            ControllerResponse::Change(reply) => Ok(reply),
             other => unreachable!("the reply does not match the request: {other:?}"),
         }
     }
 
     /// Sends an order that has no answer. Drops the order if too many others wait.
-    fn tell(&self, order: ControllerOrder) {
+    fn tell(&self, order: ControllerCommand) {
         if let Some(to_controller) = &self.to_controller {
             let _ = to_controller.try_send(order);
         }
     }
 
-    async fn send(&self, order: impl FnOnce(ControllerReply) -> ControllerOrder) -> Result<Answer, ControlError> {
-        let to_controller = self.to_controller.as_ref().ok_or(ControlError::NotController)?;
+    async fn send(
+        &self,
+        order: impl FnOnce(ControllerReply) -> ControllerCommand,
+    ) -> Result<ControllerResponse, ControllerCommandError> {
+        let to_controller = self.to_controller.as_ref().ok_or(ControllerCommandError::NotController)?;
         let (answered, answer) = oneshot::channel();
         let order = order(answered);
-        let is_of_client = matches!(&order, ControllerOrder::Request { request, .. } if request.is_of_client());
+        let is_of_client = matches!(&order, ControllerCommand::Request { request, .. } if request.is_of_client());
         // Held until the answer comes, so that clients can't crowd out heartbeats and messages of the quorum.
-        let _place =
-            is_of_client.then(|| self.client_places.try_acquire()).transpose().map_err(|_| ControlError::Busy)?;
+        let _place = is_of_client
+            .then(|| self.client_places.try_acquire())
+            .transpose()
+            .map_err(|_| ControllerCommandError::Busy)?;
         // An event loop calls this, and must not block on a full queue.
         to_controller.try_send(order).map_err(|error| match error {
-            TrySendError::Full(_) => ControlError::Busy,
-            TrySendError::Disconnected(_) => ControlError::Stopping,
+            TrySendError::Full(_) => ControllerCommandError::Busy,
+            TrySendError::Disconnected(_) => ControllerCommandError::Stopping,
         })?;
-        answer.await.map_err(|_| ControlError::Stopping)?
+        answer.await.map_err(|_| ControllerCommandError::Stopping)?
     }
 }

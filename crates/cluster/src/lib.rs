@@ -30,7 +30,7 @@ pub struct Cluster {
     /// The id of the directory in which this node has its metadata.
     pub directory_id: Uuid,
     /// The handle that sends changes of the cluster metadata to the thread `controller`.
-    pub control: control::Control,
+    pub control: control::MetadataControlHandle,
     /// The state of the metadata quorum: its leader, its voters and their progress.
     pub quorum: watch::Receiver<Arc<control::QuorumState>>,
     /// The readable metadata log, which other nodes fetch from the active controller.
@@ -40,9 +40,9 @@ pub struct Cluster {
     /// The other nodes that may use each listener.
     pub peer_admission: membership::peer_admission::PeerAdmission,
     /// The nodes that this one, as the active controller, has taken into the cluster, and that aren't registered yet.
-    pub pending_nodes: membership::joining_node_ids::PendingNodes,
+    pub pending_nodes: membership::joining_node_ids::UnregisteredJoinedNodes,
     /// The unused ids for idempotent producers.
-    pub producer_ids: producer_ids::ProducerIds,
+    pub producer_ids: producer_ids::ProducerIdAllocator,
     /// The moves of partitions between log directories that are under way.
     pub log_dir_moves: log_dir_moves::LogDirMoves,
 }

@@ -17,7 +17,7 @@ use record::Uuid;
 use storage::{FutureLog, LogDir};
 use wire::ErrorCode;
 
-use crate::control::Control;
+use crate::control::MetadataControlHandle;
 
 /// The number of bytes that may be left to copy when the background copy of a partition's log ends. The thread
 /// `hosting` copies the rest, while appends to the partition wait.
@@ -30,7 +30,7 @@ pub struct LogDirMoves(Arc<SharedLogDirMoves>);
 
 struct SharedLogDirMoves {
     dirs: Arc<LogDirs>,
-    control: Control,
+    control: MetadataControlHandle,
     /// The pool with the one thread that copies logs. `None` when there is only one log directory, and once the node is
     /// stopping.
     pool: Mutex<Option<Pool>>,
@@ -44,7 +44,7 @@ impl LogDirMoves {
     ///
     /// # Errors
     /// The operating system refuses another thread.
-    pub fn new(dirs: &Arc<LogDirs>, control: Control) -> io::Result<LogDirMoves> {
+    pub fn new(dirs: &Arc<LogDirs>, control: MetadataControlHandle) -> io::Result<LogDirMoves> {
         let pool = (dirs.all().len() > 1).then(|| Pool::new("move", 1)).transpose()?;
         let (dirs, pool) = (Arc::clone(dirs), Mutex::new(pool));
         Ok(LogDirMoves(Arc::new(SharedLogDirMoves { dirs, control, pool, moves: Mutex::default() })))

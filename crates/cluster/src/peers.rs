@@ -27,19 +27,19 @@ use tokio::runtime::Handle;
 use tokio::sync::{oneshot, watch};
 use wire::messages::api_versions::ApiVersion;
 
-use crate::control::{Control, QuorumState};
+use crate::control::{MetadataControlHandle, QuorumState};
 use crate::membership::accidental_bootstrap_detection::ForeignClusterCalls;
 use crate::membership::fatal_error::ClusterError;
-use crate::membership::quorum_roster_exchange::{RosterExchange, RosterExchangeContext};
-use broker_lifecycle::leadership_lease::Lease;
+use crate::membership::quorum_roster_exchange::{QuorumRosterExchange, RosterExchangeContext};
+use broker_lifecycle::leadership_lease::BrokerLease;
 pub use broker_lifecycle::{BrokerLifecycleContext, LeaderLogEnds, LifecycleEnd};
 pub use forwarding::ForwardedClient;
-use last_quorum_contact::QuorumContact;
+use last_quorum_contact::LastQuorumContactTimes;
 pub use last_quorum_contact::QuorumHealth;
 pub use metadata_fetcher::MetadataFetcher;
 pub use raft_transport::PROTOCOL_VERSION;
 use raft_transport::RaftTransport;
-pub use replica_reports::{IsrChange, IsrChangeResults, LedPartitions, ReplicaDirs};
+pub use replica_reports::{IsrChange, IsrChangeResults, IsrUpdateContext, ReplicaDirs};
 
 /// The largest response that another node may send, in bytes.
 const RESPONSE_BYTES_MAX: usize = 64 << 20;
@@ -72,10 +72,10 @@ struct SharedPeerState {
     quorum: watch::Receiver<Arc<QuorumState>>,
     /// The active controller, and the addresses at which it takes requests of other nodes.
     active: watch::Sender<Option<ActiveController>>,
-    control: Arc<OnceLock<Control>>,
+    control: Arc<OnceLock<MetadataControlHandle>>,
     /// The part of this node in the quorum, with its present addresses.
     own: OnceLock<Voter>,
-    roster_exchange: OnceLock<Arc<RosterExchange>>,
+    roster_exchange: OnceLock<Arc<QuorumRosterExchange>>,
     foreign_calls: ForeignClusterCalls,
     /// The registration of this node's controller; empty if the node has none.
     controller: OnceLock<RegisterControllerRecord>,
@@ -90,11 +90,11 @@ struct SharedPeerState {
     /// The time in milliseconds on the monotonic clock from which the broker counts as fenced, unless another heartbeat
     /// is accepted.
     fenced_from: AtomicU64,
-    lease: Lease,
+    lease: BrokerLease,
     /// `false` if the operator has chosen a session timeout, which then is the only limit for silence.
     suspects_silent: bool,
     /// The times at which this node has heard from the quorum.
-    contact: Mutex<QuorumContact>,
+    contact: Mutex<LastQuorumContactTimes>,
     stopping: watch::Sender<bool>,
     thread: Mutex<Option<PeersThread>>,
     running: OnceLock<PeerRuntime>,
@@ -171,7 +171,7 @@ impl Peers {
             cluster_error: watch::Sender::new(None),
             controllers_apis: watch::Sender::new(Vec::new()),
             fenced_from: AtomicU64::new(u64::MAX),
-            lease: Lease::default(),
+            lease: BrokerLease::default(),
             suspects_silent: times.suspects_silent,
             contact: Mutex::default(),
             stopping: watch::Sender::new(false),
@@ -191,7 +191,7 @@ impl Peers {
     }
 
     /// Sets the handle to this node's own controller. Must be called before messages arrive.
-    pub fn set_control(&self, control: Control) {
+    pub fn set_control(&self, control: MetadataControlHandle) {
         // Locked so that a start at the same time either finds the handle or has ended.
         let _thread = self.0.thread.lock().unwrap_or_else(PoisonError::into_inner);
         let _ = self.0.control.set(control);
@@ -202,7 +202,7 @@ impl Peers {
     pub fn set_own(&self, own: Voter, origin: RosterExchangeContext) {
         let SharedPeerState { cluster, listener, quorum, control, cluster_error, .. } = &*self.0;
         let _ = self.0.own.set(own.clone());
-        let _ = self.0.roster_exchange.set(Arc::new(RosterExchange {
+        let _ = self.0.roster_exchange.set(Arc::new(QuorumRosterExchange {
             origin,
             cluster: *cluster,
             own,
@@ -215,7 +215,7 @@ impl Peers {
     }
 
     /// Returns the side of this node in exchanges of rosters; `None` if its controllers are those of Apache Kafka.
-    pub fn roster_exchange(&self) -> Option<&Arc<RosterExchange>> {
+    pub fn roster_exchange(&self) -> Option<&Arc<QuorumRosterExchange>> {
         self.0.roster_exchange.get()
     }
 
@@ -262,7 +262,7 @@ impl Peers {
     }
 
     /// Returns the lease of this node's broker.
-    pub fn lease(&self) -> &Lease {
+    pub fn lease(&self) -> &BrokerLease {
         &self.0.lease
     }
 
@@ -317,7 +317,7 @@ impl Peers {
         self.0.running.get().expect("the thread `peers` runs")
     }
 
-    fn control(&self) -> &Control {
+    fn control(&self) -> &MetadataControlHandle {
         self.0.control.get().expect("the control handle is set before the first connection")
     }
 }

@@ -9,9 +9,9 @@ use wire::ErrorCode;
 /// The unused ids in the node's block of producer ids. A stop discards them, which does no harm: ids must be unique,
 /// not consecutive.
 #[derive(Default)]
-pub struct ProducerIds(Mutex<Range<i64>>);
+pub struct ProducerIdAllocator(Mutex<Range<i64>>);
 
-impl ProducerIds {
+impl ProducerIdAllocator {
     /// Returns an unused producer id; `None` when the node's block is used up.
     pub fn take(&self) -> Option<ProducerId> {
         self.block().next().map(ProducerId)

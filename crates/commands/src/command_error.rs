@@ -11,7 +11,7 @@ use crate::output::escape::{KeptControlChars, escaped};
 
 /// The kind of a command's failure. Its number is the exit code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum FailureKind {
+pub enum CommandFailureKind {
     /// The reader of stdout has closed the pipe, as `head` does. No message is printed.
     Quiet = 0,
     /// The command failed for another reason, such as damaged data or a request that the broker refused.
@@ -34,31 +34,37 @@ pub enum FailureKind {
 /// The failure of a command, which the user reads as an error message on stderr.
 #[derive(Debug)]
 pub struct CommandError {
-    kind: FailureKind,
+    kind: CommandFailureKind,
     message: String,
     hint: Option<&'static str>,
 }
 
 impl CommandError {
-    /// Returns a failure of the kind [`FailureKind::Failed`].
+    /// Returns a failure of the kind [`CommandFailureKind::Failed`].
     pub fn failed(message: impl ToString) -> CommandError {
-        CommandError { kind: FailureKind::Failed, message: message.to_string(), hint: None }
+        CommandError { kind: CommandFailureKind::Failed, message: message.to_string(), hint: None }
     }
 
     /// Returns a failure for wrong arguments, with a hint to `--help`.
     pub fn usage(message: impl ToString) -> CommandError {
-        CommandError { kind: FailureKind::Usage, message: message.to_string(), hint: Some("--help shows the options") }
+        CommandError {
+            kind: CommandFailureKind::Usage,
+            message: message.to_string(),
+            hint: Some("--help shows the options"),
+        }
     }
 
     /// Returns a failure for a broker that can't be reached.
     pub fn unreachable(message: impl ToString) -> CommandError {
-        CommandError { kind: FailureKind::Unreachable, message: message.to_string(), hint: None }
+        CommandError { kind: CommandFailureKind::Unreachable, message: message.to_string(), hint: None }
     }
 
     /// Returns the failure for an I/O error. For a closed pipe the failure has no message.
     pub fn from_io(error: io::Error) -> CommandError {
         match error.kind() {
-            io::ErrorKind::BrokenPipe => CommandError { kind: FailureKind::Quiet, message: String::new(), hint: None },
+            io::ErrorKind::BrokenPipe => {
+                CommandError { kind: CommandFailureKind::Quiet, message: String::new(), hint: None }
+            }
             _ => CommandError::failed(error),
         }
     }
@@ -73,7 +79,7 @@ impl CommandError {
     }
 
     /// Returns a failure of the kind `kind`, without a hint.
-    pub fn of(kind: FailureKind, message: impl ToString) -> CommandError {
+    pub fn of(kind: CommandFailureKind, message: impl ToString) -> CommandError {
         CommandError { kind, message: message.to_string(), hint: None }
     }
 
@@ -83,15 +89,15 @@ impl CommandError {
     }
 
     /// Returns the kind of the failure, which decides the exit code.
-    pub fn kind(&self) -> FailureKind {
+    pub fn kind(&self) -> CommandFailureKind {
         self.kind
     }
 
     /// Prints the error message and the hint to stderr, and returns the exit code of the command.
     pub fn report(&self) -> ExitCode {
-        if self.kind != FailureKind::Quiet {
+        if self.kind != CommandFailureKind::Quiet {
             let hint = self.hint.map(|hint| format!("\nhint: {hint}")).unwrap_or_default();
-            let prefix = if matches!(self.kind, FailureKind::Interrupted | FailureKind::Terminated) {
+            let prefix = if matches!(self.kind, CommandFailureKind::Interrupted | CommandFailureKind::Terminated) {
                 "interrupted"
             } else {
                 "error"
@@ -115,7 +121,7 @@ impl Display for CommandError {
 
 impl From<&ClusterError> for CommandError {
     fn from(error: &ClusterError) -> CommandError {
-        let kind = if error.needs_operator() { FailureKind::Configuration } else { FailureKind::Failed };
+        let kind = if error.needs_operator() { CommandFailureKind::Configuration } else { CommandFailureKind::Failed };
         CommandError::of(kind, error)
     }
 }
@@ -171,7 +177,7 @@ impl From<SendError> for CommandError {
         match error {
             SendError::Request(error) => CommandError::from(&*error),
             SendError::NoSuchPartition { .. } => {
-                CommandError { kind: FailureKind::Existence, message: error.to_string(), hint: None }
+                CommandError { kind: CommandFailureKind::Existence, message: error.to_string(), hint: None }
             }
             error => CommandError::failed(error),
         }
@@ -203,50 +209,52 @@ impl From<GroupError> for CommandError {
 }
 
 /// Returns the kind of the failure for a connection or request that failed, and a hint for the user if there is one.
-fn of_call(error: &CallError) -> (FailureKind, Option<&'static str>) {
+fn of_call(error: &CallError) -> (CommandFailureKind, Option<&'static str>) {
     match error {
         CallError::Connect(ConnectError::UnknownBroker { .. }) => {
-            (FailureKind::Existence, Some("`ottla cluster` lists the brokers"))
+            (CommandFailureKind::Existence, Some("`ottla cluster` lists the brokers"))
         }
         // The handshake failed, and the message says what to do.
         CallError::Connect(ConnectError::Io { source, .. }) if source.kind() == io::ErrorKind::InvalidData => {
-            (FailureKind::Unreachable, None)
+            (CommandFailureKind::Unreachable, None)
         }
         // The broker refused the login.
         CallError::Connect(ConnectError::Io { source, .. }) if source.kind() == io::ErrorKind::PermissionDenied => {
-            (FailureKind::Failed, None)
+            (CommandFailureKind::Failed, None)
         }
         CallError::Connect(_) => (
-            FailureKind::Unreachable,
+            CommandFailureKind::Unreachable,
             Some("choose another broker with --bootstrap HOST:PORT or the variable OTTLA_BOOTSTRAP"),
         ),
         CallError::Closed { .. } => (
-            FailureKind::Unreachable,
+            CommandFailureKind::Unreachable,
             Some("a broker that demands a login closes connections without one: log in with --as and --password-file"),
         ),
-        CallError::TimedOut { .. } => (FailureKind::Unreachable, None),
-        _ => (FailureKind::Failed, None),
+        CallError::TimedOut { .. } => (CommandFailureKind::Unreachable, None),
+        _ => (CommandFailureKind::Failed, None),
     }
 }
 
 /// Returns the kind of the failure for an error code of the broker, and a hint for the user if there is one.
-fn of_code(code: ErrorCode) -> (FailureKind, Option<&'static str>) {
+fn of_code(code: ErrorCode) -> (CommandFailureKind, Option<&'static str>) {
     match code {
         ErrorCode::UNKNOWN_TOPIC_OR_PARTITION | ErrorCode::UNKNOWN_TOPIC_ID => {
-            (FailureKind::Existence, Some("`ottla topic list` lists the topics"))
+            (CommandFailureKind::Existence, Some("`ottla topic list` lists the topics"))
         }
-        ErrorCode::GROUP_ID_NOT_FOUND => (FailureKind::Existence, Some("`ottla group list` lists the groups")),
+        ErrorCode::GROUP_ID_NOT_FOUND => (CommandFailureKind::Existence, Some("`ottla group list` lists the groups")),
         ErrorCode::NON_EMPTY_GROUP | ErrorCode::GROUP_SUBSCRIBED_TO_TOPIC => {
-            (FailureKind::Failed, Some("stop the members of the group first; `ottla group describe` lists them"))
+            (CommandFailureKind::Failed, Some("stop the members of the group first; `ottla group describe` lists them"))
         }
         ErrorCode::FENCED_INSTANCE_ID | ErrorCode::UNRELEASED_INSTANCE_ID => {
-            (FailureKind::Failed, Some("another member uses the same --instance-id"))
+            (CommandFailureKind::Failed, Some("another member uses the same --instance-id"))
         }
         ErrorCode::LEADER_NOT_AVAILABLE | ErrorCode::NOT_ENOUGH_REPLICAS | ErrorCode::NOT_CONTROLLER => {
-            (FailureKind::Failed, Some("`ottla cluster` shows what is wrong"))
+            (CommandFailureKind::Failed, Some("`ottla cluster` shows what is wrong"))
         }
-        ErrorCode::TOPIC_ALREADY_EXISTS => (FailureKind::Existence, Some("--if-not-exists accepts an existing topic")),
-        _ => (FailureKind::Failed, None),
+        ErrorCode::TOPIC_ALREADY_EXISTS => {
+            (CommandFailureKind::Existence, Some("--if-not-exists accepts an existing topic"))
+        }
+        _ => (CommandFailureKind::Failed, None),
     }
 }
 
@@ -257,18 +265,18 @@ mod tests {
     #[test]
     fn failures_have_the_exit_codes_of_the_help_text() {
         let refused = |code| CommandError::from(client::Refusal { subject: "x".into(), code, message: None }).kind();
-        assert_eq!(refused(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION), FailureKind::Existence);
-        assert_eq!(refused(ErrorCode::TOPIC_ALREADY_EXISTS), FailureKind::Existence);
-        assert_eq!(refused(ErrorCode::GROUP_ID_NOT_FOUND), FailureKind::Existence);
-        assert_eq!(refused(ErrorCode::INVALID_CONFIG), FailureKind::Failed);
-        assert_eq!(CommandError::from_io(io::ErrorKind::BrokenPipe.into()).kind(), FailureKind::Quiet);
+        assert_eq!(refused(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION), CommandFailureKind::Existence);
+        assert_eq!(refused(ErrorCode::TOPIC_ALREADY_EXISTS), CommandFailureKind::Existence);
+        assert_eq!(refused(ErrorCode::GROUP_ID_NOT_FOUND), CommandFailureKind::Existence);
+        assert_eq!(refused(ErrorCode::INVALID_CONFIG), CommandFailureKind::Failed);
+        assert_eq!(CommandError::from_io(io::ErrorKind::BrokenPipe.into()).kind(), CommandFailureKind::Quiet);
         let codes = [
-            FailureKind::Quiet,
-            FailureKind::Failed,
-            FailureKind::Usage,
-            FailureKind::Unreachable,
-            FailureKind::Existence,
-            FailureKind::Configuration,
+            CommandFailureKind::Quiet,
+            CommandFailureKind::Failed,
+            CommandFailureKind::Usage,
+            CommandFailureKind::Unreachable,
+            CommandFailureKind::Existence,
+            CommandFailureKind::Configuration,
         ];
         assert_eq!(codes.map(|kind| kind as u8), [0, 1, 2, 3, 4, 78]);
     }

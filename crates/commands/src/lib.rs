@@ -92,7 +92,7 @@ struct GlobalArgs {
         value_enum,
         help_heading = "Global options"
     )]
-    log_format: logging::LogFormat,
+    log_format: logging::StderrLogFormat,
 }
 
 #[derive(Subcommand)]

@@ -11,7 +11,7 @@ use crate::command_error::CommandError;
 
 /// The format of the log lines on stderr.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
-pub enum LogFormat {
+pub enum StderrLogFormat {
     /// Plain text lines for people
     #[default]
     Text,
@@ -21,7 +21,7 @@ pub enum LogFormat {
 
 /// Starts logging to stderr. `filter` is a level or a list of `target=level`. Returns the handle that changes the
 /// filter while the process runs.
-pub fn start(filter: &str, format: LogFormat) -> Result<LogLevels, CommandError> {
+pub fn start(filter: &str, format: StderrLogFormat) -> Result<LogLevels, CommandError> {
     let unusable = |error| CommandError::usage(format!("`{filter}` is not a log level or filter: {error}"));
     // A mistyped level is the name of a module to `tracing`, and would silence all others. A later level wins.
     let mistyped = filter.split(',').map(str::trim).find(|word| is_unknown_word(word));
@@ -45,7 +45,7 @@ fn parse(filter: &str) -> Result<EnvFilter, ParseError> {
 }
 
 /// Returns the layer of `tracing` that writes the log lines to stderr in `format`.
-fn lines<S>(format: LogFormat) -> Box<dyn Layer<S> + Send + Sync>
+fn lines<S>(format: StderrLogFormat) -> Box<dyn Layer<S> + Send + Sync>
 where
     S: tracing::Subscriber + for<'a> tracing_subscriber::registry::LookupSpan<'a>,
 {
@@ -53,8 +53,8 @@ where
     let no_color = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
     let color = !no_color && std::io::IsTerminal::is_terminal(&std::io::stderr());
     match format {
-        LogFormat::Text => fmt::layer().with_writer(std::io::stderr).with_ansi(color).boxed(),
-        LogFormat::Json => {
+        StderrLogFormat::Text => fmt::layer().with_writer(std::io::stderr).with_ansi(color).boxed(),
+        StderrLogFormat::Json => {
             fmt::layer().json().flatten_event(true).with_writer(std::io::stderr).with_ansi(false).boxed()
         }
     }

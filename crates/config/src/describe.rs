@@ -13,8 +13,8 @@ use std::sync::Arc;
 
 use metadata::{Configs, Image, Topic};
 
-use crate::definition::equivalent_broker_keys::{self, KeySynonym};
-use crate::definition::key::{ConfigKey, ConfigKeyInfo, UpdateMode};
+use crate::definition::equivalent_broker_keys::{self, ConfigKeySynonym};
+use crate::definition::key::{ConfigKey, ConfigKeyInfo, ConfigUpdateMode};
 use crate::definition::validator::ConfigType;
 use crate::keys;
 use crate::keys::BrokerConfigKey;
@@ -56,14 +56,14 @@ pub struct DescribedConfig<'a> {
     /// The type of the configuration key's values; `None` for an unknown key, whose value is treated as a secret.
     pub kind: Option<ConfigType>,
     /// The values that all sources have for the config, by precedence. Sources without a value are left out.
-    pub synonyms: Vec<SourcedValue<'a>>,
+    pub synonyms: Vec<ConfigValueWithSource<'a>>,
     /// The description of the config's key, in sentences.
     pub doc: Cow<'static, str>,
 }
 
 /// The value that one source, such as the configuration file, has for a config.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct SourcedValue<'a> {
+pub struct ConfigValueWithSource<'a> {
     /// The name of the configuration key that has the value. It may be a synonym, such as `log.retention.hours` for the
     /// config `retention.ms`.
     pub name: &'a str,
@@ -140,7 +140,7 @@ impl<'a> ConfigLayers<'a> {
             Some((value, source)) => (Some(value), source),
             None => (info.default.map(Cow::Borrowed), ConfigSource::Default),
         };
-        let only = SourcedValue { name: info.name, value: value.clone(), source };
+        let only = ConfigValueWithSource { name: info.name, value: value.clone(), source };
         DescribedConfig { read_only: false, ..described(info, info.name, value, vec![only]) }
     }
 
@@ -205,7 +205,7 @@ impl<'a> ConfigLayers<'a> {
     /// Returns all configs of this broker: the keys that Kafka lists, and every other key that was set.
     pub fn broker(&self) -> Vec<DescribedConfig<'a>> {
         let mut found: BTreeMap<&'a str, DescribedConfig<'a>> = BTreeMap::new();
-        for key in keys::all().filter(|key| !key.info().internal && key.info().scope != UpdateMode::RunTime) {
+        for key in keys::all().filter(|key| !key.info().internal && key.info().scope != ConfigUpdateMode::RunTime) {
             found.insert(key.info().name, self.broker_key(key));
         }
         let dynamic = self.broker.into_iter().chain([self.default_broker]).flat_map(Configs::iter);
@@ -258,7 +258,7 @@ impl<'a> ConfigLayers<'a> {
                 Some(key) => {
                     let info = key.info();
                     let value = info.kind.normalize(value);
-                    let only = SourcedValue { name: info.name, value: Some(value.clone()), source };
+                    let only = ConfigValueWithSource { name: info.name, value: Some(value.clone()), source };
                     DescribedConfig { doc: key.doc(), ..described(&info, info.name, Some(value), vec![only]) }
                 }
                 None => unknown(name, vec![hidden(name, source)]),
@@ -280,7 +280,7 @@ impl<'a> ConfigLayers<'a> {
     /// Returns the values and defaults of the broker key `name` and of all other keys for the same setting (synonyms),
     /// by source and then by the precedence of the keys. As in Kafka, the list begins with the first value of `name`
     /// itself.
-    fn values(&self, name: &'static str) -> Vec<SourcedValue<'a>> {
+    fn values(&self, name: &'static str) -> Vec<ConfigValueWithSource<'a>> {
         let synonyms = synonyms_or_itself(name);
         let mut values = Vec::new();
         for source in [ConfigSource::DynamicBroker, ConfigSource::DynamicDefaultBroker, ConfigSource::StaticBroker] {
@@ -289,9 +289,9 @@ impl<'a> ConfigLayers<'a> {
                 values.extend(value.map(|value| sourced(synonym.name, value, source)));
             }
         }
-        let default = |synonym: &KeySynonym| {
+        let default = |synonym: &ConfigKeySynonym| {
             let value = keys::find(synonym.name).and_then(|key| key.default_in_force())?;
-            Some(SourcedValue { name: synonym.name, value: Some(value), source: ConfigSource::Default })
+            Some(ConfigValueWithSource { name: synonym.name, value: Some(value), source: ConfigSource::Default })
         };
         values.extend(synonyms.iter().filter_map(default));
         let first = values.iter().position(|value| value.name == name).unwrap_or(values.len());
@@ -299,12 +299,12 @@ impl<'a> ConfigLayers<'a> {
     }
 }
 
-fn sourced<'a>(name: &'a str, value: &'a str, source: ConfigSource) -> SourcedValue<'a> {
-    SourcedValue { name, value: Some(Cow::Borrowed(value)), source }
+fn sourced<'a>(name: &'a str, value: &'a str, source: ConfigSource) -> ConfigValueWithSource<'a> {
+    ConfigValueWithSource { name, value: Some(Cow::Borrowed(value)), source }
 }
 
-fn hidden(name: &str, source: ConfigSource) -> SourcedValue<'_> {
-    SourcedValue { name, value: None, source }
+fn hidden(name: &str, source: ConfigSource) -> ConfigValueWithSource<'_> {
+    ConfigValueWithSource { name, value: None, source }
 }
 
 /// Returns the description of a config with a known key. Removes its values if they are secrets.
@@ -312,7 +312,7 @@ fn described<'a>(
     info: &ConfigKeyInfo,
     name: &'a str,
     value: Option<Cow<'a, str>>,
-    mut synonyms: Vec<SourcedValue<'a>>,
+    mut synonyms: Vec<ConfigValueWithSource<'a>>,
 ) -> DescribedConfig<'a> {
     let is_secret = info.kind == ConfigType::Password;
     if is_secret {
@@ -324,17 +324,17 @@ fn described<'a>(
 }
 
 /// Returns the description of a config with an unknown key, without its value, which may be a secret.
-fn unknown<'a>(name: &'a str, synonyms: Vec<SourcedValue<'a>>) -> DescribedConfig<'a> {
+fn unknown<'a>(name: &'a str, synonyms: Vec<ConfigValueWithSource<'a>>) -> DescribedConfig<'a> {
     let source = synonyms.first().map_or(ConfigSource::Default, |first| first.source);
     DescribedConfig { name, value: None, source, read_only: true, kind: None, synonyms, doc: "".into() }
 }
 
 /// Returns all broker keys that set the same value as the key `name`, that key included; nothing for an empty name.
-fn synonyms_or_itself(name: &'static str) -> Vec<KeySynonym> {
+fn synonyms_or_itself(name: &'static str) -> Vec<ConfigKeySynonym> {
     match equivalent_broker_keys::of(name) {
         Some(synonyms) => synonyms.to_vec(),
         None if name.is_empty() => Vec::new(),
-        None => vec![KeySynonym { name, unit_ms: 1, default: None }],
+        None => vec![ConfigKeySynonym { name, unit_ms: 1, default: None }],
     }
 }
 

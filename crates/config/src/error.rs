@@ -38,7 +38,7 @@ pub enum ConfigError {
     },
     /// A mounted configuration file can't be read. The text names it.
     #[error("{0}")]
-    File(FileError),
+    File(ConfigFileError),
     /// A line of the configuration file isn't `key=value`, or can't be decoded.
     #[error("{file}:{line}: {reason}")]
     Syntax {
@@ -54,16 +54,16 @@ pub enum ConfigError {
 /// The reason why a value can't be used, in words for the operator or the client that set it.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
-pub struct InvalidValue(String);
+pub struct InvalidConfigValue(String);
 
 /// The reason why a file that the settings name can't be read or decoded. The text names the path.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
-pub struct FileError(pub(crate) String);
+pub struct ConfigFileError(pub(crate) String);
 
-impl InvalidValue {
-    pub(crate) fn new(reason: impl ToString) -> InvalidValue {
-        InvalidValue(reason.to_string())
+impl InvalidConfigValue {
+    pub(crate) fn new(reason: impl ToString) -> InvalidConfigValue {
+        InvalidConfigValue(reason.to_string())
     }
 }
 

@@ -40,7 +40,7 @@
 //! 4. Run `ottla config-docs > docs/configs.md`; a test compares that page with the tables.
 //!
 //! The crate opens no files and no sockets. The broker passes in the text of `server.properties`.
-//! Files that settings name, such as those with passwords, are read through [`FileReader`].
+//! Files that settings name, such as those with passwords, are read through [`ConfigFileReader`].
 
 #[cfg(test)]
 #[macro_use]
@@ -62,17 +62,17 @@ mod sources;
 
 pub use definition::validator as valid;
 pub use dynamic::effective_settings;
-pub use dynamic::overridden_static_configs::{OverriddenValue, overridden};
-pub use error::{ConfigError, FileError, InvalidValue};
+pub use dynamic::overridden_static_configs::{OverriddenConfigValue, overridden};
+pub use error::{ConfigError, ConfigFileError, InvalidConfigValue};
 pub use file_format::properties::{decode as read_text, read as read_properties};
 pub use file_format::{properties, text_encoding};
 pub use keys::{client_metrics, is_password, key_for_listener, limits_listener, topic};
 pub use listeners::sasl::JAAS;
 pub use load::LoadedConfig;
-pub use settings::authorization::{Authorization, STANDARD_AUTHORIZER};
+pub use settings::authorization::{AuthorizerMode, STANDARD_AUTHORIZER};
 pub use settings::cluster::{ClusterConfig, ClusterTimeouts, ProcessRoles, SeedAddress};
 pub use settings::connection_limits::{ConnectionLimits, ListenerLimits};
-pub use settings::consumer_group_bounds::{ConsumerGroupBounds, ValueRange};
+pub use settings::consumer_group_bounds::{ConsumerGroupBounds, GroupSettingRange};
 pub use settings::cordoned_log_dirs;
 pub use settings::group_coordinator::GroupCoordinatorConfig;
 pub use settings::initial_credentials::{InitialScramUser, JaasFile};
@@ -85,7 +85,7 @@ pub use settings::topic::TopicConfig;
 pub use settings::transaction_coordinator::TransactionCoordinatorConfig;
 pub use settings::{Config, LogTaskIntervals};
 pub use sources::StartupConfigSources;
-pub use sources::file_reader::FileReader;
+pub use sources::file_reader::ConfigFileReader;
 
 #[cfg(test)]
 fn main() -> std::process::ExitCode {

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use metadata::SecurityProtocol;
 
-use crate::definition::key_support_level::ValueRejection;
+use crate::definition::key_support_level::ConfigValueRejection;
 use crate::definition::validator::ConfigType;
 use crate::error::{ConfigError, HIDDEN};
 use crate::keys;
@@ -242,8 +242,8 @@ impl LoadedConfig {
             }
         };
         let no_effect = applied.map_err(|rejection| match rejection {
-            ValueRejection::Invalid { reason, .. } => ConfigError::invalid(key, shown, reason),
-            ValueRejection::Unsupported(reason) => {
+            ConfigValueRejection::Invalid { reason, .. } => ConfigError::invalid(key, shown, reason),
+            ConfigValueRejection::Unsupported(reason) => {
                 ConfigError::Unsupported { key: key.to_owned(), value: shown.to_owned(), reason }
             }
         })?;

@@ -5,7 +5,7 @@ mod tests;
 
 use std::fmt::Write;
 
-use crate::definition::key::{ConfigKey, ConfigKeyInfo, UpdateMode};
+use crate::definition::key::{ConfigKey, ConfigKeyInfo, ConfigUpdateMode};
 use crate::keys;
 use crate::keys::{client_metrics, group, topic};
 
@@ -75,11 +75,11 @@ fn line(info: &ConfigKeyInfo, support: &str, doc: &str) -> String {
         None => kafkas,
     };
     let scope = match info.scope {
-        UpdateMode::ReadOnly => "read-only",
-        UpdateMode::PerBroker => "per-broker",
-        UpdateMode::ClusterWide | UpdateMode::RunTime if !info.synonym.is_empty() => info.synonym,
-        UpdateMode::ClusterWide => "cluster-wide",
-        UpdateMode::RunTime => "run time",
+        ConfigUpdateMode::ReadOnly => "read-only",
+        ConfigUpdateMode::PerBroker => "per-broker",
+        ConfigUpdateMode::ClusterWide | ConfigUpdateMode::RunTime if !info.synonym.is_empty() => info.synonym,
+        ConfigUpdateMode::ClusterWide => "cluster-wide",
+        ConfigUpdateMode::RunTime => "run time",
     };
     let kind = info.kind.name().to_ascii_lowercase();
     let (name, valid) = (info.name, info.valid.text());

@@ -22,7 +22,7 @@ use std::time::Duration;
 
 use record::BrokerId;
 
-use authorization::Authorization;
+use authorization::AuthorizerMode;
 use cluster::ClusterConfig;
 use config_provider_values::ConfigProviderValues;
 use connection_limits::ConnectionLimits;
@@ -108,7 +108,7 @@ pub struct Config {
     /// The windows over which the quotas of clients are measured.
     pub quotas: QuotaWindows,
     /// The use of ACLs (`authorizer.class.name`).
-    pub authorization: Authorization,
+    pub authorization: AuthorizerMode,
     /// The JAAS file that `KAFKA_OPTS` names; `None` without one.
     pub login_file: Option<JaasFile>,
     /// The users of SCRAM that variables give to a new cluster.
@@ -166,7 +166,7 @@ impl Default for Config {
             tokens: DelegationTokenConfig::default(),
             audit: AuditLogConfig::default(),
             quotas: QuotaWindows::default(),
-            authorization: Authorization::default(),
+            authorization: AuthorizerMode::default(),
             login_file: None,
             first_users: Vec::new(),
             expects_brokers: false,

@@ -8,7 +8,7 @@ pub mod merge;
 
 use std::path::PathBuf;
 
-use file_reader::FileReader;
+use file_reader::ConfigFileReader;
 
 /// The sources from which the node's settings are read. A later field takes precedence over an earlier one, and all of
 /// them over the defaults. Without `Debug`, because they may have passwords.
@@ -23,7 +23,7 @@ pub struct StartupConfigSources {
     /// `true` with `--container`: variables set keys, and the defaults and mounted files of Kafka's images apply.
     pub is_container: bool,
     /// The files that settings and variables name.
-    pub files: FileReader,
+    pub files: ConfigFileReader,
     /// The keys and values of `--set key=value`, in the order of the command line.
     pub overrides: Vec<(String, String)>,
     /// The log directories of `--data`, which replace `log.dirs`; empty without the option.

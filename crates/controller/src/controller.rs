@@ -11,7 +11,7 @@ use metadata::decide::{
     FenceBroker, RegisterBroker, ShutDownBroker, TopicReplicationDefaults, UnfenceBroker, unclean_elections,
 };
 use metadata::records::{RegisterControllerRecord, VotersRecord};
-use metadata::{Broker, Image, Intent, LogEnd, Refusal, Reply, Voter, VoterEndpoint, checkpoint};
+use metadata::{Broker, Image, LogEnd, MetadataOp, Refusal, Reply, Voter, VoterEndpoint, checkpoint};
 use quorum::{ProposeError, Quorum, RaftMessage};
 use record::planted::{self, Bug};
 use record::{BrokerId, LeaderEpoch};
@@ -21,9 +21,9 @@ use crate::failure_detection::broker_sessions::{BrokerSessions, BrokerTransition
 use crate::failure_detection::controller_failover::ControllerFailover;
 use crate::failure_detection::detector::FailureDetector;
 use crate::metadata_log::{MetadataLog, MetadataLogReader};
-use crate::partition_maintenance::{PartitionUpkeep, PartitionUpkeepOptions};
+use crate::partition_maintenance::{PartitionMaintenance, PartitionMaintenanceOptions};
 use crate::quorum_members::QuorumMemberChanges;
-use crate::request::{Answer, Request, RequestError, RequestTicket};
+use crate::request::{ControllerRequestId, ControllerResponse, Request, RequestError};
 use crate::request_queue::RequestQueue;
 use crate::unclean_recovery_reports::ReportedReplicaLogs;
 
@@ -32,7 +32,7 @@ const TICK: Duration = Duration::from_millis(100);
 
 /// The present time, which the owner of a controller passes with each call.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct Now {
+pub struct CurrentTime {
     /// The time on a clock that never goes back, for sessions.
     pub monotonic: Duration,
     /// The time in milliseconds since the Unix epoch, for the timestamps of records.
@@ -41,20 +41,20 @@ pub struct Now {
 
 /// The settings of a controller.
 #[derive(Debug, Clone, Default)]
-pub struct Options {
+pub struct ControllerSettings {
     /// The time without a heartbeat after which a broker is fenced (`broker.session.timeout.ms`).
     pub session_timeout: Duration,
     /// The settings for topics that have no values of their own.
     pub replicas: TopicReplicationDefaults,
     /// The settings of the changes that the controller makes without a request.
-    pub upkeep: PartitionUpkeepOptions,
+    pub upkeep: PartitionMaintenanceOptions,
 }
 
 /// The results of [`Controller::work`], which its owner carries out.
 #[derive(Debug, Default)]
 pub struct ControllerEffects {
     /// The answers to requests, in the order of their decisions.
-    pub answers: Vec<(RequestTicket, Result<Answer, RequestError>)>,
+    pub answers: Vec<(ControllerRequestId, Result<ControllerResponse, RequestError>)>,
     /// The messages to controllers on other nodes.
     pub messages: Vec<RaftMessage>,
     /// The cluster metadata, if it has changed since the last call.
@@ -72,7 +72,7 @@ pub struct Controller {
     sessions: BrokerSessions,
     members: QuorumMemberChanges,
     replicas: TopicReplicationDefaults,
-    upkeep: PartitionUpkeep,
+    upkeep: PartitionMaintenance,
     detector: FailureDetector,
     /// The suspects whose partitions were looked at last, and the end of the log with the resulting changes.
     replaced: (Vec<BrokerId>, LogEnd),
@@ -80,7 +80,7 @@ pub struct Controller {
     next_tick: Duration,
     waiting: RequestQueue,
     reported_logs: ReportedReplicaLogs,
-    in_flight: Option<InFlightDecision>,
+    in_flight: Option<UncommittedDecision>,
     /// The epoch of the quorum in which this controller became the active one; `None` while it isn't.
     active_since: Option<LeaderEpoch>,
     /// The node of the latest other active controller, with the time at which this one last heard from it.
@@ -93,7 +93,7 @@ pub struct Controller {
 
 /// The decision that is being committed. There is at most one, because the next one must be decided from its result.
 #[derive(Debug)]
-struct InFlightDecision {
+struct UncommittedDecision {
     /// The end of the log if the decision is committed as it was proposed.
     end: LogEnd,
     /// The request to answer; `None` for a decision of the controller's own, such as fencing a broker.
@@ -102,13 +102,13 @@ struct InFlightDecision {
 
 #[derive(Debug)]
 struct PendingRequest {
-    ticket: RequestTicket,
-    outcome: PendingAnswer,
+    ticket: ControllerRequestId,
+    outcome: ResponseAwaitingCommit,
 }
 
 /// The answer that a request gets once its decision is committed.
 #[derive(Debug)]
-enum PendingAnswer {
+enum ResponseAwaitingCommit {
     Reply(Reply),
     Heartbeat(Heartbeat),
 }
@@ -122,8 +122,8 @@ impl Controller {
         parent: &Path,
         quorum: Quorum,
         own: BrokerId,
-        options: &Options,
-        now: Now,
+        options: &ControllerSettings,
+        now: CurrentTime,
     ) -> Result<Controller, ControllerError> {
         let failed = |source| ControllerError::Log { dir: parent.to_path_buf(), source };
         // A member that isn't the leader may not know yet how much is committed.
@@ -136,7 +136,7 @@ impl Controller {
             sessions,
             members: QuorumMemberChanges::default(),
             replicas: options.replicas,
-            upkeep: PartitionUpkeep::new(options.upkeep.clone()),
+            upkeep: PartitionMaintenance::new(options.upkeep.clone()),
             detector: FailureDetector::new(options.upkeep.suspects_silent),
             replaced: Default::default(),
             failover: ControllerFailover::default(),
@@ -182,12 +182,12 @@ impl Controller {
     }
 
     /// Returns whether `broker` has sent a heartbeat within its session, as far as this active controller knows.
-    pub fn is_alive(&self, broker: BrokerId, now: Now) -> bool {
+    pub fn is_alive(&self, broker: BrokerId, now: CurrentTime) -> bool {
         self.sessions.is_alive(broker, now.monotonic)
     }
 
     /// Adds a request. [`Controller::work`] returns its answer, maybe only after messages of other controllers.
-    pub fn request(&mut self, ticket: RequestTicket, request: Request) {
+    pub fn request(&mut self, ticket: ControllerRequestId, request: Request) {
         match request {
             Request::Members(change) => self.members.request(ticket, change),
             request => self.waiting.push(ticket, request),
@@ -201,13 +201,17 @@ impl Controller {
 
     /// Does everything that is possible now: commits and applies, decides on waiting requests, and fences silent
     /// brokers. After an error the controller must not be used any more.
-    pub fn work(&mut self, now: Now) -> Result<ControllerEffects, ControllerError> {
+    pub fn work(&mut self, now: CurrentTime) -> Result<ControllerEffects, ControllerError> {
         self.work_briefly(now, usize::MAX)
     }
 
     /// Works like [`Controller::work`], but makes at most `decisions_max` decisions that can wait: those for clients,
     /// and the upkeep. Between two calls the owner can send messages and take heartbeats.
-    pub fn work_briefly(&mut self, now: Now, mut decisions_max: usize) -> Result<ControllerEffects, ControllerError> {
+    pub fn work_briefly(
+        &mut self,
+        now: CurrentTime,
+        mut decisions_max: usize,
+    ) -> Result<ControllerEffects, ControllerError> {
         let mut effects = ControllerEffects::default();
         self.failover.advance(&mut self.quorum, &self.detector, now.monotonic);
         loop {
@@ -272,18 +276,18 @@ impl Controller {
         Ok(())
     }
 
-    fn answer(&mut self, outcome: PendingAnswer) -> Answer {
+    fn answer(&mut self, outcome: ResponseAwaitingCommit) -> ControllerResponse {
         match outcome {
-            PendingAnswer::Reply(reply) => Answer::Change(reply),
+            ResponseAwaitingCommit::Reply(reply) => ControllerResponse::Change(reply),
             // Computed only now, so that the broker never hears of a state that isn't committed.
-            PendingAnswer::Heartbeat(heartbeat) => {
-                Answer::Heartbeat(self.sessions.reply(&self.quorum.image(), &heartbeat))
+            ResponseAwaitingCommit::Heartbeat(heartbeat) => {
+                ControllerResponse::Heartbeat(self.sessions.reply(&self.quorum.image(), &heartbeat))
             }
         }
     }
 
     /// Begins new sessions when this controller has become the active one, and refuses waiting requests while it isn't.
-    fn follow_leadership(&mut self, effects: &mut ControllerEffects, now: Now) {
+    fn follow_leadership(&mut self, effects: &mut ControllerEffects, now: CurrentTime) {
         let epoch = self.quorum.epoch();
         match self.quorum.is_leader() {
             // The epoch is compared, because this node may have lost and won the leadership between two calls.
@@ -314,23 +318,23 @@ impl Controller {
 
     /// Makes the next decision on which the availability of partitions depends. Returns `false` if there is nothing to
     /// decide.
-    fn decide_urgent(&mut self, effects: &mut ControllerEffects, now: Now) -> bool {
+    fn decide_urgent(&mut self, effects: &mut ControllerEffects, now: CurrentTime) -> bool {
         // Failed brokers go first, so that no later decision elects one of them.
         if let Some((id, epoch)) = self.sessions.expired(&self.quorum.image(), now.monotonic) {
             tracing::warn!(broker = id.0, "the broker sent no heartbeat within its session and is fenced");
             // After a failure, the next tick tries again.
-            if let Ok((_, Some(end))) = self.change(&Intent::FenceBroker(FenceBroker { id, epoch }), now) {
+            if let Ok((_, Some(end))) = self.change(&MetadataOp::FenceBroker(FenceBroker { id, epoch }), now) {
                 self.sessions.depose(id, end.offset);
-                self.in_flight = Some(InFlightDecision { end, asked: None });
+                self.in_flight = Some(UncommittedDecision { end, asked: None });
                 return true;
             }
         }
         if let Some(end) = self.replace_suspects(now) {
-            self.in_flight = Some(InFlightDecision { end, asked: None });
+            self.in_flight = Some(UncommittedDecision { end, asked: None });
             return true;
         }
         if let Some(end) = self.name_voters(now).or_else(|| self.retire_registration(now)) {
-            self.in_flight = Some(InFlightDecision { end, asked: None });
+            self.in_flight = Some(UncommittedDecision { end, asked: None });
             return true;
         }
         let Some((ticket, request)) = self.waiting.of_nodes.pop_front() else { return false };
@@ -339,22 +343,28 @@ impl Controller {
     }
 
     /// Makes the next change of the upkeep, or decides on the next request of a client.
-    fn decide_next(&mut self, effects: &mut ControllerEffects, now: Now) {
+    fn decide_next(&mut self, effects: &mut ControllerEffects, now: CurrentTime) {
         if let Some(intent) = self.upkeep.next(&self.quorum.image(), now.monotonic) {
             // After a failure, such as a full disk, a later look finds the change again.
             if let Ok((reply, end)) = self.change(&intent, now) {
                 self.upkeep.decided(intent, &reply);
-                self.in_flight = end.map(|end| InFlightDecision { end, asked: None });
+                self.in_flight = end.map(|end| UncommittedDecision { end, asked: None });
             }
         } else if let Some((ticket, request)) = self.waiting.of_clients.pop_front() {
             self.decide_on(ticket, request, effects, now);
         }
     }
 
-    fn decide_on(&mut self, ticket: RequestTicket, request: Request, effects: &mut ControllerEffects, now: Now) {
+    fn decide_on(
+        &mut self,
+        ticket: ControllerRequestId,
+        request: Request,
+        effects: &mut ControllerEffects,
+        now: CurrentTime,
+    ) {
         match self.handle(request, now) {
             Ok((outcome, Some(end))) => {
-                self.in_flight = Some(InFlightDecision { end, asked: Some(PendingRequest { ticket, outcome }) });
+                self.in_flight = Some(UncommittedDecision { end, asked: Some(PendingRequest { ticket, outcome }) });
             }
             Ok((outcome, None)) => {
                 let answer = self.answer(outcome);
@@ -366,7 +376,7 @@ impl Controller {
 
     /// Writes the members of the quorum to the log if it names others. Brokers of Apache Kafka find the active
     /// controller by them.
-    fn name_voters(&mut self, now: Now) -> Option<LogEnd> {
+    fn name_voters(&mut self, now: CurrentTime) -> Option<LogEnd> {
         let voters = self.named_voters();
         // A readable log that is behind may lack the record which was proposed last.
         let is_current = self.log.end() != self.quorum.image().end() || self.log.names(&voters);
@@ -379,7 +389,7 @@ impl Controller {
 
     /// Removes the listeners from the registration of an older controller that has left the quorum. Leaders would
     /// otherwise count replicas by its rules for ever, because no record removes such a registration.
-    fn retire_registration(&mut self, now: Now) -> Option<LogEnd> {
+    fn retire_registration(&mut self, now: CurrentTime) -> Option<LogEnd> {
         let image = self.quorum.image();
         let has_left = |node: BrokerId| {
             let status = self.quorum.status();
@@ -408,14 +418,18 @@ impl Controller {
 
     /// Decides on a request. Returns the answer to give, and the end of the log that must be committed first; `None` if
     /// the request changes nothing.
-    fn handle(&mut self, request: Request, now: Now) -> Result<(PendingAnswer, Option<LogEnd>), RequestError> {
+    fn handle(
+        &mut self,
+        request: Request,
+        now: CurrentTime,
+    ) -> Result<(ResponseAwaitingCommit, Option<LogEnd>), RequestError> {
         let heartbeat = match request {
             Request::Change(mut intent) => {
-                if let Intent::RegisterBroker(registration) = &mut intent {
+                if let MetadataOp::RegisterBroker(registration) = &mut intent {
                     // Sessions aren't in the image, and a decision reads nothing but the image and the intent.
                     registration.previous_is_gone |= self.is_gone(registration, now);
                 }
-                if let Intent::AlterPartitions(alterations) = &mut intent {
+                if let MetadataOp::AlterPartitions(alterations) = &mut intent {
                     let image = self.quorum.image();
                     // A leader would otherwise add a suspect to the in-sync replicas again at once.
                     alterations.bar(&image, &self.detector.suspects(&image));
@@ -423,7 +437,7 @@ impl Controller {
                 let is_alive = |broker| self.sessions.is_alive(broker, now.monotonic);
                 self.reported_logs.complete(&mut intent, &self.quorum.image(), is_alive);
                 let (reply, end) = self.change(&intent, now)?;
-                return Ok((PendingAnswer::Reply(reply), end));
+                return Ok((ResponseAwaitingCommit::Reply(reply), end));
             }
             Request::Heartbeat(heartbeat) => heartbeat,
             Request::Members(_) => unreachable!("changes of the quorum's members have a queue of their own"),
@@ -433,18 +447,18 @@ impl Controller {
         // Before the session is renewed: a former process must not keep its successor's session alive (KIP-631).
         check_epoch(&image, id, epoch)?;
         let intent = match self.sessions.beat(&image, &heartbeat, now.monotonic) {
-            BrokerTransition::None => return Ok((PendingAnswer::Heartbeat(heartbeat), None)),
-            BrokerTransition::Fence => Intent::FenceBroker(FenceBroker { id, epoch }),
-            BrokerTransition::Unfence => Intent::UnfenceBroker(UnfenceBroker { id, epoch }),
-            BrokerTransition::BeginShutDown => Intent::ShutDownBroker(ShutDownBroker { id, epoch }),
+            BrokerTransition::None => return Ok((ResponseAwaitingCommit::Heartbeat(heartbeat), None)),
+            BrokerTransition::Fence => MetadataOp::FenceBroker(FenceBroker { id, epoch }),
+            BrokerTransition::Unfence => MetadataOp::UnfenceBroker(UnfenceBroker { id, epoch }),
+            BrokerTransition::BeginShutDown => MetadataOp::ShutDownBroker(ShutDownBroker { id, epoch }),
         };
         let (_, end) = self.change(&intent, now)?;
-        Ok((PendingAnswer::Heartbeat(heartbeat), end))
+        Ok((ResponseAwaitingCommit::Heartbeat(heartbeat), end))
     }
 
     /// Returns whether the process that registered the broker before has ended: its session has expired, or the new
     /// process has one of its log directories, whose lock only one process can hold.
-    fn is_gone(&self, registration: &RegisterBroker, now: Now) -> bool {
+    fn is_gone(&self, registration: &RegisterBroker, now: CurrentTime) -> bool {
         let image = self.quorum.image();
         let has_its_dirs = |known: &Arc<Broker>| known.log_dirs.iter().any(|dir| registration.log_dirs.contains(dir));
         image.broker(registration.id).is_some_and(has_its_dirs)
@@ -452,7 +466,7 @@ impl Controller {
     }
 
     /// Decides on a change, and proposes its records to the quorum.
-    fn change(&mut self, intent: &Intent, now: Now) -> Result<(Reply, Option<LogEnd>), RequestError> {
+    fn change(&mut self, intent: &MetadataOp, now: CurrentTime) -> Result<(Reply, Option<LogEnd>), RequestError> {
         let image = self.quorum.image();
         let decision = metadata::decide(&image, &self.replicas, intent)?;
         if decision.records.is_empty() {
@@ -478,7 +492,7 @@ impl Controller {
 
     /// Appends the committed batches to the readable log that it lacks. A failure delays other nodes, but loses
     /// nothing: the next call tries again.
-    fn extend_log(&mut self, now: Now) {
+    fn extend_log(&mut self, now: CurrentTime) {
         let (end, image) = (self.log.end(), self.quorum.image());
         // After a restart the log can be ahead of the image, until the leader has said how much is committed.
         if (end == image.end() && self.log.has_checkpoint()) || end.offset > image.end().offset {
@@ -497,7 +511,7 @@ impl Controller {
 
     /// Writes a new checkpoint when the log names new members of the quorum. A broker of Apache Kafka that is restarted
     /// after it has read the checkpoint, but not the log, ends itself if the checkpoint lacks the active controller.
-    fn renew_checkpoint(&mut self, now: Now) {
+    fn renew_checkpoint(&mut self, now: CurrentTime) {
         let image = self.quorum.image();
         if self.log.has_new_voters() && self.log.end() == image.end() {
             let checkpoint = self.checkpoint(&image, now);
@@ -507,13 +521,13 @@ impl Controller {
         }
     }
 
-    fn checkpoint(&self, image: &Image, now: Now) -> Vec<u8> {
+    fn checkpoint(&self, image: &Image, now: CurrentTime) -> Vec<u8> {
         checkpoint::encode(image, &self.named_voters(), now.unix_ms)
     }
 
     /// Replaces the applied entries of the quorum's journal by a snapshot, once the readable log has them on disk with
     /// a checkpoint of its own.
-    fn compact(&mut self, now: Now) -> Result<(), ControllerError> {
+    fn compact(&mut self, now: CurrentTime) -> Result<(), ControllerError> {
         let image = self.quorum.image();
         // The journal is the only other copy of these batches, so the log is durable before the journal drops them.
         let stored = self.log.flush().and_then(|()| match self.log.end() == image.end() {

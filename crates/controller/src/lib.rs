@@ -30,13 +30,13 @@ mod request;
 mod request_queue;
 mod unclean_recovery_reports;
 
-pub use controller::{Controller, ControllerEffects, Now, Options};
+pub use controller::{Controller, ControllerEffects, ControllerSettings, CurrentTime};
 pub use error::ControllerError;
 pub use failure_detection::broker_sessions::{Heartbeat, HeartbeatReply};
 pub use failure_detection::probe::{PROBE_INTERVAL, ProbeResult, ProbeTarget, ProbedListeners};
 pub use metadata_log::{CheckpointFile, DIR as METADATA_LOG_DIR, FetchPositionCheck, MetadataLog, MetadataLogReader};
-pub use partition_maintenance::PartitionUpkeepOptions;
-pub use request::{Answer, Request, RequestError, RequestTicket};
+pub use partition_maintenance::PartitionMaintenanceOptions;
+pub use request::{ControllerRequestId, ControllerResponse, Request, RequestError};
 
 #[cfg(test)]
 mod tests;

@@ -26,7 +26,7 @@ use record::{Batch, LeaderEpoch, Offset};
 
 pub use file_names::DIR;
 pub use segments::{CheckpointFile, FetchPositionCheck};
-use segments::{RetainedSegments, Segment};
+use segments::{MetadataLogSegment, RetainedSegments};
 
 /// The writer of the readable metadata log.
 #[derive(Debug)]
@@ -170,7 +170,7 @@ impl MetadataLog {
         // A file of this name may be left from before a crash, after the end that the start has accepted.
         file.set_len(0)?;
         self.has_new_names = true;
-        self.lock().segments.push(Segment::empty(base, Arc::new(file)));
+        self.lock().segments.push(MetadataLogSegment::empty(base, Arc::new(file)));
         Ok(())
     }
 

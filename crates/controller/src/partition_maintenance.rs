@@ -7,11 +7,13 @@ use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use metadata::decide::{BalanceLeaders, ElectLeaders, ElectionReason, ElectionTarget, ElectionType, RaiseReplication};
-use metadata::{Image, Intent, LogEnd, Reply};
+use metadata::decide::{
+    BalanceLeaders, ElectLeaders, ElectionReason, ElectionType, PartitionToElect, RaiseReplication,
+};
+use metadata::{Image, LogEnd, MetadataOp, Reply};
 use record::BrokerId;
 
-use crate::partition_maintenance::leader_failback::LeaderFailback;
+use crate::partition_maintenance::leader_failback::PreferredLeaderFailback;
 
 /// The time between two looks at the cluster metadata. A look without changes in between costs nothing.
 const PAUSE: Duration = Duration::from_secs(1);
@@ -22,7 +24,7 @@ const RAISES_MAX: usize = 16;
 
 /// The settings of the changes that a controller makes by itself.
 #[derive(Debug, Clone, Default)]
-pub struct PartitionUpkeepOptions {
+pub struct PartitionMaintenanceOptions {
     /// The time between two searches for partitions whose leader isn't the preferred replica; `None` to leave these as
     /// they are.
     pub balance_interval: Option<Duration>,
@@ -40,27 +42,27 @@ pub struct PartitionUpkeepOptions {
 
 /// The changes that the active controller makes by itself.
 #[derive(Debug)]
-pub struct PartitionUpkeep {
-    options: PartitionUpkeepOptions,
-    due: VecDeque<Intent>,
+pub struct PartitionMaintenance {
+    options: PartitionMaintenanceOptions,
+    due: VecDeque<MetadataOp>,
     next_look: Duration,
     next_balance: Duration,
     /// The end of the metadata log at the latest look.
     seen: Option<LogEnd>,
-    failback: LeaderFailback,
+    failback: PreferredLeaderFailback,
     /// The brokers that lacked leaderships at the latest look, because they were away.
     owed: BTreeSet<BrokerId>,
 }
 
-impl PartitionUpkeep {
-    pub fn new(options: PartitionUpkeepOptions) -> PartitionUpkeep {
-        PartitionUpkeep {
+impl PartitionMaintenance {
+    pub fn new(options: PartitionMaintenanceOptions) -> PartitionMaintenance {
+        PartitionMaintenance {
             options,
             due: VecDeque::new(),
             next_look: Duration::ZERO,
             next_balance: Duration::ZERO,
             seen: None,
-            failback: LeaderFailback::default(),
+            failback: PreferredLeaderFailback::default(),
             owed: BTreeSet::new(),
         }
     }
@@ -70,7 +72,7 @@ impl PartitionUpkeep {
         self.failback.observe(image, suspects, now);
     }
 
-    /// Returns whether [`PartitionUpkeep::next`] may have a change.
+    /// Returns whether [`PartitionMaintenance::next`] may have a change.
     pub fn is_due(&self, now: Duration) -> bool {
         !self.due.is_empty() || now >= self.next_look
     }
@@ -85,7 +87,7 @@ impl PartitionUpkeep {
     }
 
     /// Returns the next change to decide on, from the cluster metadata `image`; `None` if there is none at the moment.
-    pub fn next(&mut self, image: &Image, now: Duration) -> Option<Intent> {
+    pub fn next(&mut self, image: &Image, now: Duration) -> Option<MetadataOp> {
         if self.due.is_empty() && now >= self.next_look {
             self.next_look = now + PAUSE;
             self.look(image, now);
@@ -98,7 +100,8 @@ impl PartitionUpkeep {
         if image.brokers().nth(1).is_none() {
             return;
         }
-        let balance = |imbalance| Intent::BalanceLeaders(BalanceLeaders { imbalance, elections_max: ELECTIONS_MAX });
+        let balance =
+            |imbalance| MetadataOp::BalanceLeaders(BalanceLeaders { imbalance, elections_max: ELECTIONS_MAX });
         let is_new = self.seen != Some(image.end());
         if is_new {
             self.seen = Some(image.end());
@@ -108,7 +111,7 @@ impl PartitionUpkeep {
             // Before the replicas are added: afterwards nothing shows that the topic has just grown.
             self.due.extend(raised.filter_map(|(topic, factor)| min_isr_increase::before_raise(image, topic, *factor)));
             let raise = |(topic, factor): &(Arc<str>, usize)| {
-                Intent::RaiseReplication(RaiseReplication {
+                MetadataOp::RaiseReplication(RaiseReplication {
                     topic: Arc::clone(topic),
                     factor: *factor,
                     moves_max: RAISES_MAX,
@@ -145,12 +148,12 @@ impl PartitionUpkeep {
                 lacking.insert(*preferred);
                 // A preferred replica that isn't in sync yet stays lacking, and a later look elects it.
                 if partition.leader.is_some() && partition.isr.contains(preferred) {
-                    elections.push(ElectionTarget { topic: Arc::clone(&topic.name), index });
+                    elections.push(PartitionToElect { topic: Arc::clone(&topic.name), index });
                 }
             }
         }
-        let elect = |some: &[ElectionTarget]| {
-            Intent::ElectLeaders(ElectLeaders {
+        let elect = |some: &[PartitionToElect]| {
+            MetadataOp::ElectLeaders(ElectLeaders {
                 logs: Default::default(),
                 election_type: ElectionType::Preferred,
                 partitions: Some(some.to_vec()),
@@ -161,7 +164,7 @@ impl PartitionUpkeep {
     }
 
     /// Takes the reply to a change. One that was too large for a single batch goes on.
-    pub fn decided(&mut self, intent: Intent, reply: &Reply) {
+    pub fn decided(&mut self, intent: MetadataOp, reply: &Reply) {
         if *reply == Reply::BalanceLeaders(true) {
             self.due.push_front(intent);
         }

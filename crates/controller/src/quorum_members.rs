@@ -13,26 +13,26 @@ mod voter_selection;
 use std::collections::VecDeque;
 
 use metadata::Voter;
-use quorum::{ChangeError, MemberId, MembershipChange, Quorum, QuorumReplica, QuorumStatus};
+use quorum::{MemberId, MembershipChange, MembershipChangeError, Quorum, QuorumReplica, QuorumStatus};
 use record::BrokerId;
 use record::planted::{self, Bug};
 
-use crate::request::{Answer, RequestError, RequestTicket};
+use crate::request::{ControllerRequestId, ControllerResponse, RequestError};
 use voter_selection::{VoterCandidate, VoterChange};
 
 /// The largest number of metadata records that a member may lack to count as caught up.
 const LAG_MAX: i64 = 100;
 
 /// The answers to requests, with the tickets of the requests.
-type Answers = Vec<(RequestTicket, Result<Answer, RequestError>)>;
+type Answers = Vec<(ControllerRequestId, Result<ControllerResponse, RequestError>)>;
 
 /// The changes of the quorum's members that are under way.
 #[derive(Debug, Default)]
 pub struct QuorumMemberChanges {
     /// The changes that somebody asked for, in order.
-    waiting: VecDeque<(RequestTicket, MembershipChange)>,
+    waiting: VecDeque<(ControllerRequestId, MembershipChange)>,
     /// The change that somebody asked for, and that the quorum commits now.
-    in_progress: Option<(RequestTicket, MembershipChange)>,
+    in_progress: Option<(ControllerRequestId, MembershipChange)>,
     /// The change for which a roll call is under way.
     calling: Option<VoterChange>,
     /// The node whose former member has just lost its vote, with the number of voters before. Its new member gets the
@@ -41,7 +41,7 @@ pub struct QuorumMemberChanges {
 }
 
 /// The state of the roll call before a change of the voters.
-enum RollCallState {
+enum VoterRollCallState {
     /// The quorum must make a turn to send its heartbeats.
     Begun,
     Waiting,
@@ -51,7 +51,7 @@ enum RollCallState {
 
 impl QuorumMemberChanges {
     /// Adds a change that somebody asked for.
-    pub fn request(&mut self, ticket: RequestTicket, change: MembershipChange) {
+    pub fn request(&mut self, ticket: ControllerRequestId, change: MembershipChange) {
         self.waiting.push_back((ticket, change));
     }
 
@@ -65,7 +65,8 @@ impl QuorumMemberChanges {
         let status = quorum.status();
         if let Some((ticket, change)) = self.in_progress.take() {
             let dropped = || RequestError::NotCommitted("the quorum dropped the change".to_owned());
-            answers.push((ticket, is_done(&change, &status).then_some(Answer::Members).ok_or_else(dropped)));
+            answers
+                .push((ticket, is_done(&change, &status).then_some(ControllerResponse::Members).ok_or_else(dropped)));
         }
         // Addresses go first. Until they are committed, a restart would forget them.
         if let Some(update) = moved(&status, quorum) {
@@ -74,7 +75,7 @@ impl QuorumMemberChanges {
         while let Some((ticket, change)) = self.waiting.pop_front() {
             // A repeated request succeeds without another entry.
             if is_done(&change, &status) {
-                answers.push((ticket, Ok(Answer::Members)));
+                answers.push((ticket, Ok(ControllerResponse::Members)));
                 continue;
             }
             match self.begin_asked(quorum, &status, (ticket, change)) {
@@ -91,7 +92,7 @@ impl QuorumMemberChanges {
         &mut self,
         quorum: &mut Quorum,
         status: &QuorumStatus,
-        asked: (RequestTicket, MembershipChange),
+        asked: (ControllerRequestId, MembershipChange),
     ) -> Result<bool, RequestError> {
         if let Some(old) = replaced(&asked.1, status) {
             self.waiting.push_front(asked);
@@ -102,12 +103,12 @@ impl QuorumMemberChanges {
         if changes_voters(&asked.1, status) {
             let objection = objection(&asked.1, &self.candidates(quorum, status, |id| quorum.has_answered(id)));
             match self.call_roll(quorum, &step, objection.is_none()) {
-                RollCallState::Passed => {}
-                RollCallState::Failed => return Err(RequestError::NotCommitted(objection.unwrap_or_default())),
+                VoterRollCallState::Passed => {}
+                VoterRollCallState::Failed => return Err(RequestError::NotCommitted(objection.unwrap_or_default())),
                 pending => {
                     // The request keeps its place, so that changes are made in the order in which they came.
                     self.waiting.push_front(asked);
-                    return Ok(matches!(pending, RollCallState::Begun));
+                    return Ok(matches!(pending, VoterRollCallState::Begun));
                 }
             }
         }
@@ -127,9 +128,9 @@ impl QuorumMemberChanges {
         // The same step must follow from the answers to the roll call alone. "Not silent" can be two seconds old.
         let is_confirmed = self.choose(quorum, status, |id| quorum.has_answered(id)).as_ref() == Some(&step);
         match self.call_roll(quorum, &step, is_confirmed) {
-            RollCallState::Begun => true,
-            RollCallState::Waiting | RollCallState::Failed => false,
-            RollCallState::Passed => {
+            VoterRollCallState::Begun => true,
+            VoterRollCallState::Waiting | VoterRollCallState::Failed => false,
+            VoterRollCallState::Passed => {
                 if let VoterChange::One(MembershipChange::Remove(old)) = step {
                     // The quorum is to get back to its size, even if that is more than three.
                     self.heir = Some((old.node, status.voters.len()));
@@ -153,18 +154,18 @@ impl QuorumMemberChanges {
 
     /// Begins or continues the roll call for `step`. `is_confirmed` says whether enough members have answered the
     /// latest one.
-    fn call_roll(&mut self, quorum: &mut Quorum, step: &VoterChange, is_confirmed: bool) -> RollCallState {
+    fn call_roll(&mut self, quorum: &mut Quorum, step: &VoterChange, is_confirmed: bool) -> VoterRollCallState {
         // Answers count only for the step for which they were asked.
         if self.calling.as_ref() != Some(step) {
             self.calling = Some(step.clone());
             quorum.call_roll();
-            return RollCallState::Begun;
+            return VoterRollCallState::Begun;
         }
         if !is_confirmed && !quorum.is_roll_call_over() {
-            return RollCallState::Waiting;
+            return VoterRollCallState::Waiting;
         }
         self.calling = None;
-        if is_confirmed { RollCallState::Passed } else { RollCallState::Failed }
+        if is_confirmed { VoterRollCallState::Passed } else { VoterRollCallState::Failed }
     }
 
     /// Returns the voters and the learners, with the facts that decide on their votes.
@@ -203,7 +204,7 @@ impl QuorumMemberChanges {
     }
 }
 
-fn propose(quorum: &mut Quorum, step: &VoterChange) -> Result<(), ChangeError> {
+fn propose(quorum: &mut Quorum, step: &VoterChange) -> Result<(), MembershipChangeError> {
     match step {
         VoterChange::One(change) => {
             quorum.change(change)?;

@@ -1,19 +1,19 @@
 //! Defines the requests to a controller and its answers.
 
-use metadata::{Intent, Refusal, Reply};
+use metadata::{MetadataOp, Refusal, Reply};
 use quorum::MembershipChange;
 
 use crate::failure_detection::broker_sessions::{Heartbeat, HeartbeatReply};
 
 /// A number by which the owner of a controller recognizes the answer to a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct RequestTicket(pub u64);
+pub struct ControllerRequestId(pub u64);
 
 /// A request to the active controller.
 #[derive(Debug, Clone)]
 pub enum Request {
     /// A change of the cluster metadata.
-    Change(Intent),
+    Change(MetadataOp),
     /// A sign of life of a broker, with the state that the broker wants.
     Heartbeat(Heartbeat),
     /// A change of the quorum's members.
@@ -22,7 +22,7 @@ pub enum Request {
 
 /// The answer of the active controller to a request of the same kind.
 #[derive(Debug, Clone, PartialEq)]
-pub enum Answer {
+pub enum ControllerResponse {
     /// The reply to a change, which is committed.
     Change(Reply),
     /// The state in which the broker is now.

@@ -3,24 +3,24 @@
 
 use std::collections::VecDeque;
 
-use metadata::Intent;
+use metadata::MetadataOp;
 
-use crate::request::{Request, RequestTicket};
+use crate::request::{ControllerRequestId, Request};
 
 /// The waiting requests, by their urgency.
 #[derive(Debug, Default)]
 pub(crate) struct RequestQueue {
     /// The heartbeats that the controller has not looked at yet, with the reports that precede them. Most of them
     /// change nothing, and are answered while a decision is being committed.
-    pub(crate) signs_of_life: VecDeque<(RequestTicket, Request)>,
-    pub(crate) of_nodes: VecDeque<(RequestTicket, Request)>,
-    pub(crate) of_clients: VecDeque<(RequestTicket, Request)>,
+    pub(crate) signs_of_life: VecDeque<(ControllerRequestId, Request)>,
+    pub(crate) of_nodes: VecDeque<(ControllerRequestId, Request)>,
+    pub(crate) of_clients: VecDeque<(ControllerRequestId, Request)>,
 }
 
 impl RequestQueue {
-    pub(crate) fn push(&mut self, ticket: RequestTicket, request: Request) {
+    pub(crate) fn push(&mut self, ticket: ControllerRequestId, request: Request) {
         let queue = match &request {
-            Request::Heartbeat(_) | Request::Change(Intent::ReportLogDirs(_)) => &mut self.signs_of_life,
+            Request::Heartbeat(_) | Request::Change(MetadataOp::ReportLogDirs(_)) => &mut self.signs_of_life,
             request if request.is_of_client() => &mut self.of_clients,
             _ => &mut self.of_nodes,
         };
@@ -28,7 +28,7 @@ impl RequestQueue {
     }
 
     /// Removes all requests, and returns their tickets.
-    pub(crate) fn drain(&mut self) -> impl Iterator<Item = RequestTicket> {
+    pub(crate) fn drain(&mut self) -> impl Iterator<Item = ControllerRequestId> {
         let of_nodes = self.signs_of_life.drain(..).chain(self.of_nodes.drain(..));
         of_nodes.chain(self.of_clients.drain(..)).map(|(ticket, _)| ticket)
     }
@@ -42,13 +42,13 @@ impl Request {
             self,
             Request::Heartbeat(_)
                 | Request::Change(
-                    Intent::ReportLogDirs(_)
-                        | Intent::RegisterBroker(_)
-                        | Intent::RegisterController(_)
-                        | Intent::AlterPartitions(_)
-                        | Intent::RecoverPartitions(_)
-                        | Intent::AssignReplicasToDirs(_)
-                        | Intent::AllocateProducerIds(_)
+                    MetadataOp::ReportLogDirs(_)
+                        | MetadataOp::RegisterBroker(_)
+                        | MetadataOp::RegisterController(_)
+                        | MetadataOp::AlterPartitions(_)
+                        | MetadataOp::RecoverPartitions(_)
+                        | MetadataOp::AssignReplicasToDirs(_)
+                        | MetadataOp::AllocateProducerIds(_)
                 )
         )
     }

@@ -10,31 +10,34 @@ use host::{Disk, SimDisk};
 use metadata::decide::{CreateTopics, NewTopic, RegisterBroker, TopicDefaults};
 use metadata::features::OTTLA_FEATURE;
 use metadata::records::{FeatureRange, RegisterControllerRecord};
-use metadata::{Endpoint, Intent, Refusal, Reply, SecurityProtocol};
+use metadata::{Endpoint, MetadataOp, Refusal, Reply, SecurityProtocol};
 use quorum::Quorum;
 use record::{BrokerId, Offset, Uuid};
 
-use crate::{Answer, Controller, Heartbeat, Now, Options, Request, RequestError, RequestTicket};
+use crate::{
+    Controller, ControllerRequestId, ControllerResponse, ControllerSettings, CurrentTime, Heartbeat, Request,
+    RequestError,
+};
 
 const DATA: &str = "/data";
 
 struct Fixture {
     disk: Disk,
     controller: Controller,
-    now: Now,
+    now: CurrentTime,
     ids: u128,
     tickets: u64,
 }
 
-fn open(disk: &Disk, now: Now) -> Controller {
+fn open(disk: &Disk, now: CurrentTime) -> Controller {
     let mut ids = 1000u128;
     let new_id = || {
         ids += 1;
         Uuid(ids.to_be_bytes())
     };
-    let options = quorum::Options::new(BrokerId(1), Vec::new());
+    let options = quorum::QuorumOptions::new(BrokerId(1), Vec::new());
     let quorum = Quorum::open(disk, &Path::new(DATA).join("cluster-metadata"), &options, new_id).unwrap();
-    let options = Options { session_timeout: Duration::from_secs(9), ..Options::default() };
+    let options = ControllerSettings { session_timeout: Duration::from_secs(9), ..ControllerSettings::default() };
     Controller::open(disk, Path::new(DATA), quorum, BrokerId(1), &options, now).unwrap()
 }
 
@@ -42,7 +45,7 @@ impl Fixture {
     fn new() -> Fixture {
         let disk = Disk::sim(SimDisk::new());
         disk.create_dir_all(Path::new(DATA)).unwrap();
-        let now = Now { monotonic: Duration::from_secs(100), unix_ms: 1_000 };
+        let now = CurrentTime { monotonic: Duration::from_secs(100), unix_ms: 1_000 };
         Fixture { controller: open(&disk, now), disk, now, ids: 0, tickets: 0 }
     }
 
@@ -51,9 +54,9 @@ impl Fixture {
         Uuid((self.ids << 64).to_be_bytes())
     }
 
-    fn ask(&mut self, request: Request) -> Result<Answer, RequestError> {
+    fn ask(&mut self, request: Request) -> Result<ControllerResponse, RequestError> {
         self.tickets += 1;
-        let ticket = RequestTicket(self.tickets);
+        let ticket = ControllerRequestId(self.tickets);
         self.controller.request(ticket, request);
         let mut answers: BTreeMap<_, _> = self.controller.work(self.now).unwrap().answers.into_iter().collect();
         answers.remove(&ticket).expect("a single node answers at once")
@@ -62,8 +65,8 @@ impl Fixture {
     fn register(&mut self, id: i32) -> i64 {
         let cluster_id = self.controller.quorum().image().cluster_id();
         let registration = registration(id, cluster_id, (self.id(), self.id()));
-        match self.ask(Request::Change(Intent::RegisterBroker(registration))) {
-            Ok(Answer::Change(Reply::RegisterBroker(epoch))) => epoch.0,
+        match self.ask(Request::Change(MetadataOp::RegisterBroker(registration))) {
+            Ok(ControllerResponse::Change(Reply::RegisterBroker(epoch))) => epoch.0,
             other => panic!("{other:?}"),
         }
     }
@@ -72,12 +75,12 @@ impl Fixture {
         let applied = Offset(self.controller.quorum().image().end().offset.0 - 1);
         let beat = Heartbeat { broker: BrokerId(id), epoch, applied, wants_fence: false, wants_shut_down: false };
         match self.ask(Request::Heartbeat(beat)) {
-            Ok(Answer::Heartbeat(reply)) => reply,
+            Ok(ControllerResponse::Heartbeat(reply)) => reply,
             other => panic!("{other:?}"),
         }
     }
 
-    fn create_topic(&mut self, name: &str) -> Result<Answer, RequestError> {
+    fn create_topic(&mut self, name: &str) -> Result<ControllerResponse, RequestError> {
         let topic = NewTopic {
             name: name.to_owned(),
             id: self.id(),
@@ -88,7 +91,7 @@ impl Fixture {
         };
         let defaults = TopicDefaults { num_partitions: 1, replication_factor: 1 };
         let creation = CreateTopics { topics: vec![topic], validate_only: false, defaults, check_configs: |_| Ok(()) };
-        self.ask(Request::Change(Intent::CreateTopics(creation)))
+        self.ask(Request::Change(MetadataOp::CreateTopics(creation)))
     }
 }
 
@@ -125,7 +128,7 @@ fn an_older_controller_that_has_left_the_quorum_does_not_decide_how_leaders_coun
     for (node, features) in [(1, vec![ours]), (4, Vec::new())] {
         let (controller_id, end_points) = (BrokerId(node), end_points.clone());
         let record = RegisterControllerRecord { controller_id, end_points, features, ..Default::default() };
-        fixture.ask(Request::Change(Intent::RegisterController(record))).unwrap();
+        fixture.ask(Request::Change(MetadataOp::RegisterController(record))).unwrap();
     }
     assert!(fixture.controller.quorum().image().exempts_adding_replicas());
 }

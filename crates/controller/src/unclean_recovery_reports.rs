@@ -4,7 +4,7 @@
 //! controller soon has them.
 
 use metadata::decide::{ReplicaLog, ReplicaLogs};
-use metadata::{Image, Intent, LogEnd};
+use metadata::{Image, LogEnd, MetadataOp};
 use record::{BrokerId, PartitionIndex, TopicId};
 
 /// The latest report of each replica, for the partitions without a leader.
@@ -18,9 +18,9 @@ pub struct ReportedReplicaLogs {
 impl ReportedReplicaLogs {
     /// Gives an intent that elects leaders the logs that were reported before, and remembers those that it brings.
     /// `is_alive` returns whether a broker sends heartbeats.
-    pub fn complete(&mut self, intent: &mut Intent, image: &Image, is_alive: impl Fn(BrokerId) -> bool) {
+    pub fn complete(&mut self, intent: &mut MetadataOp, image: &Image, is_alive: impl Fn(BrokerId) -> bool) {
         match intent {
-            Intent::RecoverPartitions(recovery) => {
+            MetadataOp::RecoverPartitions(recovery) => {
                 self.prune(image);
                 let reported = std::mem::take(&mut recovery.logs);
                 for (key, logs) in reported {
@@ -31,7 +31,7 @@ impl ReportedReplicaLogs {
                 let fenced = image.brokers().filter(|broker| broker.fenced).map(|broker| broker.id);
                 recovery.starting = fenced.filter(|id| is_alive(*id)).collect();
             }
-            Intent::ElectLeaders(elections) => {
+            MetadataOp::ElectLeaders(elections) => {
                 self.prune(image);
                 elections.logs.clone_from(&self.logs);
             }

@@ -23,7 +23,7 @@ use record::{BrokerId, PartitionIndex, Timestamp};
 use wire::ErrorCode;
 
 use crate::shards::{DeletedTopic, HostedShard, HostedShards, ShardContext, ShardObserver, TimersThread};
-use shutdown_wait_for_members::MemberDepartures;
+use shutdown_wait_for_members::MembersLeftSignal;
 
 /// The topic that stores the committed offsets and the members of groups.
 pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
@@ -31,18 +31,18 @@ pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
 /// The group coordinators of this node: the partitions of `__consumer_offsets` that it leads, with the groups in them.
 pub struct GroupCoordinators {
     shards: HostedShards,
-    departures: Arc<MemberDepartures>,
+    departures: Arc<MembersLeftSignal>,
     config: GroupCoordinatorConfig,
     broker: BrokerId,
 }
 
 /// Tells the metrics, and a node that is stopping, of changes of groups.
-struct GroupObserver {
-    departures: Arc<MemberDepartures>,
+struct GroupChangeObserver {
+    departures: Arc<MembersLeftSignal>,
     counters: Arc<GroupCounters>,
 }
 
-impl ShardObserver<Shard> for GroupObserver {
+impl ShardObserver<Shard> for GroupChangeObserver {
     fn appended(&self, _partition: PartitionIndex, records: &[Record]) {
         self.counters.appended(records);
         self.departures.groups_changed();
@@ -118,8 +118,9 @@ impl GroupCoordinators {
     /// Creates group coordinators without shards. [`GroupCoordinators::published`] opens them.
     pub fn new(dependencies: CoordinatorDependencies) -> GroupCoordinators {
         let CoordinatorDependencies { published, pool, metrics, config, broker } = dependencies;
-        let departures = Arc::<MemberDepartures>::default();
-        let observer = GroupObserver { departures: Arc::clone(&departures), counters: Arc::clone(&metrics.groups) };
+        let departures = Arc::<MembersLeftSignal>::default();
+        let observer =
+            GroupChangeObserver { departures: Arc::clone(&departures), counters: Arc::clone(&metrics.groups) };
         let context = ShardContext {
             clock: metrics.clock.clone(),
             published,

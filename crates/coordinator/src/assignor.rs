@@ -10,7 +10,7 @@ mod range;
 mod uniform_heterogeneous;
 mod uniform_homogeneous;
 
-pub(crate) use group_spec::{GroupSpec, NO_OWNER, Subscriber};
+pub(crate) use group_spec::{AssignorMember, GroupSpec, NO_OWNER};
 
 /// An algorithm that distributes partitions among the members of a consumer group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -24,8 +24,8 @@ use crate::groups::classic_group::{ClassicGroup, names_protocols};
 use crate::records::GroupMetadata;
 use crate::shard::Group;
 use crate::{
-    ClientIdentity, CoordinatorStep, JoinResponse, LeaveGroupMemberResult, LeaveResponse, RebalanceCause, Record,
-    RequestTicket, Response, Shard, SyncResponse,
+    ClientIdentity, CoordinatorStep, JoinOrSyncRequestId, JoinResponse, LeaveGroupMemberResult, LeaveResponse,
+    RebalanceCause, Record, Response, Shard, SyncResponse,
 };
 
 pub use self::describe::{DescribedGroup, DescribedMember};
@@ -37,7 +37,7 @@ impl Shard {
     pub fn join_group(
         &mut self,
         step: &mut CoordinatorStep<'_>,
-        ticket: RequestTicket,
+        ticket: JoinOrSyncRequestId,
         client: ClientIdentity<'_>,
         version: i16,
         request: &JoinGroupRequest<'_>,
@@ -108,7 +108,7 @@ impl Shard {
     pub fn sync_group(
         &mut self,
         step: &mut CoordinatorStep<'_>,
-        ticket: RequestTicket,
+        ticket: JoinOrSyncRequestId,
         version: i16,
         request: &SyncGroupRequest<'_>,
     ) {

@@ -54,7 +54,7 @@ pub struct TopicPartitions<'a> {
 
 /// The reason why a consumer's subscription or assignment cannot be decoded.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum ProtocolError {
+pub enum ConsumerProtocolError {
     /// The version at the beginning of the bytes is negative.
     #[error("Unsupported consumer protocol version: {0}")]
     Version(i16),
@@ -68,7 +68,7 @@ impl<'a> Subscription<'a> {
     ///
     /// # Errors
     /// The version is negative, or the bytes do not match it.
-    pub fn decode_blob(bytes: &'a [u8]) -> Result<(Subscription<'a>, i16), ProtocolError> {
+    pub fn decode_blob(bytes: &'a [u8]) -> Result<(Subscription<'a>, i16), ConsumerProtocolError> {
         decode(bytes)
     }
 
@@ -84,7 +84,7 @@ impl<'a> Assignment<'a> {
     ///
     /// # Errors
     /// The version is negative, or the bytes do not match it.
-    pub fn decode_blob(bytes: &'a [u8]) -> Result<(Assignment<'a>, i16), ProtocolError> {
+    pub fn decode_blob(bytes: &'a [u8]) -> Result<(Assignment<'a>, i16), ConsumerProtocolError> {
         match bytes {
             [] => Ok((Assignment::default(), 0)),
             _ => decode(bytes),
@@ -97,11 +97,11 @@ impl<'a> Assignment<'a> {
     }
 }
 
-fn decode<'a, M: Message<'a>>(bytes: &'a [u8]) -> Result<(M, i16), ProtocolError> {
+fn decode<'a, M: Message<'a>>(bytes: &'a [u8]) -> Result<(M, i16), ConsumerProtocolError> {
     let mut r = Reader::new(bytes);
     let version: i16 = r.field("version", 0)?;
     if version < 0 {
-        return Err(ProtocolError::Version(version));
+        return Err(ConsumerProtocolError::Version(version));
     }
     let version = version.min(VERSION_MAX);
     Ok((M::decode(&mut r, version)?, version))

@@ -24,7 +24,7 @@ pub const TEXT_BYTES_MAX: usize = 255;
 
 /// An event in the history of a group, with its time.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct HistoryEntry {
+pub struct GroupHistoryEntry {
     /// The wall-clock time at which the event happened.
     pub at: Timestamp,
     /// The change in the group, or the refused request.
@@ -52,7 +52,7 @@ pub enum GroupEvent {
         /// The id of the member that left or was removed.
         member: Arc<str>,
         /// The reason why the member is no longer in the group.
-        cause: DepartureReason,
+        cause: MemberDepartureReason,
     },
     /// A rebalance of a classic group began.
     RebalanceBegan {
@@ -109,7 +109,7 @@ pub enum GroupEvent {
 
 /// The reason why a member is no longer in its group.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum DepartureReason {
+pub enum MemberDepartureReason {
     /// The member left by itself; the field has its reason (KIP-800), which may be empty.
     Left(Box<str>),
     /// An operator or the coordinator removed the member; the field has the reason, which may be empty.
@@ -158,14 +158,14 @@ type LastEventTime = (Timestamp, u64);
 
 #[derive(Debug)]
 struct GroupHistory {
-    entries: VecDeque<HistoryEntry>,
+    entries: VecDeque<GroupHistoryEntry>,
     /// The number of this group's events that describe the course of a rebalance, such as joins, rather than its cause.
     details: usize,
     newest: LastEventTime,
 }
 
 impl GroupHistory {
-    fn push(&mut self, entry: HistoryEntry) {
+    fn push(&mut self, entry: GroupHistoryEntry) {
         if self.entries.len() >= ENTRIES_MAX {
             // The joins of one large rebalance must not push out the causes of earlier ones.
             let oldest_detail = || self.entries.iter().position(|entry| entry.event.is_detail());
@@ -192,11 +192,11 @@ impl GroupHistories {
         self.by_age.remove(&history.newest);
         self.by_age.insert(newest, Arc::clone(group));
         history.newest = newest;
-        history.push(HistoryEntry { at, event });
+        history.push(GroupHistoryEntry { at, event });
     }
 
     /// Returns the events in the history of a group, the oldest first.
-    pub fn of(&self, group: &str) -> impl Iterator<Item = &HistoryEntry> {
+    pub fn of(&self, group: &str) -> impl Iterator<Item = &GroupHistoryEntry> {
         self.groups.get(group).into_iter().flat_map(|history| &history.entries)
     }
 
@@ -236,7 +236,7 @@ impl GroupEvent {
             }
             GroupEvent::Left { member, cause } => {
                 shorten(member);
-                if let DepartureReason::Left(reason) | DepartureReason::Removed(reason) = cause
+                if let MemberDepartureReason::Left(reason) | MemberDepartureReason::Removed(reason) = cause
                     && let Some(kept) = too_long(reason)
                 {
                     *reason = kept.into();
@@ -278,7 +278,7 @@ mod tests {
     use super::*;
 
     fn left(member: &str) -> GroupEvent {
-        GroupEvent::Left { member: member.into(), cause: DepartureReason::Replaced }
+        GroupEvent::Left { member: member.into(), cause: MemberDepartureReason::Replaced }
     }
 
     #[test]
@@ -348,8 +348,14 @@ mod tests {
                     client_host: Arc::clone(&member),
                     reason: text.as_str().into(),
                 },
-                GroupEvent::Left { member: Arc::clone(&member), cause: DepartureReason::Left(text.as_str().into()) },
-                GroupEvent::Left { member: Arc::clone(&member), cause: DepartureReason::Removed(text.as_str().into()) },
+                GroupEvent::Left {
+                    member: Arc::clone(&member),
+                    cause: MemberDepartureReason::Left(text.as_str().into()),
+                },
+                GroupEvent::Left {
+                    member: Arc::clone(&member),
+                    cause: MemberDepartureReason::Removed(text.as_str().into()),
+                },
                 GroupEvent::RebalanceBegan { cause: RebalanceCause::Joined(Arc::clone(&member)) },
                 GroupEvent::Epoch { epoch: 1, cause: RebalanceCause::Left(Arc::clone(&member)) },
                 GroupEvent::Fenced { member: Arc::clone(&member), epoch: 1 },

@@ -49,11 +49,11 @@ pub mod transactions;
 pub use classic::{DescribedGroup, DescribedMember};
 pub use client_identity::ClientIdentity;
 pub use consumer::{ConsumerHeartbeatResponse, DescribedConsumerGroup, DescribedConsumerMember};
-pub use group_history::{DepartureReason, GroupEvent, GroupHistories, HistoryEntry, RebalanceCause};
+pub use group_history::{GroupEvent, GroupHistories, GroupHistoryEntry, MemberDepartureReason, RebalanceCause};
 pub use membership_responses::{
-    JoinResponse, JoinedMember, LeaveGroupMemberResult, LeaveResponse, RequestTicket, Response, SyncResponse,
+    JoinOrSyncRequestId, JoinResponse, JoinedMember, LeaveGroupMemberResult, LeaveResponse, Response, SyncResponse,
 };
-pub use offsets::{CommittedPartition, ListedGroup};
+pub use offsets::{ListedGroup, PartitionCommittedOffset};
 pub use records::{Record, StoredRecord};
 pub use runtime::operation_input_and_result::{CoordinatorStep, Now};
 pub use runtime::state_machine::{CoordinatorStateMachine, StateMachineStep};

@@ -7,7 +7,7 @@ use wire::ErrorCode;
 /// The number that identifies a JoinGroup or SyncGroup request until its response. Each request gets exactly one
 /// [`Response`], at once or when a later request or timer produces it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct RequestTicket(pub u64);
+pub struct JoinOrSyncRequestId(pub u64);
 
 /// The response to a JoinGroup or SyncGroup request, which may be parked until other members have joined or the
 /// assignments are known.

@@ -23,7 +23,7 @@ use crate::{CoordinatorStep, Record, Shard};
 
 /// The committed offset of one partition, as an OffsetFetch response contains it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct CommittedPartition {
+pub struct PartitionCommittedOffset {
     /// The name of the topic that the partition belongs to.
     pub topic: Arc<str>,
     /// The id of the topic that the partition belongs to; zero if unknown.

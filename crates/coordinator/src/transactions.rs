@@ -26,7 +26,7 @@ use std::time::Duration;
 use record::{ProducerEpoch, ProducerId, TopicId, TransactionResult};
 use wire::ErrorCode;
 
-use crate::runtime::monotonic_timestamps::SteadyClock;
+use crate::runtime::monotonic_timestamps::JumpLimitedWallClock;
 use crate::runtime::operation_input_and_result::{CoordinatorStep, Now};
 use crate::runtime::state_machine::CoordinatorStateMachine;
 use crate::runtime::timers::Timers;
@@ -65,7 +65,7 @@ pub struct TransactionalIdStates {
     settings: Arc<TransactionSettings>,
     transactions: BTreeMap<Arc<str>, TransactionalIdEntry>,
     timers: Timers<TransactionTimer>,
-    clock: SteadyClock,
+    clock: JumpLimitedWallClock,
     /// The transactional ids whose transactions were decided since the last call of
     /// [`TransactionalIdStates::take_decided`].
     decided: Vec<Arc<str>>,
@@ -124,7 +124,7 @@ impl CoordinatorStateMachine for TransactionalIdStates {
             settings,
             transactions: BTreeMap::new(),
             timers: Timers::default(),
-            clock: SteadyClock::default(),
+            clock: JumpLimitedWallClock::default(),
             decided: Vec::new(),
             expiry_from: None,
         }

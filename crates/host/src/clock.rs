@@ -6,10 +6,10 @@ use std::time::{Duration, Instant, SystemTime};
 
 /// The clock of the system or of a simulation. Clones read the same clock.
 #[derive(Clone, Debug)]
-pub struct Clock(ClockKind);
+pub struct Clock(ClockBackend);
 
 #[derive(Clone, Debug)]
-enum ClockKind {
+enum ClockBackend {
     Real { start: Instant },
     Sim(SimClock),
 }
@@ -18,27 +18,27 @@ impl Clock {
     /// Returns the clock of the system.
     #[expect(clippy::disallowed_methods, reason = "only this module reads the clock")]
     pub fn real() -> Clock {
-        Clock(ClockKind::Real { start: Instant::now() })
+        Clock(ClockBackend::Real { start: Instant::now() })
     }
 
     /// Returns a clock that shows the time of `clock`, which a simulation moves.
     pub fn sim(clock: SimClock) -> Clock {
-        Clock(ClockKind::Sim(clock))
+        Clock(ClockBackend::Sim(clock))
     }
 
     /// Returns the wall-clock time in milliseconds since the Unix epoch. It may jump in both directions.
     pub fn now_ms(&self) -> i64 {
         match &self.0 {
-            ClockKind::Real { .. } => wall_ms(),
-            ClockKind::Sim(clock) => clock.0.wall_ms.load(Relaxed),
+            ClockBackend::Real { .. } => wall_ms(),
+            ClockBackend::Sim(clock) => clock.0.wall_ms.load(Relaxed),
         }
     }
 
     /// Returns the time since an arbitrary start, to measure durations. It never goes back.
     pub fn monotonic(&self) -> Duration {
         match &self.0 {
-            ClockKind::Real { start } => start.elapsed(),
-            ClockKind::Sim(clock) => Duration::from_nanos(clock.0.monotonic_ns.load(Relaxed)),
+            ClockBackend::Real { start } => start.elapsed(),
+            ClockBackend::Sim(clock) => Duration::from_nanos(clock.0.monotonic_ns.load(Relaxed)),
         }
     }
 }

@@ -10,17 +10,17 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use crate::filesystem_types::{DirEntry, OpenMode};
-use crate::last_writes::LastWrite;
+use crate::last_writes::LastCachedWriteNumber;
 use crate::os_filesystem::FilePermissions;
 use crate::sim::{SimDisk, SimFile, SimLock};
 use crate::{os_filesystem, page_cache};
 
 /// The filesystem of the operating system or a simulated one. Clones use the same one.
 #[derive(Clone, Debug)]
-pub struct Disk(DiskKind, FilePermissions);
+pub struct Disk(DiskBackend, FilePermissions);
 
 #[derive(Clone, Debug)]
-enum DiskKind {
+enum DiskBackend {
     Real,
     Sim(SimDisk),
 }
@@ -28,12 +28,12 @@ enum DiskKind {
 /// A lock on a directory against other processes, released when this value is dropped or the process dies.
 #[derive(Debug)]
 pub struct DirLock {
-    _held: HeldLock,
+    _held: DirLockBackend,
 }
 
 #[derive(Debug)]
 #[expect(dead_code, reason = "the locks are only held")]
-enum HeldLock {
+enum DirLockBackend {
     Real(os_filesystem::LockedFile),
     Sim(SimLock),
 }
@@ -41,12 +41,12 @@ enum HeldLock {
 impl Disk {
     /// Returns the filesystem of the operating system.
     pub fn real() -> Disk {
-        Disk(DiskKind::Real, FilePermissions::ByUmask)
+        Disk(DiskBackend::Real, FilePermissions::ByUmask)
     }
 
     /// Returns the simulated filesystem `disk`.
     pub fn sim(disk: SimDisk) -> Disk {
-        Disk(DiskKind::Sim(disk), FilePermissions::ByUmask)
+        Disk(DiskBackend::Sim(disk), FilePermissions::ByUmask)
     }
 
     /// Returns the same filesystem, on which only the owner can open the files and directories that it creates.
@@ -57,8 +57,8 @@ impl Disk {
     /// Takes all permissions for `path` from everybody but its owner; for a directory, also those for the files in it.
     pub fn make_private(&self, path: &Path) -> io::Result<()> {
         match &self.0 {
-            DiskKind::Real => os_filesystem::make_private(path),
-            DiskKind::Sim(_) => Ok(()),
+            DiskBackend::Real => os_filesystem::make_private(path),
+            DiskBackend::Sim(_) => Ok(()),
         }
     }
 
@@ -69,8 +69,8 @@ impl Disk {
     /// of the system.
     pub fn open(&self, path: &Path, how: OpenMode) -> io::Result<File> {
         match &self.0 {
-            DiskKind::Real => os_filesystem::open(path, how, self.1).map(|file| File::new(FileKind::Real(file))),
-            DiskKind::Sim(disk) => disk.open(path, how).map(|file| File::new(FileKind::Sim(file))),
+            DiskBackend::Real => os_filesystem::open(path, how, self.1).map(|file| File::new(FileBackend::Real(file))),
+            DiskBackend::Sim(disk) => disk.open(path, how).map(|file| File::new(FileBackend::Sim(file))),
         }
     }
 
@@ -80,8 +80,8 @@ impl Disk {
     /// `InvalidInput` if the filesystem has no such reads.
     pub(crate) fn open_direct(&self, path: &Path) -> io::Result<File> {
         match &self.0 {
-            DiskKind::Real => os_filesystem::open_direct(path).map(|file| File::new(FileKind::Real(file))),
-            DiskKind::Sim(disk) => disk.open(path, OpenMode::Read).map(|file| File::new(FileKind::Sim(file))),
+            DiskBackend::Real => os_filesystem::open_direct(path).map(|file| File::new(FileBackend::Real(file))),
+            DiskBackend::Sim(disk) => disk.open(path, OpenMode::Read).map(|file| File::new(FileBackend::Sim(file))),
         }
     }
 
@@ -89,24 +89,24 @@ impl Disk {
     /// parent.
     pub fn create_dir_all(&self, path: &Path) -> io::Result<()> {
         match &self.0 {
-            DiskKind::Real => os_filesystem::create_dir_all(path, self.1),
-            DiskKind::Sim(disk) => disk.create_dir_all(path),
+            DiskBackend::Real => os_filesystem::create_dir_all(path, self.1),
+            DiskBackend::Sim(disk) => disk.create_dir_all(path),
         }
     }
 
     /// Returns whether a file or directory named `path` exists.
     pub fn exists(&self, path: &Path) -> io::Result<bool> {
         match &self.0 {
-            DiskKind::Real => os_filesystem::exists(path),
-            DiskKind::Sim(disk) => disk.exists(path),
+            DiskBackend::Real => os_filesystem::exists(path),
+            DiskBackend::Sim(disk) => disk.exists(path),
         }
     }
 
     /// Returns the entries of a directory, sorted by name.
     pub fn read_dir(&self, path: &Path) -> io::Result<Vec<DirEntry>> {
         let mut entries = match &self.0 {
-            DiskKind::Real => os_filesystem::read_dir(path)?,
-            DiskKind::Sim(disk) => disk.read_dir(path)?,
+            DiskBackend::Real => os_filesystem::read_dir(path)?,
+            DiskBackend::Sim(disk) => disk.read_dir(path)?,
         };
         // The order of a real directory depends on the filesystem. Recovery relies on ascending names.
         entries.sort_unstable();
@@ -116,32 +116,32 @@ impl Disk {
     /// Renames the file or directory `from` to `to`. A file that has the new name is replaced atomically.
     pub fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
         match &self.0 {
-            DiskKind::Real => os_filesystem::rename(from, to),
-            DiskKind::Sim(disk) => disk.rename(from, to),
+            DiskBackend::Real => os_filesystem::rename(from, to),
+            DiskBackend::Sim(disk) => disk.rename(from, to),
         }
     }
 
     /// Removes the name of a file. Open handles can still read the file.
     pub fn remove_file(&self, path: &Path) -> io::Result<()> {
         match &self.0 {
-            DiskKind::Real => os_filesystem::remove_file(path),
-            DiskKind::Sim(disk) => disk.remove_file(path),
+            DiskBackend::Real => os_filesystem::remove_file(path),
+            DiskBackend::Sim(disk) => disk.remove_file(path),
         }
     }
 
     /// Removes a directory with everything in it. A crash may leave any part of it.
     pub fn remove_dir_all(&self, path: &Path) -> io::Result<()> {
         match &self.0 {
-            DiskKind::Real => os_filesystem::remove_dir_all(path),
-            DiskKind::Sim(disk) => disk.remove_dir_all(path),
+            DiskBackend::Real => os_filesystem::remove_dir_all(path),
+            DiskBackend::Sim(disk) => disk.remove_dir_all(path),
         }
     }
 
     /// Makes changes of the names in a directory durable: of those that were created, renamed or removed.
     pub fn sync_dir(&self, path: &Path) -> io::Result<()> {
         match &self.0 {
-            DiskKind::Real => os_filesystem::sync_dir(path),
-            DiskKind::Sim(disk) => disk.sync_dir(path),
+            DiskBackend::Real => os_filesystem::sync_dir(path),
+            DiskBackend::Sim(disk) => disk.sync_dir(path),
         }
     }
 
@@ -149,16 +149,16 @@ impl Disk {
     /// it durable.
     pub fn open_filesystem(&self, path: &Path) -> io::Result<Filesystem> {
         Ok(Filesystem(match &self.0 {
-            DiskKind::Real => FilesystemKind::Real(os_filesystem::open_dir(path)?),
-            DiskKind::Sim(disk) => FilesystemKind::Sim(disk.clone(), path.to_owned()),
+            DiskBackend::Real => FilesystemBackend::Real(os_filesystem::open_dir(path)?),
+            DiskBackend::Sim(disk) => FilesystemBackend::Sim(disk.clone(), path.to_owned()),
         }))
     }
 
     /// Returns whether [`Filesystem::sync`] reports every write-back error, as Linux does since 5.8.
     pub fn sync_filesystem_reports_errors(&self) -> bool {
         match &self.0 {
-            DiskKind::Real => os_filesystem::sync_filesystem_reports_errors(),
-            DiskKind::Sim(_) => true,
+            DiskBackend::Real => os_filesystem::sync_filesystem_reports_errors(),
+            DiskBackend::Sim(_) => true,
         }
     }
 
@@ -166,8 +166,8 @@ impl Disk {
     /// failure and no unmount has lost writes. Returns `None` if the system can't tell (Linux before 6.8).
     pub fn cache_identity(&self, path: &Path) -> io::Result<Option<String>> {
         match &self.0 {
-            DiskKind::Real => os_filesystem::cache_identity(path),
-            DiskKind::Sim(disk) => disk.cache_identity(path).map(Some),
+            DiskBackend::Real => os_filesystem::cache_identity(path),
+            DiskBackend::Sim(disk) => disk.cache_identity(path).map(Some),
         }
     }
 
@@ -176,32 +176,32 @@ impl Disk {
     /// some milliseconds.
     pub fn fingerprint(&self, path: &Path) -> io::Result<u64> {
         match &self.0 {
-            DiskKind::Real => os_filesystem::fingerprint(path),
-            DiskKind::Sim(disk) => disk.fingerprint(path),
+            DiskBackend::Real => os_filesystem::fingerprint(path),
+            DiskBackend::Sim(disk) => disk.fingerprint(path),
         }
     }
 
     /// Returns the length of a file in bytes.
     pub fn metadata_len(&self, path: &Path) -> io::Result<u64> {
         match &self.0 {
-            DiskKind::Real => os_filesystem::metadata_len(path),
-            DiskKind::Sim(disk) => disk.metadata_len(path),
+            DiskBackend::Real => os_filesystem::metadata_len(path),
+            DiskBackend::Sim(disk) => disk.metadata_len(path),
         }
     }
 
     /// Returns the number of bytes that may still be written to the filesystem of `path`.
     pub fn available_bytes(&self, path: &Path) -> io::Result<u64> {
         match &self.0 {
-            DiskKind::Real => os_filesystem::available_bytes(path),
-            DiskKind::Sim(disk) => disk.available_bytes(path),
+            DiskBackend::Real => os_filesystem::available_bytes(path),
+            DiskBackend::Sim(disk) => disk.available_bytes(path),
         }
     }
 
     /// Returns the size of the filesystem of `path` in bytes.
     pub fn total_bytes(&self, path: &Path) -> io::Result<u64> {
         match &self.0 {
-            DiskKind::Real => os_filesystem::total_bytes(path),
-            DiskKind::Sim(disk) => disk.total_bytes(path),
+            DiskBackend::Real => os_filesystem::total_bytes(path),
+            DiskBackend::Sim(disk) => disk.total_bytes(path),
         }
     }
 
@@ -213,8 +213,8 @@ impl Disk {
     pub fn lock_dir(&self, path: &Path) -> io::Result<DirLock> {
         let file = path.join(".lock");
         let held = match &self.0 {
-            DiskKind::Real => HeldLock::Real(os_filesystem::lock(&file)?),
-            DiskKind::Sim(disk) => HeldLock::Sim(disk.lock(&file)?),
+            DiskBackend::Real => DirLockBackend::Real(os_filesystem::lock(&file)?),
+            DiskBackend::Sim(disk) => DirLockBackend::Sim(disk.lock(&file)?),
         };
         Ok(DirLock { _held: held })
     }
@@ -274,10 +274,10 @@ impl Disk {
 
 /// An open filesystem, which can be synced as a whole.
 #[derive(Debug)]
-pub struct Filesystem(FilesystemKind);
+pub struct Filesystem(FilesystemBackend);
 
 #[derive(Debug)]
-enum FilesystemKind {
+enum FilesystemBackend {
     Real(os_filesystem::OpenDir),
     Sim(SimDisk, PathBuf),
 }
@@ -291,8 +291,8 @@ impl Filesystem {
     /// forever, as for [`File::sync_data`].
     pub fn sync(&self) -> io::Result<()> {
         match &self.0 {
-            FilesystemKind::Real(dir) => os_filesystem::sync_filesystem(dir),
-            FilesystemKind::Sim(disk, path) => disk.sync_filesystem(path),
+            FilesystemBackend::Real(dir) => os_filesystem::sync_filesystem(dir),
+            FilesystemBackend::Sim(disk, path) => disk.sync_filesystem(path),
         }
     }
 }
@@ -300,9 +300,9 @@ impl Filesystem {
 /// An open file. Every read and write names its position, so threads can share the file freely.
 #[derive(Debug)]
 pub struct File {
-    kind: FileKind,
+    kind: FileBackend,
     misses: Option<PageCacheMissCounter>,
-    last_write: LastWrite,
+    last_write: LastCachedWriteNumber,
 }
 
 /// A counter of the bytes that were not in the page cache when they were to be sent. Several files may add to it.
@@ -318,14 +318,14 @@ impl PageCacheMissCounter {
 }
 
 #[derive(Debug)]
-enum FileKind {
+enum FileBackend {
     Real(os_filesystem::File),
     Sim(SimFile),
 }
 
 impl File {
-    fn new(kind: FileKind) -> File {
-        File { kind, misses: None, last_write: LastWrite::default() }
+    fn new(kind: FileBackend) -> File {
+        File { kind, misses: None, last_write: LastCachedWriteNumber::default() }
     }
 
     /// Returns the file with `misses` as the counter to which [`File::count_cache_miss`] adds.
@@ -380,8 +380,8 @@ impl File {
 
     fn write_vectored_at(&self, slices: &[IoSlice<'_>], position: u64) -> io::Result<usize> {
         match &self.kind {
-            FileKind::Real(file) => file.write_vectored_at(slices, position),
-            FileKind::Sim(file) => file.write_vectored_at(slices, position),
+            FileBackend::Real(file) => file.write_vectored_at(slices, position),
+            FileBackend::Sim(file) => file.write_vectored_at(slices, position),
         }
     }
 
@@ -390,8 +390,8 @@ impl File {
     pub fn read_at(&self, buffer: &mut [u8], position: u64) -> io::Result<usize> {
         loop {
             let read = match &self.kind {
-                FileKind::Real(file) => file.read_at(buffer, position),
-                FileKind::Sim(file) => file.read_at(buffer, position),
+                FileBackend::Real(file) => file.read_at(buffer, position),
+                FileBackend::Sim(file) => file.read_at(buffer, position),
             };
             match read {
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
@@ -428,15 +428,15 @@ impl File {
     /// elsewhere (overlayfs).
     pub fn cached_bytes(&self, position: u64, len: u64) -> Option<u64> {
         match &self.kind {
-            FileKind::Real(file) => page_cache::cached_bytes(file.as_fd(), position, len),
-            FileKind::Sim(_) => None,
+            FileBackend::Real(file) => page_cache::cached_bytes(file.as_fd(), position, len),
+            FileBackend::Sim(_) => None,
         }
     }
 
     /// Asks the kernel to remove `len` bytes from `position` from the page cache, except for those that are not on disk
     /// yet. Only advice: without effect on a simulated disk, and an error changes nothing.
     pub fn forget_cached(&self, position: u64, len: u64) {
-        if let FileKind::Real(file) = &self.kind {
+        if let FileBackend::Real(file) = &self.kind {
             page_cache::forget(file.as_fd(), position, len);
         }
     }
@@ -450,7 +450,7 @@ impl File {
         if self.last_write.read(buffer, position) {
             return Ok(true);
         }
-        if let FileKind::Real(file) = &self.kind
+        if let FileBackend::Real(file) = &self.kind
             && let Some(is_whole) = page_cache::read_cached(file.as_fd(), buffer, position)
         {
             return Ok(is_whole);
@@ -461,8 +461,8 @@ impl File {
     /// Returns the length of the file in bytes.
     pub fn len(&self) -> io::Result<u64> {
         match &self.kind {
-            FileKind::Real(file) => file.len(),
-            FileKind::Sim(file) => file.len(),
+            FileBackend::Real(file) => file.len(),
+            FileBackend::Sim(file) => file.len(),
         }
     }
 
@@ -470,8 +470,8 @@ impl File {
     /// simulated disk, which stores no times.
     pub fn modified_ms(&self) -> io::Result<Option<i64>> {
         match &self.kind {
-            FileKind::Real(file) => file.modified_ms().map(Some),
-            FileKind::Sim(_) => Ok(None),
+            FileBackend::Real(file) => file.modified_ms().map(Some),
+            FileBackend::Sim(_) => Ok(None),
         }
     }
 
@@ -483,8 +483,8 @@ impl File {
     /// Truncates the file to `len` bytes, or extends it with zeros.
     pub fn set_len(&self, len: u64) -> io::Result<()> {
         match &self.kind {
-            FileKind::Real(file) => file.set_len(len),
-            FileKind::Sim(file) => file.set_len(len),
+            FileBackend::Real(file) => file.set_len(len),
+            FileBackend::Sim(file) => file.set_len(len),
         }
     }
 
@@ -494,8 +494,8 @@ impl File {
     /// next sync.
     pub fn sync_data(&self) -> io::Result<()> {
         match &self.kind {
-            FileKind::Real(file) => file.sync_data(),
-            FileKind::Sim(file) => file.sync(),
+            FileBackend::Real(file) => file.sync_data(),
+            FileBackend::Sim(file) => file.sync(),
         }
     }
 
@@ -503,8 +503,8 @@ impl File {
     /// error.
     pub fn sync_all(&self) -> io::Result<()> {
         match &self.kind {
-            FileKind::Real(file) => file.sync_all(),
-            FileKind::Sim(file) => file.sync(),
+            FileBackend::Real(file) => file.sync_all(),
+            FileBackend::Sim(file) => file.sync(),
         }
     }
 
@@ -515,8 +515,8 @@ impl File {
     /// `StorageFull` if the disk has no such space.
     pub fn allocate_ahead(&self, offset: u64, len: u64) -> io::Result<bool> {
         match &self.kind {
-            FileKind::Real(file) => file.allocate_ahead(offset, len),
-            FileKind::Sim(file) => file.allocate_ahead(offset, len),
+            FileBackend::Real(file) => file.allocate_ahead(offset, len),
+            FileBackend::Sim(file) => file.allocate_ahead(offset, len),
         }
     }
 
@@ -524,8 +524,8 @@ impl File {
     /// instead.
     pub fn fd(&self) -> Option<BorrowedFd<'_>> {
         match &self.kind {
-            FileKind::Real(file) => Some(file.as_fd()),
-            FileKind::Sim(_) => None,
+            FileBackend::Real(file) => Some(file.as_fd()),
+            FileBackend::Sim(_) => None,
         }
     }
 }

@@ -15,18 +15,18 @@ const WRITES: u64 = 64;
 
 thread_local! {
     /// `None` on threads that keep no copies.
-    static KEPT: RefCell<Option<KeptWrites>> = const { RefCell::new(None) };
+    static KEPT: RefCell<Option<RecentWriteCache>> = const { RefCell::new(None) };
 }
 
-struct KeptWrites {
+struct RecentWriteCache {
     /// The write with the number `n` lies at the index `n % WRITES`.
-    writes: Box<[KeptWrite]>,
+    writes: Box<[CachedRecentWrite]>,
     /// The number of the latest write. Its upper bits differ from those of other threads.
     latest: u64,
 }
 
 #[derive(Default)]
-struct KeptWrite {
+struct CachedRecentWrite {
     /// The number of the write, which no other one in the process has; 0 while the bytes may not be in the file.
     number: u64,
     position: u64,
@@ -36,15 +36,15 @@ struct KeptWrite {
 /// Has the calling thread keep copies of its last small writes by [`crate::File::write_final_at`].
 pub fn keep_last_writes() {
     static THREADS: AtomicU64 = AtomicU64::new(1);
-    let writes = (0..WRITES).map(|_| KeptWrite::default()).collect();
-    KEPT.set(Some(KeptWrites { writes, latest: THREADS.fetch_add(1, Relaxed) << 48 }));
+    let writes = (0..WRITES).map(|_| CachedRecentWrite::default()).collect();
+    KEPT.set(Some(RecentWriteCache { writes, latest: THREADS.fetch_add(1, Relaxed) << 48 }));
 }
 
 /// The number of the last write to one open file that a thread has kept; 0 if there is none.
 #[derive(Debug, Default)]
-pub(crate) struct LastWrite(AtomicU64);
+pub(crate) struct LastCachedWriteNumber(AtomicU64);
 
-impl LastWrite {
+impl LastCachedWriteNumber {
     /// Calls `write`, which writes `slices` at `position`, and keeps a copy if it succeeds.
     pub(crate) fn keep(
         &self,
@@ -90,12 +90,12 @@ impl LastWrite {
 mod tests {
     use super::*;
 
-    fn write(file: &LastWrite, bytes: &[u8], position: u64) {
+    fn write(file: &LastCachedWriteNumber, bytes: &[u8], position: u64) {
         let (head, tail) = bytes.split_at(1);
         file.keep(&mut [IoSlice::new(head), IoSlice::new(tail)], position, |_| Ok(())).unwrap();
     }
 
-    fn read(file: &LastWrite, len: usize, position: u64) -> Option<Vec<u8>> {
+    fn read(file: &LastCachedWriteNumber, len: usize, position: u64) -> Option<Vec<u8>> {
         let mut buffer = vec![0; len];
         file.read(&mut buffer, position).then_some(buffer)
     }
@@ -103,7 +103,7 @@ mod tests {
     #[test]
     fn only_bytes_within_the_last_write_of_the_same_file_and_thread_are_found() {
         keep_last_writes();
-        let (one, other) = (LastWrite::default(), LastWrite::default());
+        let (one, other) = (LastCachedWriteNumber::default(), LastCachedWriteNumber::default());
         assert_eq!(read(&one, 0, 0), None);
         write(&one, b"first", 10);
         write(&other, b"other", 10);
@@ -122,7 +122,7 @@ mod tests {
     #[test]
     fn failed_large_and_old_writes_are_not_found() {
         keep_last_writes();
-        let (one, other) = (LastWrite::default(), LastWrite::default());
+        let (one, other) = (LastCachedWriteNumber::default(), LastCachedWriteNumber::default());
         one.keep(&mut [IoSlice::new(b"lost")], 0, |_| Err(io::ErrorKind::StorageFull.into())).unwrap_err();
         assert_eq!(read(&one, 4, 0), None);
         write(&one, &[1; BYTES_MAX + 1], 0);

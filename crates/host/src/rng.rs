@@ -5,10 +5,10 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 /// A source of random bytes. Clones continue the same sequence.
 #[derive(Clone, Debug)]
-pub struct Rng(RngKind);
+pub struct Rng(RngBackend);
 
 #[derive(Clone, Debug)]
-enum RngKind {
+enum RngBackend {
     Os,
     Seeded(Arc<AtomicU64>),
 }
@@ -16,13 +16,13 @@ enum RngKind {
 impl Rng {
     /// Returns the system's source of random bytes, suitable for keys and ids.
     pub fn os() -> Rng {
-        Rng(RngKind::Os)
+        Rng(RngBackend::Os)
     }
 
     /// Returns a source whose random bytes follow from `seed` (SplitMix64). For simulations and tests, never for
     /// secrets.
     pub fn seeded(seed: u64) -> Rng {
-        Rng(RngKind::Seeded(Arc::new(AtomicU64::new(seed))))
+        Rng(RngBackend::Seeded(Arc::new(AtomicU64::new(seed))))
     }
 
     /// Fills `buffer` with random bytes.
@@ -31,8 +31,8 @@ impl Rng {
     /// If the system has no random bytes, because nothing could safely replace them.
     pub fn fill(&self, buffer: &mut [u8]) {
         match &self.0 {
-            RngKind::Os => getrandom::getrandom(buffer).expect("every supported kernel has random bytes"),
-            RngKind::Seeded(state) => {
+            RngBackend::Os => getrandom::getrandom(buffer).expect("every supported kernel has random bytes"),
+            RngBackend::Seeded(state) => {
                 for chunk in buffer.chunks_mut(8) {
                     chunk.copy_from_slice(&split_mix(state).to_le_bytes()[..chunk.len()]);
                 }

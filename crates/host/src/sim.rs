@@ -6,7 +6,7 @@
 //!
 //! ```
 //! # use ottla_host as host;
-//! # use host::{Disk, OpenMode, SimDisk, sim::SurvivingChanges};
+//! # use host::{Disk, OpenMode, SimDisk, sim::PowerLossOutcome};
 //! # use std::path::Path;
 //! let sim = SimDisk::new();
 //! let disk = Disk::sim(sim.clone());
@@ -38,13 +38,13 @@ mod operations;
 mod page_cache;
 mod surviving_changes;
 
-pub use fault_injection::{DiskOperationKind, Fault, InjectedFailure};
+pub use fault_injection::{DiskFault, DiskOperationKind, InjectedDiskFailure};
 pub use page_cache::CrashModel;
-pub use surviving_changes::SurvivingChanges;
+pub use surviving_changes::PowerLossOutcome;
 
-use fault_injection::PlannedFaults;
-use operations::{DiskOperation, FilesystemChange, Inode, InodeRef, NameInDir};
-use page_cache::PageCache;
+use fault_injection::PlannedDiskFaults;
+use operations::{DiskOperation, FilesystemChange, Inode, InodeRef, SimDirEntryName};
+use page_cache::SimPageCache;
 
 /// A simulated filesystem for [`crate::Disk::sim`]. Clones use the same one.
 #[derive(Clone, Debug)]
@@ -52,11 +52,11 @@ pub struct SimDisk(Arc<Mutex<SimDiskState>>);
 
 #[derive(Debug)]
 struct SimDiskState {
-    cache: PageCache,
+    cache: SimPageCache,
     /// The state of the disk before the first recorded operation.
-    base: PageCache,
+    base: SimPageCache,
     history: Vec<DiskOperation>,
-    faults: PlannedFaults,
+    faults: PlannedDiskFaults,
     locked: BTreeSet<Inode>,
     /// The limit of the disk space for the contents of all files that have a name, in bytes.
     capacity_bytes: u64,
@@ -78,12 +78,12 @@ impl SimDisk {
 
     /// Returns an empty simulated disk that gives the guarantees of `model` after a power failure.
     pub fn with_crash_model(model: CrashModel) -> SimDisk {
-        SimDisk::from_cache(PageCache::new(model))
+        SimDisk::from_cache(SimPageCache::new(model))
     }
 
-    fn from_cache(cache: PageCache) -> SimDisk {
+    fn from_cache(cache: SimPageCache) -> SimDisk {
         let base = cache.clone();
-        let (history, faults, locked) = (Vec::new(), PlannedFaults::default(), BTreeSet::new());
+        let (history, faults, locked) = (Vec::new(), PlannedDiskFaults::default(), BTreeSet::new());
         let state = SimDiskState {
             cache,
             base,
@@ -137,7 +137,7 @@ impl SimDisk {
         SimDisk::from_cache(self.state().cache.clone())
     }
 
-    /// Returns the number of changes that no sync has covered yet. [`SurvivingChanges`] numbers them from 0, the oldest
+    /// Returns the number of changes that no sync has covered yet. [`PowerLossOutcome`] numbers them from 0, the oldest
     /// first.
     pub fn pending_count(&self) -> usize {
         self.state().cache.pending().len()
@@ -145,12 +145,12 @@ impl SimDisk {
 
     /// Returns the subsets of pending changes that are worth testing in a power failure: none, all, each change alone,
     /// all but each change, and `random` random ones with torn writes.
-    pub fn subsets(&self, random: u64) -> impl Iterator<Item = SurvivingChanges> + use<> {
-        SurvivingChanges::menu(self.pending_count(), random)
+    pub fn subsets(&self, random: u64) -> impl Iterator<Item = PowerLossOutcome> + use<> {
+        PowerLossOutcome::menu(self.pending_count(), random)
     }
 
     /// Returns the disk after a power failure that `subset` of the pending changes survived.
-    pub fn power_failure(&self, subset: SurvivingChanges) -> SimDisk {
+    pub fn power_failure(&self, subset: PowerLossOutcome) -> SimDisk {
         SimDisk::from_cache(self.state().cache.power_failure(subset))
     }
 
@@ -168,7 +168,7 @@ impl SimDisk {
     }
 
     /// Makes later calls on this disk fail, as `fault` describes.
-    pub fn inject(&self, fault: Fault) {
+    pub fn inject(&self, fault: DiskFault) {
         self.state().faults.plan(fault);
     }
 
@@ -347,7 +347,7 @@ impl SimDiskState {
         self.history.push(op);
     }
 
-    fn link(&mut self, place: NameInDir, is_dir: bool) -> Inode {
+    fn link(&mut self, place: SimDirEntryName, is_dir: bool) -> Inode {
         let inode = self.cache.next_inode();
         self.perform(DiskOperation::Change(FilesystemChange::Link { place, entry: InodeRef { inode, is_dir } }));
         inode

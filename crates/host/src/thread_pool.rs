@@ -8,10 +8,10 @@ use std::thread::{self, JoinHandle};
 
 /// A fixed number of threads that run queued tasks. Dropping the pool calls [`Pool::stop`].
 #[derive(Debug)]
-pub struct Pool(PoolKind);
+pub struct Pool(ThreadPoolBackend);
 
 #[derive(Debug)]
-enum PoolKind {
+enum ThreadPoolBackend {
     /// The usual version of a pool, which runs tasks on its own threads. [`Pool::stop`] waits for them.
     Threads {
         shared: Arc<SharedTaskQueue>,
@@ -35,11 +35,11 @@ impl Pool {
         assert!(threads > 0, "a pool needs a thread");
         let (shared, count) = (Arc::new(SharedTaskQueue::default()), threads);
         // The pool exists before its threads, so that dropping it stops them if a later one can't start.
-        let mut pool = Pool(PoolKind::Threads { shared: shared.clone(), threads: Mutex::default() });
+        let mut pool = Pool(ThreadPoolBackend::Threads { shared: shared.clone(), threads: Mutex::default() });
         for index in 0..count {
             let shared = shared.clone();
             let thread = thread::Builder::new().name(format!("{name}-{index}")).spawn(move || shared.work())?;
-            if let PoolKind::Threads { threads, .. } = &mut pool.0 {
+            if let ThreadPoolBackend::Threads { threads, .. } = &mut pool.0 {
                 threads.get_mut().unwrap_or_else(PoisonError::into_inner).push(thread);
             }
         }
@@ -48,7 +48,7 @@ impl Pool {
 
     /// Returns a simulated pool without threads. It runs each task at once on the calling thread.
     pub fn inline() -> Pool {
-        Pool(PoolKind::Inline)
+        Pool(ThreadPoolBackend::Inline)
     }
 
     /// Queues a task without ever blocking.
@@ -57,8 +57,8 @@ impl Pool {
     /// Returns the task if [`Pool::QUEUED_MAX`] tasks are waiting or the pool has stopped.
     pub fn try_run(&self, task: Task) -> Result<(), Task> {
         match &self.0 {
-            PoolKind::Threads { shared, .. } => return shared.try_push(task),
-            PoolKind::Inline => task(),
+            ThreadPoolBackend::Threads { shared, .. } => return shared.try_push(task),
+            ThreadPoolBackend::Inline => task(),
         }
         Ok(())
     }
@@ -67,15 +67,15 @@ impl Pool {
     /// waiting. Drops the task if the pool has stopped.
     pub fn run(&self, task: Task) {
         match &self.0 {
-            PoolKind::Threads { shared, .. } => shared.push(task),
-            PoolKind::Inline => task(),
+            ThreadPoolBackend::Threads { shared, .. } => shared.push(task),
+            ThreadPoolBackend::Inline => task(),
         }
     }
 
     /// Stops the pool: runs all queued tasks, accepts no more, and returns when the threads have ended. Everything that
     /// the tasks held is dropped by then. A task may call this or drop the pool; then its own thread is not waited for.
     pub fn stop(&self) {
-        let PoolKind::Threads { shared, threads } = &self.0 else { return };
+        let ThreadPoolBackend::Threads { shared, threads } = &self.0 else { return };
         shared.close();
         // Taken out of the lock before the wait, so that a task may call this, too.
         let threads = std::mem::take(&mut *threads.lock().unwrap_or_else(PoisonError::into_inner));

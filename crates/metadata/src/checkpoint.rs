@@ -13,7 +13,7 @@ use record::{LeaderEpoch, Offset, Uuid};
 
 use crate::batch::{BatchEncoder, batches};
 use crate::records::{KRaftVersionRecord, SnapshotFooterRecord, SnapshotHeaderRecord, VotersRecord};
-use crate::{ApplyError, DecodeError, Image, LogEnd, Record, Voter};
+use crate::{DecodeError, Image, LogEnd, Record, RecordApplyError, Voter};
 
 /// The size of a batch in bytes, above which the next record begins another one. A reader keeps one batch in memory.
 const BATCH_BYTES: usize = 256 << 10;
@@ -40,7 +40,7 @@ pub enum CheckpointError {
     Decode(#[from] DecodeError),
     /// The records of the checkpoint contradict each other.
     #[error("the checkpoint of the metadata log can't be applied: {0}")]
-    Apply(#[from] ApplyError),
+    Apply(#[from] RecordApplyError),
     /// The header of the checkpoint is not its only first record, or the footer not its last one.
     #[error("the checkpoint of the metadata log has its header or its footer in the wrong place")]
     Misplaced,

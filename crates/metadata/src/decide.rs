@@ -13,21 +13,21 @@ mod security;
 mod topics;
 
 pub use alter_configs::{
-    AlterConfigs, CONFIG_BYTES_MAX, ConfigAlteration, ConfigChange, ConfigOperation, ConfigRules,
+    AlterConfigs, CONFIG_BYTES_MAX, ConfigAlterationResult, ConfigChange, ConfigOperation, ConfigRules,
     MAX_CONFIGS_PER_BATCH, MAX_SUBSCRIPTIONS, ResourceConfigChanges,
 };
 pub use cluster::brokers::{BrokerEpoch, FenceBroker, RegisterBroker, ShutDownBroker, UnfenceBroker, UnregisterBroker};
 pub use cluster::features::{FeatureUpdate, SupportedFeature, UpdateFeatures, UpgradeType};
 pub use cluster::log_dirs::{AssignReplicasToDirs, DirAssignment, ReportLogDirs};
 pub use cluster::producer_ids::{AllocateProducerIds, PRODUCER_ID_BLOCK_LEN, ProducerIdBlock};
-pub use decision::Decision;
+pub use decision::ControllerDecision;
 pub use leadership::alter_partitions::{AlterPartitions, AlteredPartition, ProposedIsrChange};
 pub use leadership::elections::{
-    BalanceLeaders, ElectLeaders, ElectionOutcome, ElectionReason, ElectionTarget, ElectionType, unclean_elections,
+    BalanceLeaders, ElectLeaders, ElectionOutcome, ElectionReason, ElectionType, PartitionToElect, unclean_elections,
 };
 pub use leadership::partition_change::TopicReplicationDefaults;
 pub use leadership::quorum_loss_recovery::{after_lost_quorum, has_outlived_a_quorum};
-pub use leadership::replica_log_comparison::{EpochRange, ReplicaLog};
+pub use leadership::replica_log_comparison::{LeaderEpochOffsetRange, ReplicaLog};
 pub use leadership::suspected_brokers::ReplaceSuspectedBrokers;
 pub use leadership::unclean_recovery::{RecoverPartitions, ReplicaLogs};
 pub use security::acls::{CreateAcls, DeleteAcls, MAX_ACLS_PER_BATCH};
@@ -37,12 +37,12 @@ pub use security::quotas::{
     QuotaChange, REQUEST_PERCENTAGE,
 };
 pub use security::scram::{AlterScramCredentials, ScramAlteration};
-pub use topics::create_partitions::{CreatePartitions, PartitionCreationResult, PartitionIncrease};
+pub use topics::create_partitions::{CreatePartitions, PartitionCountIncrease, PartitionCreationResult};
 pub use topics::create_topics::{
     ConfigCheck, CreateTopics, CreatedTopic, MAX_PARTITIONS_PER_BATCH, NewTopic, ReplicaAssignment,
     TopicCreationResult, TopicDefaults,
 };
-pub use topics::delete_topics::{DeleteTopics, DeletedTopic, TopicDeletion, TopicSelector};
+pub use topics::delete_topics::{DeleteTopics, DeletedTopic, TopicDeletionResult, TopicSelector};
 pub use topics::reassignment::{ReassignReplicas, Reassignment, ReassignmentOutcome};
 pub use topics::replication_factor_increase::RaiseReplication;
 
@@ -59,7 +59,7 @@ use crate::{Image, Refusal};
 
 /// A request to the controller, with everything that the decision needs.
 #[derive(Debug, Clone)]
-pub enum Intent {
+pub enum MetadataOp {
     /// Creates topics. The controller may refuse some of them and create the others.
     CreateTopics(CreateTopics),
     /// Adds partitions to topics. The controller may refuse this for some topics and do it for the others.
@@ -118,7 +118,7 @@ pub enum Intent {
     DeleteAcls(DeleteAcls),
 }
 
-/// The controller's reply to an [`Intent`], in the variant with the same name.
+/// The controller's reply to an [`MetadataOp`], in the variant with the same name.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Reply {
     /// For each topic name, the created topic or the reason why it was refused, in the order of the request.
@@ -126,9 +126,9 @@ pub enum Reply {
     /// For each topic name, success or the reason why no partitions were added, in the order of the request.
     CreatePartitions(Vec<PartitionCreationResult>),
     /// For each topic, the deleted topic or the reason why it was refused, in the order of the request.
-    DeleteTopics(Vec<TopicDeletion>),
+    DeleteTopics(Vec<TopicDeletionResult>),
     /// For each resource, success or the reason why its configs were not changed, in the order of the request.
-    AlterConfigs(Vec<ConfigAlteration>),
+    AlterConfigs(Vec<ConfigAlterationResult>),
     /// For each partition, its new state or the reason why its in-sync replicas were not changed, in the order of the
     /// request.
     AlterPartitions(Vec<Result<AlteredPartition, Refusal>>),
@@ -178,64 +178,74 @@ pub enum Reply {
 
 /// Returns the records and the reply that result from `intent` for the cluster metadata in `image`. `defaults` are the
 /// settings of the controller's node for topics without own values. Equal arguments always give equal results.
-pub fn decide(image: &Image, defaults: &TopicReplicationDefaults, intent: &Intent) -> Result<Decision<Reply>, Refusal> {
+pub fn decide(
+    image: &Image,
+    defaults: &TopicReplicationDefaults,
+    intent: &MetadataOp,
+) -> Result<ControllerDecision<Reply>, Refusal> {
     match intent {
-        Intent::CreateTopics(i) => create_topics::decide(image, i).map(|decision| decision.map(Reply::CreateTopics)),
-        Intent::CreatePartitions(i) => {
+        MetadataOp::CreateTopics(i) => {
+            create_topics::decide(image, i).map(|decision| decision.map(Reply::CreateTopics))
+        }
+        MetadataOp::CreatePartitions(i) => {
             create_partitions::decide(image, i).map(|decision| decision.map(Reply::CreatePartitions))
         }
-        Intent::DeleteTopics(i) => Ok(delete_topics::decide(image, i).map(Reply::DeleteTopics)),
-        Intent::AlterConfigs(i) => alter_configs::decide(image, i).map(|decision| decision.map(Reply::AlterConfigs)),
-        Intent::AlterPartitions(i) => {
+        MetadataOp::DeleteTopics(i) => Ok(delete_topics::decide(image, i).map(Reply::DeleteTopics)),
+        MetadataOp::AlterConfigs(i) => {
+            alter_configs::decide(image, i).map(|decision| decision.map(Reply::AlterConfigs))
+        }
+        MetadataOp::AlterPartitions(i) => {
             alter_partitions::decide(image, defaults, i).map(|decision| decision.map(Reply::AlterPartitions))
         }
-        Intent::ElectLeaders(i) => Ok(elections::decide(image, defaults, i).map(Reply::ElectLeaders)),
-        Intent::BalanceLeaders(i) => Ok(elections::balance(image, defaults, i).map(Reply::BalanceLeaders)),
-        Intent::RecoverPartitions(i) => {
+        MetadataOp::ElectLeaders(i) => Ok(elections::decide(image, defaults, i).map(Reply::ElectLeaders)),
+        MetadataOp::BalanceLeaders(i) => Ok(elections::balance(image, defaults, i).map(Reply::BalanceLeaders)),
+        MetadataOp::RecoverPartitions(i) => {
             Ok(unclean_recovery::decide(image, defaults, i).map(|()| Reply::RecoverPartitions))
         }
-        Intent::ReassignReplicas(i) => Ok(reassignment::decide(image, defaults, i).map(Reply::ReassignReplicas)),
-        Intent::RaiseReplication(i) => {
+        MetadataOp::ReassignReplicas(i) => Ok(reassignment::decide(image, defaults, i).map(Reply::ReassignReplicas)),
+        MetadataOp::RaiseReplication(i) => {
             Ok(replication_factor_increase::decide(image, defaults, i).map(Reply::RaiseReplication))
         }
-        Intent::UpdateFeatures(i) => {
+        MetadataOp::UpdateFeatures(i) => {
             features::decide(image, defaults, i).map(|decision| decision.map(|()| Reply::UpdateFeatures))
         }
-        Intent::AlterScramCredentials(i) => Ok(scram::decide(image, i).map(Reply::AlterScramCredentials)),
-        Intent::AlterDelegationToken(i) => {
+        MetadataOp::AlterScramCredentials(i) => Ok(scram::decide(image, i).map(Reply::AlterScramCredentials)),
+        MetadataOp::AlterDelegationToken(i) => {
             delegation_tokens::decide(image, i).map(|decision| decision.map(Reply::AlterDelegationToken))
         }
-        Intent::AlterClientQuotas(i) => quotas::decide(image, i).map(|decision| decision.map(Reply::AlterClientQuotas)),
-        Intent::AllocateProducerIds(i) => {
+        MetadataOp::AlterClientQuotas(i) => {
+            quotas::decide(image, i).map(|decision| decision.map(Reply::AlterClientQuotas))
+        }
+        MetadataOp::AllocateProducerIds(i) => {
             producer_ids::decide(image, i).map(|decision| decision.map(Reply::AllocateProducerIds))
         }
-        Intent::RegisterBroker(i) => {
+        MetadataOp::RegisterBroker(i) => {
             brokers::register(image, defaults, i).map(|decision| decision.map(Reply::RegisterBroker))
         }
-        Intent::RegisterController(i) => Ok(controllers::register(image, i).map(|()| Reply::RegisterController)),
-        Intent::UnfenceBroker(i) => {
+        MetadataOp::RegisterController(i) => Ok(controllers::register(image, i).map(|()| Reply::RegisterController)),
+        MetadataOp::UnfenceBroker(i) => {
             brokers::unfence(image, defaults, i).map(|decision| decision.map(|()| Reply::UnfenceBroker))
         }
-        Intent::FenceBroker(i) => {
+        MetadataOp::FenceBroker(i) => {
             brokers::fence(image, defaults, i).map(|decision| decision.map(|()| Reply::FenceBroker))
         }
-        Intent::ReplaceSuspectedBrokers(i) => {
+        MetadataOp::ReplaceSuspectedBrokers(i) => {
             Ok(suspected_brokers::decide(image, defaults, i).map(Reply::ReplaceSuspectedBrokers))
         }
-        Intent::ShutDownBroker(i) => {
+        MetadataOp::ShutDownBroker(i) => {
             brokers::shut_down(image, defaults, i).map(|decision| decision.map(|()| Reply::ShutDownBroker))
         }
-        Intent::UnregisterBroker(i) => {
+        MetadataOp::UnregisterBroker(i) => {
             brokers::unregister(image, i).map(|decision| decision.map(|()| Reply::UnregisterBroker))
         }
-        Intent::AssignReplicasToDirs(i) => {
+        MetadataOp::AssignReplicasToDirs(i) => {
             log_dirs::assign(image, defaults, i).map(|decision| decision.map(Reply::AssignReplicasToDirs))
         }
-        Intent::ReportLogDirs(i) => {
+        MetadataOp::ReportLogDirs(i) => {
             log_dirs::report(image, defaults, i).map(|decision| decision.map(|()| Reply::ReportLogDirs))
         }
-        Intent::CreateAcls(i) => acls::create(image, i).map(|decision| decision.map(|()| Reply::CreateAcls)),
-        Intent::DeleteAcls(i) => acls::delete(image, i).map(|decision| decision.map(Reply::DeleteAcls)),
+        MetadataOp::CreateAcls(i) => acls::create(image, i).map(|decision| decision.map(|()| Reply::CreateAcls)),
+        MetadataOp::DeleteAcls(i) => acls::delete(image, i).map(|decision| decision.map(Reply::DeleteAcls)),
     }
 }
 

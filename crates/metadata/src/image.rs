@@ -23,7 +23,7 @@ pub use broker::Broker;
 pub use config::{Configs, ConfigsByResourceName};
 pub use delegation_tokens::DelegationTokens;
 pub use quotas::{AppliedQuota, CLIENT_ID, ClientQuotas, IP, QuotaOwner, USER, owner as quota_owner};
-pub use scram::{ScramCredentialShape, ScramUsers};
+pub use scram::{ScramIterationsAndSaltLen, ScramUsers};
 pub(crate) use snapshot::partition_record;
 pub use topic::{Partition, Topic, Topics};
 
@@ -88,7 +88,7 @@ impl Image {
     }
 
     /// Restores the image that contains the metadata log up to `end` from the records that [`Image::records`] returned.
-    pub fn restore(cluster_id: Uuid, end: LogEnd, records: &[Record]) -> Result<Image, ApplyError> {
+    pub fn restore(cluster_id: Uuid, end: LogEnd, records: &[Record]) -> Result<Image, RecordApplyError> {
         let mut image = Image::new(cluster_id).at(end);
         records.iter().try_for_each(|record| image.apply(record))?;
         Ok(image)
@@ -225,7 +225,7 @@ impl Image {
 
     /// Returns the image after `batch`; `None` if the batch does not begin at the end of this image. It was then
     /// decided from another image, and does not count.
-    pub fn after(&self, batch: &Batch) -> Result<Option<Image>, ApplyError> {
+    pub fn after(&self, batch: &Batch) -> Result<Option<Image>, RecordApplyError> {
         if batch.base_offset != self.end.offset {
             return Ok(None);
         }
@@ -238,7 +238,7 @@ impl Image {
 
     /// Applies one record to the image. Fails without a change if the record refers to an object that does not exist;
     /// such a record was not decided from this image. Control records and the limits of transactions change nothing.
-    pub fn apply(&mut self, record: &Record) -> Result<(), ApplyError> {
+    pub fn apply(&mut self, record: &Record) -> Result<(), RecordApplyError> {
         match record {
             Record::RegisterBroker(r) => {
                 Arc::make_mut(&mut self.brokers).insert(r.broker_id, Arc::new(Broker::from(r)));
@@ -287,19 +287,23 @@ impl Image {
     }
 
     /// Checks that a broker is registered in the epoch that a record names.
-    fn check_broker(&self, id: BrokerId, epoch: i64) -> Result<(), ApplyError> {
-        let broker = self.brokers.get(&id).ok_or(ApplyError::UnknownBroker(id))?;
-        if broker.epoch == epoch { Ok(()) } else { Err(ApplyError::BrokerEpoch { id, epoch, current: broker.epoch }) }
+    fn check_broker(&self, id: BrokerId, epoch: i64) -> Result<(), RecordApplyError> {
+        let broker = self.brokers.get(&id).ok_or(RecordApplyError::UnknownBroker(id))?;
+        if broker.epoch == epoch {
+            Ok(())
+        } else {
+            Err(RecordApplyError::BrokerEpoch { id, epoch, current: broker.epoch })
+        }
     }
 
-    fn broker_mut(&mut self, id: BrokerId, epoch: i64) -> Result<&mut Broker, ApplyError> {
+    fn broker_mut(&mut self, id: BrokerId, epoch: i64) -> Result<&mut Broker, RecordApplyError> {
         self.check_broker(id, epoch)?;
-        let broker = Arc::make_mut(&mut self.brokers).get_mut(&id).ok_or(ApplyError::UnknownBroker(id))?;
+        let broker = Arc::make_mut(&mut self.brokers).get_mut(&id).ok_or(RecordApplyError::UnknownBroker(id))?;
         Ok(Arc::make_mut(broker))
     }
 
-    fn set_config(&mut self, r: &ConfigRecord) -> Result<(), ApplyError> {
-        let unknown = || ApplyError::UnknownResource(r.resource_type, Arc::clone(&r.resource_name));
+    fn set_config(&mut self, r: &ConfigRecord) -> Result<(), RecordApplyError> {
+        let unknown = || RecordApplyError::UnknownResource(r.resource_type, Arc::clone(&r.resource_name));
         match &r.resource().ok_or_else(unknown)? {
             ConfigResource::Topic(name) => {
                 Arc::make_mut(&mut Arc::make_mut(&mut self.topics).named_mut(name)?.configs).assign(r);
@@ -324,7 +328,7 @@ impl Image {
 
 /// The reason why a record of the metadata log cannot be applied: it contradicts the image.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum ApplyError {
+pub enum RecordApplyError {
     /// The record refers to a broker that is not registered.
     #[error("a metadata record refers to broker {0}, which is not registered")]
     UnknownBroker(BrokerId),

@@ -18,7 +18,7 @@ use crate::records::{
     BrokerRegistrationChangeRecord, ConfigRecord, ConfigResource, Endpoint, FeatureLevelRecord, NoOpRecord,
     PartitionRecord, ProducerIdsRecord, RegisterBrokerRecord, RemoveTopicRecord, SecurityProtocol, TopicRecord,
 };
-use crate::{ApplyError, LogEnd, Record, reserved_directory_ids};
+use crate::{LogEnd, Record, RecordApplyError, reserved_directory_ids};
 
 /// The cluster metadata of format 1 at one index of its log.
 #[derive(Debug, Clone, PartialEq)]
@@ -30,18 +30,18 @@ pub struct Image {
 
 /// The reason why metadata of format 1 cannot be converted.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum ConvertError {
+pub enum Format1ConversionError {
     /// The bytes are damaged.
     #[error(transparent)]
     Decode(#[from] DecodeError),
     /// The records contradict each other.
     #[error(transparent)]
-    Apply(#[from] ApplyError),
+    Apply(#[from] RecordApplyError),
 }
 
 impl Image {
     /// Restores the metadata after the batch at index `applied` from the list of records in a snapshot.
-    pub fn restore(applied: u64, records: &mut Reader<'_>) -> Result<Image, ConvertError> {
+    pub fn restore(applied: u64, records: &mut Reader<'_>) -> Result<Image, Format1ConversionError> {
         let mut restored = Image { image: crate::Image::default(), applied };
         restored.apply_list(records)?;
         Ok(restored)
@@ -54,7 +54,7 @@ impl Image {
 
     /// Applies the batch at `index` of the log, and returns the ids of the topics that it deletes; `None` if the batch
     /// was decided from other metadata and does not count.
-    pub fn apply(&mut self, index: u64, batch: &[u8]) -> Result<Option<Vec<TopicId>>, ConvertError> {
+    pub fn apply(&mut self, index: u64, batch: &[u8]) -> Result<Option<Vec<TopicId>>, Format1ConversionError> {
         let mut r = Reader::new(batch);
         if r.u64()? != self.applied {
             return Ok(None);
@@ -69,7 +69,7 @@ impl Image {
 
     /// Returns the same cluster in the present format, with the features that a new cluster has. `end` is the end of
     /// the log that begins with it; brokers keep their epochs, so its offset must exceed [`Image::applied`].
-    pub fn convert(self, end: LogEnd) -> Result<crate::Image, ApplyError> {
+    pub fn convert(self, end: LogEnd) -> Result<crate::Image, RecordApplyError> {
         let mut image = self.image.at(end);
         let is_missing = |name: &str| image.feature(name) == 0;
         let missing: Vec<_> = FOUNDING_FEATURES.iter().filter(|(name, _)| is_missing(name)).copied().collect();
@@ -78,7 +78,7 @@ impl Image {
     }
 
     /// Applies a list of records, and returns the ids of the topics that they delete.
-    fn apply_list(&mut self, r: &mut Reader<'_>) -> Result<Vec<TopicId>, ConvertError> {
+    fn apply_list(&mut self, r: &mut Reader<'_>) -> Result<Vec<TopicId>, Format1ConversionError> {
         let mut deleted = Vec::new();
         // A record takes at least three bytes, so the list cannot be longer than its bytes. It is not collected.
         for _ in 0..r.u64()? {
@@ -98,7 +98,7 @@ impl Image {
     }
 
     /// Decodes one record and converts it to one of the present format, which has the same effect on this metadata.
-    fn convert_record(&mut self, kind: u8, r: &mut Reader<'_>) -> Result<Record, ConvertError> {
+    fn convert_record(&mut self, kind: u8, r: &mut Reader<'_>) -> Result<Record, Format1ConversionError> {
         Ok(match kind {
             1 => {
                 self.image = self.image.clone().of_cluster(r.uuid()?);
@@ -128,10 +128,10 @@ impl Image {
 
     /// Decodes the change of a partition, which has the epochs after the change. The returned record has the whole
     /// state instead, because a change of the present format only raises the epochs.
-    fn partition_change(&self, r: &mut Reader<'_>) -> Result<PartitionRecord, ConvertError> {
+    fn partition_change(&self, r: &mut Reader<'_>) -> Result<PartitionRecord, Format1ConversionError> {
         let (topic_id, partition_id) = (r.uuid()?, PartitionIndex(r.i32()?));
-        let topic = self.image.topic_by_id(topic_id).ok_or(ApplyError::UnknownTopicId(topic_id))?;
-        let known = topic.partition(partition_id).ok_or(ApplyError::UnknownPartition(topic_id, partition_id))?;
+        let topic = self.image.topic_by_id(topic_id).ok_or(RecordApplyError::UnknownTopicId(topic_id))?;
+        let known = topic.partition(partition_id).ok_or(RecordApplyError::UnknownPartition(topic_id, partition_id))?;
         let replicas = r.option(|r| r.list(Reader::broker))?.unwrap_or_else(|| known.replicas.to_vec());
         let isr = r.option(|r| r.list(Reader::broker))?.unwrap_or_else(|| known.isr.to_vec());
         Ok(with_leader(r, PartitionRecord { topic_id, partition_id, replicas, isr, ..Default::default() })?)

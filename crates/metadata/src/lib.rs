@@ -6,7 +6,7 @@
 //!   Apache Kafka, so its tools read the metadata log, and its brokers follow it;
 //! * a [`Batch`] is what one decision adds to the log, and a [`checkpoint`] replaces the beginning of the log;
 //! * an [`Image`] is the result of all records so far: an immutable snapshot that readers share in an `Arc`;
-//! * [`decide()`] turns an [`Intent`] and an image into records and a reply. It runs on the controller only, while
+//! * [`decide()`] turns an [`MetadataOp`] and an image into records and a reply. It runs on the controller only, while
 //!   every node applies the records. The folders of [`mod@decide`] group the decisions: `topics/`, `leadership/`,
 //!   `cluster/` and `security/`.
 //!
@@ -32,13 +32,13 @@ mod topic_name;
 
 pub use batch::{Batch, Batches, LogEnd, batches};
 pub use controller_rejection::Refusal;
-pub use decide::{Decision, Intent, Reply, decide};
+pub use decide::{ControllerDecision, MetadataOp, Reply, decide};
 pub use error::DecodeError;
 pub use image::{
-    ApplyError, Broker, Configs, ConfigsByResourceName, DelegationTokens, Image, Partition, Topic, Topics,
+    Broker, Configs, ConfigsByResourceName, DelegationTokens, Image, Partition, RecordApplyError, Topic, Topics,
 };
 pub use records::{ConfigResource, Endpoint, Record, SecurityProtocol, Voter, VoterEndpoint};
-pub use topic_name::{MAX_TOPIC_NAME_LEN, NameError, check_topic_name};
+pub use topic_name::{MAX_TOPIC_NAME_LEN, TopicNameError, check_topic_name};
 
 #[cfg(test)]
 mod testing;

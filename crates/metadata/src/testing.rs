@@ -5,7 +5,7 @@ use record::{BrokerId, LeaderEpoch, Offset, PartitionIndex, TopicId, Uuid};
 use crate::decide::TopicReplicationDefaults;
 use crate::features::founding_records;
 use crate::records::{PartitionRecord, RegisterBrokerRecord, TopicRecord};
-use crate::{Batch, Decision, Image, LogEnd, Partition, Record};
+use crate::{Batch, ControllerDecision, Image, LogEnd, Partition, Record};
 
 /// The settings of a controller without own values: one replica in sync is enough, and elections are clean.
 pub(crate) const DEFAULTS: TopicReplicationDefaults =
@@ -131,6 +131,6 @@ pub(crate) fn after(image: &Image, records: Vec<Record>) -> Image {
 }
 
 /// Returns the cluster metadata after the records of a decision are committed.
-pub(crate) fn committed<T>(image: &Image, decision: &Decision<T>) -> Image {
+pub(crate) fn committed<T>(image: &Image, decision: &ControllerDecision<T>) -> Image {
     after(image, decision.records.clone())
 }

@@ -8,7 +8,7 @@ pub const MAX_TOPIC_NAME_LEN: usize = 249;
 
 /// The reason why a topic name is invalid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum NameError {
+pub enum TopicNameError {
     /// The topic name is empty.
     #[error("the name is empty")]
     Empty,
@@ -23,16 +23,16 @@ pub enum NameError {
     IllegalCharacter,
 }
 
-impl NameError {
+impl TopicNameError {
     /// Returns Kafka's error message for the topic name `name`, which is invalid for this reason.
     pub fn told(self, name: &str) -> String {
         let why = match self {
-            NameError::Empty => "the empty string is not allowed".to_owned(),
-            NameError::Dots => format!("'{name}' is not allowed"),
-            NameError::TooLong(_) => {
+            TopicNameError::Empty => "the empty string is not allowed".to_owned(),
+            TopicNameError::Dots => format!("'{name}' is not allowed"),
+            TopicNameError::TooLong(_) => {
                 format!("the length of '{name}' is longer than the max allowed length {MAX_TOPIC_NAME_LEN}")
             }
-            NameError::IllegalCharacter => {
+            TopicNameError::IllegalCharacter => {
                 format!("'{name}' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'")
             }
         };
@@ -41,12 +41,12 @@ impl NameError {
 }
 
 /// Checks a topic name: 1 to 249 characters of `[a-zA-Z0-9._-]`, but neither `.` nor `..`.
-pub fn check_topic_name(name: &str) -> Result<(), NameError> {
+pub fn check_topic_name(name: &str) -> Result<(), TopicNameError> {
     match name {
-        "" => Err(NameError::Empty),
-        "." | ".." => Err(NameError::Dots),
-        _ if name.len() > MAX_TOPIC_NAME_LEN => Err(NameError::TooLong(name.len())),
-        _ if !name.bytes().all(is_legal) => Err(NameError::IllegalCharacter),
+        "" => Err(TopicNameError::Empty),
+        "." | ".." => Err(TopicNameError::Dots),
+        _ if name.len() > MAX_TOPIC_NAME_LEN => Err(TopicNameError::TooLong(name.len())),
+        _ if !name.bytes().all(is_legal) => Err(TopicNameError::IllegalCharacter),
         _ => Ok(()),
     }
 }

@@ -22,7 +22,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use host::Clock;
-use storage::OpenProgress;
+use storage::LogLoadProgress;
 
 use groups::GroupCounters;
 use histogram::Histogram;
@@ -87,14 +87,14 @@ pub struct Metrics {
 
 /// A guard that sets a flag of [`Metrics`] when it is dropped, so that health checks notice a thread that has ended,
 /// also by a panic.
-pub struct ThreadEndGuard {
+pub struct ThreadExitFlagGuard {
     /// The metrics whose flag the guard sets when the thread ends.
     pub metrics: Arc<Metrics>,
     /// The function that selects the flag of the thread that owns this guard.
     pub flag: fn(&Metrics) -> &AtomicBool,
 }
 
-impl Drop for ThreadEndGuard {
+impl Drop for ThreadExitFlagGuard {
     fn drop(&mut self) {
         (self.flag)(&self.metrics).store(true, Relaxed);
     }
@@ -149,7 +149,7 @@ impl Metrics {
     }
 
     /// Records how many logs are open while the node starts. Does nothing once the start has opened all logs.
-    pub fn note_recovery(&self, progress: OpenProgress) {
+    pub fn note_recovery(&self, progress: LogLoadProgress) {
         if self.recovery_ns.load(Relaxed) > 0 {
             return;
         }
@@ -165,8 +165,8 @@ impl Metrics {
     }
 
     /// Returns the number of logs that the node has to open at its start, and the number that are open already.
-    pub fn recovery(&self) -> OpenProgress {
-        OpenProgress {
+    pub fn recovery(&self) -> LogLoadProgress {
+        LogLoadProgress {
             logs_done: self.recovery_logs_done.load(Relaxed) as usize,
             logs: self.recovery_logs.load(Relaxed) as usize,
         }

@@ -11,17 +11,17 @@ use storage::LogReader;
 
 /// The number of bytes of one log that were in the page cache at the last query.
 #[derive(Debug)]
-pub struct CachedBytes(AtomicI64);
+pub struct PageCacheBytesGauge(AtomicI64);
 
-impl Default for CachedBytes {
-    fn default() -> CachedBytes {
-        CachedBytes(AtomicI64::new(UNKNOWN))
+impl Default for PageCacheBytesGauge {
+    fn default() -> PageCacheBytesGauge {
+        PageCacheBytesGauge(AtomicI64::new(UNKNOWN))
     }
 }
 
 const UNKNOWN: i64 = -1;
 
-impl CachedBytes {
+impl PageCacheBytesGauge {
     /// Returns the number of the log's bytes in the page cache; `None` before the first query, and where the operating
     /// system does not report it.
     pub fn known(&self) -> Option<u64> {

@@ -174,17 +174,17 @@ pub fn denied(api: ApiKey, resource_type: &'static str) -> Option<u64> {
 /// A request whose response has to wait, for example for records or for the disk. The metrics count the request as
 /// waiting until this value is dropped, which must happen on the same event loop.
 #[derive(Debug)]
-pub struct WaitingRequest(ApiKey);
+pub struct WaitingRequestTimer(ApiKey);
 
-impl WaitingRequest {
+impl WaitingRequestTimer {
     /// Counts a request of the API `api_key` as waiting, until the returned value is dropped.
-    pub fn begin(api_key: ApiKey) -> WaitingRequest {
+    pub fn begin(api_key: ApiKey) -> WaitingRequestTimer {
         with_counters(|counters| _ = counters.api(api_key.0).map(|api| api.waits_begun.add(1)));
-        WaitingRequest(api_key)
+        WaitingRequestTimer(api_key)
     }
 }
 
-impl Drop for WaitingRequest {
+impl Drop for WaitingRequestTimer {
     fn drop(&mut self) {
         with_counters(|counters| _ = counters.api(self.0.0).map(|api| api.waits_ended.add(1)));
     }

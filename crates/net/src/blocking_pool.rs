@@ -15,7 +15,7 @@ use std::sync::Arc;
 use host::Pool;
 use tokio::sync::{Semaphore, oneshot};
 
-use crate::{LateResponse, Outbox, PendingResponse};
+use crate::{DeferredResponse, Outbox, PendingResponse};
 
 /// A limit on the calls of one kind of work, such as disk reads, that are queued or running in a thread pool. The limit
 /// is far above the number of threads, and a quarter of the pool's queue, so that there is room for other kinds of
@@ -25,10 +25,10 @@ pub const BLOCKING_CALLS_MAX: usize = Pool::QUEUED_MAX / 4;
 /// A limited part of a thread pool, for one kind of work that may block, such as disk reads. A clone is another handle
 /// to the same part.
 #[derive(Clone, Debug)]
-pub struct BlockingPool(Arc<PoolWithPermits>);
+pub struct BlockingPool(Arc<SharedBlockingPool>);
 
 #[derive(Debug)]
-struct PoolWithPermits {
+struct SharedBlockingPool {
     pool: Arc<Pool>,
     places: Arc<Semaphore>,
 }
@@ -40,8 +40,8 @@ pub struct BlockingWorkFailed;
 
 impl BlockingWorkFailed {
     /// Returns the response that closes the connection whose request needed the missing result.
-    pub fn close(&self) -> LateResponse {
-        LateResponse::Close(self.to_string().into())
+    pub fn close(&self) -> DeferredResponse {
+        DeferredResponse::Close(self.to_string().into())
     }
 }
 
@@ -49,7 +49,7 @@ impl BlockingPool {
     /// Creates a part of `pool` in which at most `places` calls are queued or running; further calls wait. All parts of
     /// a pool together must fit into its queue ([`Pool::QUEUED_MAX`]); a call that finds the queue full fails.
     pub fn new(pool: &Arc<Pool>, places: usize) -> BlockingPool {
-        BlockingPool(Arc::new(PoolWithPermits { pool: Arc::clone(pool), places: Arc::new(Semaphore::new(places)) }))
+        BlockingPool(Arc::new(SharedBlockingPool { pool: Arc::clone(pool), places: Arc::new(Semaphore::new(places)) }))
     }
 
     /// Runs `work` on the pool and returns its result. Nothing happens until the future is polled. Work whose future is
@@ -92,7 +92,7 @@ impl BlockingPool {
         let result = self.run(work);
         Box::pin(async move {
             match result.await {
-                Ok(result) => LateResponse::write(move |outbox| write(result, outbox)),
+                Ok(result) => DeferredResponse::write(move |outbox| write(result, outbox)),
                 Err(unfinished) => unfinished.close(),
             }
         })

@@ -30,20 +30,22 @@ use tokio::task::yield_now;
 use crate::admission::connection_counts::{AcceptedConnection, ConnectionPermit};
 use crate::connection::cold_reads::ColdRead;
 use crate::connection::deadlines::{ConnectionMonitor, ConnectionPhase, EventLoopCloseCause};
-use crate::connection::loop_context::LoopContext;
+use crate::connection::loop_context::EventLoopContext;
 use crate::connection::send_responses::poll_send_outbox;
 use crate::connection::transfer::{MovingConnection, Placement};
 use crate::frames::{BadFrameSize, Frames, split};
-use crate::memory::budget::{BudgetCharge, MemoryUse};
+use crate::memory::budget::{MemoryBudgetCharge, MemoryPurpose};
 use crate::memory::receive_buffer::{NO_WAIT_BYTES_MAX, ReceiveBuffer};
-use crate::memory::slow_peers::{HeldMemory, SlowPeerReport};
+use crate::memory::slow_peers::{MemoryHeldForPeer, SlowPeerReport};
 use crate::socket::Socket;
 use crate::socket::plain_stream::PlainStream;
 use crate::socket::stream::Stream;
 use crate::socket::task_yield::yield_to_others;
 use crate::socket::tls_error::{HandshakeFailure, TlsError};
 use crate::socket::tls_stream::TlsStream;
-use crate::{CloseReason, Config, LateResponse, Outbox, Peer, PendingResponse, Service, TurnResult};
+use crate::{
+    CloseReason, Config, ConnectedClient, DeferredResponse, Outbox, PendingResponse, RequestHandlingResult, Service,
+};
 
 /// The number of turns that a connection takes before the other tasks of its event loop run.
 const TURNS_IN_A_ROW_MAX: u32 = 8;
@@ -51,16 +53,19 @@ const TURNS_IN_A_ROW_MAX: u32 = 8;
 const LINGER: Duration = Duration::from_millis(100);
 
 /// Serves one accepted connection until it ends, and logs the reason.
-pub(crate) async fn serve<S: Service>(context: Rc<LoopContext>, service: Arc<S>, accepted: AcceptedConnection) {
+pub(crate) async fn serve<S: Service>(context: Rc<EventLoopContext>, service: Arc<S>, accepted: AcceptedConnection) {
     let AcceptedConnection { stream, peer, listener, tls, permit } = accepted;
     let registration = ConnectionRegistryEntry::new(context, permit);
     registration.context.stats.connections_opened.add(1);
     // Pinned here: a future that is passed by value would take its memory twice, in each idle connection.
     let serving = pin!(async {
         let mut connection = match registration.open(stream, tls).await {
-            Ok((socket, certified_user)) => {
-                Connection::new(&registration, &*service, socket, Peer { address: peer, listener, certified_user })
-            }
+            Ok((socket, certified_user)) => Connection::new(
+                &registration,
+                &*service,
+                socket,
+                ConnectedClient { address: peer, listener, certified_user },
+            ),
             Err(end) => return end,
         };
         let end = connection.run().await;
@@ -76,13 +81,13 @@ pub(crate) async fn serve<S: Service>(context: Rc<LoopContext>, service: Arc<S>,
 
 /// Serves a connection that has come from another event loop, until it ends or moves again.
 pub(crate) async fn resume<S: Service>(
-    context: Rc<LoopContext>,
+    context: Rc<EventLoopContext>,
     service: Arc<S>,
     moved: Box<MovingConnection<S::Session>>,
 ) {
     let MovingConnection { socket, received, session, peer, permit, is_trusted, placement } = *moved;
     let registration = ConnectionRegistryEntry::new(context, permit);
-    let LoopContext { stats, buffers, tls_buffers, .. } = &*registration.context;
+    let EventLoopContext { stats, buffers, tls_buffers, .. } = &*registration.context;
     stats.connections_moved_in.add(1);
     service.connection_moved_in();
     let serving = pin!(async {
@@ -103,7 +108,7 @@ pub(crate) async fn resume<S: Service>(
 type CertifiedUser = Result<Option<String>, tls::PrincipalError>;
 
 /// The reason for which a connection ended, which decides how it is logged.
-enum ConnectionEnd {
+enum ConnectionEndReason {
     /// The peer sent bytes that are no request. Logged as a warning.
     BadFrame(BadFrameSize),
     /// The service refused a request by closing the connection, which gives the client no reason. Logged as a warning.
@@ -120,49 +125,49 @@ enum ConnectionEnd {
     Moved,
 }
 
-impl From<EventLoopCloseCause> for ConnectionEnd {
-    fn from(cause: EventLoopCloseCause) -> ConnectionEnd {
+impl From<EventLoopCloseCause> for ConnectionEndReason {
+    fn from(cause: EventLoopCloseCause) -> ConnectionEndReason {
         match cause {
-            EventLoopCloseCause::Deadline(reason) => ConnectionEnd::Closed(reason.into()),
-            EventLoopCloseCause::TooSlow(slow) => ConnectionEnd::TooSlow(slow),
+            EventLoopCloseCause::Deadline(reason) => ConnectionEndReason::Closed(reason.into()),
+            EventLoopCloseCause::TooSlow(slow) => ConnectionEndReason::TooSlow(slow),
         }
     }
 }
 
-impl From<TlsError> for ConnectionEnd {
-    fn from(error: TlsError) -> ConnectionEnd {
-        ConnectionEnd::Handshake(error)
+impl From<TlsError> for ConnectionEndReason {
+    fn from(error: TlsError) -> ConnectionEndReason {
+        ConnectionEndReason::Handshake(error)
     }
 }
 
-impl From<BadFrameSize> for ConnectionEnd {
-    fn from(bad: BadFrameSize) -> ConnectionEnd {
-        ConnectionEnd::BadFrame(bad)
+impl From<BadFrameSize> for ConnectionEndReason {
+    fn from(bad: BadFrameSize) -> ConnectionEndReason {
+        ConnectionEndReason::BadFrame(bad)
     }
 }
 
-impl From<io::Error> for ConnectionEnd {
-    fn from(e: io::Error) -> ConnectionEnd {
-        ConnectionEnd::Closed(e.to_string().into())
+impl From<io::Error> for ConnectionEndReason {
+    fn from(e: io::Error) -> ConnectionEndReason {
+        ConnectionEndReason::Closed(e.to_string().into())
     }
 }
 
-impl From<CloseReason> for ConnectionEnd {
-    fn from(reason: CloseReason) -> ConnectionEnd {
-        ConnectionEnd::Closed(reason)
+impl From<CloseReason> for ConnectionEndReason {
+    fn from(reason: CloseReason) -> ConnectionEndReason {
+        ConnectionEndReason::Closed(reason)
     }
 }
 
 /// The entry of a connection in the registry of its event loop, which checks deadlines. Dropping it removes the entry.
 struct ConnectionRegistryEntry {
-    context: Rc<LoopContext>,
+    context: Rc<EventLoopContext>,
     monitor: Rc<ConnectionMonitor>,
     /// The permit by which the connection counts towards `max.connections`; `None` once it has moved away.
     permit: Cell<Option<ConnectionPermit>>,
 }
 
 impl ConnectionRegistryEntry {
-    fn new(context: Rc<LoopContext>, permit: ConnectionPermit) -> ConnectionRegistryEntry {
+    fn new(context: Rc<EventLoopContext>, permit: ConnectionPermit) -> ConnectionRegistryEntry {
         ConnectionRegistryEntry { monitor: context.registry.add(), context, permit: Cell::new(Some(permit)) }
     }
 
@@ -172,7 +177,7 @@ impl ConnectionRegistryEntry {
         &self,
         stream: TcpStream,
         tls: Option<Arc<tls::Listener>>,
-    ) -> Result<(Socket, CertifiedUser), ConnectionEnd> {
+    ) -> Result<(Socket, CertifiedUser), ConnectionEndReason> {
         let stream = PlainStream::new(stream)?;
         let Some(listener) = tls else { return Ok((Socket::new(Stream::Plain(stream)), Ok(None))) };
         self.start_phase(ConnectionPhase::Handshake);
@@ -191,7 +196,7 @@ impl ConnectionRegistryEntry {
 
     /// Runs `serving`, which serves the connection, until it ends or the event loop has a reason to close the
     /// connection, such as a passed deadline. Returns the reason for the end.
-    async fn run(&self, mut serving: Pin<&mut impl Future<Output = ConnectionEnd>>) -> ConnectionEnd {
+    async fn run(&self, mut serving: Pin<&mut impl Future<Output = ConnectionEndReason>>) -> ConnectionEndReason {
         poll_fn(|cx| {
             self.monitor.set_waker(cx);
             // Before `serving`, so that a connection that must close handles no further request.
@@ -203,18 +208,18 @@ impl ConnectionRegistryEntry {
         .await
     }
 
-    fn log(&self, peer: SocketAddr, end: &ConnectionEnd) {
+    fn log(&self, peer: SocketAddr, end: &ConnectionEndReason) {
         match end {
-            ConnectionEnd::Handshake(error) => {
+            ConnectionEndReason::Handshake(error) => {
                 self.context.stats.handshakes_failed.add(HandshakeFailure::from(error));
                 self.warn(peer, error, "connection closed: the TLS handshake failed");
             }
-            ConnectionEnd::Closed(reason) if self.monitor.phase() == ConnectionPhase::Handshake => {
+            ConnectionEndReason::Closed(reason) if self.monitor.phase() == ConnectionPhase::Handshake => {
                 self.context.stats.handshakes_failed.add(HandshakeFailure::TimedOut);
                 self.warn(peer, reason, "connection closed: the TLS handshake was not completed");
             }
-            ConnectionEnd::Closed(reason) => tracing::debug!(%peer, %reason, "connection closed"),
-            ConnectionEnd::TooSlow(slow) => {
+            ConnectionEndReason::Closed(reason) => tracing::debug!(%peer, %reason, "connection closed"),
+            ConnectionEndReason::TooSlow(slow) => {
                 self.context.stats.connections_too_slow.add(1);
                 self.warn(
                     peer,
@@ -222,17 +227,17 @@ impl ConnectionRegistryEntry {
                     "connection closed: its peer was the slowest while memory for requests was short",
                 );
             }
-            ConnectionEnd::Refused(reason) => self.warn(peer, reason, "connection closed: a request was refused"),
-            ConnectionEnd::BadFrame(bad) => self.warn(peer, bad, "connection closed: not a request"),
-            ConnectionEnd::Moved => {}
+            ConnectionEndReason::Refused(reason) => self.warn(peer, reason, "connection closed: a request was refused"),
+            ConnectionEndReason::BadFrame(bad) => self.warn(peer, bad, "connection closed: not a request"),
+            ConnectionEndReason::Moved => {}
         }
     }
 
     /// Returns the reason for which the TLS handshake failed; `None` if the connection ended after it.
-    fn handshake_failure(&self, end: &ConnectionEnd) -> Option<String> {
+    fn handshake_failure(&self, end: &ConnectionEndReason) -> Option<String> {
         match end {
-            ConnectionEnd::Handshake(error) => Some(error.to_string()),
-            ConnectionEnd::Closed(reason) if self.monitor.phase() == ConnectionPhase::Handshake => {
+            ConnectionEndReason::Handshake(error) => Some(error.to_string()),
+            ConnectionEndReason::Closed(reason) if self.monitor.phase() == ConnectionPhase::Handshake => {
                 Some(reason.to_string())
             }
             _ => None,
@@ -261,7 +266,7 @@ impl ConnectionRegistryEntry {
 
     /// Charges `bytes` of responses, which the peer did not take at once, to the memory budget. If `unsent` has an
     /// earlier charge for them, its number of bytes changes. Dropping the charge releases them.
-    fn charge_responses(&self, unsent: &mut Option<BudgetCharge>, received: &ReceiveBuffer, bytes: usize) {
+    fn charge_responses(&self, unsent: &mut Option<MemoryBudgetCharge>, received: &ReceiveBuffer, bytes: usize) {
         let throughput = &self.monitor.throughput;
         // The start of the measurement stays, or a peer that takes a few bytes at a time would never be judged.
         if let Some(charge) = unsent {
@@ -271,8 +276,8 @@ impl ConnectionRegistryEntry {
         }
         // One more byte marks this moment: earlier samples of the total are smaller, so they do not count.
         throughput.add(1);
-        throughput.set_held(HeldMemory::new(received.charged(), throughput.total_bytes()).with_responses(bytes));
-        *unsent = Some(BudgetCharge::new(&self.context.buffers.budget, MemoryUse::Responses, bytes));
+        throughput.set_held(MemoryHeldForPeer::new(received.charged(), throughput.total_bytes()).with_responses(bytes));
+        *unsent = Some(MemoryBudgetCharge::new(&self.context.buffers.budget, MemoryPurpose::Responses, bytes));
     }
 }
 
@@ -301,7 +306,7 @@ struct Connection<'r, S: Service> {
     outbox: Option<Box<Outbox>>,
     /// The memory of the responses in the outbox and of those already encrypted, charged to the budget while the peer
     /// does not take them.
-    unsent: Option<BudgetCharge>,
+    unsent: Option<MemoryBudgetCharge>,
     /// The disk read that the next bytes of the outbox wait for; `None` if they can be sent.
     cold_read: Option<ColdRead>,
     /// The time for which the client must pause now, because it has used up a quota; zero without a pause.
@@ -311,7 +316,7 @@ struct Connection<'r, S: Service> {
 }
 
 impl<'r, S: Service> Connection<'r, S> {
-    fn new(registration: &'r ConnectionRegistryEntry, service: &'r S, socket: Socket, peer: Peer) -> Self {
+    fn new(registration: &'r ConnectionRegistryEntry, service: &'r S, socket: Socket, peer: ConnectedClient) -> Self {
         let session = service.connect(peer);
         let is_trusted = service.is_trusted(&session);
         Connection::of_session(registration, service, socket, session, is_trusted)
@@ -348,22 +353,22 @@ impl<'r, S: Service> Connection<'r, S> {
         }
     }
 
-    async fn run(&mut self) -> ConnectionEnd {
+    async fn run(&mut self) -> ConnectionEndReason {
         loop {
             if let Err(end) = self.take_turn().await {
                 return end;
             }
             // Here no response is pending, so the next event loop can't send one out of order.
             if self.service.lane(&self.session) != self.placement.lane() {
-                return ConnectionEnd::Moved;
+                return ConnectionEndReason::Moved;
             }
         }
     }
 
     /// Hands the connection to an event loop of its new lane if `end` says so; otherwise closes it. Returns the reason
     /// for which its task on this event loop ends.
-    fn finish(self, end: ConnectionEnd, peer: SocketAddr) -> ConnectionEnd {
-        let ConnectionEnd::Moved = end else { return end };
+    fn finish(self, end: ConnectionEndReason, peer: SocketAddr) -> ConnectionEndReason {
+        let ConnectionEndReason::Moved = end else { return end };
         let Connection { registration, service, session, socket, received, is_trusted, placement, .. } = self;
         let socket = match socket.detach() {
             Ok(socket) => socket,
@@ -373,11 +378,11 @@ impl<'r, S: Service> Connection<'r, S> {
         let permit = registration.permit.take().expect("a task moves its connection once");
         let moving = MovingConnection { socket, received, session, peer, permit, is_trusted, placement };
         moving.send_to(lane, &registration.context);
-        ConnectionEnd::Moved
+        ConnectionEndReason::Moved
     }
 
     /// Takes one turn, and waits for the response to a parked request if there is one.
-    async fn take_turn(&mut self) -> Result<(), ConnectionEnd> {
+    async fn take_turn(&mut self) -> Result<(), ConnectionEndReason> {
         // The service does not report the end of a login, so each turn asks until the client is trusted.
         if !self.is_trusted {
             self.check_trust();
@@ -388,10 +393,10 @@ impl<'r, S: Service> Connection<'r, S> {
         // The responses to the valid frames before an invalid one leave before the connection ends.
         self.flush().await?;
         match result? {
-            TurnResult::Done => self.yield_sometimes().await,
-            TurnResult::Move => {}
-            TurnResult::Close(reason) => return Err(ConnectionEnd::Refused(reason)),
-            TurnResult::Parked(response) => {
+            RequestHandlingResult::Done => self.yield_sometimes().await,
+            RequestHandlingResult::Move => {}
+            RequestHandlingResult::Close(reason) => return Err(ConnectionEndReason::Refused(reason)),
+            RequestHandlingResult::Parked(response) => {
                 // No frame is handled meanwhile, which keeps the responses in the order of their requests.
                 self.wait_for_response(response).await?;
                 self.flush().await?;
@@ -407,7 +412,7 @@ impl<'r, S: Service> Connection<'r, S> {
     }
 
     /// Reads nothing for the time `pause`, because the client has used up a quota.
-    async fn let_client_pause(&mut self, pause: Duration) -> Result<(), ConnectionEnd> {
+    async fn let_client_pause(&mut self, pause: Duration) -> Result<(), ConnectionEndReason> {
         self.registration.start_phase(ConnectionPhase::Waiting);
         let mut timer = pin!(tokio::time::sleep(pause));
         poll_fn(|cx| {
@@ -434,7 +439,7 @@ impl<'r, S: Service> Connection<'r, S> {
     }
 
     /// Reads from the socket until a frame is complete, then has the service handle the frames.
-    fn poll_turn(&mut self, cx: &mut Context<'_>) -> Poll<Result<TurnResult, ConnectionEnd>> {
+    fn poll_turn(&mut self, cx: &mut Context<'_>) -> Poll<Result<RequestHandlingResult, ConnectionEndReason>> {
         if self.registration.context.registry.is_draining() {
             return Poll::Ready(Err(CloseReason::from("the broker is shutting down").into()));
         }
@@ -458,7 +463,11 @@ impl<'r, S: Service> Connection<'r, S> {
 
     /// Reads from the socket once: first the rest of the partial frame, as far as its buffer has room, then into
     /// `read_buffer`. Returns the number of bytes in `read_buffer`.
-    fn poll_receive(&mut self, cx: &mut Context<'_>, read_buffer: &mut [u8]) -> Poll<Result<usize, ConnectionEnd>> {
+    fn poll_receive(
+        &mut self,
+        cx: &mut Context<'_>,
+        read_buffer: &mut [u8],
+    ) -> Poll<Result<usize, ConnectionEndReason>> {
         if self.received.poll_grow(cx).is_pending() {
             // The broker is short of memory, which is no fault of the peer: no deadline runs.
             self.registration.stay_in_phase(ConnectionPhase::Waiting);
@@ -479,7 +488,7 @@ impl<'r, S: Service> Connection<'r, S> {
                 // The peer's throughput counts from the arrival of the first unhandled byte.
                 let throughput = &self.registration.monitor.throughput;
                 let since = throughput.total_bytes() + 1 - self.received.unhandled().len() as u64;
-                throughput.set_held(HeldMemory::new(self.received.charged(), since));
+                throughput.set_held(MemoryHeldForPeer::new(self.received.charged(), since));
             }
             return Poll::Pending;
         };
@@ -504,7 +513,7 @@ impl<'r, S: Service> Connection<'r, S> {
 
     /// Has the service handle the frames in the receive buffer and then those in `fresh`, and keeps the bytes left
     /// over.
-    fn handle_frames(&mut self, fresh: &[u8]) -> Result<TurnResult, ConnectionEnd> {
+    fn handle_frames(&mut self, fresh: &[u8]) -> Result<RequestHandlingResult, ConnectionEndReason> {
         let context = &self.registration.context;
         let outbox = self.outbox.get_or_insert_with(|| context.buffers.take_outbox());
         let is_outbox_full = outbox.is_full();
@@ -518,12 +527,12 @@ impl<'r, S: Service> Connection<'r, S> {
         self.received.keep_last(left.first);
         self.received.append(&fresh[fresh.len() - left.second..]);
         match (result, left.bad_size) {
-            (TurnResult::Done, Some(bad)) => Err(bad.into()),
-            (TurnResult::Done, None) => {
+            (RequestHandlingResult::Done, Some(bad)) => Err(bad.into()),
+            (RequestHandlingResult::Done, None) => {
                 // A service that left frames without a reason would be called for them again and again.
                 let is_done = is_outbox_full.get() || !self.received.is_turn_ready();
                 assert!(is_done, "a service takes all frames before it returns `Done`");
-                Ok(TurnResult::Done)
+                Ok(RequestHandlingResult::Done)
             }
             // An invalid size behind a parked request stays in the buffer, and ends a later turn.
             (result, _) => Ok(result),
@@ -532,7 +541,7 @@ impl<'r, S: Service> Connection<'r, S> {
 
     /// Waits for the response to a parked request and writes it to the outbox. Fails if the connection ends before the
     /// response comes.
-    async fn wait_for_response(&mut self, mut response: PendingResponse) -> Result<(), ConnectionEnd> {
+    async fn wait_for_response(&mut self, mut response: PendingResponse) -> Result<(), ConnectionEndReason> {
         self.registration.start_phase(ConnectionPhase::Waiting);
         let response = poll_fn(|cx| match response.as_mut().poll(cx) {
             Poll::Ready(response) => Poll::Ready(Some(response)),
@@ -547,18 +556,18 @@ impl<'r, S: Service> Connection<'r, S> {
             }
         });
         match response.await {
-            Some(LateResponse::Write(write)) => {
+            Some(DeferredResponse::Write(write)) => {
                 write(self.outbox());
                 Ok(())
             }
-            Some(LateResponse::WriteAndClose(write, reason)) => {
+            Some(DeferredResponse::WriteAndClose(write, reason)) => {
                 write(self.outbox());
                 self.flush().await?;
                 self.linger().await;
-                Err(ConnectionEnd::Refused(reason))
+                Err(ConnectionEndReason::Refused(reason))
             }
-            Some(LateResponse::None) => Ok(()),
-            Some(LateResponse::Close(reason)) => Err(reason.into()),
+            Some(DeferredResponse::None) => Ok(()),
+            Some(DeferredResponse::Close(reason)) => Err(reason.into()),
             None => Err(closed_by_peer()),
         }
     }
@@ -577,11 +586,11 @@ impl<'r, S: Service> Connection<'r, S> {
     }
 
     /// Sends all responses in the outbox. Waits while the peer does not take them.
-    async fn flush(&mut self) -> Result<(), ConnectionEnd> {
+    async fn flush(&mut self) -> Result<(), ConnectionEndReason> {
         poll_fn(|cx| self.poll_flush(cx)).await
     }
 
-    fn poll_flush(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), ConnectionEnd>> {
+    fn poll_flush(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), ConnectionEndReason>> {
         let Some(outbox) = &mut self.outbox else { return Poll::Ready(Ok(())) };
         // Nothing is sent: the size of a response counts a body that could not be read.
         if let Some(reason) = outbox.take_failure() {
@@ -594,7 +603,7 @@ impl<'r, S: Service> Connection<'r, S> {
             if outbox.is_empty() && self.socket.is_flushed() {
                 break;
             }
-            let LoopContext { cold_reads, stats, .. } = &*registration.context;
+            let EventLoopContext { cold_reads, stats, .. } = &*registration.context;
             let on_sent = |bytes| {
                 registration.start_phase(ConnectionPhase::Sending);
                 registration.monitor.throughput.add(bytes);
@@ -641,7 +650,7 @@ fn poll_cold_read(
     outbox: &mut Outbox,
     registration: &ConnectionRegistryEntry,
     cx: &mut Context<'_>,
-) -> Poll<Result<(), ConnectionEnd>> {
+) -> Poll<Result<(), ConnectionEndReason>> {
     let Some(reading) = cold_read else { return Poll::Ready(Ok(())) };
     let Poll::Ready(result) = reading.as_mut().poll(cx) else {
         registration.stay_in_phase(ConnectionPhase::Waiting);
@@ -654,6 +663,6 @@ fn poll_cold_read(
     Poll::Ready(Ok(()))
 }
 
-fn closed_by_peer() -> ConnectionEnd {
+fn closed_by_peer() -> ConnectionEndReason {
     CloseReason::from("closed by the peer").into()
 }

@@ -64,8 +64,8 @@ impl<'a> Frames<'a> {
     }
 
     /// Returns the number of frames that the service has taken, and the numbers of bytes that are left over.
-    pub(crate) fn finish(self) -> UnhandledBytes {
-        UnhandledBytes {
+    pub(crate) fn finish(self) -> UnhandledRequestBytes {
+        UnhandledRequestBytes {
             first: self.first.len(),
             second: self.second.len(),
             taken: self.taken,
@@ -75,7 +75,7 @@ impl<'a> Frames<'a> {
 }
 
 /// The received bytes that the service did not handle in a turn.
-pub(crate) struct UnhandledBytes {
+pub(crate) struct UnhandledRequestBytes {
     /// The number of unhandled bytes among those kept from earlier reads.
     pub first: usize,
     /// The number of unhandled bytes of the latest read.
@@ -136,7 +136,7 @@ pub(crate) fn split(bytes: &[u8], max_frame_bytes: u32) -> Result<Option<usize>,
 mod tests {
     use super::*;
 
-    fn take(bytes: &[u8]) -> (Vec<Vec<u8>>, UnhandledBytes) {
+    fn take(bytes: &[u8]) -> (Vec<Vec<u8>>, UnhandledRequestBytes) {
         let is_outbox_full = Cell::new(false);
         let mut frames = Frames::new(&[], bytes, &is_outbox_full, 100);
         let mut taken = Vec::new();

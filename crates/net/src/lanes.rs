@@ -10,8 +10,8 @@ use std::thread::JoinHandle;
 
 use tokio::runtime::RuntimeMetrics;
 
-use crate::LoopStats;
-use crate::loop_inbox::LoopInbox;
+use crate::EventLoopStats;
+use crate::loop_inbox::EventLoopInbox;
 
 /// A group of event loops. The service gives the numbers their meaning; connections in different lanes never share an
 /// event loop, unless the system refuses another thread.
@@ -26,10 +26,10 @@ impl Lane {
 /// A handle to a running event loop, for other threads: to send messages, to read its counters, and to wait for its
 /// end.
 #[derive(Debug)]
-pub(crate) struct LoopHandle {
-    pub inbox: Arc<LoopInbox>,
+pub(crate) struct EventLoopHandle {
+    pub inbox: Arc<EventLoopInbox>,
     pub metrics: RuntimeMetrics,
-    pub stats: Arc<LoopStats>,
+    pub stats: Arc<EventLoopStats>,
     pub thread: JoinHandle<()>,
 }
 
@@ -38,7 +38,7 @@ pub(crate) struct LoopHandle {
 pub(crate) struct SideLoops(Mutex<Option<RunningSideLoops>>);
 
 /// A function that starts an event loop whose thread has the given name.
-pub(crate) type StartLoop = Box<dyn Fn(String, &Arc<SideLoops>) -> io::Result<LoopHandle> + Send>;
+pub(crate) type StartLoop = Box<dyn Fn(String, &Arc<SideLoops>) -> io::Result<EventLoopHandle> + Send>;
 
 struct RunningSideLoops {
     start: StartLoop,
@@ -48,18 +48,18 @@ struct RunningSideLoops {
 
 struct SideLoop {
     lane: Lane,
-    handle: LoopHandle,
+    handle: EventLoopHandle,
     /// The original of all seats on this event loop, which counts them.
     seats: Seat,
 }
 
 /// The place of one connection on a side loop. The connection counts as the loop's until it drops the seat.
 #[expect(clippy::redundant_allocation, reason = "the outer `Arc` counts the seats; others share the inbox, too")]
-pub(crate) struct Seat(Arc<Arc<LoopInbox>>);
+pub(crate) struct Seat(Arc<Arc<EventLoopInbox>>);
 
 impl Seat {
     /// Returns the inbox of the side loop.
-    pub fn inbox(&self) -> &Arc<LoopInbox> {
+    pub fn inbox(&self) -> &Arc<EventLoopInbox> {
         &self.0
     }
 }
@@ -105,12 +105,12 @@ impl SideLoops {
     }
 
     /// Returns the result of `describe` for each side loop, in the order in which they were started.
-    pub fn map<T>(&self, describe: impl Fn(&LoopHandle) -> T) -> Vec<T> {
+    pub fn map<T>(&self, describe: impl Fn(&EventLoopHandle) -> T) -> Vec<T> {
         self.lock().iter().flat_map(|running| &running.loops).map(|one| describe(&one.handle)).collect()
     }
 
     /// Returns all side loops, for the caller to end them. No further one is started.
-    pub fn close(&self) -> Vec<LoopHandle> {
+    pub fn close(&self) -> Vec<EventLoopHandle> {
         let running = self.lock().take();
         running.into_iter().flat_map(|running| running.loops).map(|one| one.handle).collect()
     }

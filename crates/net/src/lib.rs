@@ -65,12 +65,12 @@ pub use config::Config;
 pub use frames::Frames;
 pub use lanes::Lane;
 pub use listener::{Listener, bind, is_listening};
-pub use loop_stats::{Counter, HandshakeFailures, LoopStats};
+pub use loop_stats::{Counter, EventLoopStats, HandshakeFailures};
 pub use outbox::Outbox;
 pub use sd_notify::notify;
 pub use server::Server;
-pub use server::loop_observer::{LoopObserver, LoopObservers};
-pub use service::{LateResponse, Peer, PendingResponse, Service, TurnResult};
+pub use server::loop_observer::{EventLoopObserver, LoopObservers};
+pub use service::{ConnectedClient, DeferredResponse, PendingResponse, RequestHandlingResult, Service};
 pub use socket::tls_error::HandshakeFailure;
 pub use timer::Timer;
 

@@ -13,17 +13,17 @@ use crate::admission::connection_counts::AcceptedConnection;
 
 thread_local! {
     /// The inbox of the event loop that runs on this thread.
-    static CURRENT: RefCell<Option<Arc<LoopInbox>>> = const { RefCell::new(None) };
+    static CURRENT: RefCell<Option<Arc<EventLoopInbox>>> = const { RefCell::new(None) };
 }
 
 /// A queue of messages from other threads to one event loop, which takes all of them at once. Only the first message
 /// after that wakes the event loop.
 #[derive(Debug, Default)]
-pub(crate) struct LoopInbox(Mutex<EventLoopInboxState>);
+pub(crate) struct EventLoopInbox(Mutex<EventLoopInboxState>);
 
 #[derive(Debug, Default)]
 struct EventLoopInboxState {
-    messages: InboxMessages,
+    messages: EventLoopMessages,
     /// `true` if a message has woken the event loop and the loop has not taken the messages yet. Further messages need
     /// not wake it.
     is_loop_woken: bool,
@@ -33,7 +33,7 @@ struct EventLoopInboxState {
 
 /// The messages from other threads that an event loop takes from its inbox at once.
 #[derive(Default)]
-pub(crate) struct InboxMessages {
+pub(crate) struct EventLoopMessages {
     /// The tasks of the event loop that other threads want to wake.
     pub wakes: Vec<Waker>,
     pub connections: Vec<AcceptedConnection>,
@@ -60,14 +60,14 @@ pub(crate) enum ShutdownMode {
     Now,
 }
 
-impl LoopInbox {
+impl EventLoopInbox {
     /// Returns the inbox of the event loop on this thread; `None` on other threads.
-    pub fn current() -> Option<Arc<LoopInbox>> {
+    pub fn current() -> Option<Arc<EventLoopInbox>> {
         CURRENT.with_borrow(Clone::clone)
     }
 
     /// Makes this the inbox of the event loop on this thread.
-    pub fn install(self: &Arc<LoopInbox>) {
+    pub fn install(self: &Arc<EventLoopInbox>) {
         CURRENT.set(Some(Arc::clone(self)));
     }
 
@@ -88,13 +88,13 @@ impl LoopInbox {
 
     /// Has `add` put messages into the queue, and wakes the event loop, unless earlier messages have woken it and still
     /// wait in the queue.
-    pub fn post(&self, add: impl FnOnce(&mut InboxMessages)) {
+    pub fn post(&self, add: impl FnOnce(&mut EventLoopMessages)) {
         let mut queue = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if queue.is_closed {
             drop(queue);
             // The message is dropped, which closes a new connection and tells the sender of a ping that the loop has
             // ended.
-            add(&mut InboxMessages::default());
+            add(&mut EventLoopMessages::default());
             return;
         }
         add(&mut queue.messages);
@@ -112,7 +112,7 @@ impl LoopInbox {
 
     /// Waits for messages from other threads and swaps them into `messages`, which must be empty. So the memory of its
     /// vectors is used again.
-    pub fn poll_take(&self, cx: &Context<'_>, messages: &mut InboxMessages) -> Poll<()> {
+    pub fn poll_take(&self, cx: &Context<'_>, messages: &mut EventLoopMessages) -> Poll<()> {
         let mut queue = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if !queue.is_loop_woken {
             // Stored under the lock under which `post` sets the flag, so no message slips in between.
@@ -127,7 +127,7 @@ impl LoopInbox {
     }
 }
 
-impl fmt::Debug for InboxMessages {
+impl fmt::Debug for EventLoopMessages {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Messages").field("shutdown", &self.shutdown).finish_non_exhaustive()
     }

@@ -40,7 +40,7 @@ impl HandshakeFailures {
 
 /// The counters of one event loop since its start.
 #[derive(Debug, Default)]
-pub struct LoopStats {
+pub struct EventLoopStats {
     /// The number of connections that began on this event loop.
     pub connections_opened: Counter,
     /// The number of connections of this event loop that have ended.
@@ -73,7 +73,7 @@ pub struct LoopStats {
     pub turns: Counter,
     /// The number of wake-ups of this event loop's tasks by other threads.
     pub wakes_from_outside: Counter,
-    /// The number of replies to [`LoopObserver::ping`](crate::LoopObserver::ping).
+    /// The number of replies to [`EventLoopObserver::ping`](crate::EventLoopObserver::ping).
     pub pongs: Counter,
     /// The number of batches of messages from other threads, such as wake-ups and new connections. Each costs at most
     /// one write to an eventfd.
@@ -84,7 +84,7 @@ pub struct LoopStats {
 /// in a moment.
 const BLOCKED_MS_MIN: u64 = 20;
 
-impl LoopStats {
+impl EventLoopStats {
     /// Returns the number of connections that the event loop has now.
     pub fn connections(&self) -> u64 {
         // Read first, so that a connection that comes and goes meanwhile isn't subtracted without being added.

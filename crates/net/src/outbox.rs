@@ -65,7 +65,7 @@ struct ResponseFileRange {
 }
 
 /// The next part of the responses to send: bytes in memory or a file range.
-pub(crate) enum OutboxPart<'a> {
+pub(crate) enum ResponseQueuePart<'a> {
     /// Encoded bytes that lie in memory. If a file range follows them, `is_before_file` is `true`, and both may share a
     /// packet.
     Bytes { bytes: &'a [u8], is_before_file: bool },
@@ -169,23 +169,25 @@ impl Outbox {
     }
 
     /// Returns the next part of the responses to send; `None` when all are sent.
-    pub(crate) fn segment(&self) -> Option<OutboxPart<'_>> {
+    pub(crate) fn segment(&self) -> Option<ResponseQueuePart<'_>> {
         match self.bodies.front() {
-            Some(body) if body.at == self.sent => Some(OutboxPart::File(&body.slice)),
-            Some(body) => Some(OutboxPart::Bytes { bytes: &self.encoded[self.sent..body.at], is_before_file: true }),
+            Some(body) if body.at == self.sent => Some(ResponseQueuePart::File(&body.slice)),
+            Some(body) => {
+                Some(ResponseQueuePart::Bytes { bytes: &self.encoded[self.sent..body.at], is_before_file: true })
+            }
             None if self.sent < self.encoded.len() => {
-                Some(OutboxPart::Bytes { bytes: &self.encoded[self.sent..], is_before_file: false })
+                Some(ResponseQueuePart::Bytes { bytes: &self.encoded[self.sent..], is_before_file: false })
             }
             None => None,
         }
     }
 
-    /// Records that `n` bytes of the current [`OutboxPart::Bytes`] were sent.
+    /// Records that `n` bytes of the current [`ResponseQueuePart::Bytes`] were sent.
     pub(crate) fn advance_bytes(&mut self, n: usize) {
         self.sent += n;
     }
 
-    /// Records that `n` bytes of the current [`OutboxPart::File`] were sent.
+    /// Records that `n` bytes of the current [`ResponseQueuePart::File`] were sent.
     pub(crate) fn advance_file(&mut self, n: u32) {
         let slice = &mut self.bodies.front_mut().expect("a file segment was sent").slice;
         slice.position += u64::from(n);
@@ -236,7 +238,7 @@ impl Outbox {
     /// Returns the next part of the file range to send, at most [`WINDOW_BYTES`] long; `None` when encoded bytes come
     /// first or nothing is left.
     pub(crate) fn window(&self) -> Option<FileSlice> {
-        let Some(OutboxPart::File(slice)) = self.segment() else { return None };
+        let Some(ResponseQueuePart::File(slice)) = self.segment() else { return None };
         Some(FileSlice { len: slice.len.min(WINDOW_BYTES), ..slice.clone() })
     }
 

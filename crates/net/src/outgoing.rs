@@ -31,7 +31,7 @@ pub use connection::{Connection, PendingResponse};
 pub use error::{CallError, ConnectError, LinkError, LinkFailure};
 pub use http_client::{Url, fetch};
 pub use node_handshake::{NodeGreeting, greeting_of, greeting_refusal};
-pub use node_link::{Link, LinkOptions, LinkState, LinkedConnection};
+pub use node_link::{BorrowedLinkConnection, Link, LinkOptions, LinkState};
 pub use node_links::Links;
 pub use response_frame::ResponseFrame;
 pub use sasl_login::{ClientSecurity, Sasl, SaslError};

@@ -8,20 +8,20 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use crate::connection::cold_reads::PageCachePrefetchPool;
-use crate::lanes::{LoopHandle, SideLoops};
+use crate::lanes::{EventLoopHandle, SideLoops};
 use crate::listener::event_loop_choice::EventLoopBalancer;
 use crate::listener::{ConnectionAdmissionRules, Listener, PreparedListener, accept_on};
 use crate::loop_inbox::ShutdownMode;
 use crate::memory::budget::MemoryBudget;
 use crate::server::event_loop::SharedByLoops;
-use crate::{Config, LoopObserver, LoopObservers, LoopStats, Service};
+use crate::{Config, EventLoopObserver, EventLoopStats, LoopObservers, Service};
 
 /// A running server with its event loops. Dropping it closes all connections at once; [`Server::shutdown`] sends
 /// pending responses first.
 #[derive(Debug)]
 pub struct Server {
     /// The event loops of the common lane.
-    loops: Vec<LoopHandle>,
+    loops: Vec<EventLoopHandle>,
     side_loops: Arc<SideLoops>,
     local_addrs: Vec<SocketAddr>,
 }
@@ -62,13 +62,13 @@ impl Server {
     }
 
     /// Returns the counters of each event loop of the common lane.
-    pub fn stats(&self) -> impl ExactSizeIterator<Item = &Arc<LoopStats>> {
+    pub fn stats(&self) -> impl ExactSizeIterator<Item = &Arc<EventLoopStats>> {
         self.loops.iter().map(|one| &one.stats)
     }
 
     /// Returns the observers of the event loops, for other threads. They may outlive the server.
     pub fn observers(&self) -> LoopObservers {
-        let common = self.loops.iter().map(LoopObserver::of).collect();
+        let common = self.loops.iter().map(EventLoopObserver::of).collect();
         LoopObservers { common, side_loops: Arc::clone(&self.side_loops) }
     }
 

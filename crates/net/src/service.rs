@@ -29,7 +29,7 @@ pub trait Service: Send + Sync + 'static {
     }
 
     /// Creates the state of a new connection from `peer`.
-    fn connect(&self, peer: Peer) -> Self::Session;
+    fn connect(&self, peer: ConnectedClient) -> Self::Session;
 
     /// Notes that the client at `address` could not complete the TLS handshake at the listener with the index
     /// `listener`. The connection is closed.
@@ -54,12 +54,12 @@ pub trait Service: Send + Sync + 'static {
 
     /// Handles the request frames of one turn in order, and writes their responses to `outbox`. Returns when no frame
     /// is left, when a response has to be waited for, or when the connection must move or close.
-    fn turn(&self, session: &mut Self::Session, frames: &mut Frames<'_>, outbox: &mut Outbox) -> TurnResult;
+    fn turn(&self, session: &mut Self::Session, frames: &mut Frames<'_>, outbox: &mut Outbox) -> RequestHandlingResult;
 }
 
 /// A client that has connected.
 #[derive(Debug)]
-pub struct Peer {
+pub struct ConnectedClient {
     /// The address and port from which the client has connected.
     pub address: SocketAddr,
     /// The index of the listener that accepted the connection, in the order given to
@@ -71,7 +71,7 @@ pub struct Peer {
 }
 
 /// The result of [`Service::turn`], which decides how the connection goes on.
-pub enum TurnResult {
+pub enum RequestHandlingResult {
     /// All frames were handled: [`Frames::next`] returned `None`.
     Done,
     /// The last frame that was taken gets its response later. The connection handles no further frames until then, as
@@ -86,10 +86,10 @@ pub enum TurnResult {
 /// The future response to a parked request, such as a fetch that waits for records or the creation of a topic. The
 /// connection's event loop polls it. A peer that has finished sending still gets the response, as from Kafka, if it
 /// comes within [`Config::write_deadline`](crate::Config). The future is dropped when the peer resets the connection.
-pub type PendingResponse = Pin<Box<dyn Future<Output = LateResponse>>>;
+pub type PendingResponse = Pin<Box<dyn Future<Output = DeferredResponse>>>;
 
 /// The response to a parked request, or the reason why there is none.
-pub enum LateResponse {
+pub enum DeferredResponse {
     /// The function writes the response to the outbox. It is called at once.
     Write(Box<dyn FnOnce(&mut Outbox)>),
     /// The function writes the response to the outbox, and the connection closes after the response has left.
@@ -100,9 +100,9 @@ pub enum LateResponse {
     Close(CloseReason),
 }
 
-impl LateResponse {
+impl DeferredResponse {
     /// Creates a response to a parked request. `write` writes it to the outbox.
-    pub fn write(write: impl FnOnce(&mut Outbox) + 'static) -> LateResponse {
-        LateResponse::Write(Box::new(write))
+    pub fn write(write: impl FnOnce(&mut Outbox) + 'static) -> DeferredResponse {
+        DeferredResponse::Write(Box::new(write))
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! The runtime reports readiness edge-triggered. A short read or write shows that the socket is drained or full;
 //! clearing the readiness then saves the call that would only return `EAGAIN`. A peer that has probably sent its next
-//! request already is read again without waiting for an event ([`ReadPredictor`]).
+//! request already is read again without waiting for an event ([`SpeculativeReadPredictor`]).
 
 mod byte_queue;
 pub(crate) mod plain_stream;
@@ -20,7 +20,7 @@ use std::task::{Context, Poll, ready};
 
 use rustls::pki_types::CertificateDer;
 
-use crate::socket::read_predictor::ReadPredictor;
+use crate::socket::read_predictor::SpeculativeReadPredictor;
 use crate::socket::stream::Stream;
 use crate::socket::task_yield::yield_to_others;
 use crate::socket::tls_error::TlsError;
@@ -32,12 +32,12 @@ pub(crate) struct Socket {
     may_have_unread: bool,
     /// `true` if the last read took all bytes from the socket and no read was attempted since.
     is_drained: bool,
-    predictor: ReadPredictor,
+    predictor: SpeculativeReadPredictor,
     has_peer_finished_sending: bool,
 }
 
 /// The next step after a call that sends a part of the responses.
-pub(crate) enum SendStep {
+pub(crate) enum NextSendAction {
     /// The socket took all bytes and may take more, so sending goes on.
     Continue,
     /// The socket took fewer bytes than offered, so sending waits until it has room.
@@ -54,7 +54,7 @@ impl Socket {
             stream,
             may_have_unread: false,
             is_drained: false,
-            predictor: ReadPredictor::default(),
+            predictor: SpeculativeReadPredictor::default(),
             has_peer_finished_sending: false,
         }
     }
@@ -145,20 +145,20 @@ impl Socket {
     }
 
     /// Calls `send`, which sends a part of the responses, whenever the socket takes bytes, until it returns
-    /// [`SendStep::Done`] or an error.
+    /// [`NextSendAction::Done`] or an error.
     pub fn poll_send(
         &mut self,
         cx: &mut Context<'_>,
-        mut send: impl FnMut(&mut Stream) -> io::Result<SendStep>,
+        mut send: impl FnMut(&mut Stream) -> io::Result<NextSendAction>,
     ) -> Poll<io::Result<()>> {
         loop {
             ready!(self.stream.poll_writable(cx))?;
             loop {
                 match send(&mut self.stream) {
-                    Ok(SendStep::Continue) => {}
-                    Ok(SendStep::Done) => return Poll::Ready(Ok(())),
-                    Ok(SendStep::Yield) => return yield_to_others(cx),
-                    Ok(SendStep::SocketFull) => break,
+                    Ok(NextSendAction::Continue) => {}
+                    Ok(NextSendAction::Done) => return Poll::Ready(Ok(())),
+                    Ok(NextSendAction::Yield) => return yield_to_others(cx),
+                    Ok(NextSendAction::SocketFull) => break,
                     Err(e) if e.kind() == ErrorKind::WouldBlock => break,
                     Err(e) if e.kind() == ErrorKind::Interrupted => {}
                     Err(e) => return Poll::Ready(Err(e)),

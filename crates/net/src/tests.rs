@@ -25,7 +25,8 @@ use tokio::time::Instant;
 
 use crate::wake::Wake;
 use crate::{
-    Config, ConnectionLimits, Frames, Lane, LateResponse, LoopStats, Outbox, Peer, Server, Service, TurnResult, bind,
+    Config, ConnectedClient, ConnectionLimits, DeferredResponse, EventLoopStats, Frames, Lane, Outbox,
+    RequestHandlingResult, Server, Service, bind,
 };
 
 /// The time after which a test fails that waits for an event.
@@ -50,7 +51,7 @@ impl Service for TestService {
         Arc::clone(&self.limits)
     }
 
-    fn connect(&self, _: Peer) -> Lane {
+    fn connect(&self, _: ConnectedClient) -> Lane {
         Lane::COMMON
     }
 
@@ -58,11 +59,11 @@ impl Service for TestService {
         *lane
     }
 
-    fn turn(&self, lane: &mut Lane, frames: &mut Frames<'_>, outbox: &mut Outbox) -> TurnResult {
+    fn turn(&self, lane: &mut Lane, frames: &mut Frames<'_>, outbox: &mut Outbox) -> RequestHandlingResult {
         while let Some(frame) = frames.peek() {
             if let Some(wanted) = char::from(frame[0]).to_digit(10).map(Lane).filter(|wanted| wanted != lane) {
                 *lane = wanted;
-                return TurnResult::Move;
+                return RequestHandlingResult::Move;
             }
             frames.next();
             match frame[0] {
@@ -74,16 +75,16 @@ impl Service for TestService {
                 }
                 b'f' => self.send_file(frame, outbox),
                 b'n' => {}
-                b'c' => return TurnResult::Close("the client wants it".into()),
-                b'w' => return TurnResult::Parked(Box::pin(self.gate.wait(frame.to_vec()))),
+                b'c' => return RequestHandlingResult::Close("the client wants it".into()),
+                b'w' => return RequestHandlingResult::Parked(Box::pin(self.gate.wait(frame.to_vec()))),
                 b'o' => {
                     self.gate.open();
                     echo(outbox, frame);
                 }
-                other => return TurnResult::Close(format!("unknown command {other}").into()),
+                other => return RequestHandlingResult::Close(format!("unknown command {other}").into()),
             }
         }
-        TurnResult::Done
+        RequestHandlingResult::Done
     }
 }
 
@@ -148,14 +149,14 @@ impl ResponseGate {
 }
 
 impl Future for GatedEcho {
-    type Output = LateResponse;
+    type Output = DeferredResponse;
 
-    fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<LateResponse> {
+    fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<DeferredResponse> {
         let gate = Arc::clone(&self.gate);
         let mut state = gate.state.lock().unwrap();
         if state.0 {
             let frame = std::mem::take(&mut self.frame);
-            return Poll::Ready(LateResponse::write(move |outbox| echo(outbox, &frame)));
+            return Poll::Ready(DeferredResponse::write(move |outbox| echo(outbox, &frame)));
         }
         state.1.push(Wake::of(cx));
         if !std::mem::replace(&mut self.is_counted, true) {
@@ -204,7 +205,7 @@ impl TestServer {
         stream
     }
 
-    fn stats(&self) -> &LoopStats {
+    fn stats(&self) -> &EventLoopStats {
         self.server.stats().next().unwrap()
     }
 }

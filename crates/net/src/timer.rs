@@ -29,7 +29,7 @@ struct RunningTimer {
 }
 
 /// Has the event loop on this thread keep unused timers, until the value is dropped.
-pub(crate) struct SpareTimers(());
+pub(crate) struct TimerReuseGuard(());
 
 impl Timer {
     /// Returns a timer that is due after `duration`.
@@ -71,14 +71,14 @@ impl Drop for Timer {
     }
 }
 
-impl SpareTimers {
-    pub fn keep() -> SpareTimers {
+impl TimerReuseGuard {
+    pub fn keep() -> TimerReuseGuard {
         SPARE.set(Some(Vec::new()));
-        SpareTimers(())
+        TimerReuseGuard(())
     }
 }
 
-impl Drop for SpareTimers {
+impl Drop for TimerReuseGuard {
     fn drop(&mut self) {
         // They belong to the runtime of the event loop, which ends.
         drop(SPARE.take());
@@ -93,7 +93,7 @@ mod tests {
 
     #[test]
     fn a_timer_that_is_used_again_runs_for_its_whole_duration() {
-        let _spare = SpareTimers::keep();
+        let _spare = TimerReuseGuard::keep();
         let duration = Duration::from_millis(20);
         tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap().block_on(async {
             let mut cancelled = Timer::after(duration);

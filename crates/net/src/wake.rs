@@ -7,21 +7,21 @@
 use std::sync::Arc;
 use std::task::{Context, Waker};
 
-use crate::loop_inbox::LoopInbox;
+use crate::loop_inbox::EventLoopInbox;
 
 /// A waker that remembers the event loop of its task, so that another thread wakes the task through the loop's inbox.
 #[derive(Debug)]
 pub struct Wake {
     waker: Waker,
     /// The inbox of the task's event loop; `None` when the task runs elsewhere.
-    inbox: Option<Arc<LoopInbox>>,
+    inbox: Option<Arc<EventLoopInbox>>,
 }
 
 impl Wake {
     /// Creates a waker for the task that is being polled with `cx`. On a thread without an event loop it acts as the
     /// plain waker.
     pub fn of(cx: &Context<'_>) -> Wake {
-        Wake { waker: cx.waker().clone(), inbox: LoopInbox::current() }
+        Wake { waker: cx.waker().clone(), inbox: EventLoopInbox::current() }
     }
 
     /// Returns whether this waker wakes the task that is being polled with `cx`.

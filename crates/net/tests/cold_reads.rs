@@ -11,7 +11,7 @@ use std::process::ExitCode;
 use std::sync::Arc;
 
 use host::{Disk, File, FileSlice, OpenMode};
-use ottla_net::{Config, Frames, Outbox, Peer, Server, Service, TurnResult, bind};
+use ottla_net::{Config, ConnectedClient, Frames, Outbox, RequestHandlingResult, Server, Service, bind};
 use wire::RecordsHole;
 
 fn main() -> ExitCode {
@@ -25,9 +25,9 @@ struct FileService(Arc<File>);
 impl Service for FileService {
     type Session = ();
 
-    fn connect(&self, _: Peer) {}
+    fn connect(&self, _: ConnectedClient) {}
 
-    fn turn(&self, (): &mut (), frames: &mut Frames<'_>, outbox: &mut Outbox) -> TurnResult {
+    fn turn(&self, (): &mut (), frames: &mut Frames<'_>, outbox: &mut Outbox) -> RequestHandlingResult {
         while let Some(frame) = frames.next() {
             let [at, len] = [&frame[..4], &frame[4..]].map(|bytes| u32::from_be_bytes(bytes.try_into().unwrap()));
             let encode = |out: &mut Vec<u8>, cuts: &mut Vec<RecordsHole>| {
@@ -38,7 +38,7 @@ impl Service for FileService {
             };
             outbox.push(encode, [FileSlice { file: Arc::clone(&self.0), position: at.into(), len }]);
         }
-        TurnResult::Done
+        RequestHandlingResult::Done
     }
 }
 

@@ -11,7 +11,9 @@ use std::net::{Ipv4Addr, TcpStream};
 use std::sync::Arc;
 use std::time::Duration;
 
-use ottla_net::{Config, Frames, LoopStats, Outbox, Peer, Server, Service, TurnResult, bind};
+use ottla_net::{
+    Config, ConnectedClient, EventLoopStats, Frames, Outbox, RequestHandlingResult, Server, Service, bind,
+};
 
 fn main() -> std::process::ExitCode {
     testkit::main()
@@ -23,11 +25,11 @@ struct SilentService;
 impl Service for SilentService {
     type Session = ();
 
-    fn connect(&self, _: Peer) {}
+    fn connect(&self, _: ConnectedClient) {}
 
-    fn turn(&self, (): &mut (), frames: &mut Frames<'_>, _: &mut Outbox) -> TurnResult {
+    fn turn(&self, (): &mut (), frames: &mut Frames<'_>, _: &mut Outbox) -> RequestHandlingResult {
         while frames.next().is_some() {}
-        TurnResult::Done
+        RequestHandlingResult::Done
     }
 }
 
@@ -42,7 +44,7 @@ fn connect(server: &Server) -> Vec<TcpStream> {
     (0..PEERS).map(|_| TcpStream::connect(server.local_addrs()[0]).unwrap()).collect()
 }
 
-fn until(server: &Server, condition: impl Fn(&LoopStats) -> bool) {
+fn until(server: &Server, condition: impl Fn(&EventLoopStats) -> bool) {
     let stats = server.stats().next().unwrap();
     testkit::wait_until("the event loop has served all peers", || condition(stats));
 }

@@ -30,7 +30,7 @@ const IMPATIENT: Duration = Duration::from_millis(100);
 
 /// The times that decide when a broker sends requests and when it gives up.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct LifecycleTimeouts {
+pub struct BrokerLifecycleTimeouts {
     /// The time between two heartbeats (`broker.heartbeat.interval.ms`).
     pub heartbeat_interval: Duration,
     /// The time without heartbeats after which the controllers fence the broker (`broker.session.timeout.ms`).
@@ -41,9 +41,9 @@ pub struct LifecycleTimeouts {
     pub stop_timeout: Duration,
 }
 
-impl Default for LifecycleTimeouts {
-    fn default() -> LifecycleTimeouts {
-        LifecycleTimeouts {
+impl Default for BrokerLifecycleTimeouts {
+    fn default() -> BrokerLifecycleTimeouts {
+        BrokerLifecycleTimeouts {
             heartbeat_interval: Duration::from_secs(2),
             session_timeout: Duration::from_secs(9),
             registration_timeout: Duration::from_secs(60),
@@ -54,15 +54,15 @@ impl Default for LifecycleTimeouts {
 
 /// The next step of the caller.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum LifecycleAction {
+pub enum BrokerLifecycleAction {
     /// Send a BrokerRegistration request to the active controller.
     Register(Registration),
     /// Send a BrokerHeartbeat request to the active controller.
     Heartbeat(Heartbeat),
-    /// Call [`LifecycleStateMachine::next`] again at this time, and earlier after each other call.
+    /// Call [`BrokerLifecycleStateMachine::next`] again at this time, and earlier after each other call.
     Wait(Duration),
     /// End the process, or continue to end it.
-    End(LifecycleOutcome),
+    End(BrokerLifecycleOutcome),
 }
 
 /// The fields of a BrokerRegistration request that follow from the lifecycle of the broker.
@@ -91,9 +91,9 @@ pub struct Heartbeat {
     pub cordoned_log_dirs: Option<Vec<Uuid>>,
 }
 
-/// The result of a request that [`LifecycleStateMachine::next`] returned.
+/// The result of a request that [`BrokerLifecycleStateMachine::next`] returned.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum LifecycleResponse {
+pub enum BrokerLifecycleResponse {
     /// The response to a BrokerRegistration request.
     Registration {
         /// Kafka's error code.
@@ -118,7 +118,7 @@ pub enum LifecycleResponse {
 
 /// The reason why the lifecycle of the broker is over.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum LifecycleOutcome {
+pub enum BrokerLifecycleOutcome {
     /// The process was asked to stop.
     Stopped {
         /// `true` if a controller has moved all leaderships away. `false` if none did so in time.
@@ -130,11 +130,11 @@ pub enum LifecycleOutcome {
 
 /// The registration and the heartbeats of one process. It has one request in flight.
 #[derive(Debug)]
-pub struct LifecycleStateMachine {
+pub struct BrokerLifecycleStateMachine {
     node: BrokerId,
     incarnation: Uuid,
-    timing: LifecycleTimeouts,
-    stage: LifecycleState,
+    timing: BrokerLifecycleTimeouts,
+    stage: BrokerLifecycleState,
     /// The epoch of the last registration, of this process or of one that stopped in order.
     epoch: i64,
     /// The end of the applied metadata, and the epoch of this node's registration in them.
@@ -154,27 +154,27 @@ pub struct LifecycleStateMachine {
 }
 
 #[derive(Debug, Clone, Copy)]
-enum LifecycleState {
+enum BrokerLifecycleState {
     Registering { since: Duration, is_first: bool, last_error: i16 },
     Registered { is_fenced: bool },
-    Ended(LifecycleOutcome),
+    Ended(BrokerLifecycleOutcome),
 }
 
-impl LifecycleStateMachine {
+impl BrokerLifecycleStateMachine {
     /// Begins the lifecycle of a process with the random id `incarnation`. `previous_epoch` is the epoch of the process
     /// before it, if that stopped in order (`.kafka_cleanshutdown`), otherwise -1.
     pub fn new(
         node: BrokerId,
         incarnation: Uuid,
         previous_epoch: i64,
-        timing: LifecycleTimeouts,
+        timing: BrokerLifecycleTimeouts,
         now: Duration,
-    ) -> LifecycleStateMachine {
-        LifecycleStateMachine {
+    ) -> BrokerLifecycleStateMachine {
+        BrokerLifecycleStateMachine {
             node,
             incarnation,
             timing,
-            stage: LifecycleState::Registering { since: now, is_first: true, last_error: NONE },
+            stage: BrokerLifecycleState::Registering { since: now, is_first: true, last_error: NONE },
             epoch: previous_epoch,
             applied: (Offset(0), NO_EPOCH),
             logs_open: false,
@@ -228,17 +228,17 @@ impl LifecycleStateMachine {
     pub fn stop(&mut self, now: Duration) {
         match self.stage {
             // A broker that isn't registered has no leaderships to hand over.
-            LifecycleState::Registering { .. } => {
-                self.stage = LifecycleState::Ended(LifecycleOutcome::Stopped { is_permitted: false })
+            BrokerLifecycleState::Registering { .. } => {
+                self.stage = BrokerLifecycleState::Ended(BrokerLifecycleOutcome::Stopped { is_permitted: false })
             }
-            LifecycleState::Registered { .. } => self.stopping_since = self.stopping_since.or(Some(now)),
-            LifecycleState::Ended(_) => {}
+            BrokerLifecycleState::Registered { .. } => self.stopping_since = self.stopping_since.or(Some(now)),
+            BrokerLifecycleState::Ended(_) => {}
         }
     }
 
     /// Returns the epoch of the broker's registration; `None` if it isn't registered.
     pub fn epoch(&self) -> Option<i64> {
-        matches!(self.stage, LifecycleState::Registered { .. }).then_some(self.epoch)
+        matches!(self.stage, BrokerLifecycleState::Registered { .. }).then_some(self.epoch)
     }
 
     /// Returns whether the applied metadata include the registration of this process. Before that, a log without a
@@ -251,16 +251,16 @@ impl LifecycleStateMachine {
     /// heartbeat is accepted before.
     pub fn fenced_from(&self) -> Duration {
         match self.stage {
-            LifecycleState::Registered { is_fenced: false } => self.accepted_at + self.timing.session_timeout,
+            BrokerLifecycleState::Registered { is_fenced: false } => self.accepted_at + self.timing.session_timeout,
             _ => Duration::ZERO,
         }
     }
 
-    /// Returns the next step. The caller passes the result of a request to [`LifecycleStateMachine::received`].
-    pub fn next(&mut self, now: Duration) -> LifecycleAction {
+    /// Returns the next step. The caller passes the result of a request to [`BrokerLifecycleStateMachine::received`].
+    pub fn next(&mut self, now: Duration) -> BrokerLifecycleAction {
         self.give_up(now);
-        if let LifecycleState::Ended(end) = self.stage {
-            return LifecycleAction::End(end);
+        if let BrokerLifecycleState::Ended(end) = self.stage {
+            return BrokerLifecycleAction::End(end);
         }
         let heartbeat = self.heartbeat();
         let due = match self.sent_at {
@@ -271,40 +271,45 @@ impl LifecycleStateMachine {
             None => self.next_at,
         };
         if due > now {
-            return LifecycleAction::Wait(due);
+            return BrokerLifecycleAction::Wait(due);
         }
         self.sent_at = Some(now);
         match self.stage {
-            LifecycleState::Registered { .. } => {
+            BrokerLifecycleState::Registered { .. } => {
                 self.sent = Some(heartbeat.clone());
-                LifecycleAction::Heartbeat(heartbeat)
+                BrokerLifecycleAction::Heartbeat(heartbeat)
             }
-            _ => LifecycleAction::Register(Registration { incarnation: self.incarnation, previous_epoch: self.epoch }),
+            _ => BrokerLifecycleAction::Register(Registration {
+                incarnation: self.incarnation,
+                previous_epoch: self.epoch,
+            }),
         }
     }
 
     /// Evaluates the result of a request.
-    pub fn received(&mut self, answer: LifecycleResponse, now: Duration) {
+    pub fn received(&mut self, answer: BrokerLifecycleResponse, now: Duration) {
         match (answer, self.stage) {
             (
-                LifecycleResponse::Registration { error_code, epoch },
-                LifecycleState::Registering { since, is_first, .. },
+                BrokerLifecycleResponse::Registration { error_code, epoch },
+                BrokerLifecycleState::Registering { since, is_first, .. },
             ) => {
                 self.sent_at = None;
                 match error_code {
                     NONE => self.registered(epoch, now),
                     code => match RegistrationError::of(code) {
-                        Some(refusal) => self.stage = LifecycleState::Ended(LifecycleOutcome::Refused(refusal)),
+                        Some(refusal) => {
+                            self.stage = BrokerLifecycleState::Ended(BrokerLifecycleOutcome::Refused(refusal))
+                        }
                         None => {
-                            self.stage = LifecycleState::Registering { since, is_first, last_error: code };
+                            self.stage = BrokerLifecycleState::Registering { since, is_first, last_error: code };
                             self.failed(now);
                         }
                     },
                 }
             }
             (
-                LifecycleResponse::Heartbeat { epoch, error_code, is_fenced, should_shut_down },
-                LifecycleState::Registered { .. },
+                BrokerLifecycleResponse::Heartbeat { epoch, error_code, is_fenced, should_shut_down },
+                BrokerLifecycleState::Registered { .. },
             ) if epoch == self.epoch => {
                 self.sent_at = None;
                 match error_code {
@@ -314,7 +319,7 @@ impl LifecycleStateMachine {
                     _ => self.failed(now),
                 }
             }
-            (LifecycleResponse::Nothing, _) => {
+            (BrokerLifecycleResponse::Nothing, _) => {
                 self.sent_at = None;
                 self.failed(now);
             }
@@ -326,7 +331,7 @@ impl LifecycleStateMachine {
     fn registered(&mut self, epoch: i64, now: Duration) {
         self.epoch = epoch;
         // Each registration begins fenced (KIP-631).
-        self.stage = LifecycleState::Registered { is_fenced: true };
+        self.stage = BrokerLifecycleState::Registered { is_fenced: true };
         (self.accepted, self.accepted_at, self.failures) = (None, now, 0);
     }
 
@@ -335,10 +340,10 @@ impl LifecycleStateMachine {
         let waits = sent.as_ref().is_some_and(|sent| sent.want_shut_down || (is_fenced && !sent.want_fence));
         // The permission counts only if this process has asked for it.
         if should_shut_down && self.stopping_since.is_some() {
-            self.stage = LifecycleState::Ended(LifecycleOutcome::Stopped { is_permitted: true });
+            self.stage = BrokerLifecycleState::Ended(BrokerLifecycleOutcome::Stopped { is_permitted: true });
             return;
         }
-        self.stage = LifecycleState::Registered { is_fenced };
+        self.stage = BrokerLifecycleState::Registered { is_fenced };
         (self.accepted, self.accepted_at, self.failures) = (sent, now, 0);
         self.next_at = now + if waits { IMPATIENT } else { self.timing.heartbeat_interval };
     }
@@ -347,8 +352,8 @@ impl LifecycleStateMachine {
     /// hand over.
     fn forgotten(&mut self, now: Duration) {
         self.stage = match self.stopping_since {
-            Some(_) => LifecycleState::Ended(LifecycleOutcome::Stopped { is_permitted: false }),
-            None => LifecycleState::Registering { since: now, is_first: false, last_error: NONE },
+            Some(_) => BrokerLifecycleState::Ended(BrokerLifecycleOutcome::Stopped { is_permitted: false }),
+            None => BrokerLifecycleState::Registering { since: now, is_first: false, last_error: NONE },
         };
         self.failed(now);
     }
@@ -365,18 +370,19 @@ impl LifecycleStateMachine {
         let is_over = |since: Duration, limit: Duration| now >= since + limit;
         match (self.stage, self.stopping_since) {
             // Later the broker waits for as long as there is no controller, unless another process has taken its id.
-            (LifecycleState::Registering { since, is_first, last_error }, _)
+            (BrokerLifecycleState::Registering { since, is_first, last_error }, _)
                 if is_over(since, self.timing.registration_timeout)
                     && (is_first || last_error == DUPLICATE_BROKER_REGISTRATION) =>
             {
-                self.stage =
-                    LifecycleState::Ended(LifecycleOutcome::Refused(RegistrationError::in_time(self.node, last_error)));
+                self.stage = BrokerLifecycleState::Ended(BrokerLifecycleOutcome::Refused(RegistrationError::in_time(
+                    self.node, last_error,
+                )));
             }
-            (LifecycleState::Registered { .. }, Some(since))
+            (BrokerLifecycleState::Registered { .. }, Some(since))
                 if is_over(since, self.timing.stop_timeout)
                     || is_over(since.max(self.accepted_at), self.patience()) =>
             {
-                self.stage = LifecycleState::Ended(LifecycleOutcome::Stopped { is_permitted: false });
+                self.stage = BrokerLifecycleState::Ended(BrokerLifecycleOutcome::Stopped { is_permitted: false });
             }
             _ => {}
         }
@@ -403,7 +409,7 @@ impl LifecycleStateMachine {
     /// Returns whether `heartbeat` tells the controller more than a newer metadata offset, so that it can't wait.
     fn is_news(&self, heartbeat: &Heartbeat) -> bool {
         match (&self.accepted, self.stage) {
-            (Some(last), LifecycleState::Registered { .. }) => {
+            (Some(last), BrokerLifecycleState::Registered { .. }) => {
                 *last != Heartbeat { metadata_offset: last.metadata_offset, ..heartbeat.clone() }
             }
             _ => true,

@@ -11,7 +11,7 @@ use record::{BrokerId, LeaderEpoch};
 
 use crate::error::RetriableError;
 use crate::error_codes::{FENCED_LEADER_EPOCH, NONE, NOT_CONTROLLER, NOT_LEADER_OR_FOLLOWER, UNKNOWN_LEADER_EPOCH};
-use crate::fetch_messages::{ControllerAddress, ReportedLeader};
+use crate::fetch_messages::{ControllerAddress, ReportedActiveController};
 
 /// The pause after the second failure in a row. Each further failure doubles the pause, and the first one costs none.
 const FIRST_PAUSE: Duration = Duration::from_millis(20);
@@ -92,7 +92,7 @@ impl ControllerDiscovery {
     pub(crate) fn answered(
         &mut self,
         error_code: i16,
-        leader: &ReportedLeader,
+        leader: &ReportedActiveController,
         now: Duration,
     ) -> Result<bool, RetriableError> {
         let is_news = leader.epoch > self.epoch;

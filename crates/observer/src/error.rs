@@ -1,6 +1,6 @@
 //! Failures of an observer: those after which it tries again, and those that end the node.
 
-use metadata::{ApplyError, DecodeError, LogEnd};
+use metadata::{DecodeError, LogEnd, RecordApplyError};
 use record::{LeaderEpoch, Offset};
 
 /// The reason why a node can no longer follow the metadata log. The node must stop.
@@ -22,7 +22,7 @@ pub enum FatalFetchError {
     Decode(#[from] DecodeError),
     /// A record contradicts the records before it.
     #[error(transparent)]
-    Apply(#[from] ApplyError),
+    Apply(#[from] RecordApplyError),
     /// A transaction of the log begins within another one, or ends without a beginning (KIP-868).
     #[error("the metadata log is malformed: the {record} record in the batch at offset {batch} is out of order")]
     Transaction {
@@ -72,19 +72,19 @@ pub enum RetriableError {
 
 /// A failure within a step of the observer.
 #[derive(Debug)]
-pub(crate) enum FetchFailure {
+pub(crate) enum MetadataFetchFailure {
     Fatal(FatalFetchError),
     RetriableError(RetriableError),
 }
 
-impl<E: Into<FatalFetchError>> From<E> for FetchFailure {
-    fn from(error: E) -> FetchFailure {
-        FetchFailure::Fatal(error.into())
+impl<E: Into<FatalFetchError>> From<E> for MetadataFetchFailure {
+    fn from(error: E) -> MetadataFetchFailure {
+        MetadataFetchFailure::Fatal(error.into())
     }
 }
 
-impl From<RetriableError> for FetchFailure {
-    fn from(setback: RetriableError) -> FetchFailure {
-        FetchFailure::RetriableError(setback)
+impl From<RetriableError> for MetadataFetchFailure {
+    fn from(setback: RetriableError) -> MetadataFetchFailure {
+        MetadataFetchFailure::RetriableError(setback)
     }
 }

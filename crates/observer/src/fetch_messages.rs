@@ -60,7 +60,7 @@ pub enum MetadataFetchTarget {
 
 /// The result of an observer's request.
 #[derive(Debug, Clone)]
-pub enum FetchResult<'a> {
+pub enum MetadataFetchResult<'a> {
     /// The response to a Fetch request.
     Fetch(ObserverFetchResponse<'a>),
     /// The response to a FetchSnapshot request.
@@ -71,7 +71,7 @@ pub enum FetchResult<'a> {
 
 /// The active controller, as far as a response names it (`current_leader` and `node_endpoints`).
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ReportedLeader {
+pub struct ReportedActiveController {
     /// The node id of the active controller; [`BrokerId::NONE`] if there is none, or if the controller that responds
     /// knows none.
     pub id: BrokerId,
@@ -87,7 +87,7 @@ pub struct ObserverFetchResponse<'a> {
     /// Kafka's error code: that of the response, or, if that is 0, that of the partition.
     pub error_code: i16,
     /// The active controller that the response names.
-    pub leader: ReportedLeader,
+    pub leader: ReportedActiveController,
     /// The offset below which records are committed; -1 if the controller doesn't know.
     pub high_watermark: Offset,
     /// The end of the log below which the controller's log can agree with the observer's, if the two have diverged.
@@ -105,7 +105,7 @@ pub struct SnapshotChunkResponse<'a> {
     /// Kafka's error code: that of the response, or, if that is 0, that of the partition.
     pub error_code: i16,
     /// The active controller that the response names.
-    pub leader: ReportedLeader,
+    pub leader: ReportedActiveController,
     /// The id of the checkpoint.
     pub id: LogEnd,
     /// The size of the whole checkpoint in bytes.

@@ -2,7 +2,7 @@
 //!
 //! * An [`Observer`] follows the metadata log: it finds the active controller, fetches records and checkpoints, and
 //!   returns an [`Image`](metadata::Image) of the cluster metadata whenever that has changed.
-//! * A [`LifecycleStateMachine`] registers the broker, sends its heartbeats, and asks for permission to stop.
+//! * A [`BrokerLifecycleStateMachine`] registers the broker, sends its heartbeats, and asks for permission to stop.
 //!
 //! Both are state machines without I/O, clocks and threads. The caller sends the request that they return, and passes
 //! them the response or the failure, with the time since an arbitrary start. Each has one request in flight. They need
@@ -29,16 +29,16 @@ mod offline_replay;
 mod uncommitted_batches;
 
 pub use broker_lifecycle::{
-    Heartbeat, LifecycleAction, LifecycleOutcome, LifecycleResponse, LifecycleStateMachine, LifecycleTimeouts,
-    Registration, RegistrationError,
+    BrokerLifecycleAction, BrokerLifecycleOutcome, BrokerLifecycleResponse, BrokerLifecycleStateMachine,
+    BrokerLifecycleTimeouts, Heartbeat, Registration, RegistrationError,
 };
 pub use error::{FatalFetchError, RetriableError};
 pub use fetch_messages::{
-    ControllerAddress, FetchResult, MetadataFetchTarget, NextMetadataFetch, ObserverFetchResponse, ReportedLeader,
-    SnapshotChunkResponse,
+    ControllerAddress, MetadataFetchResult, MetadataFetchTarget, NextMetadataFetch, ObserverFetchResponse,
+    ReportedActiveController, SnapshotChunkResponse,
 };
-pub use observer::{ImageUpdate, Observer};
-pub use offline_replay::{ReplayError, replay};
+pub use observer::{MetadataImageUpdate, Observer};
+pub use offline_replay::{MetadataReplayError, replay};
 
 #[cfg(test)]
 mod testing;

@@ -11,7 +11,7 @@ use crate::error::FatalFetchError;
 
 /// The records of all committed batches that the image doesn't contain.
 #[derive(Debug, Default)]
-pub(crate) struct TransactionBuffer {
+pub(crate) struct UnappliedMetadataRecords {
     records: Vec<Record>,
     /// The index in `records` of the BeginTransaction whose end hasn't come yet.
     begun: Option<usize>,
@@ -22,7 +22,7 @@ pub(crate) struct TransactionBuffer {
     timestamp_ms: i64,
 }
 
-impl TransactionBuffer {
+impl UnappliedMetadataRecords {
     /// Appends the records of the next committed batch.
     pub(crate) fn push(&mut self, batch: Batch) -> Result<(), FatalFetchError> {
         let (base_offset, end, timestamp_ms) = (batch.base_offset, batch.end(), batch.timestamp_ms);

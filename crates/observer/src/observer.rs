@@ -1,7 +1,7 @@
 //! The observer: it turns the responses of controllers into images of the cluster metadata.
 //!
 //! ```text
-//! Fetch          UncommittedBatches --(below the high watermark)--> TransactionBuffer --(none is open)--> Image
+//! Fetch          UncommittedBatches --(below the high watermark)--> UnappliedMetadataRecords --(none is open)--> Image
 //! FetchSnapshot  CheckpointDownload --(complete)--------------------------------------------------------> Image
 //! ```
 //!
@@ -17,13 +17,13 @@ use record::{BrokerId, Offset, Uuid};
 
 use crate::checkpoint_download::CheckpointDownload;
 use crate::controller_discovery::ControllerDiscovery;
-use crate::error::{FatalFetchError, FetchFailure, RetriableError};
+use crate::error::{FatalFetchError, MetadataFetchFailure, RetriableError};
 use crate::error_codes::{POSITION_OUT_OF_RANGE, SNAPSHOT_NOT_FOUND};
 use crate::fetch_messages::{
-    ControllerAddress, FetchResult, MetadataFetchTarget, NextMetadataFetch, ObserverFetchResponse,
+    ControllerAddress, MetadataFetchResult, MetadataFetchTarget, NextMetadataFetch, ObserverFetchResponse,
     SnapshotChunkResponse,
 };
-use crate::metadata_transaction_buffer::TransactionBuffer;
+use crate::metadata_transaction_buffer::UnappliedMetadataRecords;
 use crate::uncommitted_batches::UncommittedBatches;
 
 /// The high watermark before any response has one.
@@ -38,7 +38,7 @@ pub struct Observer {
     /// The end of the image that was returned last.
     returned: LogEnd,
     tail: UncommittedBatches,
-    staged: TransactionBuffer,
+    staged: UnappliedMetadataRecords,
     high_watermark: Offset,
     /// The topics that were deleted since the image that was returned last.
     removed_topics: Vec<Uuid>,
@@ -47,7 +47,7 @@ pub struct Observer {
 
 /// The effects of a response.
 #[derive(Debug, Default)]
-pub struct ImageUpdate {
+pub struct MetadataImageUpdate {
     /// The new cluster metadata, if the response changed it.
     pub image: Option<Arc<Image>>,
     /// The ids of the topics that the log deletes before the end of `image`, as far as the observer has read their
@@ -68,7 +68,7 @@ impl Observer {
             image: Arc::new(Image::new(cluster_id)),
             returned: LogEnd::START,
             tail: UncommittedBatches::new(LogEnd::START),
-            staged: TransactionBuffer::default(),
+            staged: UnappliedMetadataRecords::default(),
             high_watermark: UNKNOWN,
             removed_topics: Vec::new(),
             download: None,
@@ -98,16 +98,20 @@ impl Observer {
     ///
     /// # Errors
     /// The node can't follow the log any longer and must stop.
-    pub fn receive(&mut self, answer: &FetchResult<'_>, now: Duration) -> Result<ImageUpdate, FatalFetchError> {
+    pub fn receive(
+        &mut self,
+        answer: &MetadataFetchResult<'_>,
+        now: Duration,
+    ) -> Result<MetadataImageUpdate, FatalFetchError> {
         let outcome = match answer {
-            FetchResult::Fetch(answer) => self.fetched(answer, now),
-            FetchResult::Snapshot(answer) => self.downloaded(answer, now),
-            FetchResult::Nothing => Err(RetriableError::NoResponse.into()),
+            MetadataFetchResult::Fetch(answer) => self.fetched(answer, now),
+            MetadataFetchResult::Snapshot(answer) => self.downloaded(answer, now),
+            MetadataFetchResult::Nothing => Err(RetriableError::NoResponse.into()),
         };
         let setback = match outcome {
             Ok(()) => None,
-            Err(FetchFailure::Fatal(fatal)) => return Err(fatal),
-            Err(FetchFailure::RetriableError(setback)) => {
+            Err(MetadataFetchFailure::Fatal(fatal)) => return Err(fatal),
+            Err(MetadataFetchFailure::RetriableError(setback)) => {
                 self.discovery.search(now);
                 Some(setback)
             }
@@ -115,10 +119,10 @@ impl Observer {
         let image = self.publish();
         // Deletions are reported together with the first image that lacks the topics.
         let removed_topics = if image.is_some() { std::mem::take(&mut self.removed_topics) } else { Vec::new() };
-        Ok(ImageUpdate { image, removed_topics, setback })
+        Ok(MetadataImageUpdate { image, removed_topics, setback })
     }
 
-    fn fetched(&mut self, answer: &ObserverFetchResponse<'_>, now: Duration) -> Result<(), FetchFailure> {
+    fn fetched(&mut self, answer: &ObserverFetchResponse<'_>, now: Duration) -> Result<(), MetadataFetchFailure> {
         if !self.discovery.answered(answer.error_code, &answer.leader, now)? {
             return Ok(());
         }
@@ -138,7 +142,7 @@ impl Observer {
         Ok(stored?)
     }
 
-    fn truncate(&mut self, diverging: LogEnd) -> Result<(), FetchFailure> {
+    fn truncate(&mut self, diverging: LogEnd) -> Result<(), MetadataFetchFailure> {
         let (before, applied) = (self.tail.end(), self.tail.start().offset);
         // Applied records were committed. A controller without them has lost data, and an image can't go back.
         self.tail.truncate(diverging).map_err(|to| FatalFetchError::Truncated { to, applied })?;
@@ -166,7 +170,7 @@ impl Observer {
         Ok(())
     }
 
-    fn begin_download(&mut self, id: LogEnd) -> Result<(), FetchFailure> {
+    fn begin_download(&mut self, id: LogEnd) -> Result<(), MetadataFetchFailure> {
         let applied = self.tail.start();
         if id.offset <= Offset(0) || id == applied {
             return Err(RetriableError::NoProgress(applied.offset).into());
@@ -179,7 +183,7 @@ impl Observer {
         Ok(())
     }
 
-    fn downloaded(&mut self, answer: &SnapshotChunkResponse<'_>, now: Duration) -> Result<(), FetchFailure> {
+    fn downloaded(&mut self, answer: &SnapshotChunkResponse<'_>, now: Duration) -> Result<(), MetadataFetchFailure> {
         let is_gone = matches!(answer.error_code, SNAPSHOT_NOT_FOUND | POSITION_OUT_OF_RANGE);
         // The controller of another epoch can have other bytes under the same id.
         if is_gone || answer.leader.epoch > self.discovery.epoch() {
@@ -197,7 +201,7 @@ impl Observer {
     }
 
     /// Replaces the image by that of a complete checkpoint.
-    fn restore(&mut self, download: &CheckpointDownload) -> Result<(), FetchFailure> {
+    fn restore(&mut self, download: &CheckpointDownload) -> Result<(), MetadataFetchFailure> {
         let id = download.id();
         let checkpoint = match checkpoint::decode(self.image.cluster_id(), id, download.bytes()) {
             Ok(checkpoint) => checkpoint,
@@ -209,7 +213,7 @@ impl Observer {
         self.discovery.learn(&checkpoint.voters);
         self.image = Arc::new(checkpoint.image);
         // The checkpoint replaces everything before it, an open transaction too.
-        (self.tail, self.staged) = (UncommittedBatches::new(id), TransactionBuffer::default());
+        (self.tail, self.staged) = (UncommittedBatches::new(id), UnappliedMetadataRecords::default());
         // The next response comes at once and tells how much is missing after the checkpoint.
         self.high_watermark = UNKNOWN;
         Ok(())

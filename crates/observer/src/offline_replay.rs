@@ -5,11 +5,11 @@ use metadata::{Image, LogEnd, batches};
 use record::Uuid;
 
 use crate::error::FatalFetchError;
-use crate::metadata_transaction_buffer::TransactionBuffer;
+use crate::metadata_transaction_buffer::UnappliedMetadataRecords;
 
 /// The reason why a metadata log can't be added up.
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
-pub enum ReplayError {
+pub enum MetadataReplayError {
     /// The newest checkpoint is damaged, or has an unknown record.
     #[error(transparent)]
     Checkpoint(#[from] CheckpointError),
@@ -30,16 +30,16 @@ pub enum ReplayError {
 ///
 /// # Errors
 /// The metadata are damaged or incomplete.
-pub fn replay(cluster_id: Uuid, start: Option<(LogEnd, &[u8])>, log: &[u8]) -> Result<Image, ReplayError> {
+pub fn replay(cluster_id: Uuid, start: Option<(LogEnd, &[u8])>, log: &[u8]) -> Result<Image, MetadataReplayError> {
     let image = match start {
         Some((end, bytes)) => checkpoint::decode(cluster_id, end, bytes)?.image,
         None => Image::new(cluster_id),
     };
-    let (mut staged, mut end) = (TransactionBuffer::default(), image.end());
+    let (mut staged, mut end) = (UnappliedMetadataRecords::default(), image.end());
     for batch in batches(log) {
         let batch = batch.map_err(FatalFetchError::from)?;
         if batch.base_offset != end.offset {
-            return Err(ReplayError::Missing(end.offset.0));
+            return Err(MetadataReplayError::Missing(end.offset.0));
         }
         end = batch.end();
         staged.push(batch)?;
@@ -51,7 +51,7 @@ pub fn replay(cluster_id: Uuid, start: Option<(LogEnd, &[u8])>, log: &[u8]) -> R
         None => image,
     };
     // The records of an open transaction are still in the buffer.
-    if image.end().offset < end.offset { Err(ReplayError::Unfinished) } else { Ok(image) }
+    if image.end().offset < end.offset { Err(MetadataReplayError::Unfinished) } else { Ok(image) }
 }
 
 #[cfg(test)]
@@ -81,13 +81,13 @@ mod tests {
         let half = replay(CLUSTER, None, &first).unwrap();
         let checkpoint = checkpoint::encode(&half, &[], 0);
         assert_eq!(replay(CLUSTER, Some((half.end(), &checkpoint)), &second), Ok(whole));
-        assert_eq!(replay(CLUSTER, None, &second), Err(ReplayError::Missing(0)));
+        assert_eq!(replay(CLUSTER, None, &second), Err(MetadataReplayError::Missing(0)));
     }
 
     #[test]
     fn a_log_that_ends_within_a_transaction_is_refused() {
         let begin = batch(0, 1, vec![BeginTransactionRecord { name: None }.into(), level(30)]);
-        assert_eq!(replay(CLUSTER, None, &begin), Err(ReplayError::Unfinished));
+        assert_eq!(replay(CLUSTER, None, &begin), Err(MetadataReplayError::Unfinished));
         let end = batch(2, 1, vec![EndTransactionRecord {}.into()]);
         assert_eq!(replay(CLUSTER, None, &[begin, end].concat()).unwrap().end().offset, Offset(3));
     }

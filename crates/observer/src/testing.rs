@@ -7,10 +7,10 @@ use record::{BrokerId, LeaderEpoch, Offset, Uuid};
 
 use crate::error_codes::{FENCED_LEADER_EPOCH, NONE, NOT_LEADER_OR_FOLLOWER, SNAPSHOT_NOT_FOUND, UNKNOWN_LEADER_EPOCH};
 use crate::fetch_messages::{
-    ControllerAddress, FetchResult, MetadataFetchTarget, NextMetadataFetch, ObserverFetchResponse, ReportedLeader,
-    SnapshotChunkResponse,
+    ControllerAddress, MetadataFetchResult, MetadataFetchTarget, NextMetadataFetch, ObserverFetchResponse,
+    ReportedActiveController, SnapshotChunkResponse,
 };
-use crate::{FatalFetchError, ImageUpdate, Observer};
+use crate::{FatalFetchError, MetadataImageUpdate, Observer};
 
 pub(crate) const CLUSTER: Uuid = Uuid([7; 16]);
 
@@ -71,10 +71,14 @@ impl FakeQuorum {
     }
 
     /// Answers the observer's next request.
-    pub(crate) fn exchange(&self, observer: &mut Observer, now: Duration) -> Result<ImageUpdate, FatalFetchError> {
+    pub(crate) fn exchange(
+        &self,
+        observer: &mut Observer,
+        now: Duration,
+    ) -> Result<MetadataImageUpdate, FatalFetchError> {
         let request = observer.next_request();
         let asked = request.controller.port;
-        let leader = ReportedLeader {
+        let leader = ReportedActiveController {
             id: BrokerId(i32::from(self.leader)),
             epoch: self.epoch,
             address: Some(address(self.leader)),
@@ -102,16 +106,16 @@ impl FakeQuorum {
                     _ if known.epoch != end.epoch || known.offset < end.offset => fetched.diverging_epoch = Some(known),
                     _ => fetched.records = &records,
                 }
-                FetchResult::Fetch(fetched)
+                MetadataFetchResult::Fetch(fetched)
             }
-            MetadataFetchTarget::Log { .. } => FetchResult::Fetch(fetched),
+            MetadataFetchTarget::Log { .. } => MetadataFetchResult::Fetch(fetched),
             MetadataFetchTarget::Snapshot { id, position } => {
                 let checkpoint = self.checkpoint.as_ref().filter(|(newest, _)| *newest == id && error_code == NONE);
                 let all = checkpoint.map_or(&[][..], |(_, bytes)| bytes);
                 let error_code = if error_code == NONE && all.is_empty() { SNAPSHOT_NOT_FOUND } else { error_code };
                 let rest = all.get(position as usize..).unwrap_or_default();
                 let bytes = &rest[..rest.len().min(self.max_bytes)];
-                FetchResult::Snapshot(SnapshotChunkResponse {
+                MetadataFetchResult::Snapshot(SnapshotChunkResponse {
                     error_code,
                     leader,
                     id,

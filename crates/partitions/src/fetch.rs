@@ -18,6 +18,6 @@ pub use partition_read::{
     FetchReadTotals, FetchedTopic, PartitionFetchRequest, PartitionRead, ReadAttemptOptions, TOPIC_IDS_FROM,
 };
 pub use requester::{FetchRequester, FollowerBroker, LeaderFetchContext, is_from_follower};
-pub use session::{FINAL_EPOCH, FetchSession, INITIAL_EPOCH, UpdatedSession};
+pub use session::{FINAL_EPOCH, FetchSession, INITIAL_EPOCH, UpdatedFetchSession};
 pub use session_cache::{FetchSessionOwner, FetchSessions};
 pub use session_partitions::{NewSessionPartition, SessionPartitionChange, SessionPartitions};

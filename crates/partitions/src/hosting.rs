@@ -16,21 +16,24 @@ use config::{ThrottledRates, TopicConfig, cordoned_log_dirs, effective_settings}
 use host::Pool;
 use metadata::{Configs, Image, Topic};
 use record::{BrokerId, PartitionIndex, Uuid};
-use storage::{LeftoverDir, LeftoverKind, Log, LogDir, LogDirContents, LogDirMoveResult, SyncedTopics};
+use storage::{
+    FlushEveryMessageTopics, LeftoverPartitionDir, LeftoverPartitionDirKind, Log, LogDir, LogDirContents,
+    LogDirMoveResult,
+};
 
 use crate::internal_topics::is_internal;
-use crate::log_dirs::{DuplicateLogError, ListedLogs, LogDirs, Trash, in_parallel};
-use crate::partition::{FlushQueue, IsrChangeQueue, Partition, RetiredLog, TopicSettings};
+use crate::log_dirs::{DuplicateLogError, LogDirs, LogsFoundAtStartup, Trash, in_parallel};
+use crate::partition::{FlushQueue, IsrChangeQueue, OutOfServiceLog, Partition, TopicSettings};
 use crate::replica_fetcher::{FollowedPartition, ReplicaFetchers};
 use crate::replication_throttle::ReplicationThrottles;
 use crate::view::{HostedPartition, HostedTopic, View};
 pub use log_dir_move::{FinishedFutureLog, LogDirMove};
 pub use log_opener::LogOpener;
 use log_opener::{LogToOpen, LogUnavailableError};
-pub use logs_open_flag::LogsOpenFlag;
-pub use replica_integrity::{DoubtfulReplicas, ReplicaIntegrity};
+pub use logs_open_flag::LogsLoadedFlag;
+pub use replica_integrity::{PossiblyIncompleteReplicas, ReplicaDataLossTracker};
 pub use stray_logs::KnownTopics;
-use stray_logs::LogOwnership;
+use stray_logs::LogMetadataMatch;
 
 /// The parts of a node that replicate its partitions.
 pub struct ReplicationContext {
@@ -69,7 +72,7 @@ pub struct HostedLogs {
     is_started: bool,
     /// The logs on disk that [`HostedLogs::compare_with_metadata`] has found, for the first [`HostedLogs::open`], which
     /// then need not search for them.
-    listed: ListedLogs,
+    listed: LogsFoundAtStartup,
 }
 
 impl HostedLogs {
@@ -98,7 +101,7 @@ impl HostedLogs {
             trash,
             is_compared: false,
             is_started: false,
-            listed: ListedLogs::default(),
+            listed: LogsFoundAtStartup::default(),
         }
     }
 
@@ -116,7 +119,7 @@ impl HostedLogs {
             // An error fails the directory, whose partitions are offline then.
             let _ = dir.begin_session();
         }
-        let mut listed = ListedLogs(dirs.all().iter().map(|_| Vec::new()).collect());
+        let mut listed = LogsFoundAtStartup(dirs.all().iter().map(|_| Vec::new()).collect());
         let mut leftovers = Vec::new();
         for (index, dir) in dirs.working() {
             let mut beside_logs = Vec::new();
@@ -137,7 +140,7 @@ impl HostedLogs {
         // Before the leftovers are handled, because the older one of two logs becomes a leftover.
         let older = dirs.resolve_duplicates()?;
         // Renaming the older logs has made the list outdated.
-        self.listed = if older.is_empty() { listed } else { ListedLogs::default() };
+        self.listed = if older.is_empty() { listed } else { LogsFoundAtStartup::default() };
         leftovers.extend(older);
         let (removed, strays) = stray_logs::handle_leftovers(&dirs, known, leftovers);
         self.opener.metrics.stray_logs.store(strays as u64, Ordering::Relaxed);
@@ -153,7 +156,7 @@ impl HostedLogs {
         &self,
         dir: &LogDir,
         known: &KnownTopics<'_>,
-        leftovers: &mut Vec<LeftoverDir>,
+        leftovers: &mut Vec<LeftoverPartitionDir>,
     ) -> std::io::Result<Vec<(String, Uuid)>> {
         let LogDirContents { logs, leftovers: found } = dir.contents()?;
         leftovers.extend(found);
@@ -169,10 +172,10 @@ impl HostedLogs {
                 continue;
             };
             match known.owner(name, id) {
-                LogOwnership::Partition => served.push((name.clone(), id)),
-                LogOwnership::DeletedTopic | LogOwnership::OtherBrokers => gone.push(name.as_str()),
+                LogMetadataMatch::Partition => served.push((name.clone(), id)),
+                LogMetadataMatch::DeletedTopic | LogMetadataMatch::OtherBrokers => gone.push(name.as_str()),
                 // Never deleted: the metadata may be older than the log, for example after a restore from a backup.
-                LogOwnership::Unknown => strays.push(name.as_str()),
+                LogMetadataMatch::Unknown => strays.push(name.as_str()),
             }
         }
         if !gone.is_empty() {
@@ -183,8 +186,8 @@ impl HostedLogs {
                 "removing the logs of deleted topics and of partitions that have moved to other brokers"
             );
         }
-        leftovers.extend(dir.set_all_aside(&gone, LeftoverKind::Deleted)?);
-        leftovers.extend(dir.set_all_aside(&strays, LeftoverKind::Stray)?);
+        leftovers.extend(dir.set_all_aside(&gone, LeftoverPartitionDirKind::Deleted)?);
+        leftovers.extend(dir.set_all_aside(&strays, LeftoverPartitionDirKind::Stray)?);
         Ok(served)
     }
 
@@ -342,7 +345,7 @@ impl HostedLogs {
         let metadata_of = |hosted: &'_ Arc<HostedTopic>| view.image().topic_by_id(hosted.id).map(Arc::clone);
         let topics: Vec<_> = offline.filter_map(|hosted| Some((metadata_of(hosted)?, Arc::clone(hosted)))).collect();
         let topics = topics.iter().map(|(topic, hosted)| (&**topic, Some(&**hosted))).collect();
-        self.open_topics(view, topics, false, &ListedLogs::default())
+        self.open_topics(view, topics, false, &LogsFoundAtStartup::default())
     }
 
     /// Opens those replicas of this node in `topics` that are not open yet. Each topic comes with its partitions in
@@ -353,7 +356,7 @@ impl HostedLogs {
         view: &View,
         topics: Vec<(&Topic, Option<&HostedTopic>)>,
         is_new: bool,
-        listed: &ListedLogs,
+        listed: &LogsFoundAtStartup,
     ) -> Vec<HostedTopic> {
         let settings: Vec<_> = topics.iter().map(|(topic, _)| TopicSettings::new(self.topic_config(topic))).collect();
         // A replica that has moved to other brokers is retired.
@@ -493,15 +496,15 @@ impl HostedLogs {
 
     /// Returns the topics that have `flush.messages=1` in the metadata `image`. Returns no topics in a cluster of one
     /// broker, whose logs are never compared.
-    pub fn synced_topics(&self, image: &Image) -> SyncedTopics {
+    pub fn synced_topics(&self, image: &Image) -> FlushEveryMessageTopics {
         const KEY: &str = "flush.messages";
         if image.brokers().nth(1).is_none() {
-            return SyncedTopics::default();
+            return FlushEveryMessageTopics::default();
         }
         let by_default = self.defaults_of(image).log_config().flush_messages == 1;
         let own = |topic: &Topic| Some(topic.configs.value(KEY)?.trim().parse() == Ok(1));
         let exceptions = image.topics().iter().filter(|topic| own(topic).is_some_and(|own| own != by_default));
-        SyncedTopics { by_default, exceptions: exceptions.map(|topic| topic.id).collect() }
+        FlushEveryMessageTopics { by_default, exceptions: exceptions.map(|topic| topic.id).collect() }
     }
 
     /// Returns the settings for topics without own values: the configuration file, overridden by the dynamic configs of
@@ -559,22 +562,22 @@ impl HostedLogs {
 
     /// Renames the logs of these partitions, which are out of service. The files are removed after
     /// `file.delete.delay.ms`.
-    fn delete(&mut self, partitions: Vec<(&HostedTopic, &Arc<Partition>, RetiredLog)>, now: Duration) {
+    fn delete(&mut self, partitions: Vec<(&HostedTopic, &Arc<Partition>, OutOfServiceLog)>, now: Duration) {
         let dirs = Arc::clone(&self.opener.dirs);
         let mut shares: Vec<(Vec<Log>, Vec<_>)> = dirs.all().iter().map(|_| Default::default()).collect();
         let mut set_aside = Vec::new();
         for (topic, partition, retired) in partitions {
             match retired {
-                RetiredLog::Log(log) => {
+                OutOfServiceLog::Log(log) => {
                     let (logs, owners) = &mut shares[dirs.index_of(log.dir())];
                     logs.push(log);
                     owners.push((topic, partition));
                 }
-                RetiredLog::Broken => {
+                OutOfServiceLog::Broken => {
                     let renamed = partition.dir().set_aside(&log_name(&topic.name, partition.index()));
                     set_aside.push(((topic, partition), renamed));
                 }
-                RetiredLog::Already => {}
+                OutOfServiceLog::Already => {}
             }
         }
         for (dir, (logs, owners)) in dirs.all().iter().zip(shares) {
@@ -607,7 +610,7 @@ impl HostedLogs {
     /// logs were closed without an error.
     pub fn close(&mut self, view: &View) {
         let dirs: &LogDirs = &self.opener.dirs;
-        let mut closing: Vec<DirShutdown<'_>> = dirs.all().iter().map(|dir| DirShutdown::new(dir)).collect();
+        let mut closing: Vec<LogDirShutdown<'_>> = dirs.all().iter().map(|dir| LogDirShutdown::new(dir)).collect();
         for topic in view.topics() {
             for (index, hosted) in (0..).map(PartitionIndex).zip(&topic.partitions) {
                 let partition = match hosted {
@@ -624,9 +627,9 @@ impl HostedLogs {
                 // Before the partition retires, because only a log in use notes its high watermark.
                 partition.note_high_watermark();
                 match partition.retire() {
-                    RetiredLog::Log(log) => closing.logs.push(log),
-                    RetiredLog::Already => {}
-                    RetiredLog::Broken => closing.is_clean = false,
+                    OutOfServiceLog::Log(log) => closing.logs.push(log),
+                    OutOfServiceLog::Already => {}
+                    OutOfServiceLog::Broken => closing.is_clean = false,
                 }
             }
         }
@@ -640,16 +643,16 @@ impl HostedLogs {
 }
 
 /// The closing of one log directory: its logs, and whether the directory gets the mark of a clean shutdown.
-struct DirShutdown<'d> {
+struct LogDirShutdown<'d> {
     dir: &'d LogDir,
     logs: Vec<Log>,
     /// `false` when a log of the directory cannot be closed, so the next start must recover the directory's logs.
     is_clean: bool,
 }
 
-impl DirShutdown<'_> {
-    fn new(dir: &LogDir) -> DirShutdown<'_> {
-        DirShutdown { dir, logs: Vec::new(), is_clean: !dir.failed() }
+impl LogDirShutdown<'_> {
+    fn new(dir: &LogDir) -> LogDirShutdown<'_> {
+        LogDirShutdown { dir, logs: Vec::new(), is_clean: !dir.failed() }
     }
 
     fn run(self, threads: usize) {

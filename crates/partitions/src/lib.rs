@@ -38,7 +38,7 @@ pub struct Partitions {
     /// The files of deleted logs and segments, which are removed after `file.delete.delay.ms`.
     pub trash: log_dirs::Trash,
     /// The flag that is set once the logs are open. Until then clients wait.
-    pub logs_open: Arc<hosting::LogsOpenFlag>,
+    pub logs_open: Arc<hosting::LogsLoadedFlag>,
     /// The fetch sessions of all clients (KIP-227).
     pub fetch_sessions: fetch::FetchSessions,
     /// The threads that copy partitions from other brokers.

@@ -15,9 +15,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use config::cordoned_log_dirs;
 use host::absolute;
 use record::Uuid;
-use storage::{LeftoverDir, LeftoverKind, LogDir};
+use storage::{LeftoverPartitionDir, LeftoverPartitionDirKind, LogDir};
 
-use preferred_dirs::PreferredDirs;
+use preferred_dirs::PreferredLogDirs;
 pub use trash::Trash;
 
 /// The log directories of a node; none if the node is only a controller. Other code refers to a directory by its index
@@ -35,7 +35,7 @@ pub struct LogDirs {
     /// The indexes of the log directories that get no new logs (`cordoned.log.dirs`).
     cordoned: Mutex<BTreeSet<usize>>,
     /// The directories that clients chose for logs that do not exist yet. As in Apache Kafka, a restart forgets them.
-    preferred: Mutex<PreferredDirs>,
+    preferred: Mutex<PreferredLogDirs>,
 }
 
 /// The reason why no log directory takes new logs.
@@ -62,9 +62,9 @@ pub enum LogLocation {
 /// The logs that a start has listed: for each log directory their names, in ascending order, with their topic ids. The
 /// list is valid until a log is created, renamed or removed.
 #[derive(Debug, Default)]
-pub struct ListedLogs(pub Vec<Vec<(String, Uuid)>>);
+pub struct LogsFoundAtStartup(pub Vec<Vec<(String, Uuid)>>);
 
-impl ListedLogs {
+impl LogsFoundAtStartup {
     fn id(&self, dir: usize, name: &str) -> Option<Uuid> {
         let logs = self.0.get(dir)?;
         let at = logs.binary_search_by(|(log, _)| log.as_str().cmp(name)).ok()?;
@@ -183,7 +183,7 @@ impl LogDirs {
     ///
     /// # Errors
     /// The log was not found, and a directory could not be searched.
-    pub fn find(&self, name: &str, id: Uuid, listed: &ListedLogs) -> io::Result<LogLocation> {
+    pub fn find(&self, name: &str, id: Uuid, listed: &LogsFoundAtStartup) -> io::Result<LogLocation> {
         if let Some((index, _)) = self.working().find(|(index, _)| listed.id(*index, name) == Some(id)) {
             return Ok(LogLocation::Found(index));
         }
@@ -244,7 +244,7 @@ impl LogDirs {
         self.lock_preferred().add(name, index);
     }
 
-    fn lock_preferred(&self) -> MutexGuard<'_, PreferredDirs> {
+    fn lock_preferred(&self) -> MutexGuard<'_, PreferredLogDirs> {
         self.preferred.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -255,7 +255,7 @@ impl LogDirs {
     ///
     /// # Errors
     /// A log lies in two directories, and neither is known to be the older one.
-    pub fn resolve_duplicates(&self) -> Result<Vec<(usize, LeftoverDir)>, DuplicateLogError> {
+    pub fn resolve_duplicates(&self) -> Result<Vec<(usize, LeftoverPartitionDir)>, DuplicateLogError> {
         let set_aside = if self.dirs.len() > 1 { self.set_older_aside()? } else { Vec::new() };
         if self.may_hide_logs() {
             self.working().for_each(|(_, dir)| dir.claim_logs());
@@ -274,7 +274,7 @@ impl LogDirs {
         self.dirs.iter().any(|dir| dir.claims_logs())
     }
 
-    fn set_older_aside(&self) -> Result<Vec<(usize, LeftoverDir)>, DuplicateLogError> {
+    fn set_older_aside(&self) -> Result<Vec<(usize, LeftoverPartitionDir)>, DuplicateLogError> {
         let (mut set_aside, mut seen) = (Vec::new(), HashMap::new());
         for (index, dir) in self.working() {
             let logs = match dir.all_logs() {
@@ -287,8 +287,8 @@ impl LogDirs {
                     let (newer, older) = self.newer(&log, other, index)?;
                     // Only a copy is known to have all records of the older log.
                     let kind = match self.dirs[newer].was_copied_here(&log)? {
-                        true => LeftoverKind::Deleted,
-                        false => LeftoverKind::Stray,
+                        true => LeftoverPartitionDirKind::Deleted,
+                        false => LeftoverPartitionDirKind::Stray,
                     };
                     let dir = self.dirs[older].path().display();
                     tracing::info!(
@@ -350,7 +350,7 @@ fn has_log_of(dir: &LogDir, name: &str, id: Uuid) -> io::Result<bool> {
     match dir.settled_topic_id(name, |known| known == id)? {
         Some(found) if found == id => Ok(true),
         Some(_) => {
-            let aside = dir.set_all_aside(&[name], LeftoverKind::Stray)?;
+            let aside = dir.set_all_aside(&[name], LeftoverPartitionDirKind::Stray)?;
             tracing::warn!(
                 log = name,
                 renamed_to = aside[0].name,

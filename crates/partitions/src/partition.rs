@@ -38,26 +38,26 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use config::TopicConfig;
 use config::topic::CleanupPolicy;
-use metrics::page_cache::CachedBytes;
+use metrics::page_cache::PageCacheBytesGauge;
 use metrics::partition_traffic::PartitionTraffic;
 use record::{LeaderEpoch, Offset, PartitionIndex, ProduceRules, ProducedBatch, Timestamp, TopicId};
 use storage::{ActiveProducer, AppendOutcomes, CloseError, Flush, Log, LogConfig, LogDir, LogPosition, LogReader};
 use wire::ErrorCode;
 
-pub use ack_point::AckPoint;
+pub use ack_point::AckCondition;
 pub use acknowledgement::AckWaiter;
-pub use changed_partitions::{ChangedPartitions, PartitionChange};
+pub use changed_partitions::{ChangedPartitions, PartitionChangeKind};
 use cleaner_state::CleanerState;
 pub use errors::{DeleteRecordsError, MarkerAppendError, PartitionAppendError, RetentionError};
 use flush_queue::FlushState;
 pub use flush_queue::{FLUSHES_MAX, FlushQueue};
-pub use follower::{FollowerAppendError, FollowerFetchPosition, LeaderOffsets, RemovedFiles, Truncation};
+pub use follower::{FollowerAppendError, FollowerFetchPosition, LeaderOffsets, RemovedSegmentFiles, Truncation};
 pub use isr_change_queue::IsrChangeQueue;
 pub use leadership::LeadershipTenure;
 use leadership::{Leadership, SharedLeadership};
-pub use log_lock::RetiredLog;
+pub use log_lock::OutOfServiceLog;
 use log_lock::{LogLock, LogState};
-pub use offset_waiters::{WaiterId, Waiters};
+pub use offset_waiters::{OffsetWaiterId, Waiters};
 use replication::ReplicationState;
 
 /// A partition of which this node has a replica, with its open log.
@@ -92,7 +92,7 @@ pub struct Partition {
     /// The number of times that records were removed from the end of the log, because the leader doesn't have them.
     truncations: AtomicU64,
     traffic: PartitionTraffic,
-    cached_bytes: CachedBytes,
+    cached_bytes: PageCacheBytesGauge,
     cleaning: CleanerState,
 }
 
@@ -155,7 +155,7 @@ impl Partition {
             flush_failed_below: AtomicI64::new(i64::MIN),
             truncations: AtomicU64::new(0),
             traffic: PartitionTraffic::default(),
-            cached_bytes: CachedBytes::default(),
+            cached_bytes: PageCacheBytesGauge::default(),
             cleaning: CleanerState::default(),
         }
     }
@@ -245,7 +245,7 @@ impl Partition {
         batches: &[ProducedBatch<'_>],
         now: Timestamp,
         outcomes: &mut AppendOutcomes,
-    ) -> Result<AckPoint, PartitionAppendError> {
+    ) -> Result<AckCondition, PartitionAppendError> {
         let decided = outcomes.len();
         let (appended, tenure) = self.log.with(|log| {
             // Loaded under the lock of the log, which `follow` holds too, so that no batch gets an epoch that has
@@ -268,17 +268,17 @@ impl Partition {
 
     /// Returns the state that the partition must reach before a client may learn of its present records. Requests a
     /// flush if one is needed for that.
-    pub fn ack_point(self: &Arc<Self>) -> AckPoint {
+    pub fn ack_point(self: &Arc<Self>) -> AckCondition {
         self.ack_point_in(self.leadership.tenure())
     }
 
-    fn ack_point_in(self: &Arc<Self>, tenure: LeadershipTenure) -> AckPoint {
+    fn ack_point_in(self: &Arc<Self>, tenure: LeadershipTenure) -> AckCondition {
         let end = self.reader.end().offset;
         let durable = self.settings.load().log.durable_before_ack(end);
         if durable > self.reader.durable_end().offset {
             self.flush_queue.add(self);
         }
-        AckPoint { durable, committed: self.replication.get().map(|_| end), tenure }
+        AckCondition { durable, committed: self.replication.get().map(|_| end), tenure }
     }
 
     /// Syncs all records of the log to the disk, and wakes the requests that wait for that. Blocks. The threads of the
@@ -423,7 +423,7 @@ impl Partition {
     }
 
     /// Returns the number of the log's bytes in the page cache, as the latest scrape has found it.
-    pub fn cached_bytes(&self) -> &CachedBytes {
+    pub fn cached_bytes(&self) -> &PageCacheBytesGauge {
         &self.cached_bytes
     }
 
@@ -443,7 +443,7 @@ impl Partition {
         end: ReadUpperBound,
         changes: &Arc<ChangedPartitions>,
         number: u32,
-    ) -> Option<WaiterId> {
+    ) -> Option<OffsetWaiterId> {
         let waiters = self.waiters(end)?;
         loop {
             let beyond = self.read_end(end).offset;
@@ -469,7 +469,7 @@ impl Partition {
 
     /// Takes the partition out of service, because its topic is deleted or the node is stopping. Wakes every request
     /// that waits for the partition, which then fails.
-    pub fn retire(&self) -> RetiredLog {
+    pub fn retire(&self) -> OutOfServiceLog {
         // The state changes before the wake-up, so that a woken request fails instead of waiting again.
         let retired = self.log.retire(LogState::Retired);
         self.wake_all();
@@ -478,7 +478,7 @@ impl Partition {
 
     /// Takes the partition out of service, because now only other brokers have replicas of it. Wakes every request that
     /// waits for the partition; clients then refresh their metadata and find the partition there.
-    pub fn retire_replica(&self) -> RetiredLog {
+    pub fn retire_replica(&self) -> OutOfServiceLog {
         let retired = self.log.retire(LogState::Moved);
         self.wake_all();
         retired

@@ -49,7 +49,7 @@ pub use fetch_states::{FetchStates, NextFetcherStep};
 pub use fetcher_task::FetcherContext;
 use fetcher_task::FetcherTask;
 pub use followed_partition::{FollowedPartition, PartitionKey};
-use partition_inbox::PartitionInbox;
+use partition_inbox::FetcherPartitionInbox;
 pub use requests::{FetchSizeLimits, fetch_request};
 pub use session::FollowerFetchSession;
 
@@ -67,7 +67,7 @@ struct FetcherThreadPool {
 /// A thread that copies a part of the partitions, with a task for each leader.
 struct FetcherThread {
     runtime: Handle,
-    leaders: HashMap<BrokerId, Arc<PartitionInbox>>,
+    leaders: HashMap<BrokerId, Arc<FetcherPartitionInbox>>,
     stop: oneshot::Sender<()>,
     thread: JoinHandle<()>,
 }
@@ -141,7 +141,7 @@ impl FetcherThread {
             None => Some(followed),
         };
         let Some(followed) = refused else { return };
-        let inbox = Arc::new(PartitionInbox::default());
+        let inbox = Arc::new(FetcherPartitionInbox::default());
         inbox.add(followed).unwrap_or_else(|_| unreachable!("a new inbox is open"));
         let task = FetcherTask::new(Arc::clone(context), leader, Arc::clone(&inbox), &self.runtime);
         self.runtime.spawn(task.run());

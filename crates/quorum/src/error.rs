@@ -3,10 +3,10 @@
 use std::io;
 use std::path::PathBuf;
 
-use metadata::ApplyError;
+use metadata::RecordApplyError;
 use metadata::checkpoint::CheckpointError;
 use metadata::codec::DecodeError;
-use metadata::legacy_format_v1::ConvertError;
+use metadata::legacy_format_v1::Format1ConversionError;
 use record::BrokerId;
 
 use crate::membership::member::MemberId;
@@ -82,7 +82,7 @@ pub enum QuorumError {
     Decode(#[from] DecodeError),
     /// A committed batch of the metadata log contradicts the cluster metadata.
     #[error("cannot apply a committed batch of cluster metadata")]
-    Apply(#[from] ApplyError),
+    Apply(#[from] RecordApplyError),
     /// A snapshot from the leader cannot be read, although it was checked when it arrived.
     #[error("cannot install the leader's snapshot")]
     Snapshot(#[from] SnapshotError),
@@ -118,10 +118,10 @@ pub enum SnapshotError {
     /// The records of an older version, which stored cluster metadata in another format, are damaged or contradict each
     /// other.
     #[error(transparent)]
-    Convert(#[from] ConvertError),
+    Convert(#[from] Format1ConversionError),
     /// The converted records contradict each other.
     #[error(transparent)]
-    Apply(#[from] ApplyError),
+    Apply(#[from] RecordApplyError),
 }
 
 /// The reason why a batch of records was not proposed to the quorum.
@@ -135,7 +135,7 @@ pub enum ProposeError {
     InFlight,
     /// The records cannot be applied to the current cluster metadata. Every node would stop if they were committed.
     #[error("the batch cannot be applied")]
-    Apply(#[from] ApplyError),
+    Apply(#[from] RecordApplyError),
     /// The disk has no space for the batch. The node continues, and accepts batches when there is space again.
     #[error("no room is left on the disk for cluster metadata")]
     StorageFull,
@@ -149,7 +149,7 @@ pub enum ProposeError {
 
 /// The reason why the members of the quorum were not changed.
 #[derive(Debug, thiserror::Error)]
-pub enum ChangeError {
+pub enum MembershipChangeError {
     /// The node is not the leader of the quorum, which alone can change its members.
     #[error("this node does not lead the metadata quorum")]
     NotLeader,

@@ -36,14 +36,16 @@ mod startup;
 mod storage;
 
 pub use consensus::raft_node::{CommittedBatch, Quorum, RaftReadyOutput};
-pub use error::{ChangeError, OpenError, ProposeError, QuorumError, RaftMessageError, RecoverError, SnapshotError};
+pub use error::{
+    MembershipChangeError, OpenError, ProposeError, QuorumError, RaftMessageError, RecoverError, SnapshotError,
+};
 pub use membership::change::MembershipChange;
 pub use membership::member::{MemberId, is_same_place};
 pub use membership::quorum_status::{MemberSyncState, QuorumReplica, QuorumStatus};
-pub use membership::roster::{Roster, RosterVerdict};
+pub use membership::roster::{Roster, RosterComparisonResult};
 pub use message::RaftMessage;
 pub use startup::lost_majority_recovery::{QuorumRecoveryResult, begin_anew, recover};
-pub use startup::open::{Options, QuorumBootstrapMode, VOTERS_MAX, has_member};
+pub use startup::open::{QuorumBootstrapMode, QuorumOptions, VOTERS_MAX, has_member};
 
 #[cfg(test)]
 mod tests;

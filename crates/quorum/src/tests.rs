@@ -17,7 +17,7 @@ use metadata::records::FeatureLevelRecord;
 use metadata::{LogEnd, Record};
 use record::{BrokerId, Uuid};
 
-use crate::{OpenError, Options, Quorum, QuorumBootstrapMode};
+use crate::{OpenError, Quorum, QuorumBootstrapMode, QuorumOptions};
 
 const DIR: &str = "/data/cluster-metadata";
 
@@ -37,12 +37,12 @@ fn ids(seed: u64) -> impl FnMut() -> Uuid {
     }
 }
 
-fn open_with(sim: &SimDisk, options: &Options, seed: u64) -> Result<Quorum, OpenError> {
+fn open_with(sim: &SimDisk, options: &QuorumOptions, seed: u64) -> Result<Quorum, OpenError> {
     Quorum::open(&Disk::sim(sim.clone()), Path::new(DIR), options, ids(seed))
 }
 
-fn options(node: i32, start: QuorumBootstrapMode) -> Options {
-    Options { start, ..Options::new(BrokerId(node), Vec::new()) }
+fn options(node: i32, start: QuorumBootstrapMode) -> QuorumOptions {
+    QuorumOptions { start, ..QuorumOptions::new(BrokerId(node), Vec::new()) }
 }
 
 /// Opens the quorum of a cluster with a single voter on a simulated disk.

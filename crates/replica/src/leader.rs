@@ -35,12 +35,12 @@ pub struct Leader {
     high_watermark: LogPosition,
     followers: Vec<Follower>,
     request: Option<PendingIsrAlteration>,
-    resignation: Resignation,
+    resignation: LeaderResignation,
 }
 
 /// The wish of a leader that another replica leads, because its own disk is full.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Resignation {
+enum LeaderResignation {
     /// The leader can write.
     Unneeded,
     /// The leader can't write, and leaves the in-sync set as soon as its followers have all records.
@@ -69,7 +69,7 @@ impl Leader {
     ) -> Leader {
         let followers = term.replicas.iter().filter(|id| **id != own);
         let followers = followers.map(|id| Follower::new(*id, term.isr.contains(id).then_some(now))).collect();
-        let (epoch_start, resignation) = (end.offset, Resignation::Unneeded);
+        let (epoch_start, resignation) = (end.offset, LeaderResignation::Unneeded);
         Leader { own, term, epoch_start, high_watermark, followers, request: None, resignation }
     }
 
@@ -187,9 +187,9 @@ impl Leader {
     /// Notes whether the disk of this leader is full. While it is, another replica should lead.
     pub fn set_full(&mut self, is_full: bool) {
         self.resignation = match (is_full, self.resignation) {
-            (_, Resignation::Refused) => Resignation::Refused,
-            (true, _) => Resignation::Wanted,
-            (false, _) => Resignation::Unneeded,
+            (_, LeaderResignation::Refused) => LeaderResignation::Refused,
+            (true, _) => LeaderResignation::Wanted,
+            (false, _) => LeaderResignation::Unneeded,
         };
     }
 
@@ -245,7 +245,7 @@ impl Leader {
             }
             IsrAlterationOutcome::NotApplied => {
                 if !alteration.contains(self.own) {
-                    self.resignation = Resignation::Refused;
+                    self.resignation = LeaderResignation::Refused;
                 }
                 for follower in &mut self.followers {
                     if alteration.contains(follower.id) && !self.term.isr.contains(&follower.id) {
@@ -296,7 +296,7 @@ impl Leader {
         let in_sync = |follower: &&Follower| self.term.isr.contains(&follower.id) && !follower.is_late;
         let successors: Vec<&Follower> = self.followers.iter().filter(in_sync).collect();
         let have_all = successors.iter().all(|follower| follower.end.is_some_and(|end| end.offset >= own_end));
-        let can_resign = self.resignation == Resignation::Wanted && have_all && !successors.is_empty();
+        let can_resign = self.resignation == LeaderResignation::Wanted && have_all && !successors.is_empty();
         can_resign.then(|| successors.iter().map(|follower| follower.id).collect())
     }
 

@@ -29,7 +29,7 @@ use wire::ApiKey;
 
 pub use admin_change_event::AuditedChange;
 use client_rate_limits::AuditLineRateLimits;
-pub use denials::{AuditedAclDecision, RequestDenials};
+pub use denials::{AuditedAclDecision, RequestAclDenials};
 use file::AuditFileQueue;
 pub use file::AuditFileThread;
 

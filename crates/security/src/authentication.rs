@@ -24,8 +24,8 @@ pub use delegation_tokens::DelegationTokenSecrets;
 pub use error::AuthenticationError;
 pub use jwks::JwksThread;
 pub use listener::{Authentication, AuthenticationSources, LoginContext, SaslListener};
-pub use login_state::{LoginFailure, LoginGateDecision, LoginState, SaslAnswer};
-pub use settings::{NodeLogin, ScramUser, login_to};
+pub use login_state::{LoginFailure, LoginState, RequestAuthenticationCheck, SaslAnswer};
+pub use settings::{InterNodeCredentials, ScramUser, login_to};
 
 #[cfg(test)]
 mod tests;

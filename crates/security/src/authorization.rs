@@ -11,11 +11,11 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use access::{Authorizer, Client, Decision, Operation, Principal, Resource, ResourceType};
+use access::{AuthorizationDecision, Authorizer, Client, Operation, Principal, Resource, ResourceType};
 use metrics::requests;
 use wire::{ApiKey, ErrorCode, KafkaError};
 
-use crate::audit::{AuditLog, AuditedAclDecision, AuditedChange, AuditedClient, RequestDenials};
+use crate::audit::{AuditLog, AuditedAclDecision, AuditedChange, AuditedClient, RequestAclDenials};
 
 /// The longest name of a resource in the log, in bytes. Topics have shorter names.
 const LOGGED_NAME_BYTES_MAX: usize = 250;
@@ -49,7 +49,7 @@ struct AuditedRequest {
     host: IpAddr,
     api: ApiKey,
     /// The denials that are not in the audit log yet.
-    denials: RequestDenials,
+    denials: RequestAclDenials,
 }
 
 impl ClientAuthorization {
@@ -70,7 +70,7 @@ impl ClientAuthorization {
         // At an IPv6 socket an IPv4 client has a mapped address, which must match the ACLs for its IPv4 address.
         let host = host.to_canonical();
         let audited = |log: &Arc<AuditLog>| {
-            let (log, principal, denials) = (Arc::clone(log), principal.clone(), RequestDenials::default());
+            let (log, principal, denials) = (Arc::clone(log), principal.clone(), RequestAclDenials::default());
             Arc::new(AuditedRequest { log, principal, host, api, denials })
         };
         let (authorizer, audit, principal) = (authorizer.cloned(), audit.map(audited), principal.clone());
@@ -183,16 +183,16 @@ impl AuthorizationSubject {
         Client { principal: self.principal.as_str(), host: self.host }
     }
 
-    fn decide(&self, operation: Operation, resource: Resource<'_>) -> Decision<'_> {
+    fn decide(&self, operation: Operation, resource: Resource<'_>) -> AuthorizationDecision<'_> {
         match &self.authorizer {
             Some(authorizer) => authorizer.decide(&self.client(), operation, resource),
-            None => Decision::NoAuthorizer,
+            None => AuthorizationDecision::NoAuthorizer,
         }
     }
 
     /// Notes a denial or a change of the cluster for the audit log. Reads and writes of records that are allowed are
     /// left out.
-    fn write_down(&self, operation: Operation, resource: Resource<'_>, decision: &Decision<'_>) {
+    fn write_down(&self, operation: Operation, resource: Resource<'_>, decision: &AuthorizationDecision<'_>) {
         let Some(audit) = &self.audit else { return };
         let is_change = matches!(
             operation,

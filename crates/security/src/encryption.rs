@@ -19,14 +19,14 @@ mod settings;
 mod signing_requests;
 
 pub use certificate_owner_check::{candidates, is_presented};
-pub use certificate_renewal_thread::RenewalThread;
+pub use certificate_renewal_thread::CertificateRenewalThread;
 pub use certificate_updates::Certificates;
 pub use dynamic_configs::ListenerConfigs;
 pub use error::EncryptionError;
-pub use listener::{EncryptedListener, Encryption, EncryptionSources};
+pub use listener::{EncryptedListener, Encryption, ListenerTlsSources};
 pub use node_certificate::{DIR, certificate_names};
 pub use settings::{CertificateFiles, ServeCertificateOptions, configured, has_keystore};
-pub use signing_requests::{SignedCertificate, SigningError, ask_for_certificate, connect_options};
+pub use signing_requests::{CertificateSigningError, SignedCertificate, ask_for_certificate, connect_options};
 
 #[cfg(test)]
 mod tests;

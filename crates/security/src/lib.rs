@@ -20,7 +20,7 @@ pub mod security_protocol;
 use std::sync::Arc;
 
 /// A node's state for authentication, encryption, auditing and quotas.
-pub struct Security {
+pub struct NodeSecurityState {
     /// The logins of clients at the listeners with SASL.
     pub authentication: authentication::Authentication,
     /// The certificates of the encrypted listeners, which clients can replace.

@@ -4,7 +4,7 @@
 //! ```text
 //! ClientQuotas in the metadata --of_client--> QuotaAllowance, shared by all clients of one quota
 //!                                                 ^
-//! Connection --limits--> ClientLimits ------------'
+//! Connection --limits--> ClientQuotaAllowances ------------'
 //! ```
 //!
 //! A client that has used up a quota gets its response at once, with the time for which it must pause. The connection
@@ -27,8 +27,8 @@ use metadata::decide::{
 };
 use metadata::image::ClientQuotas;
 
-pub use client_rate_limiters::{CachedLimits, ClientLimits};
-pub use controller_mutations::MutationQuota;
+pub use client_rate_limiters::{CachedClientQuotas, ClientQuotaAllowances};
+pub use controller_mutations::ControllerMutationQuota;
 pub use forwarded_throttle::throttle_time;
 use rate_limiter::QuotaAllowance;
 
@@ -45,11 +45,11 @@ const REFUSAL_DELAY_MAX: Duration = Duration::from_secs(1);
 pub struct Quotas {
     clock: Clock,
     windows: QuotaWindows,
-    allowances: Mutex<AllowanceTable>,
+    allowances: Mutex<QuotaAllowanceTable>,
 }
 
 #[derive(Debug, Default)]
-struct AllowanceTable {
+struct QuotaAllowanceTable {
     by_owner: HashMap<QuotaEntity, Arc<QuotaAllowance>>,
     /// The number of allowances that were left when unused ones were last removed.
     left: usize,
@@ -73,11 +73,11 @@ impl Quotas {
     }
 
     /// Returns the limits of the clients of this user with this client id; `None` if no quota applies to them.
-    fn of_client(&self, quotas: &ClientQuotas, user: &str, client_id: &str) -> Option<Arc<ClientLimits>> {
+    fn of_client(&self, quotas: &ClientQuotas, user: &str, client_id: &str) -> Option<Arc<ClientQuotaAllowances>> {
         let (clients, mutations) = (self.windows.clients.burst(), self.windows.mutations.burst());
         let find = |key, burst| self.allowance(quotas, (key, burst), user, client_id);
         let names_user = |key| quotas.of_client(key, user, client_id).is_some_and(|quota| quota.names_user);
-        let limits = ClientLimits {
+        let limits = ClientQuotaAllowances {
             is_user_named: [PRODUCER_BYTE_RATE, CONSUMER_BYTE_RATE, REQUEST_PERCENTAGE, CONTROLLER_MUTATION_RATE]
                 .into_iter()
                 .any(names_user),
@@ -137,7 +137,7 @@ impl Quotas {
     }
 }
 
-impl AllowanceTable {
+impl QuotaAllowanceTable {
     /// Removes the allowances that no connection uses, except those with which clients have used more than their limit
     /// lately. Does nothing if the last removal was a short time ago and few allowances have been added since.
     fn remove_unused(&mut self, now: Duration) {

@@ -3,7 +3,7 @@
 //! ```text
 //! |<------ compacted before ------>|<----- dirty ----->|<- not to be touched yet ->|
 //!                                   keys and their last     the active segment, records that are not
-//!                                   offsets: KeyMap         committed, stable, durable or old enough
+//!                                   offsets: OffsetMap         committed, stable, durable or old enough
 //! ```
 //!
 //! A compaction reads the dirty part twice: first for its keys, then, together with everything before, to write
@@ -45,18 +45,18 @@ use crate::files::{self, offset_gaps};
 use crate::leader_epochs::LeaderEpochs;
 use crate::log_dir::LogDir;
 use crate::producers::LastProducerBatches;
-use crate::read_error::ScanError;
+use crate::read_error::BatchHeaderScanError;
 use crate::reader::LogReader;
 use crate::reader::aborted_transactions;
-use crate::segment::{ClosedSegment, Segment};
+use crate::segment::{ClosedSegmentSizes, Segment};
 use crate::shared_log::SegmentList;
 use crate::transactions::AbortedTransaction;
-use key_map::{KeyMap, KeyMapLimits};
-use record_filter::{BatchRetentionDecision, CompactionRecordFilter, MappedKeys};
+use key_map::{OffsetMap, OffsetMapLimits};
+use record_filter::{BatchRetentionDecision, CompactionRecordFilter, FilledOffsetMap};
 use segment_groups::SegmentSizes;
 use segment_reader::{RECORD_LIMITS, SegmentBatchReader};
 use segment_writer::CleanedSegmentWriter;
-use transactions::TransactionTracker;
+use transactions::CompactionTransactionTracker;
 
 pub use dirty_range::{CompactionSettings, DirtyLogRange};
 pub use error::CompactionError;
@@ -155,7 +155,7 @@ impl Compaction {
             keeps_deletions: self.keeps_deletions,
             last_batches: &self.last_batches,
             end: run.part.end,
-            transactions: TransactionTracker::new(aborted),
+            transactions: CompactionTransactionTracker::new(aborted),
         };
         let mut outcome = CompactionOutcome { compacted_to: mapped.end, bytes_before: 0, bytes_after: 0 };
         let mut rest = segments;
@@ -195,7 +195,7 @@ impl Compaction {
     }
 
     /// Notes that the log is compacted up to the end of the mapped part.
-    fn end(&self, mapped: &MappedKeys, truncations: u64) -> Result<(), CompactionError> {
+    fn end(&self, mapped: &FilledOffsetMap, truncations: u64) -> Result<(), CompactionError> {
         let files = self.files();
         let sealed = self.reader.shared().sealed();
         // After a truncation, records that were never mapped may have offsets below `mapped.end`.
@@ -255,9 +255,10 @@ impl Compaction {
         &self,
         aborted: &[AbortedTransaction],
         run: &CompactionOptions<'_>,
-    ) -> Result<MappedKeys, CompactionError> {
+    ) -> Result<FilledOffsetMap, CompactionError> {
         let ends_behind_start = |transaction: &&AbortedTransaction| transaction.last_offset >= run.part.start;
-        let mut transactions = TransactionTracker::new(aborted.iter().filter(ends_behind_start).copied().collect());
+        let mut transactions =
+            CompactionTransactionTracker::new(aborted.iter().filter(ends_behind_start).copied().collect());
         let mapped = self.read_keys(&mut transactions, run)?;
         // The keys of a transaction count only if it was committed, and its marker may lie behind the mapped part.
         self.check_markers(&transactions, mapped.end)?;
@@ -269,7 +270,7 @@ impl Compaction {
     ///
     /// # Errors
     /// `UnlistedAbort` if the index of aborted transactions lacks one.
-    fn check_markers(&self, transactions: &TransactionTracker, from: Offset) -> Result<(), CompactionError> {
+    fn check_markers(&self, transactions: &CompactionTransactionTracker, from: Offset) -> Result<(), CompactionError> {
         let (mut open, list, end) = (transactions.committing().clone(), self.reader.segment_list(), self.reader.end());
         for segment in list.from(from) {
             let size = segment.bytes_before(end);
@@ -277,8 +278,8 @@ impl Compaction {
             while !open.is_empty() {
                 let batch = match scan.next() {
                     Ok(Some(batch)) => batch,
-                    Ok(None) | Err(ScanError::NoBatch { .. }) => break,
-                    Err(ScanError::Io(error)) => return Err(segment.read_error(error).into()),
+                    Ok(None) | Err(BatchHeaderScanError::NoBatch { .. }) => break,
+                    Err(BatchHeaderScanError::Io(error)) => return Err(segment.read_error(error).into()),
                 };
                 let header = &batch.header;
                 let is_end = header.attributes.is_control() && header.base_offset >= from;
@@ -298,13 +299,13 @@ impl Compaction {
 
     fn read_keys(
         &self,
-        transactions: &mut TransactionTracker,
+        transactions: &mut CompactionTransactionTracker,
         run: &CompactionOptions<'_>,
-    ) -> Result<MappedKeys, CompactionError> {
+    ) -> Result<FilledOffsetMap, CompactionError> {
         let DirtyLogRange { start, end, .. } = run.part;
-        let limits = KeyMapLimits { bytes: run.memory.map_bytes, load_factor: run.memory.load_factor };
+        let limits = OffsetMapLimits { bytes: run.memory.map_bytes, load_factor: run.memory.load_factor };
         let records = u64::try_from(end - start).unwrap_or_default();
-        let mut keys = KeyMap::new(limits, records, &run.secret);
+        let mut keys = OffsetMap::new(limits, records, &run.secret);
         let (list, mut scratch, mut found) = (self.reader.segment_list(), Vec::new(), Vec::new());
         for segment in list.from(start).iter().take_while(|segment| segment.base_offset < end) {
             let position = segment.start_for(start, segment.sealed_size().unwrap_or_default())?;
@@ -335,11 +336,11 @@ impl Compaction {
                 keys.touch(found.iter().map(|(key, _)| *key));
                 // The map is full. The next compaction begins at the first record that didn't fit.
                 if let Some((_, first_left)) = found.iter().find(|(key, offset)| !keys.put(*key, *offset)) {
-                    return Ok(MappedKeys { keys, end: *first_left });
+                    return Ok(FilledOffsetMap { keys, end: *first_left });
                 }
             }
         }
-        Ok(MappedKeys { keys, end })
+        Ok(FilledOffsetMap { keys, end })
     }
 
     /// Writes a segment with what is left of those in `group`, and puts it in their place. Returns its size; `None` if
@@ -364,7 +365,7 @@ impl Compaction {
         group: &[Arc<Segment>],
         filter: &mut CompactionRecordFilter<'_>,
         run: &CompactionOptions<'_>,
-    ) -> Result<Option<ClosedSegment>, CompactionError> {
+    ) -> Result<Option<ClosedSegmentSizes>, CompactionError> {
         let (buffer_bytes, interval) = (run.memory.buffer_bytes, self.config.index_interval_bytes);
         let mut output =
             CleanedSegmentWriter::new(&self.dir, self.reader.shared(), &group[0], buffer_bytes, interval, run.pace);

@@ -79,14 +79,14 @@ pub use compaction::{
 };
 pub use config::LogConfig;
 pub use files::open_files::ReadMode;
-pub use log::bulk_operations::{NewLog, OpenProgress};
+pub use log::bulk_operations::{LogLoadProgress, NewLog};
 pub use log::{
     AppendAsFollowerError, AppendError, AppendOutcome, AppendOutcomes, CloseError, EndTransactionError, EpochReader,
-    Flush, Log, PreviousSegments,
+    Flush, Log, SegmentsBeforeRecopy,
 };
 pub use log_dir::{
-    LastDirUse, LastShutdown, LeftoverDir, LeftoverKind, LogDir, LogDirContents, LogDirFailed, ReplicaDurabilityNote,
-    SyncedTopics, find_old_format, last_use,
+    FlushEveryMessageTopics, LastDirUse, LastShutdown, LeftoverPartitionDir, LeftoverPartitionDirKind, LogDir,
+    LogDirContents, LogDirFailed, ReplicaDurabilityMarker, find_old_format, last_use,
 };
 pub use log_dir_move::{FutureLog, LogDirMoveResult};
 pub use log_position::{AtomicLogPosition, LogPosition};
@@ -95,9 +95,11 @@ pub use read_error::ReadError;
 pub use reader::page_cache_residency::PageCacheResidency;
 pub use reader::{LogReader, ReadOptions};
 pub use recovery::OpenError;
-pub use scrub::{LostRecords, ReadReplica, RepairError, RepairOptions, ReplicaRecords, Scrub, SealedSegment};
+pub use scrub::{
+    LogScrub, LostRecords, ReadReplica, RepairSourceRecords, SealedSegment, SegmentRepairError, SegmentRepairOptions,
+};
 pub use segment::Damage;
-pub use transactions::{AbortedTransaction, StaleMarkerError, TransactionEnd, VerificationGuard};
+pub use transactions::{AbortedTransaction, StaleMarkerError, TransactionEnd, TxnVerificationGuard};
 
 #[cfg(test)]
 fn main() -> std::process::ExitCode {

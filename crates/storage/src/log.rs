@@ -29,6 +29,6 @@ pub use append::{AppendError, AppendOutcome, AppendOutcomes};
 pub use append_as_follower::AppendAsFollowerError;
 pub use epoch_reader::EpochReader;
 pub use flush::{CloseError, Flush};
-pub use set_aside_segments::PreviousSegments;
+pub use set_aside_segments::SegmentsBeforeRecopy;
 pub use transactions::EndTransactionError;
 pub use writer::Log;

@@ -33,18 +33,18 @@ use crate::files::io_errors::{is_out_of_descriptors, is_storage_full};
 use crate::files::open_files::{OPEN_FILES_MAX, OpenFiles};
 use crate::files::{self, checkpoint, partition_metadata};
 use crate::producers::producer_id_limit::DirProducerIdCount;
-use closed_logs::{ClosedLog, ClosedLogs};
+use closed_logs::{ClosedLogSummaries, ClosedLogSummary};
 use free_space::FreeSpaceReserve;
 use last_shutdown::NO_EPOCH;
 use offset_checkpoints::OffsetCheckpointFile;
 use stalls::StallDetector;
 
 pub use last_shutdown::{LastDirUse, LastShutdown, last_use};
-pub use leftover_dirs::{LeftoverDir, LogDirContents};
-pub use leftover_names::LeftoverKind;
+pub use leftover_dirs::{LeftoverPartitionDir, LogDirContents};
+pub use leftover_names::LeftoverPartitionDirKind;
 pub(crate) use leftover_names::leftover as leftover_name;
 pub use old_message_format::find_old_format;
-pub use replica_durability::{ReplicaDurabilityNote, SyncedTopics};
+pub use replica_durability::{FlushEveryMessageTopics, ReplicaDurabilityMarker};
 
 /// A log directory, an entry of `log.dirs`. All logs in it share this value.
 #[derive(Debug)]
@@ -81,9 +81,9 @@ pub struct LogDir {
     room: FreeSpaceReserve,
     stalls: StallDetector,
     /// The descriptions of the logs that the last process closed. Each stays here until its log is opened.
-    closed: ClosedLogs,
+    closed: ClosedLogSummaries,
     /// The descriptions of the logs that this process closed, which are stored for the next start.
-    closing: Mutex<BTreeMap<String, ClosedLog>>,
+    closing: Mutex<BTreeMap<String, ClosedLogSummary>>,
 }
 
 /// The error of writing to a log directory that had an I/O error earlier. The directory is read-only until the next
@@ -117,7 +117,7 @@ impl LogDir {
             compacted: OffsetCheckpointFile::new(COMPACTED).with_copy(COMPACTED_COPY),
             room: FreeSpaceReserve::default(),
             stalls: StallDetector::new(u64::MAX),
-            closed: ClosedLogs::default(),
+            closed: ClosedLogSummaries::default(),
             closing: Mutex::default(),
         }
     }
@@ -333,18 +333,20 @@ impl LogDir {
 
     /// Returns what the last process has noted about its replicas; `None` if it has noted nothing. A note that can't be
     /// read vouches for nothing.
-    pub fn replicas_note(&self) -> Option<ReplicaDurabilityNote> {
+    pub fn replicas_note(&self) -> Option<ReplicaDurabilityMarker> {
         match self.failed() {
-            true => Some(ReplicaDurabilityNote::VOID),
-            false => ReplicaDurabilityNote::read(&self.disk, &self.path).unwrap_or(Some(ReplicaDurabilityNote::VOID)),
+            true => Some(ReplicaDurabilityMarker::VOID),
+            false => {
+                ReplicaDurabilityMarker::read(&self.disk, &self.path).unwrap_or(Some(ReplicaDurabilityMarker::VOID))
+            }
         }
     }
 
     /// Replaces the note for the next process, durably. Without room for it, the old note is voided. Other errors fail
     /// the directory, after which no note counts.
-    pub fn store_replicas_note(&self, note: &ReplicaDurabilityNote) {
+    pub fn store_replicas_note(&self, note: &ReplicaDurabilityMarker) {
         if !self.failed() && self.watch(note.write(&self.disk, &self.path)).is_err() {
-            let _ = self.watch_sync(ReplicaDurabilityNote::clear(&self.disk, &self.path));
+            let _ = self.watch_sync(ReplicaDurabilityMarker::clear(&self.disk, &self.path));
         }
     }
 
@@ -408,13 +410,13 @@ impl LogDir {
         }
     }
 
-    pub(crate) fn note_closed_log(&self, name: &str, log: ClosedLog) {
+    pub(crate) fn note_closed_log(&self, name: &str, log: ClosedLogSummary) {
         lock(&self.closing).insert(name.to_owned(), log);
     }
 
     /// Removes and returns the description that the last process stored when it closed the log `name`, if the log's
     /// files are unchanged.
-    pub(crate) fn take_closed_log(&self, name: &str) -> Option<ClosedLog> {
+    pub(crate) fn take_closed_log(&self, name: &str) -> Option<ClosedLogSummary> {
         self.closed.take(&self.disk, &self.path, name)
     }
 

@@ -22,7 +22,7 @@ use crate::config::LogConfig;
 use crate::files;
 use crate::log::Log;
 use crate::log_dir::move_marker::{COPIED, MOVED};
-use crate::log_dir::{LastShutdown, LeftoverKind, LogDir, leftover_name};
+use crate::log_dir::{LastShutdown, LeftoverPartitionDirKind, LogDir, leftover_name};
 use crate::reader::LogReader;
 use crate::recovery::OpenError;
 use crate::segment::Segment;
@@ -320,7 +320,7 @@ impl FutureLog {
 impl LogDir {
     /// Returns the path in this log directory for an unfinished copy of the log `name`. The name is Kafka's.
     fn future_path(&self, name: &str, id: Uuid) -> PathBuf {
-        self.path().join(leftover_name(name, id, 0, LeftoverKind::Future))
+        self.path().join(leftover_name(name, id, 0, LeftoverPartitionDirKind::Future))
     }
 }
 

@@ -110,11 +110,11 @@ struct ProducerState {
 
 /// The last batches of a producer's newest epoch, the oldest first.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-struct RecentProducerBatches(Vec<AppendedBatch>);
+struct RecentProducerBatches(Vec<ProducerBatchMetadata>);
 
 /// A batch of an idempotent producer in the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct AppendedBatch {
+struct ProducerBatchMetadata {
     last_sequence: i32,
     last_offset: Offset,
     /// The number of records in the batch, less one.
@@ -351,7 +351,7 @@ impl ProducerState {
             return self.transaction_start.take().map_or(TransactionChange::None, TransactionChange::Ended);
         }
         if header.base_sequence >= 0 {
-            self.window.push(AppendedBatch {
+            self.window.push(ProducerBatchMetadata {
                 last_sequence: header.last_sequence(),
                 last_offset: base_offset + i64::from(header.last_offset_delta),
                 offset_delta: header.last_offset_delta,
@@ -367,7 +367,7 @@ impl ProducerState {
 }
 
 impl RecentProducerBatches {
-    fn push(&mut self, batch: AppendedBatch) {
+    fn push(&mut self, batch: ProducerBatchMetadata) {
         if self.0.len() >= window_batches() {
             self.0.remove(0);
         }
@@ -376,7 +376,7 @@ impl RecentProducerBatches {
         self.0.push(batch);
     }
 
-    fn find(&self, header: &BatchHeader) -> Option<&AppendedBatch> {
+    fn find(&self, header: &BatchHeader) -> Option<&ProducerBatchMetadata> {
         self.0.iter().find(|batch| {
             batch.last_sequence == header.last_sequence() && batch.offset_delta == header.last_offset_delta
         })
@@ -396,7 +396,7 @@ impl RecentProducerBatches {
     }
 }
 
-impl AppendedBatch {
+impl ProducerBatchMetadata {
     fn base_offset(&self) -> Offset {
         self.last_offset + -i64::from(self.offset_delta)
     }

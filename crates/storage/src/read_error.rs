@@ -46,7 +46,7 @@ impl ReadError {
 
 /// The error that ends the reading of a segment's batch headers.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum ScanError {
+pub(crate) enum BatchHeaderScanError {
     #[error(transparent)]
     Io(#[from] io::Error),
     #[error("there is no valid batch header at position {position}")]

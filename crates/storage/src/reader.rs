@@ -17,10 +17,10 @@ use record::{Offset, Timestamp};
 use crate::config::LogConfig;
 use crate::files::open_files::ReadMode;
 use crate::log_position::LogPosition;
-use crate::read_error::{ReadError, ScanError};
+use crate::read_error::{BatchHeaderScanError, ReadError};
 use crate::retention::{self, RetentionCutoff, SegmentAge};
 use crate::segment::Segment;
-use crate::segment::header_scan::{HeaderScan, LocatedBatch};
+use crate::segment::header_scan::{BatchHeaderScan, LocatedBatch};
 use crate::shared_log::{SegmentList, SharedLog};
 
 /// A reader of one log. It takes no lock, not even the writer's. Clones read the same log.
@@ -203,7 +203,7 @@ impl LogReader {
             if let Some(position) = segment.recent_position(offset) {
                 return Ok(LogPosition { offset, segment: segment.base_offset, position });
             }
-            let scan = segment.scan_for(offset, segment.bytes_before(end), mode).map_err(ScanError::Io);
+            let scan = segment.scan_for(offset, segment.bytes_before(end), mode).map_err(BatchHeaderScanError::Io);
             match scan.and_then(|scan| scan.find(offset)).map_err(|error| segment.scan_error(error)) {
                 // Somebody has removed the file. As in Kafka, the next segment takes its place.
                 Err(error) if error.is_missing_file() && segment.sealed_size().is_some() => {}
@@ -327,7 +327,11 @@ fn find(segment: &Segment, from: Offset, end: u32, options: &ReadOptions) -> Res
     let hinted = recent.or(options.hint).and_then(|hint| scan_from(segment, &hint, from, end, mode));
     let scan = hinted.map_or_else(|| segment.scan_for(from, end, mode), Ok);
     let corrupt = |position| Err(ReadError::Corrupt { segment: segment.base_offset, position });
-    match scan.map_err(ScanError::Io).and_then(|scan| scan.find(from)).map_err(|error| segment.scan_error(error))? {
+    match scan
+        .map_err(BatchHeaderScanError::Io)
+        .and_then(|scan| scan.find(from))
+        .map_err(|error| segment.scan_error(error))?
+    {
         // The offset lay in the damaged bytes. The next batch would hide from the consumer that records are lost.
         Some(first) if first.after_damage && first.header.base_offset > from => corrupt(first.position),
         Some(first) => Ok(Some(first)),
@@ -346,7 +350,7 @@ fn scan_from<'a>(
     from: Offset,
     end: u32,
     mode: ReadMode,
-) -> Option<HeaderScan<'a>> {
+) -> Option<BatchHeaderScan<'a>> {
     // A compaction has moved the batches, so a position from before means nothing.
     if segment.is_compacted() || hint.segment != segment.base_offset || hint.offset > from || hint.position >= end {
         return None;

@@ -64,14 +64,14 @@ use crate::segment::active::ActiveSegment;
 use context::RecoveryContext;
 use file_listing::LogFileListing;
 use last_segment::LastSegment;
-use lost_writes::{CrashAssumptions, LostWriteGap};
-use producers_and_epochs::ProducersAndEpochs;
-use verification_start::TrustedPrefix;
+use lost_writes::{CrashRecoveryAssumptions, LostWriteGap};
+use producers_and_epochs::ProducersAndLeaderEpochs;
+use verification_start::TrustedSegmentPrefix;
 
 pub(crate) use batch_scan::find_batches;
 pub(crate) use context::RecoverySyncMode;
 pub(crate) use producers_and_epochs::needs_none_to_close;
-pub(crate) use recovered_log::{Durability, RecoveredLog};
+pub(crate) use recovered_log::{LogDurability, RecoveredLog};
 pub(crate) use runtime_damage::{quarantine_path, set_aside, store_damage};
 
 /// The error of opening or creating a log.
@@ -86,7 +86,7 @@ pub enum OpenError {
 }
 
 /// Opens the files of the log `name` for [`crate::Log::open`], and repairs them if necessary. With
-/// [`RecoverySyncMode::PerFile`] the log is then durable and its recovery point stored, unless the [`Durability`] in
+/// [`RecoverySyncMode::PerFile`] the log is then durable and its recovery point stored, unless the [`LogDurability`] in
 /// the result says otherwise.
 pub(crate) fn open(
     dir: &LogDir,
@@ -151,7 +151,7 @@ pub(crate) fn create(dir: &LogDir, name: &str, config: &LogConfig) -> io::Result
     let opening =
         RecoveryContext { dir, path: &path, files: &files, config, syncs, start, has_recovery_point, durable_below };
     let last = LastSegment::empty(Segment::create(&files, Offset(0))?, config);
-    let state = ProducersAndEpochs {
+    let state = ProducersAndLeaderEpochs {
         producers: ProducerStates::default(),
         epochs: LeaderEpochs::default(),
         snapshot_position: 0,
@@ -159,7 +159,7 @@ pub(crate) fn create(dir: &LogDir, name: &str, config: &LogConfig) -> io::Result
     opening.assemble(vec![], last, |_, _, _| Ok(Some(state))).map(|created| {
         let created = created.expect("the closure returns a state");
         created.segments.iter().for_each(|segment| segment.close_files());
-        RecoveredLog { durability: Durability::AfterSync, ..created }
+        RecoveredLog { durability: LogDurability::AfterSync, ..created }
     })
 }
 
@@ -178,7 +178,7 @@ impl RecoveryContext<'_> {
             // A recovery point above the end means that synced records are missing. The log is then opened again, with
             // syncs.
             if point <= recovered.next_offset {
-                return Ok(RecoveredLog { durability: Durability::Below(point), ..recovered });
+                return Ok(RecoveredLog { durability: LogDurability::Below(point), ..recovered });
             }
         }
         self.open(stop, recovery_point.unwrap_or_default())
@@ -200,7 +200,7 @@ impl RecoveryContext<'_> {
         if stop == LastShutdown::Clean
             && let Some(recovered) = self.open_clean(&listing)?
         {
-            return Ok(RecoveredLog { durability: Durability::Closed, ..recovered });
+            return Ok(RecoveredLog { durability: LogDurability::Closed, ..recovered });
         }
         let recovered = self.recover(&listing, stop, recovery_point)?;
         // A power failure may have taken records. New ones get their offsets, and must not count as written earlier.
@@ -219,7 +219,10 @@ impl RecoveryContext<'_> {
             && recovery_point == recovered.next_offset
             && !recovered.active.is_empty();
         let needs_sync = self.syncs == RecoverySyncMode::ByCaller && !was_durable;
-        Ok(RecoveredLog { durability: if needs_sync { Durability::AfterSync } else { Durability::All }, ..recovered })
+        Ok(RecoveredLog {
+            durability: if needs_sync { LogDurability::AfterSync } else { LogDurability::All },
+            ..recovered
+        })
     }
 
     /// Opens a log that the last process closed, without verifying its batches. Returns `None` if the files show that
@@ -265,7 +268,8 @@ impl RecoveryContext<'_> {
     ) -> io::Result<Result<RecoveredLog, LostWriteGap>> {
         let is_process = stop == LastShutdown::ProcessCrash;
         // Index entries are written after their batches, but only the page cache keeps that order.
-        let trusted = if is_process { TrustedPrefix::Indexed } else { TrustedPrefix::Below(recovery_point) };
+        let trusted =
+            if is_process { TrustedSegmentPrefix::Indexed } else { TrustedSegmentPrefix::Below(recovery_point) };
         let logs = last_segment::drop_empty(self, listing, trusted, recovery_point.max(listing.compacted_below))?;
         let Some((last_base, sealed)) = logs.split_last() else {
             return self.begin_at(listing, vec![], self.start).map(Ok);
@@ -274,7 +278,7 @@ impl RecoveryContext<'_> {
         let compacted_below = listing.compacted_below.min(listing.logs.last().copied().unwrap_or_default());
         // Without a recovery point nobody knows what was synced, so no record is given up.
         let may_have_gaps = stop == LastShutdown::PowerFailure && self.has_recovery_point;
-        let crash = CrashAssumptions { recovery_point, may_have_gaps };
+        let crash = CrashRecoveryAssumptions { recovery_point, may_have_gaps };
         let last = match last_segment::verify(self, listing, *last_base, trusted, &crash)? {
             Ok(last) => last,
             Err(gap) => return Ok(Err(gap)),
@@ -282,7 +286,7 @@ impl RecoveryContext<'_> {
         // A recovery point outside of the log proves nothing.
         let is_in_log = recovery_point <= last.next_offset;
         let recovery_point = if is_in_log { recovery_point } else { Offset(0) }.max(compacted_below);
-        let crash = CrashAssumptions { recovery_point, may_have_gaps: may_have_gaps && is_in_log };
+        let crash = CrashRecoveryAssumptions { recovery_point, may_have_gaps: may_have_gaps && is_in_log };
         let mut segments = Vec::with_capacity(logs.len());
         for (base_offset, next) in sealed.iter().zip(&logs[1..]) {
             let segment = match () {
@@ -337,7 +341,7 @@ impl RecoveryContext<'_> {
         self,
         mut segments: Vec<Arc<Segment>>,
         last: LastSegment,
-        state: impl FnOnce(&[Arc<Segment>], u32, Range<Offset>) -> io::Result<Option<ProducersAndEpochs>>,
+        state: impl FnOnce(&[Arc<Segment>], u32, Range<Offset>) -> io::Result<Option<ProducersAndLeaderEpochs>>,
     ) -> io::Result<Option<RecoveredLog>> {
         let LastSegment { segment, size, next_offset, indexer } = last;
         let first_timestamp = segment.first_timestamp(size);
@@ -345,7 +349,7 @@ impl RecoveryContext<'_> {
         segments.push(Arc::clone(&segment));
         let log_start_offset = self.start.max(segments[0].base_offset);
         let Some(state) = state(&segments, size, log_start_offset..next_offset)? else { return Ok(None) };
-        let ProducersAndEpochs { producers, epochs, snapshot_position } = state;
+        let ProducersAndLeaderEpochs { producers, epochs, snapshot_position } = state;
         let active = ActiveSegment::new(segment, size, indexer, first_timestamp);
         Ok(Some(RecoveredLog {
             segments,
@@ -355,7 +359,7 @@ impl RecoveryContext<'_> {
             producers,
             epochs,
             snapshot_position,
-            durability: Durability::All,
+            durability: LogDurability::All,
         }))
     }
 }

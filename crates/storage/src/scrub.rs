@@ -45,16 +45,16 @@ use crate::producers::LastProducerBatches;
 use crate::reader::LogReader;
 use crate::recovery;
 use crate::segment::{Damage, Segment};
-use damaged_ranges::DamageSurvey;
+use damaged_ranges::SegmentDamageReport;
 use repair::SegmentRepair;
 
 pub use damaged_ranges::LostRecords;
-pub use error::RepairError;
-pub use repair_options::{ReadReplica, RepairOptions, ReplicaRecords};
+pub use error::SegmentRepairError;
+pub use repair_options::{ReadReplica, RepairSourceRecords, SegmentRepairOptions};
 
 /// A log whose old segments are to be checked and repaired. [`crate::Log::scrub`] creates it.
 #[derive(Debug)]
-pub struct Scrub {
+pub struct LogScrub {
     pub(crate) reader: LogReader,
     pub(crate) dir: Arc<LogDir>,
     pub(crate) config: Arc<LogConfig>,
@@ -94,15 +94,15 @@ impl LogReader {
     }
 }
 
-impl Scrub {
+impl LogScrub {
     /// Reads the segment at `base_offset` from the disk, and verifies its batches. Returns `None` if they are valid, or
     /// if the segment has left the log.
     ///
     /// From then on, reading lost records fails with [`crate::ReadError::Corrupt`]. The list of them is empty if the
-    /// page cache still has what the disk has lost. In any case [`Scrub::repair`] is the next step.
+    /// page cache still has what the disk has lost. In any case [`LogScrub::repair`] is the next step.
     pub fn check(&self, base_offset: Offset, pace: IoThrottle<'_>) -> io::Result<Option<Vec<LostRecords>>> {
         let Some((segment, end)) = self.find(base_offset) else { return Ok(None) };
-        let DamageSurvey { mut on_disk, lost } = match self.survey(&segment, end, pace) {
+        let SegmentDamageReport { mut on_disk, lost } = match self.survey(&segment, end, pace) {
             Ok(Some(survey)) => survey,
             Ok(None) => return Ok(None),
             // Somebody has removed the file. Reads report that.
@@ -119,22 +119,22 @@ impl Scrub {
     ///
     /// # Errors
     /// The segment is as before after any error. After an error of a write the log directory has failed.
-    pub fn repair(&self, base_offset: Offset, run: &RepairOptions<'_>) -> Result<PathBuf, RepairError> {
+    pub fn repair(&self, base_offset: Offset, run: &SegmentRepairOptions<'_>) -> Result<PathBuf, SegmentRepairError> {
         // Records that are not committed may differ between the replicas.
         let found = self.find(base_offset).filter(|(_, end)| *end <= run.stable);
-        let (segment, end) = found.ok_or(RepairError::GivenUp)?;
+        let (segment, end) = found.ok_or(SegmentRepairError::GivenUp)?;
         let shared = self.reader.shared();
         // Read before the survey, so that the swap notices any truncation during the repair.
         let truncations = {
             let sealed = shared.sealed();
             if self.dir.failed() || !sealed.may_compact(segment.files()) {
-                return Err(RepairError::GivenUp);
+                return Err(SegmentRepairError::GivenUp);
             }
             sealed.truncations
         };
         // The result of the check may be old, and the damage may have grown.
-        let survey = self.survey(&segment, end, run.pace)?.ok_or(RepairError::GivenUp)?;
-        let Scrub { reader, dir, config, last_batches, epochs } = self;
+        let survey = self.survey(&segment, end, run.pace)?.ok_or(SegmentRepairError::GivenUp)?;
+        let LogScrub { reader, dir, config, last_batches, epochs } = self;
         let compacted_to = dir.compacted_to(&reader.log_name())?.unwrap_or_default();
         let (segment, lost) = (&segment, &survey.lost[..]);
         SegmentRepair { reader, dir, config, last_batches, epochs, run, segment, end, lost, compacted_to, truncations }
@@ -152,7 +152,12 @@ impl Scrub {
 
     /// Finds the damaged parts of a segment that ends at the offset `end`. Returns `None` if the segment has left the
     /// log.
-    fn survey(&self, segment: &Arc<Segment>, end: Offset, pace: IoThrottle<'_>) -> io::Result<Option<DamageSurvey>> {
+    fn survey(
+        &self,
+        segment: &Arc<Segment>,
+        end: Offset,
+        pace: IoThrottle<'_>,
+    ) -> io::Result<Option<SegmentDamageReport>> {
         let (disk, log) = (self.dir.disk(), segment.files().dir());
         let file = {
             // A compaction may give the name to another file.
@@ -163,7 +168,7 @@ impl Scrub {
             DirectFile::open(disk, &files::path(log, segment.base_offset, files::LOG))?
         };
         let may_have_gaps = offset_gaps::are_allowed(disk, log)?;
-        DamageSurvey::of(segment, end, &file, may_have_gaps, pace).map(Some)
+        SegmentDamageReport::of(segment, end, &file, may_have_gaps, pace).map(Some)
     }
 
     /// Notes which records of a segment are lost, for readers and for the next start. Returns `false` if the segment

@@ -28,10 +28,10 @@ use record::{Offset, Timestamp};
 use crate::files::SegmentFileKind;
 use crate::files::open_files::{LazyFile, LogFiles, ReadMode};
 use crate::log_position::LogPosition;
-use crate::read_error::{ReadError, ScanError};
+use crate::read_error::{BatchHeaderScanError, ReadError};
 use crate::transactions::TransactionIndex;
 use index::{OffsetIndexEntry, SparseIndex, TimeIndexEntry};
-use recent_positions::RecentPositions;
+use recent_positions::RecentWritePositions;
 
 /// A segment of a log, shared by the writer and all readers. It doesn't know its size while it is the active one:
 /// readers take that from the end of the log. Its files are opened on first use.
@@ -40,7 +40,7 @@ pub(crate) struct Segment {
     pub(crate) base_offset: Offset,
     files: Arc<LogFiles>,
     log: LazyFile,
-    recent: RecentPositions,
+    recent: RecentWritePositions,
     pub(crate) offset_index: SparseIndex<OffsetIndexEntry>,
     pub(crate) time_index: SparseIndex<TimeIndexEntry>,
     pub(crate) transactions: TransactionIndex,
@@ -58,7 +58,7 @@ pub(crate) struct Segment {
 
 /// The sizes of a segment and of its indexes, with which the segment is opened without a look at its files.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct ClosedSegment {
+pub(crate) struct ClosedSegmentSizes {
     pub(crate) base_offset: Offset,
     pub(crate) size: u32,
     pub(crate) offset_entries: u32,
@@ -123,7 +123,7 @@ impl Segment {
             base_offset,
             files: Arc::clone(files),
             log: LazyFile::new(files, base_offset, SegmentFileKind::Log),
-            recent: RecentPositions::default(),
+            recent: RecentWritePositions::default(),
             offset_index: SparseIndex::open(files, base_offset)?,
             time_index: SparseIndex::open(files, base_offset)?,
             transactions: TransactionIndex::new(files, base_offset),
@@ -136,13 +136,13 @@ impl Segment {
 
     /// Returns the segment that `closed` describes, without looking at its files. The caller must still seal it if it
     /// takes no more batches.
-    pub(crate) fn closed(files: &Arc<LogFiles>, closed: &ClosedSegment) -> Segment {
+    pub(crate) fn closed(files: &Arc<LogFiles>, closed: &ClosedSegmentSizes) -> Segment {
         let base_offset = closed.base_offset;
         Segment {
             base_offset,
             files: Arc::clone(files),
             log: LazyFile::new(files, base_offset, SegmentFileKind::Log),
-            recent: RecentPositions::default(),
+            recent: RecentWritePositions::default(),
             offset_index: SparseIndex::known(files, base_offset, closed.offset_entries),
             time_index: SparseIndex::known(files, base_offset, closed.time_entries),
             transactions: TransactionIndex::new(files, base_offset),
@@ -154,7 +154,7 @@ impl Segment {
     }
 
     /// Returns the sealed segment that `closed` describes, which a compaction has written.
-    pub(crate) fn compacted(files: &Arc<LogFiles>, closed: &ClosedSegment) -> Segment {
+    pub(crate) fn compacted(files: &Arc<LogFiles>, closed: &ClosedSegmentSizes) -> Segment {
         let segment = Segment { is_compacted: true, ..Segment::closed(files, closed) };
         segment.seal(closed.size);
         segment
@@ -188,7 +188,7 @@ impl Segment {
     pub(crate) fn with_other_damage(&self, damage: Vec<Damage>) -> Segment {
         let size = self.sealed_size().expect("the segment is sealed");
         let (offset_entries, time_entries) = (self.offset_index.count(), self.time_index.count());
-        let same = ClosedSegment { base_offset: self.base_offset, size, offset_entries, time_entries };
+        let same = ClosedSegmentSizes { base_offset: self.base_offset, size, offset_entries, time_entries };
         let other = Segment { is_compacted: self.is_compacted, ..Segment::closed(&self.files, &same) };
         other.seal(size);
         other.with_damage(damage)
@@ -253,10 +253,10 @@ impl Segment {
     }
 
     /// Converts the error of a scan of this segment to the error that the reader of a log gets.
-    pub(crate) fn scan_error(&self, error: ScanError) -> ReadError {
+    pub(crate) fn scan_error(&self, error: BatchHeaderScanError) -> ReadError {
         match error {
-            ScanError::Io(error) => self.read_error(error),
-            ScanError::NoBatch { position } => ReadError::Corrupt { segment: self.base_offset, position },
+            BatchHeaderScanError::Io(error) => self.read_error(error),
+            BatchHeaderScanError::NoBatch { position } => ReadError::Corrupt { segment: self.base_offset, position },
         }
     }
 

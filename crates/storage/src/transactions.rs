@@ -13,4 +13,4 @@ pub use end_marker::{StaleMarkerError, TransactionEnd};
 pub(crate) use index_checksum::TxnIndexChecksum;
 pub(crate) use last_stable_offset::UnstableTransactions;
 pub(crate) use verification::TransactionVerifications;
-pub use verification::VerificationGuard;
+pub use verification::TxnVerificationGuard;

@@ -19,7 +19,7 @@ use x509_parser::extensions::{GeneralName, ParsedExtension, X509Extension};
 use x509_parser::oid_registry::OID_X509_EXT_KEY_USAGE;
 use x509_parser::prelude::FromDer as _;
 
-use crate::der::{self, Malformed, Reader};
+use crate::der::{self, Asn1Reader, Malformed};
 use crate::store_formats::pem;
 
 /// The bit of `keyUsage` that allows signatures in handshakes.
@@ -112,8 +112,8 @@ impl Certificate {
         let (subject, issuer) = (parsed.subject().as_raw(), parsed.issuer().as_raw());
         let version = parsed.version().0.saturating_add(1);
         Ok(Certificate {
-            subject: distinguished_name::to_java(Reader::new(subject).next()?)?,
-            issuer: distinguished_name::to_java(Reader::new(issuer).next()?)?,
+            subject: distinguished_name::to_java(Asn1Reader::new(subject).next()?)?,
+            issuer: distinguished_name::to_java(Asn1Reader::new(issuer).next()?)?,
             names: names.into_iter().flatten().map(SubjectAltName::of).collect(),
             not_before_ms: parsed.validity().not_before.timestamp() * 1000,
             not_after_ms: parsed.validity().not_after.timestamp() * 1000,
@@ -200,7 +200,7 @@ impl CertificateUsageLimits {
 /// Returns the first eight bits of a `keyUsage`; none are set if it is unreadable. `x509-parser` would refuse one whose
 /// padding is not zero, which Java takes.
 fn first_bits(key_usage: &X509Extension<'_>) -> u8 {
-    match Reader::new(key_usage.value).expect(der::BIT_STRING).map(|bits| bits.content) {
+    match Asn1Reader::new(key_usage.value).expect(der::BIT_STRING).map(|bits| bits.content) {
         Ok(&[padding @ 0..8, bits]) => bits & (u8::MAX << padding),
         Ok(&[_, bits, _, ..]) => bits,
         _ => 0,
@@ -222,7 +222,7 @@ fn is_known(extension: &X509Extension<'_>) -> bool {
 impl IssuerSignature {
     fn of(certificate: &X509Certificate<'_>) -> Result<IssuerSignature, Malformed> {
         // `rustls` names algorithms by their encoded bytes, which the parser doesn't keep.
-        let mut parts = Reader::new(certificate.as_raw()).sequence()?;
+        let mut parts = Asn1Reader::new(certificate.as_raw()).sequence()?;
         parts.next()?;
         Ok(IssuerSignature {
             body: certificate.tbs_certificate.as_ref().to_vec(),

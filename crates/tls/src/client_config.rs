@@ -10,7 +10,7 @@ use crate::keystore::store_files::{KeystoreFiles, system_authorities};
 use crate::settings::Settings;
 use crate::settings::cipher_suites::VersionsAndCiphers;
 use crate::settings::config_error::ConfigError;
-use crate::settings::config_warning::Warning;
+use crate::settings::config_warning::TlsConfigWarning;
 use crate::trust::Truststore;
 use crate::trust::verifiers::ServerVerifier;
 
@@ -19,7 +19,7 @@ use crate::trust::verifiers::ServerVerifier;
 ///
 /// Without a truststore the client trusts the public authorities that the system trusts. Without a keystore it presents
 /// no certificate.
-pub fn client(settings: &Settings, disk: &Disk) -> Result<(Arc<ClientConfig>, Vec<Warning>), ConfigError> {
+pub fn client(settings: &Settings, disk: &Disk) -> Result<(Arc<ClientConfig>, Vec<TlsConfigWarning>), ConfigError> {
     let files = KeystoreFiles::read(settings, disk)?;
     let trusted = match files.trusted(settings)? {
         Some(trusted) => trusted,
@@ -49,7 +49,7 @@ pub(crate) fn client_config(
     files: &KeystoreFiles,
     trust: &Truststore,
     is_host_checked: bool,
-    warnings: &mut Vec<Warning>,
+    warnings: &mut Vec<TlsConfigWarning>,
 ) -> Result<Arc<ClientConfig>, ConfigError> {
     let mut algorithms = VersionsAndCiphers::choose(settings, warnings)?;
     algorithms.limit_to(&settings.protocol)?;

@@ -1,6 +1,6 @@
 //! A reader of ASN.1 in DER and BER, the encodings of certificates, private keys and PKCS#12 stores.
 //!
-//! [`Reader`] borrows its input and allocates only for strings that BER splits into parts. Every length is checked
+//! [`Asn1Reader`] borrows its input and allocates only for strings that BER splits into parts. Every length is checked
 //! against the bytes that remain. BER's indefinite lengths are accepted because Windows and Bouncy Castle write PKCS#12
 //! stores with them.
 
@@ -24,17 +24,17 @@ pub(crate) struct Malformed;
 
 /// One ASN.1 value with its tag, which gives the type.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Element<'a> {
+pub(crate) struct Asn1Element<'a> {
     pub(crate) tag: u8,
     pub(crate) content: &'a [u8],
     /// The bytes of the whole ASN.1 element: tag, length and content.
     pub(crate) whole: &'a [u8],
 }
 
-impl<'a> Element<'a> {
+impl<'a> Asn1Element<'a> {
     /// Returns a reader of the elements inside of this one, such as those of a sequence.
-    pub(crate) fn inside(&self) -> Reader<'a> {
-        Reader { rest: self.content }
+    pub(crate) fn inside(&self) -> Asn1Reader<'a> {
+        Asn1Reader { rest: self.content }
     }
 
     /// Returns the bytes of an octet string, joined where BER has split them.
@@ -53,13 +53,13 @@ impl<'a> Element<'a> {
 
 /// A reader of ASN.1 elements that stand one after the other.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Reader<'a> {
+pub(crate) struct Asn1Reader<'a> {
     rest: &'a [u8],
 }
 
-impl<'a> Reader<'a> {
-    pub(crate) fn new(bytes: &'a [u8]) -> Reader<'a> {
-        Reader { rest: bytes }
+impl<'a> Asn1Reader<'a> {
+    pub(crate) fn new(bytes: &'a [u8]) -> Asn1Reader<'a> {
+        Asn1Reader { rest: bytes }
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -67,24 +67,24 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads the next ASN.1 element, whatever its type.
-    pub(crate) fn next(&mut self) -> Result<Element<'a>, Malformed> {
+    pub(crate) fn next(&mut self) -> Result<Asn1Element<'a>, Malformed> {
         let (element, rest) = split_element(self.rest, 0)?;
         self.rest = rest;
         Ok(element)
     }
 
     /// Reads the next ASN.1 element and fails unless it has the tag `tag`.
-    pub(crate) fn expect(&mut self, tag: u8) -> Result<Element<'a>, Malformed> {
+    pub(crate) fn expect(&mut self, tag: u8) -> Result<Asn1Element<'a>, Malformed> {
         self.optional(tag)?.ok_or(Malformed)
     }
 
     /// Reads the next ASN.1 element if it has the tag `tag`; returns `None` and reads nothing otherwise.
-    pub(crate) fn optional(&mut self, tag: u8) -> Result<Option<Element<'a>>, Malformed> {
+    pub(crate) fn optional(&mut self, tag: u8) -> Result<Option<Asn1Element<'a>>, Malformed> {
         if self.rest.first() == Some(&tag) { self.next().map(Some) } else { Ok(None) }
     }
 
     /// Reads a sequence and returns a reader of its elements.
-    pub(crate) fn sequence(&mut self) -> Result<Reader<'a>, Malformed> {
+    pub(crate) fn sequence(&mut self) -> Result<Asn1Reader<'a>, Malformed> {
         Ok(self.expect(SEQUENCE)?.inside())
     }
 
@@ -134,7 +134,7 @@ pub(crate) fn dotted(oid: &[u8]) -> String {
     arcs.iter().map(u128::to_string).collect::<Vec<_>>().join(".")
 }
 
-fn split_element(bytes: &[u8], depth: u32) -> Result<(Element<'_>, &[u8]), Malformed> {
+fn split_element(bytes: &[u8], depth: u32) -> Result<(Asn1Element<'_>, &[u8]), Malformed> {
     let &[tag, length, ref after @ ..] = bytes else { return Err(Malformed) };
     // Tags above 30 take several bytes. Neither certificates nor stores have any.
     if tag & 0x1f == 0x1f {
@@ -152,7 +152,7 @@ fn split_element(bytes: &[u8], depth: u32) -> Result<(Element<'_>, &[u8]), Malfo
         _ => return Err(Malformed),
     };
     let (content, rest) = after.split_at_checked(content_len).ok_or(Malformed)?;
-    Ok((Element { tag, content, whole: &bytes[..bytes.len() - rest.len()] }, rest))
+    Ok((Asn1Element { tag, content, whole: &bytes[..bytes.len() - rest.len()] }, rest))
 }
 
 /// Splits `bytes` into the first element and the rest. Two zero bytes mark the end of this element, which has no length
@@ -162,7 +162,7 @@ fn split_indefinite<'a>(
     tag: u8,
     after: &'a [u8],
     depth: u32,
-) -> Result<(Element<'a>, &'a [u8]), Malformed> {
+) -> Result<(Asn1Element<'a>, &'a [u8]), Malformed> {
     if tag & CONSTRUCTED == 0 || depth >= DEPTH_MAX {
         return Err(Malformed);
     }
@@ -170,7 +170,7 @@ fn split_indefinite<'a>(
     loop {
         if let Some(end) = rest.strip_prefix(&[0, 0]) {
             let content = &after[..after.len() - rest.len()];
-            return Ok((Element { tag, content, whole: &bytes[..bytes.len() - end.len()] }, end));
+            return Ok((Asn1Element { tag, content, whole: &bytes[..bytes.len() - end.len()] }, end));
         }
         rest = split_element(rest, depth + 1)?.1;
     }
@@ -178,12 +178,12 @@ fn split_indefinite<'a>(
 
 #[cfg(test)]
 mod tests {
-    use super::{Malformed, Reader, dotted};
+    use super::{Asn1Reader, Malformed, dotted};
 
     #[test]
     fn indefinite_lengths_and_split_strings_are_read() {
         let ber = [0x30, 0x80, 0x24, 0x80, 0x04, 0x01, b'a', 0x04, 0x02, b'b', b'c', 0, 0, 0x02, 0x01, 0x05, 0, 0];
-        let mut outer = Reader::new(&ber);
+        let mut outer = Asn1Reader::new(&ber);
         let mut inner = outer.sequence().unwrap();
         assert!(outer.is_empty());
         assert_eq!(&*inner.octets().unwrap(), b"abc");
@@ -193,8 +193,8 @@ mod tests {
 
     #[test]
     fn lengths_beyond_the_input_and_deep_nesting_are_refused() {
-        assert_eq!(Reader::new(&[0x04, 0x84, 0xff, 0xff, 0xff, 0xff, 1]).next().unwrap_err(), Malformed);
-        assert_eq!(Reader::new(&[0x30, 0x80].repeat(100_000)).next().unwrap_err(), Malformed);
+        assert_eq!(Asn1Reader::new(&[0x04, 0x84, 0xff, 0xff, 0xff, 0xff, 1]).next().unwrap_err(), Malformed);
+        assert_eq!(Asn1Reader::new(&[0x30, 0x80].repeat(100_000)).next().unwrap_err(), Malformed);
     }
 
     #[test]

@@ -13,7 +13,7 @@ use rustls::pki_types::PrivateKeyDer;
 use rustls::sign::{CertifiedKey, SigningKey};
 
 use crate::certificate::Certificate;
-use crate::der::{Reader, SEQUENCE};
+use crate::der::{Asn1Reader, SEQUENCE};
 use crate::store_formats::entries::{CertificateEntry, KeystoreEntries, KeystorePasswords};
 use crate::store_formats::store_error::StoreError;
 use crate::store_formats::{jks, pem, pkcs12};
@@ -122,7 +122,7 @@ fn read_contents(bytes: &[u8], passwords: KeystorePasswords<'_>) -> Result<Keyst
 
 /// Returns whether `bytes` begin like a certificate: a sequence in a sequence, where a PKCS#12 store has its version.
 fn is_certificate(bytes: &[u8]) -> bool {
-    Reader::new(bytes).sequence().and_then(|mut inside| inside.expect(SEQUENCE)).is_ok()
+    Asn1Reader::new(bytes).sequence().and_then(|mut inside| inside.expect(SEQUENCE)).is_ok()
 }
 
 fn signing_key(key: &PrivateKeyDer<'_>) -> Result<Arc<dyn SigningKey>, StoreError> {

@@ -15,7 +15,7 @@ use crate::listener::in_memory_handshake::handshake;
 use crate::server_config::Server;
 use crate::settings::Settings;
 use crate::settings::config_error::ConfigError;
-use crate::settings::config_warning::Warning;
+use crate::settings::config_warning::TlsConfigWarning;
 use crate::trust::Truststore;
 
 /// The TLS configuration of an encrypted listener, which can be replaced while connections use it.
@@ -45,12 +45,12 @@ struct TlsReloadState {
 struct ValidatedTlsConfig {
     server: Server,
     tester: Option<Arc<ClientConfig>>,
-    warnings: Vec<Warning>,
+    warnings: Vec<TlsConfigWarning>,
 }
 
 /// The reason why a new TLS configuration of a listener is refused. The old one stays in use.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum ReplaceError {
+pub enum TlsReloadError {
     /// The settings, or the files that they name, cannot be used.
     #[error(transparent)]
     Config(#[from] ConfigError),
@@ -98,7 +98,7 @@ impl Listener {
         disk: Disk,
         is_own_client: bool,
         now_ms: i64,
-    ) -> Result<(Listener, Vec<Warning>), ReplaceError> {
+    ) -> Result<(Listener, Vec<TlsConfigWarning>), TlsReloadError> {
         let files = KeystoreFiles::read(&settings, &disk)?;
         let (server, warnings) = Server::from_files(&settings, &files, now_ms)?;
         let tester = if is_own_client { Some(own_client(&settings, &files, false)?) } else { None };
@@ -126,7 +126,7 @@ impl Listener {
     /// changed since the last call.
     ///
     /// Files that cannot be used are reported once, not at every call.
-    pub fn reload(&self, now_ms: i64) -> Option<Result<Vec<Warning>, ReplaceError>> {
+    pub fn reload(&self, now_ms: i64) -> Option<Result<Vec<TlsConfigWarning>, TlsReloadError>> {
         let mut replacing = self.replacing.lock().unwrap_or_else(PoisonError::into_inner);
         let files = match KeystoreFiles::read(&replacing.settings, &self.disk) {
             Ok(files) => files,
@@ -147,7 +147,7 @@ impl Listener {
     }
 
     /// Checks whether the listener could use `settings` now, as [`Listener::replace`] does, and changes nothing.
-    pub fn check(&self, settings: &Settings, now_ms: i64) -> Result<(), ReplaceError> {
+    pub fn check(&self, settings: &Settings, now_ms: i64) -> Result<(), TlsReloadError> {
         let replacing = self.replacing.lock().unwrap_or_else(PoisonError::into_inner);
         let files = KeystoreFiles::read(settings, &self.disk)?;
         self.prepare(&replacing, settings, &files, now_ms).map(drop)
@@ -155,7 +155,7 @@ impl Listener {
 
     /// Uses `settings` for new connections from now on, if Kafka's rules for changes while running allow it. Returns
     /// warnings to log.
-    pub fn replace(&self, settings: Settings, now_ms: i64) -> Result<Vec<Warning>, ReplaceError> {
+    pub fn replace(&self, settings: Settings, now_ms: i64) -> Result<Vec<TlsConfigWarning>, TlsReloadError> {
         let mut replacing = self.replacing.lock().unwrap_or_else(PoisonError::into_inner);
         let files = KeystoreFiles::read(&settings, &self.disk)?;
         let warnings = self.replace_with(&mut replacing, settings, &files, now_ms)?;
@@ -169,7 +169,7 @@ impl Listener {
         settings: Settings,
         files: &KeystoreFiles,
         now_ms: i64,
-    ) -> Result<Vec<Warning>, ReplaceError> {
+    ) -> Result<Vec<TlsConfigWarning>, TlsReloadError> {
         // All checks come before the first store, so a refusal leaves the old configuration whole.
         let ValidatedTlsConfig { server, tester, warnings } = self.prepare(replacing, &settings, files, now_ms)?;
         self.client.store(own_client(&settings, files, true).ok());
@@ -185,12 +185,12 @@ impl Listener {
         settings: &Settings,
         files: &KeystoreFiles,
         now_ms: i64,
-    ) -> Result<ValidatedTlsConfig, ReplaceError> {
+    ) -> Result<ValidatedTlsConfig, TlsReloadError> {
         let old = self.current.load();
         let (new, warnings) = Server::from_files(settings, files, now_ms)?;
         check_names(&old.certificates, &new.certificates, settings)?;
         if new.has_truststore && !old.has_truststore {
-            return Err(ReplaceError::TruststoreAdded);
+            return Err(TlsReloadError::TruststoreAdded);
         }
         // Brokers that have the new stores talk to brokers that still have the old ones.
         let tester = if self.is_own_client { Some(own_client(settings, files, false)?) } else { None };
@@ -203,21 +203,21 @@ impl Listener {
 }
 
 /// Checks that clients which know the `old` certificates by name accept the `new` ones.
-fn check_names(old: &[Certificate], new: &[Certificate], settings: &Settings) -> Result<(), ReplaceError> {
+fn check_names(old: &[Certificate], new: &[Certificate], settings: &Settings) -> Result<(), TlsReloadError> {
     if settings.allow_dn_changes && settings.allow_san_changes {
         return Ok(());
     }
     if old.len() != new.len() {
-        return Err(ReplaceError::KeyCount { old: old.len(), new: new.len() });
+        return Err(TlsReloadError::KeyCount { old: old.len(), new: new.len() });
     }
     for (old, new) in old.iter().zip(new) {
         if !settings.allow_dn_changes && canonical(&old.subject) != canonical(&new.subject) {
-            return Err(ReplaceError::Subject { old: old.subject.clone(), new: new.subject.clone() });
+            return Err(TlsReloadError::Subject { old: old.subject.clone(), new: new.subject.clone() });
         }
         // Added names harm no client; only lost ones do.
         let missing: Vec<String> = old.names.difference(&new.names).map(ToString::to_string).collect();
         if !settings.allow_san_changes && !missing.is_empty() {
-            return Err(ReplaceError::Names { missing: missing.join(", ") });
+            return Err(TlsReloadError::Names { missing: missing.join(", ") });
         }
     }
     Ok(())
@@ -243,10 +243,10 @@ fn own_client(
     client_config(settings, files, &trust, is_host_checked, &mut warnings)
 }
 
-fn connect(server: &Server, client: &Arc<ClientConfig>) -> Result<(), ReplaceError> {
+fn connect(server: &Server, client: &Arc<ClientConfig>) -> Result<(), TlsReloadError> {
     match handshake(server.config.clone(), client.clone(), None) {
         Ok(_) => Ok(()),
-        Err(error) => Err(ReplaceError::NotTrusted(error.to_string())),
+        Err(error) => Err(TlsReloadError::NotTrusted(error.to_string())),
     }
 }
 

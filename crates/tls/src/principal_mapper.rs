@@ -18,7 +18,7 @@ const ANONYMOUS: &str = "ANONYMOUS";
 /// principal.
 #[derive(Clone, Debug)]
 pub struct PrincipalMapper {
-    rules: Vec<MappingRule>,
+    rules: Vec<PrincipalMappingRule>,
 }
 
 /// The reason why a rule in `ssl.principal.mapping.rules` cannot be used.
@@ -55,24 +55,24 @@ pub enum PrincipalError {
 }
 
 #[derive(Clone, Debug)]
-enum MappingRule {
+enum PrincipalMappingRule {
     /// The principal is the certificate's whole distinguished name.
     Default,
-    Replace(Box<ReplacementRule>),
+    Replace(Box<PrincipalReplacementRule>),
 }
 
 #[derive(Clone, Debug)]
-struct ReplacementRule {
+struct PrincipalReplacementRule {
     /// The pattern of the rule as a regular expression that matches only whole distinguished names.
     whole: Regex,
     pattern: Regex,
     /// The replacement of the rule, in Java's syntax, such as `$1@$2`.
     template: String,
-    case: CaseConversion,
+    case: PrincipalCaseConversion,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum CaseConversion {
+enum PrincipalCaseConversion {
     Kept,
     Lower,
     Upper,
@@ -87,7 +87,7 @@ impl PrincipalMapper {
         let mut found = Vec::new();
         for part in splitter.captures_iter(rules.trim_matches(|c| c <= ' ')) {
             let text = part.ok().and_then(|part| part.get(1)).map_or("", |part| part.as_str());
-            found.extend(MappingRule::parse(text, &parser)?);
+            found.extend(PrincipalMappingRule::parse(text, &parser)?);
         }
         Ok(PrincipalMapper { rules: found })
     }
@@ -97,8 +97,8 @@ impl PrincipalMapper {
     pub fn name(&self, distinguished_name: &str) -> Result<String, PrincipalError> {
         for rule in &self.rules {
             match rule {
-                MappingRule::Default => return Ok(distinguished_name.to_owned()),
-                MappingRule::Replace(replacement) => {
+                PrincipalMappingRule::Default => return Ok(distinguished_name.to_owned()),
+                PrincipalMappingRule::Replace(replacement) => {
                     if let Some(name) = replacement.apply(distinguished_name)? {
                         return Ok(name);
                     }
@@ -116,29 +116,29 @@ impl PrincipalMapper {
     }
 }
 
-impl MappingRule {
+impl PrincipalMappingRule {
     /// Parses one rule; returns `None` if `text` is empty. `parser` is the regular expression for a rule.
-    fn parse(text: &str, parser: &Regex) -> Result<Option<MappingRule>, MappingRuleError> {
+    fn parse(text: &str, parser: &Regex) -> Result<Option<PrincipalMappingRule>, MappingRuleError> {
         let syntax = || MappingRuleError::Syntax(text.to_owned());
         let groups = parser.captures(text).ok().flatten().ok_or_else(syntax)?;
         if groups.get(0).is_none_or(|rule| rule.end() != text.len()) {
             return Err(syntax());
         }
         if groups.get(1).is_some() {
-            return Ok(Some(MappingRule::Default));
+            return Ok(Some(PrincipalMappingRule::Default));
         }
         let (Some(pattern), Some(template)) = (groups.get(2), groups.get(3)) else { return Ok(None) };
         let case = match groups.get(4).map(|case| case.as_str()) {
-            Some("L") => CaseConversion::Lower,
-            Some("U") => CaseConversion::Upper,
-            _ => CaseConversion::Kept,
+            Some("L") => PrincipalCaseConversion::Lower,
+            Some("U") => PrincipalCaseConversion::Upper,
+            _ => PrincipalCaseConversion::Kept,
         };
         let pattern = translate(pattern.as_str());
         let compile = |pattern: &str| {
             Regex::new(pattern)
                 .map_err(|error| MappingRuleError::Pattern { rule: text.to_owned(), reason: error.to_string() })
         };
-        Ok(Some(MappingRule::Replace(Box::new(ReplacementRule {
+        Ok(Some(PrincipalMappingRule::Replace(Box::new(PrincipalReplacementRule {
             whole: compile(&format!(r"\A(?:{pattern})\z"))?,
             pattern: compile(&pattern)?,
             template: template.as_str().to_owned(),
@@ -147,7 +147,7 @@ impl MappingRule {
     }
 }
 
-impl ReplacementRule {
+impl PrincipalReplacementRule {
     /// Applies the rule to a distinguished name. Returns the principal's name, or `None` if the pattern does not match
     /// the whole of `text`.
     fn apply(&self, text: &str) -> Result<Option<String>, PrincipalError> {
@@ -157,9 +157,9 @@ impl ReplacementRule {
         }
         let replaced = self.replace_all(text)?;
         Ok(Some(match self.case {
-            CaseConversion::Kept => replaced,
-            CaseConversion::Lower => replaced.to_lowercase(),
-            CaseConversion::Upper => replaced.to_uppercase(),
+            PrincipalCaseConversion::Kept => replaced,
+            PrincipalCaseConversion::Lower => replaced.to_lowercase(),
+            PrincipalCaseConversion::Upper => replaced.to_uppercase(),
         }))
     }
 

@@ -11,7 +11,7 @@ use crate::keystore::store_files::KeystoreFiles;
 use crate::principal_mapper::PrincipalMapper;
 use crate::settings::cipher_suites::VersionsAndCiphers;
 use crate::settings::config_error::ConfigError;
-use crate::settings::config_warning::Warning;
+use crate::settings::config_warning::TlsConfigWarning;
 use crate::settings::{ClientAuth, Settings};
 use crate::trust::Truststore;
 use crate::trust::verifiers::ClientVerifier;
@@ -34,7 +34,7 @@ impl Server {
     ///
     /// `now_ms` is the present time in milliseconds since 1970. A certificate that is not valid then gets a warning,
     /// not an error, as in Kafka.
-    pub fn new(settings: &Settings, disk: &Disk, now_ms: i64) -> Result<(Server, Vec<Warning>), ConfigError> {
+    pub fn new(settings: &Settings, disk: &Disk, now_ms: i64) -> Result<(Server, Vec<TlsConfigWarning>), ConfigError> {
         Server::from_files(settings, &KeystoreFiles::read(settings, disk)?, now_ms)
     }
 
@@ -42,7 +42,7 @@ impl Server {
         settings: &Settings,
         files: &KeystoreFiles,
         now_ms: i64,
-    ) -> Result<(Server, Vec<Warning>), ConfigError> {
+    ) -> Result<(Server, Vec<TlsConfigWarning>), ConfigError> {
         let mut warnings = Vec::new();
         let algorithms = VersionsAndCiphers::choose(settings, &mut warnings)?;
         let keystore = files.keystore(settings)?.ok_or(ConfigError::NoKeystore)?;
@@ -75,14 +75,14 @@ impl Server {
 }
 
 /// Returns a warning with the reason why clients may refuse a certificate; `None` without such a reason.
-fn doubt(certificate: &Certificate, now_ms: i64) -> Option<Warning> {
+fn doubt(certificate: &Certificate, now_ms: i64) -> Option<TlsConfigWarning> {
     let certificate = certificate.clone();
     if !(certificate.not_before_ms..=certificate.not_after_ms).contains(&now_ms) {
-        Some(Warning::NotValidNow(certificate))
+        Some(TlsConfigWarning::NotValidNow(certificate))
     } else if certificate.version < 3 {
-        Some(Warning::OldVersion(certificate))
+        Some(TlsConfigWarning::OldVersion(certificate))
     } else if certificate.names.is_empty() {
-        Some(Warning::NoNames(certificate))
+        Some(TlsConfigWarning::NoNames(certificate))
     } else {
         None
     }

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 
 use crate::secret::Secret;
 use crate::settings::config_error::ConfigError;
-use crate::settings::config_warning::Warning;
+use crate::settings::config_warning::TlsConfigWarning;
 
 /// The keys that choose parts of Java, which have no counterpart here, so that they are ignored with a warning.
 const JAVA_ONLY: &[&str] = &[
@@ -77,7 +77,7 @@ impl Settings {
     ///
     /// # Errors
     /// A value is one that Kafka refuses too, or `ssl.engine.factory.class` is set, which names a class of Java.
-    pub fn read(value_of: impl Fn(&str) -> Option<String>) -> Result<(Settings, Vec<Warning>), ConfigError> {
+    pub fn read(value_of: impl Fn(&str) -> Option<String>) -> Result<(Settings, Vec<TlsConfigWarning>), ConfigError> {
         let text = |key: &str| value_of(key).filter(|value| !value.is_empty());
         let list = |key: &str, default: Vec<String>| match text(key) {
             Some(entries) => {
@@ -108,7 +108,8 @@ impl Settings {
             allow_san_changes: flag("ssl.allow.san.changes")?,
             ..defaults
         };
-        let java_only = JAVA_ONLY.iter().copied().filter(|key| text(key).is_some()).map(Warning::JavaOnly).collect();
+        let java_only =
+            JAVA_ONLY.iter().copied().filter(|key| text(key).is_some()).map(TlsConfigWarning::JavaOnly).collect();
         Ok((settings, java_only))
     }
 

@@ -18,7 +18,7 @@ use rustls::{CertificateError, DistinguishedName, Error, OtherError, RootCertSto
 
 use crate::certificate::signature::{self, SignatureAlgorithms};
 use crate::certificate::{Certificate, PeerRole};
-use crate::settings::config_warning::{HOW_TO_SIGN, Warning};
+use crate::settings::config_warning::{HOW_TO_SIGN, TlsConfigWarning};
 use crate::trust::legacy_chains::LegacyChainVerifier;
 
 /// The reason why a peer's certificate is refused, if `rustls` has no error of its own for it. Found in
@@ -58,7 +58,7 @@ pub(crate) struct Truststore {
 
 impl Truststore {
     /// Sorts the entries of a truststore. Adds a warning for each that cannot be used, and for each root of version 1.
-    pub(crate) fn new(certificates: Vec<Certificate>, warnings: &mut Vec<Warning>) -> Truststore {
+    pub(crate) fn new(certificates: Vec<Certificate>, warnings: &mut Vec<TlsConfigWarning>) -> Truststore {
         let algorithms = default_provider().signature_verification_algorithms.all;
         let (mut roots, mut anchors, mut pinned) = (RootCertStore::empty(), Vec::new(), Vec::new());
         for certificate in certificates {
@@ -66,9 +66,9 @@ impl Truststore {
             if !is_old_root && !certificate.may_sign_certificates() {
                 pinned.push(certificate);
             } else if roots.add(certificate.der.clone()).is_err() {
-                warnings.push(Warning::UnusableAuthority(certificate));
+                warnings.push(TlsConfigWarning::UnusableAuthority(certificate));
             } else {
-                warnings.extend(is_old_root.then(|| Warning::OldRoot(certificate.clone())));
+                warnings.extend(is_old_root.then(|| TlsConfigWarning::OldRoot(certificate.clone())));
                 anchors.push(certificate);
             }
         }

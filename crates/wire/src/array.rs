@@ -43,9 +43,9 @@ impl<'a, T: Field<'a> + Clone> Array<'a, T> {
     /// Returns an iterator over the elements, which are decoded or cloned.
     pub fn iter(&self) -> Iter<'_, 'a, T> {
         Iter(match self {
-            Array::Wire(view) => IterSource::Wire(ElementDecoder::new(view)),
-            Array::Slice(slice) => IterSource::Slice(slice.iter()),
-            Array::Vec(vec) => IterSource::Slice(vec.iter()),
+            Array::Wire(view) => ArrayIterSource::Wire(ArrayElementDecoder::new(view)),
+            Array::Slice(slice) => ArrayIterSource::Slice(slice.iter()),
+            Array::Vec(vec) => ArrayIterSource::Slice(vec.iter()),
         })
     }
 
@@ -152,7 +152,7 @@ impl<'a, T: Field<'a>> Field<'a> for Array<'a, T> {
     fn write(&self, w: &mut Writer<'_>, version: i16) {
         w.len(Some(self.len()));
         match self {
-            Array::Wire(view) => ElementDecoder::new(view).for_each(|element| element.write(w, version)),
+            Array::Wire(view) => ArrayElementDecoder::new(view).for_each(|element| element.write(w, version)),
             Array::Slice(slice) => slice.iter().for_each(|element| element.write(w, version)),
             Array::Vec(vec) => vec.iter().for_each(|element| element.write(w, version)),
         }
@@ -176,10 +176,10 @@ impl<'a, T: Field<'a>> Nullable<'a> for Array<'a, T> {
 }
 
 /// An iterator over the elements of a borrowed [`Array`], by value.
-pub struct Iter<'s, 'a, T>(IterSource<'s, 'a, T>);
+pub struct Iter<'s, 'a, T>(ArrayIterSource<'s, 'a, T>);
 
-enum IterSource<'s, 'a, T> {
-    Wire(ElementDecoder<'a, T>),
+enum ArrayIterSource<'s, 'a, T> {
+    Wire(ArrayElementDecoder<'a, T>),
     Slice(std::slice::Iter<'s, T>),
 }
 
@@ -189,15 +189,15 @@ impl<'a, T: Field<'a> + Clone> Iterator for Iter<'_, 'a, T> {
     #[inline]
     fn next(&mut self) -> Option<T> {
         match &mut self.0 {
-            IterSource::Wire(decoder) => decoder.next(),
-            IterSource::Slice(slice) => slice.next().cloned(),
+            ArrayIterSource::Wire(decoder) => decoder.next(),
+            ArrayIterSource::Slice(slice) => slice.next().cloned(),
         }
     }
 
     fn size_hint(&self) -> (usize, Option<usize>) {
         match &self.0 {
-            IterSource::Wire(decoder) => decoder.size_hint(),
-            IterSource::Slice(slice) => slice.size_hint(),
+            ArrayIterSource::Wire(decoder) => decoder.size_hint(),
+            ArrayIterSource::Slice(slice) => slice.size_hint(),
         }
     }
 }
@@ -214,10 +214,10 @@ impl<'s, 'a, T: Field<'a> + Clone> IntoIterator for &'s Array<'a, T> {
 }
 
 /// An iterator over the elements of an owned [`Array`], by value.
-pub struct IntoIter<'a, T>(IntoIterSource<'a, T>);
+pub struct IntoIter<'a, T>(ArrayIntoIterSource<'a, T>);
 
-enum IntoIterSource<'a, T> {
-    Wire(ElementDecoder<'a, T>),
+enum ArrayIntoIterSource<'a, T> {
+    Wire(ArrayElementDecoder<'a, T>),
     Slice(std::slice::Iter<'a, T>),
     Vec(std::vec::IntoIter<T>),
 }
@@ -228,17 +228,17 @@ impl<'a, T: Field<'a> + Clone> Iterator for IntoIter<'a, T> {
     #[inline]
     fn next(&mut self) -> Option<T> {
         match &mut self.0 {
-            IntoIterSource::Wire(decoder) => decoder.next(),
-            IntoIterSource::Slice(slice) => slice.next().cloned(),
-            IntoIterSource::Vec(vec) => vec.next(),
+            ArrayIntoIterSource::Wire(decoder) => decoder.next(),
+            ArrayIntoIterSource::Slice(slice) => slice.next().cloned(),
+            ArrayIntoIterSource::Vec(vec) => vec.next(),
         }
     }
 
     fn size_hint(&self) -> (usize, Option<usize>) {
         match &self.0 {
-            IntoIterSource::Wire(decoder) => decoder.size_hint(),
-            IntoIterSource::Slice(slice) => slice.size_hint(),
-            IntoIterSource::Vec(vec) => vec.size_hint(),
+            ArrayIntoIterSource::Wire(decoder) => decoder.size_hint(),
+            ArrayIntoIterSource::Slice(slice) => slice.size_hint(),
+            ArrayIntoIterSource::Vec(vec) => vec.size_hint(),
         }
     }
 }
@@ -251,30 +251,30 @@ impl<'a, T: Field<'a> + Clone> IntoIterator for Array<'a, T> {
 
     fn into_iter(self) -> IntoIter<'a, T> {
         IntoIter(match self {
-            Array::Wire(view) => IntoIterSource::Wire(ElementDecoder::new(&view)),
-            Array::Slice(slice) => IntoIterSource::Slice(slice.iter()),
-            Array::Vec(vec) => IntoIterSource::Vec(vec.into_iter()),
+            Array::Wire(view) => ArrayIntoIterSource::Wire(ArrayElementDecoder::new(&view)),
+            Array::Slice(slice) => ArrayIntoIterSource::Slice(slice.iter()),
+            Array::Vec(vec) => ArrayIntoIterSource::Vec(vec.into_iter()),
         })
     }
 }
 
 /// An iterator that decodes the elements of a received array one after the other, and allocates nothing.
-struct ElementDecoder<'a, T> {
+struct ArrayElementDecoder<'a, T> {
     reader: Reader<'a>,
     left: usize,
     version: i16,
     element: PhantomData<fn() -> T>,
 }
 
-impl<'a, T> ElementDecoder<'a, T> {
-    fn new(view: &EncodedElements<'a, T>) -> ElementDecoder<'a, T> {
+impl<'a, T> ArrayElementDecoder<'a, T> {
+    fn new(view: &EncodedElements<'a, T>) -> ArrayElementDecoder<'a, T> {
         let mut reader = Reader::new(view.bytes);
         reader.set_flexible(view.flexible);
-        ElementDecoder { reader, left: view.count, version: view.version, element: PhantomData }
+        ArrayElementDecoder { reader, left: view.count, version: view.version, element: PhantomData }
     }
 }
 
-impl<'a, T: Field<'a>> Iterator for ElementDecoder<'a, T> {
+impl<'a, T: Field<'a>> Iterator for ArrayElementDecoder<'a, T> {
     type Item = T;
 
     #[inline]

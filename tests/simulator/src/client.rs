@@ -7,12 +7,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use broker::simulated::PartitionKey;
-use controller::{Answer, Request as ControllerRequest, RequestError};
+use controller::{ControllerResponse, Request as ControllerRequest, RequestError};
 use host::Rng;
 use metadata::decide::{
     AllocateProducerIds, CreateTopics, DeleteTopics, NewTopic, TopicDefaults, TopicSelector, UnregisterBroker,
 };
-use metadata::{Image, Intent, Refusal, Reply};
+use metadata::{Image, MetadataOp, Refusal, Reply};
 use record::{Offset, Uuid};
 
 use crate::client::transactional_producers::TransactionalProducers;
@@ -103,22 +103,22 @@ impl Client {
         Packet::Request(self.request_ids, request)
     }
 
-    fn create(&mut self, rng: &Rng, factors: &[i16]) -> (PendingRequest, Intent) {
+    fn create(&mut self, rng: &Rng, factors: &[i16]) -> (PendingRequest, MetadataOp) {
         let replication_factor = factors[rng.below(factors.len() as u64) as usize];
         // A single replica needs its disk.
         let is_durable = replication_factor == 1 || rng.below(2) == 0;
         let name = format!("{}{}", if is_durable { DURABLE } else { CACHED }, self.request_ids);
         self.topics.insert(name.clone(), TopicStatus::Unknown);
         let intent = creation(rng, &name, 1 + rng.below(3) as i32, replication_factor);
-        (PendingRequest::Create(name), Intent::CreateTopics(intent))
+        (PendingRequest::Create(name), MetadataOp::CreateTopics(intent))
     }
 
-    fn delete(&mut self, rng: &Rng) -> Option<(PendingRequest, Intent)> {
+    fn delete(&mut self, rng: &Rng) -> Option<(PendingRequest, MetadataOp)> {
         let (name, _) = any(rng, self.topics.iter().filter(|(_, status)| matches!(status, TopicStatus::Created(_))))?;
         let name = name.clone();
         self.topics.insert(name.clone(), TopicStatus::MaybeDeleted);
         let selector = TopicSelector { name: Some(name.clone()), id: Uuid::ZERO };
-        Some((PendingRequest::Delete(name), Intent::DeleteTopics(DeleteTopics { topics: vec![selector] })))
+        Some((PendingRequest::Delete(name), MetadataOp::DeleteTopics(DeleteTopics { topics: vec![selector] })))
     }
 
     /// Returns a record for one of the first partitions, and its receiver; `None` if the partition has no leader.
@@ -165,7 +165,7 @@ impl Client {
                 }
             }
             (_, Response::Controller(Err(RequestError::NotController))) => self.target = self.target % 3 + 1,
-            (pending, Response::Controller(Ok(Answer::Change(reply)))) => self.confirm(&pending, reply)?,
+            (pending, Response::Controller(Ok(ControllerResponse::Change(reply)))) => self.confirm(&pending, reply)?,
             _ => {}
         }
         Ok(())
@@ -257,20 +257,20 @@ pub(crate) fn creation(rng: &Rng, name: &str, num_partitions: i32, replication_f
 }
 
 /// Requests a block of producer ids for a broker.
-fn allocate(rng: &Rng, image: &Image) -> Option<(PendingRequest, Intent)> {
+fn allocate(rng: &Rng, image: &Image) -> Option<(PendingRequest, MetadataOp)> {
     let broker = any(rng, image.brokers())?;
     let intent = AllocateProducerIds { broker: broker.id, broker_epoch: broker.epoch };
-    Some((PendingRequest::ProducerIds, Intent::AllocateProducerIds(intent)))
+    Some((PendingRequest::ProducerIds, MetadataOp::AllocateProducerIds(intent)))
 }
 
 /// Removes a running broker without partitions from the cluster, as an operator may do by mistake.
-fn unregister(image: &Image) -> Option<(PendingRequest, Intent)> {
+fn unregister(image: &Image) -> Option<(PendingRequest, MetadataOp)> {
     let has_partitions = |id| {
         let mut partitions = image.topics().iter().flat_map(|topic| topic.partitions());
         partitions.any(|(_, partition)| partition.replicas.contains(&id))
     };
     let broker = image.brokers().find(|broker| !broker.fenced && !has_partitions(broker.id))?;
-    Some((PendingRequest::Unregister, Intent::UnregisterBroker(UnregisterBroker { id: broker.id })))
+    Some((PendingRequest::Unregister, MetadataOp::UnregisterBroker(UnregisterBroker { id: broker.id })))
 }
 
 /// Returns one of `items`, or `None` if there are none.

@@ -9,8 +9,8 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use broker::simulated::{PartitionKey, StartingNode};
-use controller::Now;
+use broker::simulated::{PartitionKey, SimulatedStartingNode};
+use controller::CurrentTime;
 use host::{Clock, Disk, Rng, SimClock};
 use metadata::Image;
 use record::Uuid;
@@ -369,9 +369,9 @@ impl World {
         Ok(())
     }
 
-    fn now_of(&self, node: MachineId) -> Now {
+    fn now_of(&self, node: MachineId) -> CurrentTime {
         let ms = i64::try_from(self.now.as_millis()).expect("simulations are short");
-        Now {
+        CurrentTime {
             monotonic: self.now,
             unix_ms: BEGINNING_MS + ms + self.machines.get(&node).map_or(0, |machine| machine.ahead_ms),
         }
@@ -410,7 +410,7 @@ impl World {
         let started = match &machine.settings {
             Some(settings) => {
                 let (disk, rng) = (Disk::sim(machine.disk.clone()), Rng::seeded(self.rng.next_u64()));
-                let starting = StartingNode::new(disk, &settings.sources(node), socket_address(node), rng);
+                let starting = SimulatedStartingNode::new(disk, &settings.sources(node), socket_address(node), rng);
                 starting
                     .map(|starting| {
                         machine.discovery = Some(ClusterDiscovery::new(node, starting, boot, now.monotonic))

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use super::*;
-use crate::authorizer::{Authorizer, Decision, Settings};
+use crate::authorizer::{AuthorizationDecision, Authorizer, AuthorizerSettings};
 use crate::principal::Principal;
 
 /// The number of random sets of ACLs. Each gets a few questions. `tests/extended` runs the optimized build.
@@ -111,7 +111,7 @@ fn decisions_are_those_of_an_evaluator_that_looks_at_every_rule() {
     for _ in 0..SETS {
         let acls: Vec<_> = (0..random.below(12)).map(|_| Arc::new(random_acl(&mut random))).collect();
         let allows = random.below(4) == 0;
-        let settings = Settings { allows_everyone_without_acl: allows, ..Settings::default() };
+        let settings = AuthorizerSettings { allows_everyone_without_acl: allows, ..AuthorizerSettings::default() };
         let authorizer = Authorizer::new(settings, acls.iter().cloned());
         for _ in 0..4 {
             let host = random.of(&["10.0.0.1", "10.0.0.2", "::1"]).parse().unwrap();
@@ -122,7 +122,7 @@ fn decisions_are_those_of_an_evaluator_that_looks_at_every_rule() {
             let decision = authorizer.decide(&client, operation, resource);
             let about = || format!("{client:?} {operation} {resource}, {allows}: {decision:?}\n{acls:#?}");
             assert_eq!(decision.is_allowed(), naive(&acls, allows, &client, operation, resource), "{}", about());
-            if let Decision::Acl(entry) = decision {
+            if let AuthorizationDecision::Acl(entry) = decision {
                 assert!(names(entry, resource) && is_about(entry, &client) && covers(entry, operation), "{}", about());
             }
             let any = authorizer.decide_any(&client, operation, kind);
@@ -151,7 +151,8 @@ fn super_users_may_do_what_rules_deny() {
         operation: Operation::All,
         permission: Permission::Deny,
     };
-    let authorizer = Authorizer::new(Settings { super_users, ..Settings::default() }, [Arc::new(acl)]);
+    let authorizer =
+        Authorizer::new(AuthorizerSettings { super_users, ..AuthorizerSettings::default() }, [Arc::new(acl)]);
     let host = [127, 0, 0, 1].into();
     let decide =
         |principal| authorizer.decide(&Client { principal, host }, Operation::Read, Resource::topic("t")).is_allowed();

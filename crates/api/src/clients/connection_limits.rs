@@ -9,11 +9,11 @@ use metadata::image::Configs;
 
 /// The limits on connections that apply now. They are computed again when the stored configs of brokers have changed.
 #[derive(Debug, Default)]
-pub struct DynamicConnectionLimits(Mutex<Option<CachedLimits>>);
+pub struct DynamicConnectionLimits(Mutex<Option<CachedConnectionLimits>>);
 
 /// The limits that follow from some stored configs.
 #[derive(Debug)]
-struct CachedLimits {
+struct CachedConnectionLimits {
     /// The stored configs of all brokers.
     of_all: Arc<Configs>,
     /// The stored configs of this node.
@@ -34,7 +34,8 @@ impl DynamicConnectionLimits {
             return Arc::clone(&known.limits);
         }
         let limits = Arc::new(limits(config, image));
-        *known = Some(CachedLimits { of_all: Arc::clone(of_all), own: own.cloned(), limits: Arc::clone(&limits) });
+        *known =
+            Some(CachedConnectionLimits { of_all: Arc::clone(of_all), own: own.cloned(), limits: Arc::clone(&limits) });
         limits
     }
 }

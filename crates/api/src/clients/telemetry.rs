@@ -13,8 +13,8 @@ use metadata::ConfigsByResourceName;
 use record::Uuid;
 use wire::ErrorCode;
 
-pub use subscription::{Client, Subscription};
-use subscription::{PUSH_INTERVAL, Subscriptions};
+pub use subscription::{Client, ClientMetricsSubscription};
+use subscription::{ClientMetricsSubscriptions, PUSH_INTERVAL};
 
 /// The most bytes of metrics that a client may push at once: Apache Kafka's default of `telemetry.max.bytes`.
 pub const MAX_BYTES: usize = 1 << 20;
@@ -29,9 +29,9 @@ const REMOVED_AT_ONCE: usize = INSTANCES_MAX / 8;
 
 /// The state of all clients that have requested a metrics subscription or pushed metrics (KIP-714).
 #[derive(Default)]
-pub struct Telemetry {
+pub struct ClientTelemetryRegistry {
     instances: Mutex<HashMap<Uuid, ClientMetricsInstance>>,
-    subscriptions: ArcSwap<Subscriptions>,
+    subscriptions: ArcSwap<ClientMetricsSubscriptions>,
     pushed_bytes: AtomicU64,
 }
 
@@ -60,15 +60,15 @@ struct ClientMetricsInstance {
     terminating: bool,
 }
 
-impl Telemetry {
+impl ClientTelemetryRegistry {
     /// Returns the metrics subscriptions that operators have stored in `configs`. Compiles their patterns only after a
     /// change.
-    pub fn subscriptions(&self, configs: &Arc<ConfigsByResourceName>) -> Arc<Subscriptions> {
+    pub fn subscriptions(&self, configs: &Arc<ConfigsByResourceName>) -> Arc<ClientMetricsSubscriptions> {
         let known = self.subscriptions.load_full();
         if known.are_from(configs) {
             return known;
         }
-        let new = Arc::new(Subscriptions::new(configs));
+        let new = Arc::new(ClientMetricsSubscriptions::new(configs));
         // No lock: if a thread stores older subscriptions here, the next call notices it and compiles them again.
         self.subscriptions.store(Arc::clone(&new));
         new
@@ -78,7 +78,12 @@ impl Telemetry {
     ///
     /// # Errors
     /// THROTTLING_QUOTA_EXCEEDED if the client's latest request or push is less than a push interval ago.
-    pub fn subscribe(&self, client: Uuid, subscription: &Subscription, now: Duration) -> Result<(), ErrorCode> {
+    pub fn subscribe(
+        &self,
+        client: Uuid,
+        subscription: &ClientMetricsSubscription,
+        now: Duration,
+    ) -> Result<(), ErrorCode> {
         self.with_instance(client, now, |instance| {
             let last = instance.subscribed.max(instance.pushed);
             if is_early(last, subscription, now) && !instance.may_subscribe_early {
@@ -100,7 +105,7 @@ impl Telemetry {
         &self,
         client: Uuid,
         push: PushTelemetryFields,
-        subscription: &Subscription,
+        subscription: &ClientMetricsSubscription,
         now: Duration,
     ) -> Result<(), ErrorCode> {
         self.with_instance(client, now, |instance| {
@@ -143,7 +148,7 @@ fn remove_inactive(instances: &mut HashMap<Uuid, ClientMetricsInstance>, now: Du
     }
 }
 
-fn is_early(last: Option<Duration>, subscription: &Subscription, now: Duration) -> bool {
+fn is_early(last: Option<Duration>, subscription: &ClientMetricsSubscription, now: Duration) -> bool {
     last.is_some_and(|last| now.saturating_sub(last) < subscription.push_interval)
 }
 
@@ -152,7 +157,7 @@ impl ClientMetricsInstance {
         &mut self,
         client: Uuid,
         push: PushTelemetryFields,
-        subscription: &Subscription,
+        subscription: &ClientMetricsSubscription,
         now: Duration,
     ) -> Result<(), ErrorCode> {
         if self.terminating {

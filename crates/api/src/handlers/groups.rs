@@ -65,7 +65,7 @@ pub fn named_writable_coordinator(call: &Call<'_>, group: &str) -> Result<Arc<Ho
 }
 
 /// The groups that a request names, with a result or an error code for each.
-pub struct GroupResults<T> {
+pub struct PerGroupResults<T> {
     /// The names of the groups in the request, each once.
     pub names: Vec<Box<str>>,
     /// The value that the coordinator returned for each group, or an error code, in the order of `names`.
@@ -78,11 +78,11 @@ pub struct GroupResults<T> {
 pub fn query_each<'n, T>(
     names: impl Iterator<Item = &'n str>,
     mut query: impl FnMut(&str) -> Result<CoordinatorStepResult<T>, ErrorCode>,
-) -> GroupResults<T> {
+) -> PerGroupResults<T> {
     let mut seen = HashSet::new();
     let results = names.filter(|name| seen.insert(*name)).map(|name| (name.into(), query(name)));
     let (names, results) = results.unzip();
-    GroupResults { names, results }
+    PerGroupResults { names, results }
 }
 
 /// Returns the client's id and address, as the coordinator stores them with a member. `may_describe` is from
@@ -121,7 +121,7 @@ pub fn respond<T: 'static>(
         }
         Ok(CoordinatorStepResult { value, commit: Some(commit) }) => (value, commit),
     };
-    let waiting = requests::WaitingRequest::begin(ApiKey(call.header.api_key));
+    let waiting = requests::WaitingRequestTimer::begin(ApiKey(call.header.api_key));
     HandlerResult::later(async move {
         // The coordinator's state is ahead of its log, and a new coordinator would know only what is committed.
         let committed = commit.wait().await;
@@ -137,7 +137,7 @@ pub fn respond_after<T: 'static>(
     ran: CoordinatorStepResult<T>,
     write: impl FnOnce(&Responder, Result<T, ErrorCode>, &mut Outbox) + 'static,
 ) -> HandlerResult {
-    let (responder, waiting) = (call.responder(), requests::WaitingRequest::begin(ApiKey(call.header.api_key)));
+    let (responder, waiting) = (call.responder(), requests::WaitingRequestTimer::begin(ApiKey(call.header.api_key)));
     HandlerResult::later(async move {
         tokio::time::sleep(pause).await;
         let committed = ran.committed().await;
@@ -162,7 +162,7 @@ pub fn respond_all<T: 'static>(
         write(&responder, values, outbox);
         return HandlerResult::Done;
     }
-    let waiting = requests::WaitingRequest::begin(ApiKey(call.header.api_key));
+    let waiting = requests::WaitingRequestTimer::begin(ApiKey(call.header.api_key));
     HandlerResult::later(async move {
         // One deadline for all results, although they are awaited one after the other.
         let commits = results.iter().flatten().filter_map(|ran| ran.commit.as_ref());
@@ -202,7 +202,7 @@ pub fn respond_when_answered(
     if let Some(ran) = request.at_once() {
         return respond(call, outbox, ran, write);
     }
-    let (responder, waiting) = (call.responder(), requests::WaitingRequest::begin(ApiKey(call.header.api_key)));
+    let (responder, waiting) = (call.responder(), requests::WaitingRequestTimer::begin(ApiKey(call.header.api_key)));
     HandlerResult::later(async move {
         let answer = request.wait().await;
         drop(waiting);

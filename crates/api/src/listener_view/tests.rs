@@ -56,8 +56,8 @@ fn view_with_dirs(leaders: &[Option<i32>], hosted: &HostedPartition, dirs: &[Uui
     View::default().next(Arc::new(image), vec![HostedTopic { name: "t".into(), id: TOPIC, partitions }])
 }
 
-fn shown(view: &View) -> ListenerView<'_> {
-    ListenerView { view, listener: "PUBLIC", this: BrokerId(1) }
+fn shown(view: &View) -> ListenerClusterView<'_> {
+    ListenerClusterView { view, listener: "PUBLIC", this: BrokerId(1) }
 }
 
 #[test]
@@ -93,15 +93,15 @@ fn replicas_are_offline_with_their_broker_their_log_or_its_directory() {
 fn requests_for_the_controller_go_to_a_broker_that_answers() {
     let view = view(&[], &HostedPartition::Elsewhere);
     for (this, controller) in [(1, 1), (2, 2), (3, 1), (4, 1)] {
-        assert_eq!(ListenerView { this: BrokerId(this), ..shown(&view) }.controller(), BrokerId(controller));
+        assert_eq!(ListenerClusterView { this: BrokerId(this), ..shown(&view) }.controller(), BrokerId(controller));
     }
-    assert_eq!(ListenerView { listener: "MISSING", ..shown(&view) }.controller(), BrokerId::NONE);
+    assert_eq!(ListenerClusterView { listener: "MISSING", ..shown(&view) }.controller(), BrokerId::NONE);
 }
 
 #[test]
 fn a_response_names_present_leaders_and_each_address_once() {
     let view = view(&[Some(2), Some(2), Some(4), None], &HostedPartition::Elsewhere);
-    let mut leaders = CurrentLeaders::new(shown(&view));
+    let mut leaders = CurrentLeaderHints::new(shown(&view));
     let mut find = |name, id, index| {
         let LeaderIdAndEpoch { leader_id, leader_epoch } = leaders.find(name, id, PartitionIndex(index));
         (leader_id, leader_epoch)

@@ -6,17 +6,17 @@ use config::{Config, Listener};
 use host::{Disk, Rng};
 use security::authentication::{AuthenticationSources, SaslListener};
 use security::encryption::{ServeCertificateOptions, configured, has_keystore};
-use security::listeners::insecure::{ListenerProtection, SecurityWarning, is_on_network, unlimited_users};
+use security::listeners::insecure::{ListenerSecurityLevel, SecurityWarning, is_on_network, unlimited_users};
 use tls::ClientAuth;
 
-use super::finding::Finding;
+use super::finding::DoctorFinding;
 use super::network::resolve;
-use crate::start::Options;
+use crate::start::ServeOptions;
 
 const SUBJECT: &str = "login";
 
 /// Reports for each listener how clients log in, and warns of insecure listeners.
-pub fn examine(disk: &Disk, config: &Config, options: &Options, findings: &mut Vec<Finding>) {
+pub fn examine(disk: &Disk, config: &Config, options: &ServeOptions, findings: &mut Vec<DoctorFinding>) {
     let (rng, login) = (Rng::os(), options.login.as_ref());
     let sources = AuthenticationSources { disk, config, login, rng: &rng, image: Arc::default() };
     let mut guards = Vec::new();
@@ -28,7 +28,7 @@ pub fn examine(disk: &Disk, config: &Config, options: &Options, findings: &mut V
             true => match SaslListener::open(&sources, &listener.name) {
                 Ok(logins) => format!("login by {}", logins.names().join(" or ")),
                 Err(error) => {
-                    findings.push(Finding::fail(SUBJECT, error.to_string(), "correct the setting or the file"));
+                    findings.push(DoctorFinding::fail(SUBJECT, error.to_string(), "correct the setting or the file"));
                     continue;
                 }
             },
@@ -36,17 +36,19 @@ pub fn examine(disk: &Disk, config: &Config, options: &Options, findings: &mut V
             false => "no login, so every client that can connect is served".to_owned(),
         };
         findings.push(match guard.warning() {
-            Some(SecurityWarning { danger, advice }) => Finding::warn(SUBJECT, format!("{what}: {danger}"), advice),
-            None => Finding::ok(SUBJECT, format!("{what}: {text}")),
+            Some(SecurityWarning { danger, advice }) => {
+                DoctorFinding::warn(SUBJECT, format!("{what}: {danger}"), advice)
+            }
+            None => DoctorFinding::ok(SUBJECT, format!("{what}: {text}")),
         });
     }
     if let Some(SecurityWarning { danger, advice }) = unlimited_users(&guards, &config.authorization) {
-        findings.push(Finding::warn("rights", danger, advice));
+        findings.push(DoctorFinding::warn("rights", danger, advice));
     }
 }
 
 /// Returns the protection that `listener` would have. `serve` is the option `--tls`.
-fn guard(config: &Config, listener: &Listener, serve: Option<&ServeCertificateOptions>) -> ListenerProtection {
+fn guard(config: &Config, listener: &Listener, serve: Option<&ServeCertificateOptions>) -> ListenerSecurityLevel {
     let address = resolve(listener.bind.bind_host(), listener.bind.port);
     let is_on_network = !address.is_ok_and(|address| !is_on_network(address));
     let is_set = config.listener_value(&listener.name, "ssl.client.auth").is_some();
@@ -57,7 +59,7 @@ fn guard(config: &Config, listener: &Listener, serve: Option<&ServeCertificateOp
         (Ok(settings), _) => listener.is_encrypted && settings.client_auth == ClientAuth::Required,
         (Err(_), _) => false,
     };
-    ListenerProtection {
+    ListenerSecurityLevel {
         is_on_network,
         is_encrypted: listener.is_encrypted,
         knows_users: listener.has_sasl || needs_certificate,

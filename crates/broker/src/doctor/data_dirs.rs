@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use config::Config;
 use host::{Disk, system};
 
-use super::finding::Finding;
+use super::finding::DoctorFinding;
 use crate::start::kafka_data_dir_takeover::{self, KafkaReplacementError, ReplacedKafkaNodeRole};
 use crate::start::{directories, meta_properties};
 
@@ -33,11 +33,11 @@ const CLEANED_DIRS: [&str; 2] = ["/tmp", "/var/tmp"];
 
 /// Checks all data directories and adds the results to `findings`. Returns whether a running broker uses one of the
 /// directories.
-pub fn examine(disk: &Disk, config: &Config, replaces_kafka: bool, findings: &mut Vec<Finding>) -> bool {
+pub fn examine(disk: &Disk, config: &Config, replaces_kafka: bool, findings: &mut Vec<DoctorFinding>) -> bool {
     let mut dirs = config.log_dirs.clone();
     let made: Vec<_> = dirs.iter().map(|_| None).collect();
     if let Err(error) = directories::refuse_same(&dirs, &made) {
-        findings.push(Finding::fail("data", error.to_string(), "nothing was changed"));
+        findings.push(DoctorFinding::fail("data", error.to_string(), "nothing was changed"));
     }
     if !dirs.iter().any(|dir| is_metadata_dir(config, dir)) {
         dirs.push(config.metadata_dir.clone());
@@ -45,13 +45,13 @@ pub fn examine(disk: &Disk, config: &Config, replaces_kafka: bool, findings: &mu
     if !disk.exists(&config.metadata_dir.join("meta.properties")).unwrap_or(true)
         && let Err(error) = config.check_founding()
     {
-        findings.push(Finding::fail("config", error.to_string(), "correct the setting"));
+        findings.push(DoctorFinding::fail("config", error.to_string(), "correct the setting"));
     }
     let replaced = replaces_kafka.then(|| replaced(disk, config));
     let is_kafkas = matches!(replaced, Some(Ok(Some(_))));
     findings.extend(replaced.and_then(|replaced| match replaced {
-        Ok(text) => text.map(|text| Finding::ok("identity", text)),
-        Err(error) => Some(Finding::fail("identity", error.to_string(), "nothing was changed")),
+        Ok(text) => text.map(|text| DoctorFinding::ok("identity", text)),
+        Err(error) => Some(DoctorFinding::fail("identity", error.to_string(), "nothing was changed")),
     }));
     let examined = dirs.iter().map(|dir| examine_one(disk, config, (&dirs, is_kafkas), dir, findings));
     examined.fold(false, |is_running, one| is_running | one)
@@ -85,19 +85,19 @@ fn examine_one(
     config: &Config,
     (dirs, is_kafkas): (&[PathBuf], bool),
     dir: &Path,
-    findings: &mut Vec<Finding>,
+    findings: &mut Vec<DoctorFinding>,
 ) -> bool {
     let lost = directories::refuse_lost(disk, &config.metadata_dir, dir, dirs).map_err(|error| error.to_string());
     let entries = match disk.read_dir(dir) {
         Ok(entries) => entries,
         Err(error) if error.kind() == ErrorKind::NotFound => {
             absent(dir, findings);
-            findings.extend(lost.err().map(|error| Finding::fail("identity", error, "nothing was changed")));
+            findings.extend(lost.err().map(|error| DoctorFinding::fail("identity", error, "nothing was changed")));
             return false;
         }
         Err(error) => {
             let text = format!("{}: {error}", dir.display());
-            findings.push(Finding::fail(
+            findings.push(DoctorFinding::fail(
                 "data",
                 text,
                 "give the broker's user access to it, or choose another directory with --data",
@@ -115,8 +115,8 @@ fn examine_one(
     let owner = meta_properties::examine(disk, dir, node_id, beside).map_err(|error| error.to_string());
     findings.extend(match lost.and(owner) {
         _ if is_kafkas => None,
-        Ok(owner) => Some(Finding::ok("identity", owner)),
-        Err(error) => Some(Finding::fail("identity", error, "nothing was changed")),
+        Ok(owner) => Some(DoctorFinding::ok("identity", owner)),
+        Err(error) => Some(DoctorFinding::fail("identity", error, "nothing was changed")),
     });
     if !is_running
         && entries.iter().any(|entry| entry.name == meta_properties::METADATA || entry.name == meta_properties::FILE)
@@ -124,7 +124,7 @@ fn examine_one(
         let is_clean = entries.iter().any(|entry| entry.name == ".kafka_cleanshutdown");
         let text = if is_clean { "the last broker stopped cleanly" } else { "the last broker did not stop cleanly" };
         let how = if is_clean { "" } else { ": the next start recovers its logs" };
-        findings.push(Finding::ok("shutdown", format!("{text}{how}")));
+        findings.push(DoctorFinding::ok("shutdown", format!("{text}{how}")));
     }
     disk_space(dir, findings);
     filesystem(dir, findings);
@@ -134,15 +134,17 @@ fn examine_one(
 }
 
 /// Checks whether the first start can create the missing directory `dir`, and whether its disk is suitable.
-fn absent(dir: &Path, findings: &mut Vec<Finding>) {
+fn absent(dir: &Path, findings: &mut Vec<DoctorFinding>) {
     let parent =
         dir.ancestors().skip(1).map(|parent| if parent.as_os_str().is_empty() { Path::new(".") } else { parent });
     let Some(parent) = parent.into_iter().find(|parent| system::space(parent).is_ok()) else { return };
     findings.push(match system::may_write(parent) {
-        Ok(()) => Finding::ok("data", format!("{} does not exist yet; the first start creates it", dir.display())),
+        Ok(()) => {
+            DoctorFinding::ok("data", format!("{} does not exist yet; the first start creates it", dir.display()))
+        }
         Err(error) => {
             let text = format!("{} cannot be created: {}: {error}", dir.display(), parent.display());
-            Finding::fail(
+            DoctorFinding::fail(
                 "data",
                 text,
                 "create it and give it to the broker's user, or choose another directory with --data",
@@ -154,22 +156,22 @@ fn absent(dir: &Path, findings: &mut Vec<Finding>) {
     cleaned_dir(dir, findings);
 }
 
-fn writable(dir: &Path) -> Finding {
+fn writable(dir: &Path) -> DoctorFinding {
     match system::may_write(dir) {
-        Ok(()) => Finding::ok("data", format!("{} can be read and written", dir.display())),
+        Ok(()) => DoctorFinding::ok("data", format!("{} can be read and written", dir.display())),
         Err(error) => {
             let text = format!("{}: {error}", dir.display());
-            Finding::fail("data", text, "run as its owner, or give it to the broker's user with chown -R")
+            DoctorFinding::fail("data", text, "run as its owner, or give it to the broker's user with chown -R")
         }
     }
 }
 
-fn owner(dir: &Path, findings: &mut Vec<Finding>) {
+fn owner(dir: &Path, findings: &mut Vec<DoctorFinding>) {
     if let Ok((owner, user)) = system::owner_and_user(dir)
         && owner != user
     {
         let text = format!("{} belongs to user {owner}, and this is user {user}", dir.display());
-        findings.push(Finding::warn(
+        findings.push(DoctorFinding::warn(
             "owner",
             text,
             "each user may not be able to read the other's files: run the broker as the owner",
@@ -179,12 +181,12 @@ fn owner(dir: &Path, findings: &mut Vec<Finding>) {
 
 /// Finds out by the lock of the directory `dir` whether a running broker uses it, and adds the result to `findings`.
 /// Returns `true` if one does.
-fn lock(dir: &Path, findings: &mut Vec<Finding>) -> bool {
+fn lock(dir: &Path, findings: &mut Vec<DoctorFinding>) -> bool {
     match system::lock_holder(dir) {
-        Ok(None) => findings.push(Finding::ok("lock", "no broker uses the directory")),
+        Ok(None) => findings.push(DoctorFinding::ok("lock", "no broker uses the directory")),
         Ok(Some(pid)) => {
             let text = format!("process {pid} uses the directory: {}", system::command_line(pid));
-            findings.push(Finding::warn(
+            findings.push(DoctorFinding::warn(
                 "lock",
                 text,
                 "a second broker cannot use the directory; stop the first one before you start another",
@@ -192,7 +194,7 @@ fn lock(dir: &Path, findings: &mut Vec<Finding>) -> bool {
             return true;
         }
         Err(error) => {
-            findings.push(Finding::warn(
+            findings.push(DoctorFinding::warn(
                 "lock",
                 format!("cannot determine which process uses the directory: {error}"),
                 "",
@@ -202,19 +204,19 @@ fn lock(dir: &Path, findings: &mut Vec<Finding>) -> bool {
     false
 }
 
-fn disk_space(dir: &Path, findings: &mut Vec<Finding>) {
+fn disk_space(dir: &Path, findings: &mut Vec<DoctorFinding>) {
     let Ok(space) = system::space(dir) else { return };
     let gib = |bytes: u64| format!("{:.1} GiB", bytes as f64 / f64::from(1 << 30));
     let text = format!("{} of {} are free", gib(space.available_bytes), gib(space.bytes));
     let advice = "free some disk space, or lower retention.ms and retention.bytes";
     findings.push(match space.available_bytes {
-        ..FREE_BYTES_MIN => Finding::fail("room", format!("{text}: the broker refuses records"), advice),
-        bytes if bytes < FREE_BYTES_LOW => Finding::warn("room", text, advice),
-        _ => Finding::ok("room", text),
+        ..FREE_BYTES_MIN => DoctorFinding::fail("room", format!("{text}: the broker refuses records"), advice),
+        bytes if bytes < FREE_BYTES_LOW => DoctorFinding::warn("room", text, advice),
+        _ => DoctorFinding::ok("room", text),
     });
     if space.inodes > 0 && space.available_inodes < FREE_INODES_LOW {
         let text = format!("the filesystem has room for {} more files", space.available_inodes);
-        findings.push(Finding::warn(
+        findings.push(DoctorFinding::warn(
             "inodes",
             text,
             "each segment needs three or four files; delete others or enlarge the filesystem",
@@ -222,30 +224,30 @@ fn disk_space(dir: &Path, findings: &mut Vec<Finding>) {
     }
 }
 
-fn filesystem(dir: &Path, findings: &mut Vec<Finding>) {
+fn filesystem(dir: &Path, findings: &mut Vec<DoctorFinding>) {
     let Ok(Some(mount)) = system::mount_of(dir) else { return };
     let text = format!("{} on {}", mount.kind, mount.point);
     let has = |option: &str| mount.options.iter().any(|known| known == option);
     if let Some((_, why)) = BAD_FILESYSTEMS.iter().find(|(kind, _)| *kind == mount.kind) {
-        findings.push(Finding::warn("filesystem", format!("{text}: {why}"), "choose a directory on ext4 or xfs"));
+        findings.push(DoctorFinding::warn("filesystem", format!("{text}: {why}"), "choose a directory on ext4 or xfs"));
     } else if has("ro") {
-        findings.push(Finding::fail(
+        findings.push(DoctorFinding::fail(
             "filesystem",
             format!("{text} is read-only"),
             "mount it read-write; dmesg may have the reason",
         ));
     } else if has("nobarrier") || has("barrier=0") {
         let text = format!("{text} is mounted without barriers");
-        findings.push(Finding::warn(
+        findings.push(DoctorFinding::warn(
             "filesystem",
             text,
             "a power failure may lose flushed records; mount it with barriers",
         ));
     } else {
-        findings.push(Finding::ok("filesystem", text));
+        findings.push(DoctorFinding::ok("filesystem", text));
     }
     if has("sync") {
-        findings.push(Finding::warn(
+        findings.push(DoctorFinding::warn(
             "filesystem",
             "the mount option sync flushes every write",
             "mount it without this option",
@@ -253,15 +255,15 @@ fn filesystem(dir: &Path, findings: &mut Vec<Finding>) {
     }
 }
 
-fn cleaned_dir(dir: &Path, findings: &mut Vec<Finding>) {
+fn cleaned_dir(dir: &Path, findings: &mut Vec<DoctorFinding>) {
     let dir = std::path::absolute(dir).unwrap_or_else(|_| dir.to_path_buf());
     if let Some(cleaned) = CLEANED_DIRS.iter().find(|cleaned| dir.starts_with(cleaned)) {
         let text = format!("{} is below {cleaned}, where the system deletes old files", dir.display());
-        findings.push(Finding::warn("data", text, "records would be lost: choose another directory in log.dirs"));
+        findings.push(DoctorFinding::warn("data", text, "records would be lost: choose another directory in log.dirs"));
     }
 }
 
-fn damage(disk: &Disk, dir: &Path, findings: &mut Vec<Finding>) {
+fn damage(disk: &Disk, dir: &Path, findings: &mut Vec<DoctorFinding>) {
     let mut damaged = Vec::new();
     for log in disk.read_dir(dir).unwrap_or_default().iter().filter(|entry| entry.is_dir) {
         let files = disk.read_dir(&dir.join(&log.name)).unwrap_or_default();
@@ -273,11 +275,11 @@ fn damage(disk: &Disk, dir: &Path, findings: &mut Vec<Finding>) {
         );
     }
     if damaged.is_empty() {
-        findings.push(Finding::ok("damage", "no segment is known to be damaged"));
+        findings.push(DoctorFinding::ok("damage", "no segment is known to be damaged"));
         return;
     }
     let shown = damaged.iter().take(10).cloned().collect::<Vec<_>>().join(", ");
     let text = format!("damaged segments ({}): {shown}", damaged.len());
     let advice = "check the disk; a running broker repairs them if another one has the partition in sync, and consumers get errors there until then; `ottla log dump` shows the damage";
-    findings.push(Finding::warn("damage", text, advice));
+    findings.push(DoctorFinding::warn("damage", text, advice));
 }

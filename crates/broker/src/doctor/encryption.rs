@@ -5,7 +5,7 @@ use host::{Clock, Disk};
 use security::encryption::{CertificateFiles, DIR, EncryptionError, ServeCertificateOptions, configured, has_keystore};
 use tls::{Authority, IssuedNodeCertificate, Server, Settings};
 
-use super::finding::Finding;
+use super::finding::DoctorFinding;
 
 const SUBJECT: &str = "tls";
 
@@ -14,23 +14,28 @@ const DAYS_LOW: i64 = 14;
 
 /// Reports for each listener whether it is encrypted, and until when its certificates are valid. `serve` is the option
 /// `--tls`.
-pub fn examine(disk: &Disk, config: &Config, serve: Option<&ServeCertificateOptions>, findings: &mut Vec<Finding>) {
+pub fn examine(
+    disk: &Disk,
+    config: &Config,
+    serve: Option<&ServeCertificateOptions>,
+    findings: &mut Vec<DoctorFinding>,
+) {
     let now_ms = Clock::real().now_ms();
     for listener in &config.listeners {
         let what = format!("{}://{}", listener.name, listener.bind);
         if !listener.is_encrypted {
-            findings.push(Finding::ok(SUBJECT, format!("{what}: not encrypted")));
+            findings.push(DoctorFinding::ok(SUBJECT, format!("{what}: not encrypted")));
             continue;
         }
         let settings = match settings(disk, config, &listener.name, serve) {
             Ok(Some(settings)) => settings,
             Ok(None) => {
                 let text = format!("{what}: the first start makes a private authority and a certificate");
-                findings.push(Finding::ok(SUBJECT, text));
+                findings.push(DoctorFinding::ok(SUBJECT, text));
                 continue;
             }
             Err(error) => {
-                findings.push(Finding::fail(SUBJECT, error.to_string(), "correct the setting or the file"));
+                findings.push(DoctorFinding::fail(SUBJECT, error.to_string(), "correct the setting or the file"));
                 continue;
             }
         };
@@ -40,16 +45,19 @@ pub fn examine(disk: &Disk, config: &Config, serve: Option<&ServeCertificateOpti
                     let text =
                         format!("{what}: certificate of {} until {}", certificate.subject, certificate.end_date());
                     findings.push(match certificate.days_left(now_ms) {
-                        ..DAYS_LOW => Finding::warn(SUBJECT, text, "replace the certificate; no restart is needed"),
-                        _ => Finding::ok(SUBJECT, text),
+                        ..DAYS_LOW => {
+                            DoctorFinding::warn(SUBJECT, text, "replace the certificate; no restart is needed")
+                        }
+                        _ => DoctorFinding::ok(SUBJECT, text),
                     });
                 }
-                let warning = |warning: &tls::Warning| Finding::warn(SUBJECT, format!("{what}: {warning}"), "");
+                let warning =
+                    |warning: &tls::TlsConfigWarning| DoctorFinding::warn(SUBJECT, format!("{what}: {warning}"), "");
                 findings.extend(warnings.iter().map(warning));
             }
             Err(error) => {
                 let text = format!("listener {}: {error}", listener.name);
-                findings.push(Finding::fail(SUBJECT, text, "correct the setting or the file"));
+                findings.push(DoctorFinding::fail(SUBJECT, text, "correct the setting or the file"));
             }
         }
     }

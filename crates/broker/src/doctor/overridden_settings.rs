@@ -2,26 +2,26 @@
 
 use std::path::Path;
 
-use config::{Config, OverriddenValue};
+use config::{Config, OverriddenConfigValue};
 use controller::METADATA_LOG_DIR;
 use host::Disk;
 use metadata::{Image, batches, checkpoint};
 use record::Uuid;
 
-use super::finding::Finding;
+use super::finding::DoctorFinding;
 use crate::start::meta_properties;
 
 /// Returns a finding for each setting that is not in force. A node whose controllers are those of Apache Kafka stores
 /// no metadata, so nothing is found for it.
-pub fn examine(disk: &Disk, config: &Config) -> Vec<Finding> {
+pub fn examine(disk: &Disk, config: &Config) -> Vec<DoctorFinding> {
     let Some(image) = stored_image(disk, &config.metadata_dir.join(METADATA_LOG_DIR)) else { return Vec::new() };
     // A node that has joined a cluster got its id from there, and need not have it in its settings.
     let member = meta_properties::membership(disk, &config.metadata_dir).ok().flatten();
     let mut config = config.clone();
     config.node_id = member.map_or(config.node_id, |member| member.node);
-    let finding = |OverriddenValue { key, value, in_force, command }| {
+    let finding = |OverriddenConfigValue { key, value, in_force, command }| {
         let text = format!("{key}={value} is not in force, because the cluster has stored {in_force}");
-        Finding::warn("config", text, format!("run `{command}`, or remove the setting"))
+        DoctorFinding::warn("config", text, format!("run `{command}`, or remove the setting"))
     };
     config::overridden(&config, &image).into_iter().map(finding).collect()
 }

@@ -4,33 +4,37 @@ use std::path::{Path, PathBuf};
 
 use config::Config;
 use host::Disk;
-use storage::{LeftoverDir, LeftoverKind, LogDir};
+use storage::{LeftoverPartitionDir, LeftoverPartitionDirKind, LogDir};
 
-use super::finding::Finding;
+use super::finding::DoctorFinding;
 
 /// The largest number of stray logs that `ottla doctor` lists individually.
 const SHOWN_MAX: usize = 50;
 
 /// Returns a finding for each stray log, with advice how to restore it.
-pub fn examine(disk: &Disk, config: &Config) -> Vec<Finding> {
+pub fn examine(disk: &Disk, config: &Config) -> Vec<DoctorFinding> {
     let dirs: Vec<LogDir> = config.log_dirs.iter().map(|path| LogDir::new(disk.clone(), path.clone())).collect();
     // An unreadable directory has a finding from `data_dirs.rs` already.
     let strays_of = |dir| strays(dir).into_iter().map(move |stray| (dir, stray));
-    let strays: Vec<(&LogDir, LeftoverDir)> = dirs.iter().flat_map(strays_of).collect();
+    let strays: Vec<(&LogDir, LeftoverPartitionDir)> = dirs.iter().flat_map(strays_of).collect();
     let mut findings: Vec<_> = strays.iter().take(SHOWN_MAX).map(|(dir, stray)| finding(&dirs, dir, stray)).collect();
     if strays.len() > SHOWN_MAX {
         let text = format!("there are {} more stray logs", strays.len() - SHOWN_MAX);
-        findings.push(Finding::warn("strays", text, "run this command again after you have restored the first ones"));
+        findings.push(DoctorFinding::warn(
+            "strays",
+            text,
+            "run this command again after you have restored the first ones",
+        ));
     }
     findings
 }
 
-fn strays(dir: &LogDir) -> Vec<LeftoverDir> {
+fn strays(dir: &LogDir) -> Vec<LeftoverPartitionDir> {
     let leftovers = dir.contents().map(|contents| contents.leftovers).unwrap_or_default();
-    leftovers.into_iter().filter(|leftover| leftover.kind == LeftoverKind::Stray).collect()
+    leftovers.into_iter().filter(|leftover| leftover.kind == LeftoverPartitionDirKind::Stray).collect()
 }
 
-fn finding(dirs: &[LogDir], dir: &LogDir, stray: &LeftoverDir) -> Finding {
+fn finding(dirs: &[LogDir], dir: &LogDir, stray: &LeftoverPartitionDir) -> DoctorFinding {
     let (log, path) = (stray.log_name(), dir.path().join(&stray.name));
     let bytes = dir.leftover_bytes(stray).unwrap_or(0);
     let text = format!(
@@ -38,12 +42,12 @@ fn finding(dirs: &[LogDir], dir: &LogDir, stray: &LeftoverDir) -> Finding {
         path.display()
     );
     let existing = dirs.iter().find(|dir| dir.has(log).unwrap_or(false)).map(|dir| dir.path().join(log));
-    Finding::warn("strays", text, advice(stray, &path, &dir.path().join(log), existing))
+    DoctorFinding::warn("strays", text, advice(stray, &path, &dir.path().join(log), existing))
 }
 
 /// Returns the advice how to restore the stray log at `path`, whose topic is missing from the cluster metadata, as the
 /// log at `place`. `existing` is the path of the present log of the same name, if the topic was created again.
-fn advice(stray: &LeftoverDir, path: &Path, place: &Path, existing: Option<PathBuf>) -> String {
+fn advice(stray: &LeftoverPartitionDir, path: &Path, place: &Path, existing: Option<PathBuf>) -> String {
     let Some(existing) = existing else {
         let partition = stray.log_name().rsplit_once('-').map_or("0", |(_, partition)| partition);
         let partitions = partition.parse::<u64>().unwrap_or(0) + 1;

@@ -14,14 +14,14 @@ use coordinator_runtime::groups::GroupCoordinators;
 use coordinator_runtime::transactions::TransactionCoordinators;
 use metrics::Metrics;
 use net::http::{Handler, HttpResponse};
-use net::{LoopObserver, LoopObservers};
+use net::{EventLoopObserver, LoopObservers};
 use partitions::log_dirs::LogDirs;
 use partitions::view::View;
 use record::BrokerId;
 use security::authentication::SaslListener;
 use security::encryption::EncryptedListener;
 
-use super::metrics_page::{self, ScrapeSources};
+use super::metrics_page::{self, MetricsScrapeSources};
 
 /// The time within which each event loop must answer a health check. After it the loop counts as stuck.
 const PATIENCE: Duration = Duration::from_secs(5);
@@ -120,7 +120,7 @@ impl MonitoredNode {
         let serving = self.serving.get();
         let view = serving.map_or_else(Arc::default, |serving| serving.published.load_full());
         let no_loops = LoopObservers::default();
-        let sources = ScrapeSources {
+        let sources = MetricsScrapeSources {
             is_ready: self.not_ready().is_empty(),
             data_dirs: &self.data_dirs,
             dirs: self.dirs.get().map_or(&[], |dirs| dirs.all()),
@@ -143,7 +143,7 @@ impl MonitoredNode {
         };
         let deadline = tokio::time::Instant::now() + PATIENCE;
         // Side loops are there to wait for slow disks, which a restart would not make faster.
-        let pings: Vec<_> = serving.loops.common().iter().map(LoopObserver::ping).collect();
+        let pings: Vec<_> = serving.loops.common().iter().map(EventLoopObserver::ping).collect();
         let mut problems = self.ended_threads();
         for (index, ping) in pings.into_iter().enumerate() {
             match tokio::time::timeout_at(deadline, ping).await {
@@ -247,7 +247,7 @@ mod tests {
 
     use super::*;
     use cluster::peers::PeerConnectOptions;
-    use metrics::ThreadEndGuard;
+    use metrics::ThreadExitFlagGuard;
 
     fn observed() -> MonitoredNode {
         MonitoredNode {
@@ -291,7 +291,7 @@ mod tests {
         ];
         for flag in flags {
             let node = serving();
-            let guard = ThreadEndGuard { metrics: Arc::clone(&node.metrics), flag };
+            let guard = ThreadExitFlagGuard { metrics: Arc::clone(&node.metrics), flag };
             assert_eq!(node.not_ready(), Vec::<String>::new());
             let panicked = std::thread::spawn(move || {
                 let _guard = guard;

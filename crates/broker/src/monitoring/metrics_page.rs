@@ -21,7 +21,7 @@ use metrics::histogram::HistogramSnapshot;
 use metrics::prometheus_text::MetricType::{Counter, Gauge};
 use metrics::prometheus_text::{MetricType, PrometheusText};
 use metrics::requests::ApiCounters;
-use net::{HandshakeFailure, LoopObserver, LoopObservers, LoopStats};
+use net::{EventLoopObserver, EventLoopStats, HandshakeFailure, LoopObservers};
 use partitions::partition::Partition;
 use partitions::view::{HostedPartition, HostedTopic, View};
 use security::authentication::SaslListener;
@@ -36,7 +36,7 @@ use super::{quorum_metrics, replica_metrics, transaction_metrics};
 const PAGE_CACHE_TIME: Duration = Duration::from_millis(100);
 
 /// The parts of a node that a scrape reads beside [`Metrics`]. Most are empty while the node starts.
-pub struct ScrapeSources<'s> {
+pub struct MetricsScrapeSources<'s> {
     /// `true` while the node takes requests.
     pub is_ready: bool,
     /// The paths of the log directories (`log.dirs`), whose disk space has metrics.
@@ -63,7 +63,7 @@ pub struct ScrapeSources<'s> {
 }
 
 /// Returns all metrics in the text format of Prometheus.
-pub fn text(metrics: &Metrics, of: &ScrapeSources<'_>) -> String {
+pub fn text(metrics: &Metrics, of: &MetricsScrapeSources<'_>) -> String {
     let mut text = PrometheusText::default();
     node(&mut text, of);
     of.quorum.iter().for_each(|health| quorum_metrics::write(&mut text, health, of.view.image()));
@@ -81,7 +81,7 @@ pub fn text(metrics: &Metrics, of: &ScrapeSources<'_>) -> String {
     text.finish()
 }
 
-fn node(text: &mut PrometheusText, of: &ScrapeSources<'_>) {
+fn node(text: &mut PrometheusText, of: &MetricsScrapeSources<'_>) {
     let version = env!("CARGO_PKG_VERSION");
     text.metric("ottla_build_info", Gauge, "The version of the broker, as a label. The value is always 1.")
         .series(&[("version", &version)], 1);
@@ -111,7 +111,7 @@ fn process(text: &mut PrometheusText) {
     system::process_io().iter().for_each(|(field, value)| text.series(&[("field", field)], value));
 }
 
-fn disk(text: &mut PrometheusText, metrics: &Metrics, of: &ScrapeSources<'_>) {
+fn disk(text: &mut PrometheusText, metrics: &Metrics, of: &MetricsScrapeSources<'_>) {
     let spaces: Vec<(&Path, DiskSpace)> =
         of.data_dirs.iter().filter_map(|dir| Some((dir.as_path(), system::space(dir).ok()?))).collect();
     for (name, help, value) in SPACES {
@@ -174,7 +174,7 @@ const DIRS: [DirValue; 5] = [
 ];
 
 /// The name and help text of a metric, with the function that returns its value for an event loop.
-type LoopCounter = (&'static str, &'static str, fn(&LoopStats) -> u64);
+type LoopCounter = (&'static str, &'static str, fn(&EventLoopStats) -> u64);
 
 const LOOP_COUNTERS: [LoopCounter; 13] = [
     ("ottla_loop_connections_moved_total", "Connections that have come to the event loop from another one.", |stats| {
@@ -218,7 +218,7 @@ const LOOP_COUNTERS: [LoopCounter; 13] = [
 fn loops(text: &mut PrometheusText, observers: &LoopObservers) {
     let common = observers.common().iter().cloned().enumerate().map(|(index, one)| (index.to_string(), one));
     let side = observers.side().into_iter().enumerate().map(|(index, one)| (format!("side-{index}"), one));
-    let loops: Vec<(String, LoopObserver)> = common.chain(side).collect();
+    let loops: Vec<(String, EventLoopObserver)> = common.chain(side).collect();
     text.metric("ottla_loop_connections", Gauge, "Number of open connections.");
     loops.iter().for_each(|(name, one)| text.series(&[("loop", name)], one.stats().connections()));
     for (metric, help, value) in LOOP_COUNTERS {
@@ -245,7 +245,7 @@ fn loops(text: &mut PrometheusText, observers: &LoopObservers) {
 
 /// Adds the metrics of encrypted listeners to `text`: the days until certificates end, failed replacements, and TLS
 /// handshakes.
-fn encryption(text: &mut PrometheusText, metrics: &Metrics, of: &ScrapeSources<'_>) {
+fn encryption(text: &mut PrometheusText, metrics: &Metrics, of: &MetricsScrapeSources<'_>) {
     let now_ms = metrics.clock.now_ms();
     let help = "Days until the certificate of the listener ends; negative after its end.";
     text.metric("ottla_tls_certificate_days_left", Gauge, help);
@@ -255,7 +255,8 @@ fn encryption(text: &mut PrometheusText, metrics: &Metrics, of: &ScrapeSources<'
     for one in of.encrypted {
         text.series(&[("listener", &one.name)], one.failed_replacements.load(Relaxed));
     }
-    let sum = |value: &dyn Fn(&LoopStats) -> u64| of.loops.common().iter().map(|one| value(one.stats())).sum::<u64>();
+    let sum =
+        |value: &dyn Fn(&EventLoopStats) -> u64| of.loops.common().iter().map(|one| value(one.stats())).sum::<u64>();
     let completed = sum(&|stats| stats.handshakes.value());
     text.single("ottla_tls_handshakes_total", Counter, "TLS handshakes that clients have completed.", completed);
     text.metric("ottla_tls_handshakes_failed_total", Counter, "TLS handshakes that failed, by reason.");
@@ -424,7 +425,7 @@ fn followers(text: &mut PrometheusText, metrics: &Metrics) {
 
 /// Adds the metrics of consumer groups to `text`. Each shard is locked while its groups are counted, one shard at a
 /// time.
-fn groups(text: &mut PrometheusText, metrics: &Metrics, of: &ScrapeSources<'_>) {
+fn groups(text: &mut PrometheusText, metrics: &Metrics, of: &MetricsScrapeSources<'_>) {
     let counts = of.coordinators.map(GroupCoordinators::count_groups).unwrap_or_default();
     text.metric("ottla_groups", Gauge, "Number of groups, by type and state.");
     for ((group_type, state), count) in counts.groups {
@@ -527,7 +528,7 @@ const OFFSETS: [PartitionValue; 5] = [
     ("ottla_partition_segments", Gauge, "Number of segments of the log.", |one| one.reader().segment_count() as i128),
 ];
 
-fn topics(text: &mut PrometheusText, metrics: &Metrics, of: &ScrapeSources<'_>) {
+fn topics(text: &mut PrometheusText, metrics: &Metrics, of: &MetricsScrapeSources<'_>) {
     let mut topics: Vec<&HostedTopic> = of.view.topics().map(AsRef::as_ref).collect();
     text.single("ottla_topics", Gauge, "Number of topics in the cluster.", topics.len());
     // Another broker reports the topics that have no replica here.

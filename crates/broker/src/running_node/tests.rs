@@ -7,15 +7,15 @@ use std::task::{Context, Waker};
 use std::thread;
 
 use super::*;
-use crate::start::{Options, start};
+use crate::start::{ServeOptions, start};
 
 #[test]
 fn shutdown_waits_for_blocking_work_and_drops_the_node() {
     let home = tempfile::tempdir().unwrap();
-    let options = Options {
+    let options = ServeOptions {
         data_dirs: vec![home.path().join("data")],
         listen: Some("127.0.0.1:0".to_owned()),
-        ..Options::default()
+        ..ServeOptions::default()
     };
     let running = start(&options).unwrap();
     let (begun, has_begun) = mpsc::sync_channel(2);

@@ -15,18 +15,18 @@ use super::leader::{FollowerFetchResponse, VERSION};
 
 /// The leaders from which a broker copies partitions.
 #[derive(Default)]
-pub struct SimulatedFetchers(BTreeMap<BrokerId, Leader>);
+pub struct SimulatedFetchers(BTreeMap<BrokerId, SimulatedLeaderFetcher>);
 
 /// The partitions that are copied from one leader. Those that come while a fetch waits at the leader have a fetch loop
 /// of their own.
-struct Leader {
-    main: FetchLoop,
-    added: FetchLoop,
+struct SimulatedLeaderFetcher {
+    main: SimulatedFetchLoop,
+    added: SimulatedFetchLoop,
     inbox: Vec<FollowedPartition>,
 }
 
 /// A stream of fetches, of which one is under way at a time.
-struct FetchLoop {
+struct SimulatedFetchLoop {
     work: FetchStates,
     /// The number and the time of the fetch that is under way.
     call: Option<(u64, Duration)>,
@@ -41,19 +41,19 @@ const PAUSE: Duration = Duration::from_millis(50);
 /// The limits on the response to a fetch.
 const SIZES: FetchSizeLimits = FetchSizeLimits { min: 1, max: 2_000, partition_max: 700 };
 
-impl Default for Leader {
-    fn default() -> Leader {
-        Leader {
-            main: FetchLoop::new(FollowerFetchSession::NEW),
-            added: FetchLoop::new(FollowerFetchSession::NONE),
+impl Default for SimulatedLeaderFetcher {
+    fn default() -> SimulatedLeaderFetcher {
+        SimulatedLeaderFetcher {
+            main: SimulatedFetchLoop::new(FollowerFetchSession::NEW),
+            added: SimulatedFetchLoop::new(FollowerFetchSession::NONE),
             inbox: Vec::new(),
         }
     }
 }
 
-impl FetchLoop {
-    fn new(session: FollowerFetchSession) -> FetchLoop {
-        FetchLoop { work: FetchStates::new(session), call: None, paused_until: Duration::ZERO }
+impl SimulatedFetchLoop {
+    fn new(session: FollowerFetchSession) -> SimulatedFetchLoop {
+        SimulatedFetchLoop { work: FetchStates::new(session), call: None, paused_until: Duration::ZERO }
     }
 
     /// Returns the next fetch, if it may leave at `now`.
@@ -125,7 +125,8 @@ impl SimulatedFetchers {
     pub(super) fn fetched(&mut self, appender: &FollowerAppender, number: u64, answer: &FollowerFetchResponse) {
         let now = appender.clock().monotonic();
         let mut loops = self.0.values_mut().flat_map(|leader| [&mut leader.main, &mut leader.added]);
-        let is_awaited = |fetch_loop: &&mut FetchLoop| fetch_loop.call.is_some_and(|(awaited, _)| awaited == number);
+        let is_awaited =
+            |fetch_loop: &&mut SimulatedFetchLoop| fetch_loop.call.is_some_and(|(awaited, _)| awaited == number);
         let Some(fetch_loop) = loops.find(is_awaited) else { return };
         fetch_loop.call = None;
         let body = decode_response_header(&answer.frame[4..], FetchRequest::API_KEY, VERSION);

@@ -7,7 +7,7 @@ use config::CleanerConfig;
 use host::Rng;
 use partitions::maintenance::cleaner::Cleaner;
 use partitions::maintenance::stop_signal::StopSignal;
-use partitions::partition::{AckPoint, Partition};
+use partitions::partition::{AckCondition, Partition};
 use partitions::replica_fetcher::FollowerAppender;
 use partitions::replication_throttle::Throttle;
 use partitions::view::View;
@@ -19,7 +19,7 @@ pub struct UnacknowledgedBatch {
     /// The offset of the batch.
     pub offset: Offset,
     partition: Arc<Partition>,
-    point: AckPoint,
+    point: AckCondition,
 }
 
 impl UnacknowledgedBatch {

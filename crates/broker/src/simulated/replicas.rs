@@ -14,14 +14,14 @@ use metadata::decide::{AlterPartitions, AlteredPartition, ReplicaLogs};
 use metadata::{Image, Refusal, Topic};
 use metrics::Metrics;
 use partitions::fetch::LeaderFetchContext;
-use partitions::hosting::ReplicaIntegrity;
+use partitions::hosting::ReplicaDataLossTracker;
 use partitions::log_dirs::Trash;
-use partitions::partition::{FlushQueue, IsrChangeQueue, Partition, RetiredLog, TopicSettings};
+use partitions::partition::{FlushQueue, IsrChangeQueue, OutOfServiceLog, Partition, TopicSettings};
 use partitions::replica_fetcher::{FollowedPartition, FollowerAppender, PartitionKey};
 use partitions::view::{HostedPartition, HostedTopic, View};
 use record::planted::{self, Bug};
 use record::{BrokerId, PartitionIndex, Uuid};
-use storage::{LastShutdown, Log, LogConfig, LogDir, SyncedTopics};
+use storage::{FlushEveryMessageTopics, LastShutdown, Log, LogConfig, LogDir};
 use wire::messages::fetch::FetchRequest;
 
 use super::follower::SimulatedFetchers;
@@ -32,7 +32,7 @@ use super::log_writes;
 pub struct SimulatedReplicas {
     view: View,
     appender: FollowerAppender,
-    integrity: ReplicaIntegrity,
+    integrity: ReplicaDataLossTracker,
     /// `true` once the logs were opened for the first time.
     is_open: bool,
     /// The threads that flush logs, of which there are none: the pool flushes at once.
@@ -61,7 +61,7 @@ impl SimulatedReplicas {
         SimulatedReplicas {
             view: View::default(),
             appender: FollowerAppender { this, settings, trash, throttles: Arc::default(), metrics },
-            integrity: ReplicaIntegrity::read(this, [dir]),
+            integrity: ReplicaDataLossTracker::read(this, [dir]),
             is_open: false,
             _flush_pool: flush_pool,
             flush_queue,
@@ -89,7 +89,7 @@ impl SimulatedReplicas {
             self.integrity.before_opening(image);
         }
         let durable = image.topics().iter().filter(|topic| settings(topic).flush_messages == 1);
-        let synced = SyncedTopics { by_default: false, exceptions: durable.map(|topic| topic.id).collect() };
+        let synced = FlushEveryMessageTopics { by_default: false, exceptions: durable.map(|topic| topic.id).collect() };
         self.integrity.before_settings(&synced);
         let before = self.view.clone();
         let mut changed = Vec::new();
@@ -293,8 +293,8 @@ fn open_partitions(view: &View) -> impl Iterator<Item = Arc<Partition>> {
 fn retired(partitions: impl Iterator<Item = Arc<Partition>>) -> Vec<(PartitionKey, Log)> {
     let mut logs: Vec<_> = partitions
         .filter_map(|partition| match partition.retire() {
-            RetiredLog::Log(log) => Some(((partition.topic_id(), partition.index()), log)),
-            RetiredLog::Already | RetiredLog::Broken => None,
+            OutOfServiceLog::Log(log) => Some(((partition.topic_id(), partition.index()), log)),
+            OutOfServiceLog::Already | OutOfServiceLog::Broken => None,
         })
         .collect();
     logs.sort_by_key(|(key, _)| *key);

@@ -7,19 +7,21 @@ use std::time::Duration;
 use api::handlers::quorum::voter_changes;
 use api::node::random_id;
 use cluster::membership::advertised_addresses::endpoints_for_nodes;
-use cluster::membership::join_decision::{Address, JoinError, JoiningNode, PROTOCOL_VERSIONS};
-use cluster::membership::joining_node_ids::PendingNodes;
+use cluster::membership::join_decision::{Address, ClusterJoinError, JoiningNode, PROTOCOL_VERSIONS};
+use cluster::membership::joining_node_ids::UnregisteredJoinedNodes;
 use config::{Config, SeedAddress, StartupConfigSources};
 use controller::Controller;
 use host::{Clock, Disk, Rng};
 use metadata::decide::RegisterBroker;
 use metadata::{Image, Voter, VoterEndpoint};
-use observer::LifecycleTimeouts;
+use observer::BrokerLifecycleTimeouts;
 use quorum::{QuorumStatus, Roster};
 use record::{BrokerId, Uuid};
 
 use super::rejoin::{RejoinOutcome, SimulatedRosterContext, worth_asking};
-use crate::start::bootstrap_decision::{self, BootstrapFacts, BootstrapStep, Membership, NodeState, SeedNode};
+use crate::start::bootstrap_decision::{
+    self, BootstrapFacts, BootstrapStep, SeedNode, SeedNodeState, StoredClusterMembership,
+};
 use crate::start::directories::DataDirectories;
 use crate::start::discovery::cluster_search::ClusterPlacement;
 use crate::start::error::StartError;
@@ -27,7 +29,7 @@ use crate::start::metadata_source::{self, MetadataSource};
 use crate::start::{meta_properties, registration, threads};
 
 /// A node that has its settings and its data directory, and looks for its cluster.
-pub struct StartingNode {
+pub struct SimulatedStartingNode {
     disk: Disk,
     rng: Rng,
     config: Config,
@@ -46,20 +48,20 @@ pub struct StartingNode {
 }
 
 /// The parts of a node that has its place in a cluster.
-pub struct StartedNode {
+pub struct SimulatedStartedNode {
     /// The controller, which takes part in the quorum.
     pub controller: Controller,
     /// The registration of the node's broker.
     pub registration: RegisterBroker,
     /// The times of the broker's heartbeats.
-    pub timing: LifecycleTimeouts,
+    pub timing: BrokerLifecycleTimeouts,
     /// The facts with which the node introduces itself to others.
     pub origin: SimulatedRosterContext,
 }
 
 /// The request of a node to join a cluster.
 #[derive(Clone, Debug)]
-pub struct JoinRequest {
+pub struct ClusterJoinRequest {
     cluster: Uuid,
     id: Option<BrokerId>,
     directories: Vec<Uuid>,
@@ -68,9 +70,9 @@ pub struct JoinRequest {
 
 /// The nodes that an active controller has taken into the cluster.
 #[derive(Default)]
-pub struct NodeAdmissions(PendingNodes);
+pub struct AdmittedNodes(UnregisteredJoinedNodes);
 
-impl StartingNode {
+impl SimulatedStartingNode {
     /// Reads the settings and takes the data directory of a node that listens at `address`.
     ///
     /// # Errors
@@ -80,7 +82,7 @@ impl StartingNode {
         sources: &StartupConfigSources,
         address: SocketAddr,
         rng: Rng,
-    ) -> Result<StartingNode, StartError> {
+    ) -> Result<SimulatedStartingNode, StartError> {
         let config = Config::load(sources)?.config;
         let directories = DataDirectories::take(&disk, &config, false)?;
         let dir = &config.metadata_dir;
@@ -90,8 +92,8 @@ impl StartingNode {
             address: node.address.to_string(),
             id: node.id,
             state: match node.address.to_string() == address.to_string() {
-                true => NodeState::Itself,
-                false => NodeState::Unreachable("not asked yet".to_owned()),
+                true => SeedNodeState::Itself,
+                false => SeedNodeState::Unreachable("not asked yet".to_owned()),
             },
         };
         let starting = BootstrapFacts {
@@ -111,7 +113,7 @@ impl StartingNode {
         let roster =
             stored_id.and_then(|id| Roster::stored(&disk, &dir.join(meta_properties::METADATA), endpoints, id));
         let outdated_marker_ports = roster.as_ref().and_then(|own| origin.outdated_marker_ports(own).ok()?);
-        Ok(StartingNode {
+        Ok(SimulatedStartingNode {
             disk,
             rng,
             config,
@@ -151,7 +153,7 @@ impl StartingNode {
     }
 
     /// Stores the answer of the node with this port, if the settings name it.
-    pub fn note(&mut self, port: u16, state: NodeState) {
+    pub fn note(&mut self, port: u16, state: SeedNodeState) {
         if let Some(at) = self.config.cluster.named.iter().position(|node| node.address.port == port) {
             self.starting.named[at].state = state;
         }
@@ -180,13 +182,13 @@ impl StartingNode {
 
     /// Returns the answer of this node to others that ask for its state. `founder` is the directory of the node that it
     /// expects to found the cluster.
-    pub fn state(&self, founder: Option<Uuid>) -> NodeState {
-        NodeState::Empty { id: self.starting.own_id(), directory: self.starting.directory, founder }
+    pub fn state(&self, founder: Option<Uuid>) -> SeedNodeState {
+        SeedNodeState::Empty { id: self.starting.own_id(), directory: self.starting.directory, founder }
     }
 
     /// Returns the request with which this node joins `cluster`.
-    pub fn join_request(&self, cluster: Uuid) -> JoinRequest {
-        JoinRequest {
+    pub fn join_request(&self, cluster: Uuid) -> ClusterJoinRequest {
+        ClusterJoinRequest {
             cluster,
             id: self.starting.own_id(),
             directories: std::iter::once(self.starting.directory).chain(self.stored_id).collect(),
@@ -206,7 +208,11 @@ impl StartingNode {
     ///
     /// # Errors
     /// The disk has failed, or the data belong to another node.
-    pub fn open(mut self, membership: Option<Membership>, clock: &Clock) -> Result<StartedNode, StartError> {
+    pub fn open(
+        mut self,
+        membership: Option<StoredClusterMembership>,
+        clock: &Clock,
+    ) -> Result<SimulatedStartedNode, StartError> {
         let own_id = membership.map(|member| member.node).or(self.starting.own_id());
         let placement = ClusterPlacement {
             node: own_id.unwrap_or(self.config.node_id),
@@ -230,7 +236,7 @@ impl StartingNode {
         };
         let registration = registration(config, &addresses, joined.cluster, self.directories.log_dir_ids(), &self.rng);
         let origin = SimulatedRosterContext { directory: self.directories.metadata_id(), ..self.origin };
-        Ok(StartedNode { controller: *controller, registration, timing: threads::timing(config), origin })
+        Ok(SimulatedStartedNode { controller: *controller, registration, timing: threads::timing(config), origin })
     }
 }
 
@@ -239,17 +245,17 @@ fn own_endpoint(config: &Config, address: SocketAddr) -> VoterEndpoint {
     VoterEndpoint { listener: own.listener, host: own.host, port: own.port }
 }
 
-impl NodeAdmissions {
+impl AdmittedNodes {
     /// Decides whether the cluster takes a node. Returns the member that the quorum must add.
     ///
     /// # Errors
     /// The reason why the cluster doesn't take the node.
     pub fn admit(
         &self,
-        request: &JoinRequest,
+        request: &ClusterJoinRequest,
         (image, quorum): (&Image, &QuorumStatus),
         now: Duration,
-    ) -> Result<Voter, JoinError> {
+    ) -> Result<Voter, ClusterJoinError> {
         let joining = JoiningNode {
             cluster: Some(request.cluster),
             id: request.id,

@@ -13,14 +13,14 @@
 use config::ProcessRoles;
 use record::{BrokerId, Uuid};
 
-/// The reason in [`NodeState::Unreachable`] of a node that did not answer in time.
+/// The reason in [`SeedNodeState::Unreachable`] of a node that did not answer in time.
 pub const NO_ANSWER: &str = "no answer";
 
 /// The facts about a starting node that decide how it becomes a member of a cluster.
 #[derive(Debug, Clone)]
 pub struct BootstrapFacts {
     /// The cluster and the node id in the data directory; `None` while the directory is empty.
-    pub stored: Option<Membership>,
+    pub stored: Option<StoredClusterMembership>,
     /// The path of the data directory, for error messages.
     pub data_dir: String,
     /// The id of this node, if the operator set it.
@@ -36,7 +36,7 @@ pub struct BootstrapFacts {
 
 /// The cluster of a data directory, and the id of the node that it belongs to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Membership {
+pub struct StoredClusterMembership {
     /// The id of the cluster.
     pub cluster: Uuid,
     /// The id of the node in its cluster.
@@ -51,12 +51,12 @@ pub struct SeedNode {
     /// The id that `controller.quorum.voters` gives to the node; `None` for an address alone.
     pub id: Option<BrokerId>,
     /// The state of the node.
-    pub state: NodeState,
+    pub state: SeedNodeState,
 }
 
 /// The state of a named node, as far as it is known.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum NodeState {
+pub enum SeedNodeState {
     /// The address is one of this node itself.
     Itself,
     /// The node did not answer. The text is the reason, such as `connection refused`.
@@ -84,7 +84,7 @@ pub enum NodeState {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum BootstrapStep {
     /// The node continues as the member that its data directory belongs to.
-    Continue(Membership),
+    Continue(StoredClusterMembership),
     /// The node founds a new cluster.
     Found,
     /// The node joins a cluster.
@@ -208,7 +208,7 @@ pub enum IdentityConflictError {
 
 /// A node with an empty directory that could found the cluster.
 #[derive(Debug)]
-struct FounderCandidate {
+struct ClusterFounderCandidate {
     /// The node's id; a node without one founds a cluster only with others of the kind.
     id: Option<BrokerId>,
     directory: Uuid,
@@ -256,9 +256,9 @@ pub fn decide(starting: &BootstrapFacts) -> Result<BootstrapStep, IdentityConfli
 impl BootstrapFacts {
     fn is_itself(&self, named: &SeedNode) -> bool {
         match &named.state {
-            NodeState::Itself => true,
-            NodeState::Empty { directory, .. } => *directory == self.directory,
-            NodeState::Unreachable(_) | NodeState::Member { .. } => false,
+            SeedNodeState::Itself => true,
+            SeedNodeState::Empty { directory, .. } => *directory == self.directory,
+            SeedNodeState::Unreachable(_) | SeedNodeState::Member { .. } => false,
         }
     }
 
@@ -267,7 +267,7 @@ impl BootstrapFacts {
     fn members(&self) -> Vec<(&SeedNode, Uuid, bool)> {
         let mut members = Vec::new();
         for named in &self.named {
-            if let NodeState::Member { cluster, gives_ids } = named.state {
+            if let SeedNodeState::Member { cluster, gives_ids } = named.state {
                 members.push((named, cluster, gives_ids));
             }
         }
@@ -276,7 +276,7 @@ impl BootstrapFacts {
 
     fn check_stored(
         &self,
-        stored: Membership,
+        stored: StoredClusterMembership,
         members: &[(&SeedNode, Uuid, bool)],
     ) -> Result<(), IdentityConflictError> {
         let dir = self.data_dir.clone();
@@ -297,7 +297,7 @@ impl BootstrapFacts {
         let mut seen: Vec<(BrokerId, Uuid, &str)> =
             self.node_id.iter().map(|id| (*id, self.directory, "this node")).collect();
         for named in others {
-            let NodeState::Empty { id: Some(id), directory, .. } = &named.state else { continue };
+            let SeedNodeState::Empty { id: Some(id), directory, .. } = &named.state else { continue };
             let address = named.address.clone();
             if let Some(voter) = named.id.filter(|voter| voter != id) {
                 return Err(IdentityConflictError::OtherVoter { address, set: *id, named: voter });
@@ -318,13 +318,13 @@ impl BootstrapFacts {
     /// Returns the address of a named node that listens but has not answered in time, so that its cluster is unknown.
     pub fn silent(&self) -> Option<&str> {
         let is_silent =
-            |named: &&SeedNode| matches!(&named.state, NodeState::Unreachable(reason) if reason == NO_ANSWER);
+            |named: &&SeedNode| matches!(&named.state, SeedNodeState::Unreachable(reason) if reason == NO_ANSWER);
         self.named.iter().find(is_silent).map(|named| &*named.address)
     }
 
     /// Returns whether a named node is a controller of Apache Kafka.
     pub fn finds_kafka(&self) -> bool {
-        self.named.iter().any(|named| matches!(named.state, NodeState::Member { gives_ids: false, .. }))
+        self.named.iter().any(|named| matches!(named.state, SeedNodeState::Member { gives_ids: false, .. }))
     }
 
     /// Checks that no other controller decides apart from this node, which has metadata of its own. With `is_new`, it
@@ -372,15 +372,18 @@ impl BootstrapFacts {
 
     /// Returns the nodes that could found a cluster: the named ones. This node is one of them only if a name leads to
     /// it.
-    fn candidates(&self, others: &[&SeedNode]) -> Vec<FounderCandidate> {
+    fn candidates(&self, others: &[&SeedNode]) -> Vec<ClusterFounderCandidate> {
         let other = |named: &&SeedNode| match &named.state {
-            NodeState::Empty { id, directory, .. } => {
-                Some(FounderCandidate { id: id.or(named.id), directory: *directory, name: named.address.clone() })
-            }
+            SeedNodeState::Empty { id, directory, .. } => Some(ClusterFounderCandidate {
+                id: id.or(named.id),
+                directory: *directory,
+                name: named.address.clone(),
+            }),
             _ => None,
         };
         let is_named = self.roles.controller && self.named.iter().any(|named| self.is_itself(named));
-        let own = FounderCandidate { id: self.own_id(), directory: self.directory, name: "this node".to_owned() };
+        let own =
+            ClusterFounderCandidate { id: self.own_id(), directory: self.directory, name: "this node".to_owned() };
         others.iter().filter_map(other).chain(is_named.then_some(own)).collect()
     }
 
@@ -405,7 +408,7 @@ impl BootstrapFacts {
 /// Returns the `directory.id` of the node that `named` expects to found the cluster; `None` if it expects none yet.
 fn expectation(named: &SeedNode) -> Option<Uuid> {
     match &named.state {
-        NodeState::Empty { founder, .. } => *founder,
+        SeedNodeState::Empty { founder, .. } => *founder,
         _ => None,
     }
 }
@@ -413,7 +416,7 @@ fn expectation(named: &SeedNode) -> Option<Uuid> {
 /// Returns a sentence that names the nodes that did not answer; `None` if all did.
 fn unreachable(others: &[&SeedNode]) -> Option<String> {
     let reason = |named: &&SeedNode| match &named.state {
-        NodeState::Unreachable(reason) => Some(format!("{} ({reason})", named.address)),
+        SeedNodeState::Unreachable(reason) => Some(format!("{} ({reason})", named.address)),
         _ => None,
     };
     let missing: Vec<String> = others.iter().filter_map(reason).collect();

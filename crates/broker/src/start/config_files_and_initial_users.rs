@@ -3,7 +3,7 @@
 use std::io;
 use std::path::Path;
 
-use config::{Config, FileReader};
+use config::{Config, ConfigFileReader};
 use host::{Disk, OpenMode, Rng};
 use sasl::{ITERATIONS_DEFAULT, Mechanism, Password, SALT_RANDOM_LEN, ScramCredential};
 use security::authentication::ScramUser;
@@ -12,9 +12,9 @@ use security::authentication::ScramUser;
 const FILE_BYTES_MAX: usize = 16 << 20;
 
 /// Returns the files on `disk`, for the settings that name some.
-pub fn files(disk: &Disk) -> FileReader {
+pub fn files(disk: &Disk) -> ConfigFileReader {
     let disk = disk.clone();
-    FileReader::new(move |path| read(&disk, path))
+    ConfigFileReader::new(move |path| read(&disk, path))
 }
 
 /// Returns the users of SCRAM that the variables of a container give to a new cluster.

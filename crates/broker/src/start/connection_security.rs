@@ -12,15 +12,17 @@ use host::{Clock, Disk, Rng};
 use metadata::Image;
 use net::outgoing::{ClientSecurity, Tls};
 use partitions::view::View;
-use security::authentication::{Authentication, AuthenticationError, AuthenticationSources, NodeLogin, login_to};
-use security::encryption::{Certificates, Encryption, EncryptionSources, ListenerConfigs, ServeCertificateOptions};
+use security::authentication::{
+    Authentication, AuthenticationError, AuthenticationSources, InterNodeCredentials, login_to,
+};
+use security::encryption::{Certificates, Encryption, ListenerConfigs, ListenerTlsSources, ServeCertificateOptions};
 
 use super::discovery::cluster_search::ClusterPlacement;
 use super::discovery::seed_node_credentials::protection_to_named;
 use super::error::StartError;
 
 /// The parts of a node that protect its connections.
-pub struct Credentials {
+pub struct NodeSecurity {
     /// The encrypted listeners.
     pub encryption: Encryption,
     /// The replacement of certificates while the node runs.
@@ -34,7 +36,7 @@ pub struct Credentials {
 }
 
 /// The parts of a starting node from which its protection is set up.
-pub struct CredentialSources<'a> {
+pub struct NodeSecuritySources<'a> {
     /// The disk with certificates and keys.
     pub disk: &'a Disk,
     /// The settings of the node.
@@ -42,7 +44,7 @@ pub struct CredentialSources<'a> {
     /// The certificate of the encrypted listeners, if options of `ottla serve` name one.
     pub serve: Option<&'a ServeCertificateOptions>,
     /// The login of this node at others, if options of `ottla serve` name one.
-    pub login: Option<&'a NodeLogin>,
+    pub login: Option<&'a InterNodeCredentials>,
     /// The file with the certificate authority of the named nodes (`--ca`); `None` without the option.
     pub authority: Option<&'a Path>,
     /// The place of the node in its cluster.
@@ -59,12 +61,12 @@ pub struct CredentialSources<'a> {
     pub published: &'a Arc<ArcSwap<View>>,
 }
 
-impl Credentials {
+impl NodeSecurity {
     /// Opens the certificates of all encrypted listeners and the logins of all listeners with SASL.
-    pub fn open(of: &CredentialSources<'_>) -> Result<Credentials, StartError> {
-        let &CredentialSources { disk, config, serve, login, addresses, rng, .. } = of;
+    pub fn open(of: &NodeSecuritySources<'_>) -> Result<NodeSecurity, StartError> {
+        let &NodeSecuritySources { disk, config, serve, login, addresses, rng, .. } = of;
         let stored = &ListenerConfigs::of(&of.image, config.node_id);
-        let sources = EncryptionSources { disk, config, serve, stored, addresses, now_ms: of.clock.now_ms(), login };
+        let sources = ListenerTlsSources { disk, config, serve, stored, addresses, now_ms: of.clock.now_ms(), login };
         let encryption = Encryption::open(&sources)?;
         let published = Arc::clone(of.published);
         let newest = Box::new(move || Arc::clone(published.load().image()));
@@ -78,7 +80,7 @@ impl Credentials {
             () if is_remote => protection_to_named(config, None, &encryption, login)?,
             () => protection_like(of, &encryption, listener_for_nodes(config))?,
         };
-        Ok(Credentials { encryption, certificates, authentication, between_brokers, to_controllers })
+        Ok(NodeSecurity { encryption, certificates, authentication, between_brokers, to_controllers })
     }
 }
 
@@ -87,7 +89,7 @@ impl Credentials {
 /// # Errors
 /// There are other nodes, their listeners demand a login, and this node has none.
 fn protection_like(
-    of: &CredentialSources<'_>,
+    of: &NodeSecuritySources<'_>,
     encryption: &Encryption,
     listener: usize,
 ) -> Result<ClientSecurity, StartError> {

@@ -19,8 +19,8 @@ use storage::{LastShutdown, LogDir};
 
 use super::error::StartError;
 use super::kafka_data_dir_takeover::{self, ReplacedKafkaNodeRole};
-use super::meta_properties::{self, IdentityError};
-use known_log_dirs_file::KnownDirs;
+use super::meta_properties::{self, DataDirIdentityError};
+use known_log_dirs_file::KnownLogDirs;
 
 /// The data directories of a starting node: those of `log.dirs` and that of the metadata log.
 pub struct DataDirectories {
@@ -135,7 +135,7 @@ impl DataDirectories {
         rng: &Rng,
     ) -> Result<(), StartError> {
         let metadata_dir = self.dirs[self.metadata].path.clone();
-        let known = KnownDirs::read(disk, &metadata_dir)?;
+        let known = KnownLogDirs::read(disk, &metadata_dir)?;
         let mut ids = Vec::new();
         for index in self.usable() {
             let id = unless_io(meta_properties::id_of(disk, &self.dirs[index].path, node, cluster))?;
@@ -155,7 +155,7 @@ impl DataDirectories {
             let id = id.map_or_else(|| meta_properties::write(disk, &path, node, cluster, new_id()), Ok);
             let Some(id) = self.unless_faulty(index, id)? else { continue };
             if let Some((one, _)) = named.iter().find(|(_, other)| *other == id) {
-                return Err(IdentityError::Copy { one: one.clone(), other: path, id }.into());
+                return Err(DataDirIdentityError::Copy { one: one.clone(), other: path, id }.into());
             }
             self.ids.push((index, id));
             named.push((path, id));
@@ -240,11 +240,11 @@ impl DataDirectories {
 
 /// Separates two kinds of errors of a data directory: returns an I/O error as a value, because the node can start
 /// without the directory, and any other as an error that ends the start.
-fn unless_io<T>(result: Result<T, IdentityError>) -> Result<io::Result<T>, StartError> {
+fn unless_io<T>(result: Result<T, DataDirIdentityError>) -> Result<io::Result<T>, StartError> {
     match result {
         Ok(value) => Ok(Ok(value)),
         // A malformed `meta.properties` is no failed disk: the operator must correct it.
-        Err(IdentityError::Io { source, .. }) if source.kind() != io::ErrorKind::InvalidData => Ok(Err(source)),
+        Err(DataDirIdentityError::Io { source, .. }) if source.kind() != io::ErrorKind::InvalidData => Ok(Err(source)),
         Err(error) => Err(error.into()),
     }
 }
@@ -252,7 +252,7 @@ fn unless_io<T>(result: Result<T, IdentityError>) -> Result<io::Result<T>, Start
 /// Checks, without changing anything, whether a start would refuse the directory `dir` because its disk is not mounted.
 /// `dirs` are all data directories of the node.
 pub fn refuse_lost(disk: &Disk, metadata_dir: &Path, dir: &Path, dirs: &[PathBuf]) -> Result<(), StartError> {
-    let known = KnownDirs::read(disk, metadata_dir)?;
+    let known = KnownLogDirs::read(disk, metadata_dir)?;
     let id_of = |dir: &Path| meta_properties::stored_id(disk, dir);
     // Other checks report a directory that cannot be read.
     if !matches!(id_of(dir), Ok(None)) {

@@ -3,7 +3,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use cluster::control::ControlError;
+use cluster::control::ControllerCommandError;
 use cluster::membership::fatal_error::ClusterError;
 use config::ConfigError;
 use partitions::log_dirs::DuplicateLogError;
@@ -12,7 +12,7 @@ use security::encryption::EncryptionError;
 
 use super::bootstrap_decision::IdentityConflictError;
 use super::kafka_data_dir_takeover::KafkaReplacementError;
-use super::meta_properties::IdentityError;
+use super::meta_properties::DataDirIdentityError;
 
 /// The reason why a node did not start. The text says what to do.
 #[derive(Debug, thiserror::Error)]
@@ -63,7 +63,7 @@ pub enum StartError {
     Twice(#[from] DuplicateLogError),
     /// A data directory does not belong to this node.
     #[error(transparent)]
-    Identity(#[from] IdentityError),
+    Identity(#[from] DataDirIdentityError),
     /// The node can't continue as the one of Apache Kafka whose directories it has.
     #[error(transparent)]
     Replace(#[from] KafkaReplacementError),
@@ -118,7 +118,7 @@ pub enum StartError {
     Controller(#[from] controller::ControllerError),
     /// The node could not be registered in the cluster metadata.
     #[error("cannot register in the metadata log: {0}")]
-    Register(#[from] ControlError),
+    Register(#[from] ControllerCommandError),
     /// The thread that opens the logs ended before it had opened them. The log has the reason.
     #[error("the thread that opens the logs has ended")]
     Stopped,

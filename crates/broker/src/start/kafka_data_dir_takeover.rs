@@ -15,13 +15,13 @@ use config::{Config, ProcessRoles};
 use controller::{METADATA_LOG_DIR, MetadataLogReader};
 use host::Disk;
 use metadata::{Image, LogEnd};
-use observer::{ControllerAddress, ReplayError, replay};
+use observer::{ControllerAddress, MetadataReplayError, replay};
 use quorum::Quorum;
 use record::{BrokerId, LeaderEpoch};
 use storage::LastShutdown;
 
-use super::bootstrap_decision::Membership;
-use super::meta_properties::{self, IdentityError};
+use super::bootstrap_decision::StoredClusterMembership;
+use super::meta_properties::{self, DataDirIdentityError};
 
 /// The number of bytes of the metadata log that are read at once.
 const READ_BYTES: u32 = 1 << 20;
@@ -82,7 +82,7 @@ pub enum KafkaReplacementError {
         /// The path of the metadata log.
         dir: PathBuf,
         /// The error of the record or the file that stands in the way.
-        source: ReplayError,
+        source: MetadataReplayError,
     },
     /// The cluster uses something that Ottla lacks.
     #[error(transparent)]
@@ -100,7 +100,7 @@ pub enum KafkaReplacementError {
     },
     /// The owner of the directory can't be determined.
     #[error(transparent)]
-    Identity(#[from] IdentityError),
+    Identity(#[from] DataDirIdentityError),
 }
 
 /// Returns the part of the Apache Kafka node that has closed the data directories; `None` if they are Ottla's already.
@@ -117,7 +117,7 @@ pub fn examine(
     if meta_properties::is_ours(disk, dir, log_dirs)? {
         return Ok(None);
     }
-    let Some(Membership { node, .. }) = meta_properties::membership(disk, dir)? else {
+    let Some(StoredClusterMembership { node, .. }) = meta_properties::membership(disk, dir)? else {
         return Err(KafkaReplacementError::NoNode { dir: dir.clone() });
     };
     let voters = metadata_log(disk, dir)?.voters();
@@ -165,7 +165,11 @@ fn metadata_log(disk: &Disk, dir: &Path) -> Result<MetadataLogReader, KafkaRepla
 ///
 /// # Errors
 /// The metadata are damaged, or use something that Ottla lacks.
-pub fn continue_quorum(disk: &Disk, config: &Config, options: &quorum::Options) -> Result<(), KafkaReplacementError> {
+pub fn continue_quorum(
+    disk: &Disk,
+    config: &Config,
+    options: &quorum::QuorumOptions,
+) -> Result<(), KafkaReplacementError> {
     let dir = &config.metadata_dir;
     let Some((membership, directory)) =
         meta_properties::membership(disk, dir)?.zip(meta_properties::stored_id(disk, dir)?)
@@ -203,7 +207,11 @@ pub fn continue_quorum(disk: &Disk, config: &Config, options: &quorum::Options) 
 }
 
 /// Adds up the metadata log that Apache Kafka's controller has left in `dir`.
-fn read_metadata(disk: &Disk, dir: &Path, membership: &Membership) -> Result<Image, KafkaReplacementError> {
+fn read_metadata(
+    disk: &Disk,
+    dir: &Path,
+    membership: &StoredClusterMembership,
+) -> Result<Image, KafkaReplacementError> {
     let log = metadata_log(disk, dir)?;
     let io = |source| KafkaReplacementError::Io { path: dir.join(METADATA_LOG_DIR), source };
     let checkpoint = log.newest_checkpoint();

@@ -16,14 +16,14 @@ use controller::METADATA_LOG_DIR;
 use host::Disk;
 use record::{BrokerId, Uuid};
 
-use super::bootstrap_decision::Membership;
+use super::bootstrap_decision::StoredClusterMembership;
 
 /// The name of the file that identifies a data directory.
 pub const FILE: &str = "meta.properties";
 
 /// The reason why a data directory cannot belong to this node.
 #[derive(Debug, thiserror::Error)]
-pub enum IdentityError {
+pub enum DataDirIdentityError {
     /// The data directory belongs to another node or another cluster.
     #[error(
         "{path}: the directory holds the data of {key}={stored}, but this node has {key}={own}. Choose this node's directory \
@@ -147,12 +147,12 @@ const FOLLOWER: &str = ".ottla-follower";
 /// Checks the directory `dir` for the metadata log, and refuses it if it holds the data of another broker. Must run
 /// before anything is written to it: a node without metadata of its own would treat every log there as that of a
 /// deleted topic. Returns whether the directory has a metadata log.
-pub fn refuse_foreign(disk: &Disk, dir: &Path) -> Result<bool, IdentityError> {
+pub fn refuse_foreign(disk: &Disk, dir: &Path) -> Result<bool, DataDirIdentityError> {
     let exists = |name: &Path| disk.exists(&dir.join(name)).map_err(|source| io_error(dir, source));
     if exists(METADATA.as_ref())? {
         // Ottla removed this file when it took over, so only a controller of Apache Kafka can have written it.
         let has_voted = exists(&Path::new(METADATA_LOG_DIR).join(VOTE))?;
-        return if has_voted { Err(IdentityError::Outdated { dir: dir.to_path_buf() }) } else { Ok(true) };
+        return if has_voted { Err(DataDirIdentityError::Outdated { dir: dir.to_path_buf() }) } else { Ok(true) };
     }
     if is_ours(disk, dir, &[dir])? {
         return Ok(true);
@@ -167,19 +167,19 @@ pub fn refuse_foreign_beside(
     dir: &Path,
     metadata_dir: &Path,
     has_metadata: bool,
-) -> Result<(), IdentityError> {
+) -> Result<(), DataDirIdentityError> {
     let entries = disk.read_dir(dir).map_err(|source| io_error(dir, source))?;
     let has = |name: &str| entries.iter().any(|entry| entry.name == name);
     let (dir, metadata_dir) = (dir.to_path_buf(), metadata_dir.to_path_buf());
     if has(METADATA) {
-        return Err(IdentityError::OtherMetadata { dir, metadata_dir });
+        return Err(DataDirIdentityError::OtherMetadata { dir, metadata_dir });
     }
     if has("__cluster_metadata-0") || !has(FILE) {
         return refuse_kafkas(disk, &dir, |name| name == "__cluster_metadata-0");
     }
     if !has_metadata {
         let of_cluster = cluster_of(disk, &dir);
-        return Err(IdentityError::NoMetadata { dir, metadata_dir, of_cluster });
+        return Err(DataDirIdentityError::NoMetadata { dir, metadata_dir, of_cluster });
     }
     match is_ours(disk, &metadata_dir, &[&dir])? {
         true => Ok(()),
@@ -189,7 +189,7 @@ pub fn refuse_foreign_beside(
 
 /// Returns whether the data directories belong to a node of Ottla, and no broker of Apache Kafka has used one of
 /// `log_dirs` since.
-pub fn is_ours(disk: &Disk, metadata_dir: &Path, log_dirs: &[&Path]) -> Result<bool, IdentityError> {
+pub fn is_ours(disk: &Disk, metadata_dir: &Path, log_dirs: &[&Path]) -> Result<bool, DataDirIdentityError> {
     let exists = |name| disk.exists(&metadata_dir.join(name)).map_err(|source| io_error(metadata_dir, source));
     if exists(METADATA)? {
         return Ok(true);
@@ -200,14 +200,14 @@ pub fn is_ours(disk: &Disk, metadata_dir: &Path, log_dirs: &[&Path]) -> Result<b
 
 /// Refuses the directory `dir` if it holds a partition, or an entry whose name `is_kafkas` accepts: it then belongs to
 /// an Apache Kafka broker.
-fn refuse_kafkas(disk: &Disk, dir: &Path, is_kafkas: impl Fn(&str) -> bool) -> Result<(), IdentityError> {
+fn refuse_kafkas(disk: &Disk, dir: &Path, is_kafkas: impl Fn(&str) -> bool) -> Result<(), DataDirIdentityError> {
     for entry in &disk.read_dir(dir).map_err(|source| io_error(dir, source))? {
         let partition = Path::new(&entry.name).join("partition.metadata");
         let has_partition =
             || Ok(entry.is_dir && disk.exists(&dir.join(partition)).map_err(|source| io_error(dir, source))?);
         if is_kafkas(&entry.name) || has_partition()? {
             let (dir, found, of_cluster) = (dir.to_path_buf(), entry.name.clone(), cluster_of(disk, dir));
-            return Err(IdentityError::Foreign { dir, found, of_cluster });
+            return Err(DataDirIdentityError::Foreign { dir, found, of_cluster });
         }
     }
     Ok(())
@@ -220,7 +220,7 @@ pub fn examine(
     dir: &Path,
     node_id: BrokerId,
     metadata_dir: Option<&Path>,
-) -> Result<String, IdentityError> {
+) -> Result<String, DataDirIdentityError> {
     match metadata_dir {
         None => drop(refuse_foreign(disk, dir)?),
         Some(metadata_dir) => {
@@ -244,7 +244,12 @@ fn cluster_of(disk: &Disk, dir: &Path) -> String {
 
 /// Returns the `directory.id` of a data directory that belongs to this node; `None` for a new directory. The id is all
 /// zeros if `meta.properties` has none.
-pub fn id_of(disk: &Disk, dir: &Path, node_id: BrokerId, cluster_id: Uuid) -> Result<Option<Uuid>, IdentityError> {
+pub fn id_of(
+    disk: &Disk,
+    dir: &Path,
+    node_id: BrokerId,
+    cluster_id: Uuid,
+) -> Result<Option<Uuid>, DataDirIdentityError> {
     let Some(stored) = read(disk, dir)? else { return Ok(None) };
     stored.expect(dir, "node.id", node_id.0.to_string())?;
     stored.expect(dir, "cluster.id", cluster_id.to_string())?;
@@ -253,14 +258,14 @@ pub fn id_of(disk: &Disk, dir: &Path, node_id: BrokerId, cluster_id: Uuid) -> Re
 
 /// Returns the cluster and the node that the data directory `dir` belongs to; `None` when the directory is new, or
 /// names neither.
-pub fn membership(disk: &Disk, dir: &Path) -> Result<Option<Membership>, IdentityError> {
+pub fn membership(disk: &Disk, dir: &Path) -> Result<Option<StoredClusterMembership>, DataDirIdentityError> {
     let Some(stored) = read(disk, dir)? else { return Ok(None) };
     let (cluster, node) = (stored.value("cluster.id").parse(), stored.value("node.id").parse());
-    Ok(cluster.ok().zip(node.ok()).map(|(cluster, node)| Membership { cluster, node: BrokerId(node) }))
+    Ok(cluster.ok().zip(node.ok()).map(|(cluster, node)| StoredClusterMembership { cluster, node: BrokerId(node) }))
 }
 
 /// Returns whether the directory `dir` has a part of a metadata log.
-pub fn has_begun(disk: &Disk, dir: &Path) -> Result<bool, IdentityError> {
+pub fn has_begun(disk: &Disk, dir: &Path) -> Result<bool, DataDirIdentityError> {
     let path = dir.join(METADATA);
     match disk.read_dir(&path) {
         Ok(entries) => Ok(!entries.is_empty()),
@@ -271,7 +276,7 @@ pub fn has_begun(disk: &Disk, dir: &Path) -> Result<bool, IdentityError> {
 
 /// Returns the id under which a cluster has taken the node with the directory `dir`, if the node was interrupted before
 /// it became a member of the quorum. The leader sends the metadata to that id.
-pub fn unused_id(disk: &Disk, dir: &Path) -> Result<Option<Uuid>, IdentityError> {
+pub fn unused_id(disk: &Disk, dir: &Path) -> Result<Option<Uuid>, DataDirIdentityError> {
     let path = dir.join(METADATA);
     let has_member = quorum::has_member(disk, &path).map_err(|source| io_error(&path, source))?;
     if has_member || membership(disk, dir)?.is_none() { Ok(None) } else { stored_id(disk, dir) }
@@ -279,14 +284,14 @@ pub fn unused_id(disk: &Disk, dir: &Path) -> Result<Option<Uuid>, IdentityError>
 
 /// Creates the directory for the metadata log in `dir`, still empty. From now on `dir` counts as Ottla's, and
 /// [`membership`] tells which cluster it belongs to.
-pub fn begin(disk: &Disk, dir: &Path) -> Result<(), IdentityError> {
+pub fn begin(disk: &Disk, dir: &Path) -> Result<(), DataDirIdentityError> {
     let created = disk.private().create_dir_all(&dir.join(METADATA)).and_then(|()| disk.sync_dir(dir));
     created.map_err(|source| io_error(dir, source))
 }
 
 /// Marks the directory `dir` as that of a node which only follows the decisions of Apache Kafka's controllers. From now
 /// on `dir` counts as Ottla's, as after [`begin`].
-pub fn begin_to_follow(disk: &Disk, dir: &Path) -> Result<(), IdentityError> {
+pub fn begin_to_follow(disk: &Disk, dir: &Path) -> Result<(), DataDirIdentityError> {
     let path = dir.join(FOLLOWER);
     let written = disk.exists(&path).and_then(|exists| if exists { Ok(()) } else { disk.write_atomic(&path, b"0\n") });
     written.map_err(|source| io_error(&path, source))
@@ -294,19 +299,19 @@ pub fn begin_to_follow(disk: &Disk, dir: &Path) -> Result<(), IdentityError> {
 
 /// Returns whether the directory `dir` is that of a node which only follows the decisions of Apache Kafka's
 /// controllers.
-pub fn only_follows(disk: &Disk, dir: &Path) -> Result<bool, IdentityError> {
+pub fn only_follows(disk: &Disk, dir: &Path) -> Result<bool, DataDirIdentityError> {
     let exists = |name| disk.exists(&dir.join(name)).map_err(|source| io_error(dir, source));
     Ok(exists(FOLLOWER)? && !exists(METADATA)?)
 }
 
 /// Checks that `meta.properties`, if there is one, has the id of the node `own`.
-pub fn expect_node(disk: &Disk, dir: &Path, own: BrokerId) -> Result<(), IdentityError> {
+pub fn expect_node(disk: &Disk, dir: &Path, own: BrokerId) -> Result<(), DataDirIdentityError> {
     read(disk, dir)?.map_or(Ok(()), |stored| stored.expect(dir, "node.id", own.to_string()))
 }
 
 /// Returns the `directory.id` of a data directory, whichever node it belongs to; `None` when the directory is new or
 /// missing.
-pub fn stored_id(disk: &Disk, dir: &Path) -> Result<Option<Uuid>, IdentityError> {
+pub fn stored_id(disk: &Disk, dir: &Path) -> Result<Option<Uuid>, DataDirIdentityError> {
     Ok(read(disk, dir)?.map(|stored| stored.id()))
 }
 
@@ -330,16 +335,16 @@ impl MetaProperties {
         self.value("directory.id").parse().unwrap_or_default()
     }
 
-    fn expect(&self, dir: &Path, key: &'static str, own: String) -> Result<(), IdentityError> {
+    fn expect(&self, dir: &Path, key: &'static str, own: String) -> Result<(), DataDirIdentityError> {
         let stored = self.value(key);
         if stored == own {
             return Ok(());
         }
-        Err(IdentityError::Other { path: dir.join(FILE), key, stored: stored.to_owned(), own })
+        Err(DataDirIdentityError::Other { path: dir.join(FILE), key, stored: stored.to_owned(), own })
     }
 }
 
-fn read(disk: &Disk, dir: &Path) -> Result<Option<MetaProperties>, IdentityError> {
+fn read(disk: &Disk, dir: &Path) -> Result<Option<MetaProperties>, DataDirIdentityError> {
     let path = dir.join(FILE);
     let io = |source| io_error(&path, source);
     if !disk.exists(&path).map_err(io)? {
@@ -350,6 +355,6 @@ fn read(disk: &Disk, dir: &Path) -> Result<Option<MetaProperties>, IdentityError
     read_properties(FILE, &bytes).map(MetaProperties).map(Some).map_err(malformed)
 }
 
-fn io_error(path: &Path, source: io::Error) -> IdentityError {
-    IdentityError::Io { path: path.to_path_buf(), source }
+fn io_error(path: &Path, source: io::Error) -> DataDirIdentityError {
+    DataDirIdentityError::Io { path: path.to_path_buf(), source }
 }

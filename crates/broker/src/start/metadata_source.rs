@@ -7,7 +7,7 @@ use cluster::default_replication_factor;
 use cluster::membership::advertised_addresses::{endpoints_for_nodes, voter_endpoints};
 use cluster::membership::fatal_error::ClusterError;
 use config::Config;
-use controller::{Controller, Now, PartitionUpkeepOptions};
+use controller::{Controller, CurrentTime, PartitionMaintenanceOptions};
 use host::{Clock, Disk, Rng};
 use metadata::decide::TopicReplicationDefaults;
 use metadata::{Endpoint, Image, Voter};
@@ -75,7 +75,7 @@ pub fn open(
     let endpoints = endpoints_for_nodes(config, addresses);
     let (quorum, cluster) = open_quorum((disk, config, rng), placement, directories, voter_endpoints(&endpoints))?;
     let options = controller_options(config);
-    let (own, now) = (quorum.member(), Now { monotonic: clock.monotonic(), unix_ms: clock.now_ms() });
+    let (own, now) = (quorum.member(), CurrentTime { monotonic: clock.monotonic(), unix_ms: clock.now_ms() });
     let directory = own.directory;
     let controller =
         Controller::open(&disk.private(), &config.metadata_dir, quorum, config.broker_id(), &options, now)?;
@@ -90,17 +90,17 @@ pub fn open(
     })
 }
 
-fn controller_options(config: &Config) -> controller::Options {
+fn controller_options(config: &Config) -> controller::ControllerSettings {
     let (topics, replication) = (&config.topic_defaults, &config.replication);
     let raised = |topic: InternalTopic| (topic.name.into(), usize::try_from(topic.replication_factor).unwrap_or(0));
-    controller::Options {
+    controller::ControllerSettings {
         session_timeout: config.cluster.times.session_timeout,
         replicas: TopicReplicationDefaults {
             node: config.node_id,
             unclean_leader_election: topics.unclean_leader_election,
             min_insync_replicas: topics.min_insync_replicas,
         },
-        upkeep: PartitionUpkeepOptions {
+        upkeep: PartitionMaintenanceOptions {
             balance_interval: replication.balances_leaders.then_some(replication.balance_interval),
             returns_leaders: replication.balances_leaders && replication.returns_leaders,
             suspects_silent: config.cluster.times.suspects_silent,

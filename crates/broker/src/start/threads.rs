@@ -5,12 +5,14 @@ use std::sync::Arc;
 use std::sync::mpsc::{Receiver, SyncSender};
 
 use arc_swap::ArcSwap;
-use cluster::control::{Control, ControllerDriver, ControllerThread, HostingInbox, QuorumState};
+use cluster::control::{ControllerDriver, ControllerThread, MetadataApplierInbox, MetadataControlHandle, QuorumState};
 use cluster::membership::advertised_addresses::listener_for_nodes;
 use cluster::membership::fatal_error::ClusterError;
 use cluster::membership::quorum_roster_exchange::RosterExchangeContext;
-use cluster::peers::{BrokerLifecycleContext, LedPartitions, MetadataFetcher, PeerConnectOptions, Peers, ReplicaDirs};
-use config::{Authorization, Config};
+use cluster::peers::{
+    BrokerLifecycleContext, IsrUpdateContext, MetadataFetcher, PeerConnectOptions, Peers, ReplicaDirs,
+};
+use config::{AuthorizerMode, Config};
 use controller::MetadataLogReader;
 use host::{Disk, Pool};
 use metadata::decide::RegisterBroker;
@@ -18,9 +20,9 @@ use metadata::features::ONLY_CONTROLLER;
 use metadata::records::{FeatureRange, RegisterControllerRecord};
 use metrics::Metrics;
 use net::outgoing::ClientSecurity;
-use observer::LifecycleTimeouts;
+use observer::BrokerLifecycleTimeouts;
 use partitions::broker_connections::BrokerConnectOptions;
-use partitions::hosting::{HostedLogs, LogOpener, LogsOpenFlag, ReplicaIntegrity, ReplicationContext};
+use partitions::hosting::{HostedLogs, LogOpener, LogsLoadedFlag, ReplicaDataLossTracker, ReplicationContext};
 use partitions::log_dirs::{LogDirs, Trash};
 use partitions::maintenance::periodic_tasks::{PeriodicTasksSignal, signal_channel};
 use partitions::partition::FLUSHES_MAX;
@@ -33,7 +35,7 @@ use super::directories::DataDirectories;
 use super::error::StartError;
 use super::metadata_source::{JoinedCluster, MetadataSource};
 use crate::monitoring::MonitoredNode;
-use crate::threads::hosting::{HostingThread, MetadataApplier};
+use crate::threads::hosting::{LogHostingThread, MetadataApplier};
 
 /// The parts of a starting node that go to its threads for metadata, partitions and groups.
 pub struct ThreadParts {
@@ -56,11 +58,11 @@ pub struct ThreadParts {
 }
 
 /// The running threads for metadata, partitions and groups, with the handles to them.
-pub struct StartedThreads {
+pub struct RunningNodeThreads {
     /// The source of the cluster metadata.
     pub source: RunningMetadataSource,
     /// The thread that hosts partitions.
-    pub hosting: HostingThread,
+    pub hosting: LogHostingThread,
     /// The coordinators of groups and transactions, with their threads.
     pub coordinators: StartedCoordinators,
     /// The log directories of the node.
@@ -75,14 +77,14 @@ pub struct StartedThreads {
     /// The state of the metadata quorum.
     pub quorum: watch::Receiver<Arc<QuorumState>>,
     /// Tells whether the logs are open.
-    pub logs_open: Arc<LogsOpenFlag>,
+    pub logs_open: Arc<LogsLoadedFlag>,
 }
 
 /// The running source of the cluster metadata: the thread of this node's controller, or the fetcher from controllers on
 /// other nodes.
 pub struct RunningMetadataSource {
     /// The handle that sends orders to the threads.
-    pub control: Control,
+    pub control: MetadataControlHandle,
     /// The thread that changes the cluster metadata; `None` if this node has no controller.
     pub thread: Option<ControllerThread>,
     /// The readable metadata log, which is empty without a controller.
@@ -99,12 +101,12 @@ pub fn start_threads(
     observed: &MonitoredNode,
     trash: &Trash,
     parts: ThreadParts,
-) -> Result<StartedThreads, StartError> {
+) -> Result<RunningNodeThreads, StartError> {
     let ThreadParts { joined, protection, first_users, registration, directories, published, replication, route } =
         parts;
     let metrics = &observed.metrics;
     let (queue, max_lag) = (replication.alterations.clone(), config.replication.max_lag);
-    let led = LedPartitions { queue, published: Arc::clone(&published), max_lag, clock: metrics.clock.clone() };
+    let led = IsrUpdateContext { queue, published: Arc::clone(&published), max_lag, clock: metrics.clock.clone() };
     let origin = RosterExchangeContext::new(disk, config, directories.metadata_id());
     let (log_dirs, hosting, integrity) = hosting(disk, config, directories, observed, (trash, replication))?;
     // By the epoch of its last process the controller tells whether the broker may have lost records (KIP-966).
@@ -118,7 +120,7 @@ pub fn start_threads(
     let listener = config.listeners.get(listener_for_nodes(config)).map(|listener| listener.name.clone());
     let connecting = PeerConnectOptions { protection, listener: listener.unwrap_or_default() };
     let peers = Peers::new(config.node_id, joined.cluster, connecting, &config.cluster.times, quorum.clone());
-    let (logs_open, inbox) = (Arc::new(LogsOpenFlag::default()), HostingInbox::default());
+    let (logs_open, inbox) = (Arc::new(LogsLoadedFlag::default()), MetadataApplierInbox::default());
     let (images, image_receiver) = watch::channel(Arc::default());
     let applier = MetadataApplier {
         hosting,
@@ -159,8 +161,8 @@ pub fn start_threads(
     };
     let source = start_source(joined, parts, registration, &inbox)?;
     peers.set_control(source.control.clone());
-    let hosting = HostingThread::start(applier, inbox).map_err(StartError::Threads)?;
-    Ok(StartedThreads { source, hosting, coordinators, log_dirs, signals, lifecycle, peers, quorum, logs_open })
+    let hosting = LogHostingThread::start(applier, inbox).map_err(StartError::Threads)?;
+    Ok(RunningNodeThreads { source, hosting, coordinators, log_dirs, signals, lifecycle, peers, quorum, logs_open })
 }
 
 /// The parts of a node that the source of the cluster metadata uses.
@@ -168,7 +170,7 @@ struct MetadataSourceContext<'p> {
     peers: &'p Peers,
     origin: RosterExchangeContext,
     log_dirs: &'p Arc<LogDirs>,
-    logs_open: &'p Arc<LogsOpenFlag>,
+    logs_open: &'p Arc<LogsLoadedFlag>,
     metrics: &'p Arc<Metrics>,
     /// The state of the quorum, which the source replaces.
     state: watch::Sender<Arc<QuorumState>>,
@@ -176,7 +178,7 @@ struct MetadataSourceContext<'p> {
     has_broker: bool,
     /// The users of SCRAM that a new cluster begins with.
     first_users: Vec<ScramUser>,
-    authorization: &'p Authorization,
+    authorization: &'p AuthorizerMode,
 }
 
 /// Starts the source of the cluster metadata, which sends them to the thread `hosting`. A node that decides alone
@@ -185,7 +187,7 @@ fn start_source(
     joined: JoinedCluster,
     parts: MetadataSourceContext<'_>,
     registration: RegisterBroker,
-    hosting: &HostingInbox,
+    hosting: &MetadataApplierInbox,
 ) -> Result<RunningMetadataSource, StartError> {
     let MetadataSourceContext {
         peers,
@@ -209,7 +211,7 @@ fn start_source(
                 state,
             };
             return Ok(RunningMetadataSource {
-                control: Control::without_controller(hosting.clone()),
+                control: MetadataControlHandle::without_controller(hosting.clone()),
                 thread: None,
                 metadata_log: MetadataLogReader::default(),
                 follower: Some(follower),
@@ -253,13 +255,13 @@ fn start_source(
 }
 
 /// Returns the times of the broker's heartbeats and registrations.
-pub fn timing(config: &Config) -> LifecycleTimeouts {
+pub fn timing(config: &Config) -> BrokerLifecycleTimeouts {
     let times = &config.cluster.times;
-    LifecycleTimeouts {
+    BrokerLifecycleTimeouts {
         heartbeat_interval: times.heartbeat_interval,
         session_timeout: times.session_timeout,
         registration_timeout: times.registration_timeout,
-        ..LifecycleTimeouts::default()
+        ..BrokerLifecycleTimeouts::default()
     }
 }
 
@@ -270,7 +272,7 @@ fn hosting(
     directories: DataDirectories,
     observed: &MonitoredNode,
     (trash, replication): (&Trash, ReplicationContext),
-) -> Result<(Arc<LogDirs>, HostedLogs, ReplicaIntegrity), StartError> {
+) -> Result<(Arc<LogDirs>, HostedLogs, ReplicaDataLossTracker), StartError> {
     let (log_dirs, stops) = match config.cluster.roles.broker {
         true => directories.open(disk, open_files_max(), config.slow_disk)?,
         false => (LogDirs::none(), Vec::new()),
@@ -278,7 +280,7 @@ fn hosting(
     let log_dirs = Arc::new(log_dirs);
     let _ = observed.dirs.set(Arc::clone(&log_dirs));
     let integrity =
-        ReplicaIntegrity::read(config.broker_id(), log_dirs.all().iter().cloned().zip(stops.iter().copied()));
+        ReplicaDataLossTracker::read(config.broker_id(), log_dirs.all().iter().cloned().zip(stops.iter().copied()));
     let opener = LogOpener {
         dirs: Arc::clone(&log_dirs),
         stops,

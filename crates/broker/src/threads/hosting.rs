@@ -7,13 +7,13 @@ use std::sync::mpsc::SyncSender;
 use std::thread::{self, JoinHandle};
 
 use arc_swap::ArcSwap;
-use cluster::control::{HostingInbox, HostingOrders, HostingReceiver};
+use cluster::control::{MetadataApplierInbox, MetadataApplierOrders, MetadataApplierReceiver};
 use coordinator_runtime::groups::GroupCoordinators;
 use coordinator_runtime::transactions::TransactionCoordinators;
 use host::Clock;
 use metadata::Image;
-use metrics::{Metrics, ThreadEndGuard};
-use partitions::hosting::{FinishedFutureLog, HostedLogs, KnownTopics, LogsOpenFlag, ReplicaIntegrity};
+use metrics::{Metrics, ThreadExitFlagGuard};
+use partitions::hosting::{FinishedFutureLog, HostedLogs, KnownTopics, LogsLoadedFlag, ReplicaDataLossTracker};
 use partitions::log_dirs::DuplicateLogError;
 use partitions::maintenance::periodic_tasks::PeriodicTasksSignal;
 use partitions::view::View;
@@ -25,7 +25,7 @@ pub struct MetadataApplier {
     /// The part that opens the logs of this node's partitions, and takes them out of service.
     pub hosting: HostedLogs,
     /// The knowledge of which replicas may have lost records.
-    pub integrity: ReplicaIntegrity,
+    pub integrity: ReplicaDataLossTracker,
     /// The latest view of the cluster: the metadata and the open partitions. The thread replaces it, and request
     /// handlers read it.
     pub published: Arc<ArcSwap<View>>,
@@ -48,30 +48,30 @@ pub struct MetadataApplier {
     /// published.
     pub images: watch::Sender<Arc<Image>>,
     /// Tells requests and the lifecycle of the broker that the logs are open.
-    pub logs_open: Arc<LogsOpenFlag>,
+    pub logs_open: Arc<LogsLoadedFlag>,
 }
 
 /// The result of opening the logs of the node: a text that tells operators which failures acknowledged records survive.
 pub type OpenedLogs = Result<String, DuplicateLogError>;
 
 /// The running thread `hosting`, as a handle to stop it.
-pub struct HostingThread {
-    inbox: HostingInbox,
+pub struct LogHostingThread {
+    inbox: MetadataApplierInbox,
     opened: mpsc::Receiver<OpenedLogs>,
     thread: JoinHandle<()>,
 }
 
-impl HostingThread {
+impl LogHostingThread {
     /// Starts the thread, which takes its orders from `inbox`.
-    pub fn start(applier: MetadataApplier, inbox: HostingInbox) -> std::io::Result<HostingThread> {
+    pub fn start(applier: MetadataApplier, inbox: MetadataApplierInbox) -> std::io::Result<LogHostingThread> {
         let received = inbox.receiver();
         let (report, opened) = mpsc::channel(1);
         let thread = thread::Builder::new().name("hosting".to_owned()).spawn(move || {
             let _guard =
-                ThreadEndGuard { metrics: Arc::clone(&applier.metrics), flag: |metrics| &metrics.control_ended };
+                ThreadExitFlagGuard { metrics: Arc::clone(&applier.metrics), flag: |metrics| &metrics.control_ended };
             applier.run(&received, &report);
         })?;
-        Ok(HostingThread { inbox, opened, thread })
+        Ok(LogHostingThread { inbox, opened, thread })
     }
 
     /// Waits until the logs of the node are open. Returns `None` if the thread has ended before.
@@ -91,11 +91,11 @@ impl HostingThread {
 }
 
 impl MetadataApplier {
-    fn run(mut self, inbox: &HostingReceiver, opened: &mpsc::Sender<OpenedLogs>) {
+    fn run(mut self, inbox: &MetadataApplierReceiver, opened: &mpsc::Sender<OpenedLogs>) {
         // The logs are compared with these when they open, which may be several images later.
         let mut deleted = HashSet::new();
         loop {
-            let HostingOrders { image, removed_topics, answers, opens_offline, copies, stops } = inbox.take();
+            let MetadataApplierOrders { image, removed_topics, answers, opens_offline, copies, stops } = inbox.take();
             deleted.extend(removed_topics);
             if let Some(image) = image {
                 // A starting broker must see its registration while its logs open. One that serves gets a lease for

@@ -15,7 +15,9 @@ use wire::messages::offset_delete::{
 };
 
 use super::Admin;
-use crate::coordinator::{CoordinatorClient, Membership, by_topic, commit_offsets, fetch_offsets, partition_outcomes};
+use crate::coordinator::{
+    CommitMemberIdentity, CoordinatorClient, by_topic, commit_offsets, fetch_offsets, partition_outcomes,
+};
 use crate::{Broker, CommittedOffset, ErrorCode, Outcomes, Refusal, RequestError, TopicPartition};
 
 pub use describe::{GroupDescription, GroupMember};
@@ -134,7 +136,7 @@ impl Admin {
         group: &str,
         offsets: &BTreeMap<TopicPartition, CommittedOffset>,
     ) -> Result<Outcomes<TopicPartition, ()>, RequestError> {
-        commit_offsets(&self.coordinator(group), &Membership::nobody(), offsets).await
+        commit_offsets(&self.coordinator(group), &CommitMemberIdentity::nobody(), offsets).await
     }
 
     /// Deletes the committed offsets of partitions whose topics no member reads (KIP-496). Each partition has a result

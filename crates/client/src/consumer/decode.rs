@@ -10,7 +10,7 @@ use super::{ConsumerRecord, Damage};
 
 /// The offsets of the records that a consumer wants from a batch.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct WantedOffsets {
+pub(super) struct WantedOffsetRange {
     /// The offset of the first wanted record.
     pub(super) from: Offset,
     /// The offset after the last wanted record; `None` without a limit.
@@ -18,7 +18,7 @@ pub(super) struct WantedOffsets {
     pub(super) check_crc: bool,
 }
 
-impl WantedOffsets {
+impl WantedOffsetRange {
     fn contains(&self, offset: Offset) -> bool {
         offset >= self.from && self.end.is_none_or(|end| offset < end)
     }
@@ -28,7 +28,7 @@ impl WantedOffsets {
 /// is damaged.
 pub(super) fn decode_batch(
     batch: &Batch<'_>,
-    span: WantedOffsets,
+    span: WantedOffsetRange,
     (topic, partition): (&Arc<str>, PartitionIndex),
     scratch: &mut Vec<u8>,
     out: &mut impl Extend<ConsumerRecord>,

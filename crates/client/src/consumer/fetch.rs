@@ -32,7 +32,7 @@ struct FetchPlan {
 }
 
 /// A partition for which a Fetch response has an error instead of records.
-struct RefusedPartition {
+struct PartitionFetchError {
     token: u64,
     subject: String,
     code: ErrorCode,
@@ -122,7 +122,7 @@ impl Consumer {
         leader: BrokerId,
         wanted: &[PartitionFetchParams],
         frame: &ResponseFrame,
-    ) -> Result<Vec<RefusedPartition>, RequestError> {
+    ) -> Result<Vec<PartitionFetchError>, RequestError> {
         let session = self.sessions.entry(leader).or_default();
         let response = frame.read::<FetchResponse<'_>>().inspect_err(|_| session.failed())?;
         if let Err(refusal) = Refusal::check(response.error_code, || "the fetch".to_owned()) {
@@ -140,7 +140,7 @@ impl Consumer {
                 if data.error_code.is_none() {
                     self.take_records(wanted, &data, frame);
                 } else {
-                    refused.push(RefusedPartition {
+                    refused.push(PartitionFetchError {
                         token: wanted.token,
                         subject: format!("partition {} of topic `{}`", wanted.partition, wanted.topic),
                         code: data.error_code,
@@ -169,7 +169,7 @@ impl Consumer {
 
     /// Handles the errors of partitions in a Fetch response, and ends the retries of partitions without an error.
     /// Returns the first error that the caller must see.
-    fn handle(&mut self, wanted: &[PartitionFetchParams], refused: Vec<RefusedPartition>) -> Result<(), PollError> {
+    fn handle(&mut self, wanted: &[PartitionFetchParams], refused: Vec<PartitionFetchError>) -> Result<(), PollError> {
         for reader in self.partitions.iter_mut().filter(|reader| reader.not_before().is_some()) {
             let is_it = wanted.iter().any(|wanted| wanted.token == reader.token);
             if is_it && refused.iter().all(|refused| refused.token != reader.token) {
@@ -177,7 +177,7 @@ impl Consumer {
             }
         }
         let mut first_error = Ok(());
-        for RefusedPartition { token, subject, code } in refused {
+        for PartitionFetchError { token, subject, code } in refused {
             let handled = match code {
                 // Records that arrived before the error are read first.
                 ErrorCode::OFFSET_OUT_OF_RANGE if self.has_unread(token) => Ok(()),

@@ -9,7 +9,7 @@ use record::{Batch, LeaderEpoch, Offset, PartitionIndex, TopicId, batches};
 use tokio::time::Instant;
 
 use super::aborted_transactions::AbortedTransactions;
-use super::decode::{WantedOffsets, decode_batch};
+use super::decode::{WantedOffsetRange, decode_batch};
 use super::{ConsumerRecord, Damage};
 use crate::{BrokerId, Partition, Topic, TopicPartition};
 
@@ -216,7 +216,7 @@ impl PartitionReader {
             let batch: Batch<'_> = next?;
             let (len, next_offset) = (batch.bytes().len(), batch.header().next_offset());
             if next_offset > self.position && self.end.is_none_or(|end| self.position < end) {
-                let span = WantedOffsets { from: self.position, end: self.end, check_crc };
+                let span = WantedOffsetRange { from: self.position, end: self.end, check_crc };
                 if !arrived.aborted.skips(&batch, scratch) {
                     decode_batch(&batch, span, (&self.topic, self.partition), scratch, out)?;
                 }

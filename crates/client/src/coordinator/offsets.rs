@@ -39,15 +39,15 @@ impl From<Offset> for CommittedOffset {
 /// The identity of a member that commits: its id, and its generation (classic protocol) or epoch (consumer protocol).
 /// Without a member id, only a group without members accepts the commit.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Membership {
+pub(crate) struct CommitMemberIdentity {
     pub(crate) member_id: String,
     pub(crate) instance_id: Option<String>,
     pub(crate) generation: i32,
 }
 
-impl Membership {
-    pub(crate) fn nobody() -> Membership {
-        Membership { member_id: String::new(), instance_id: None, generation: -1 }
+impl CommitMemberIdentity {
+    pub(crate) fn nobody() -> CommitMemberIdentity {
+        CommitMemberIdentity { member_id: String::new(), instance_id: None, generation: -1 }
     }
 }
 
@@ -147,7 +147,7 @@ fn committed(
 /// Commits the offsets of a group with one request. Returns the result for each partition.
 pub(crate) async fn commit_once(
     coordinator: &CoordinatorClient,
-    membership: &Membership,
+    membership: &CommitMemberIdentity,
     offsets: &BTreeMap<TopicPartition, CommittedOffset>,
 ) -> Result<Outcomes<TopicPartition, ()>, RequestError> {
     let request = commit_request(coordinator.name(), membership, offsets);
@@ -158,7 +158,7 @@ pub(crate) async fn commit_once(
 /// partition.
 pub(crate) async fn commit(
     coordinator: &CoordinatorClient,
-    membership: &Membership,
+    membership: &CommitMemberIdentity,
     offsets: &BTreeMap<TopicPartition, CommittedOffset>,
 ) -> Result<Outcomes<TopicPartition, ()>, RequestError> {
     let request = commit_request(coordinator.name(), membership, offsets);
@@ -176,7 +176,7 @@ pub(crate) async fn commit(
 
 fn commit_request<'a>(
     group: &'a str,
-    membership: &'a Membership,
+    membership: &'a CommitMemberIdentity,
     offsets: &'a BTreeMap<TopicPartition, CommittedOffset>,
 ) -> OffsetCommitRequest<'a> {
     let mut topics: Vec<OffsetCommitRequestTopic<'a>> = Vec::new();

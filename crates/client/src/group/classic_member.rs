@@ -22,13 +22,13 @@ use super::assignment_diff::{AssignmentDiff, diff};
 use super::assignor::{Assignments, SubscribedMember};
 use super::config::{Assignor, GroupConfig, Subscription};
 use super::coordinator_connection::{
-    CoordinatorConnection, MembershipEnd, fail, is_fenced, lose, settled, subscribed, until_heartbeat, with_committed,
+    CoordinatorConnection, LeaveGroupCause, fail, is_fenced, lose, settled, subscribed, until_heartbeat, with_committed,
 };
 use super::member_state::AssignmentChange;
 use super::member_state_lock::SharedMemberState;
 use crate::coordinator::consumer_protocol::{self, MemberSubscription};
 use crate::coordinator::error_action::{CoordinatorErrorAction, GroupRequestKind, action_for};
-use crate::coordinator::offsets::Membership;
+use crate::coordinator::offsets::CommitMemberIdentity;
 use crate::{ErrorCode, Refusal, RequestError, TopicPartition};
 
 /// The protocol type that groups of consumers have in requests.
@@ -104,14 +104,14 @@ impl ClassicMember {
             let Err(reason) = self.stay().await;
             tracing::debug!(group = self.shared.coordinator.name(), ?reason, "the membership ends");
             let next = match reason {
-                MembershipEnd::Rejoin => Ok(()),
-                MembershipEnd::Closing => Err(MembershipEnd::Closing),
-                MembershipEnd::Fatal(error) => Err(MembershipEnd::Fatal(error)),
-                MembershipEnd::Overdue => {
+                LeaveGroupCause::Rejoin => Ok(()),
+                LeaveGroupCause::Closing => Err(LeaveGroupCause::Closing),
+                LeaveGroupCause::Fatal(error) => Err(LeaveGroupCause::Fatal(error)),
+                LeaveGroupCause::Overdue => {
                     self.leave("the caller did not poll within max.poll.interval.ms").await;
                     self.lost(true).await
                 }
-                MembershipEnd::Lost { forgotten } => {
+                LeaveGroupCause::Lost { forgotten } => {
                     if forgotten {
                         self.member_id.clear();
                     }
@@ -120,7 +120,7 @@ impl ClassicMember {
             };
             match next {
                 Ok(()) => {}
-                Err(MembershipEnd::Fatal(error)) => {
+                Err(LeaveGroupCause::Fatal(error)) => {
                     fail(&self.shared, Arc::clone(&error));
                     // The instance id of a fenced member belongs to its successor.
                     if !is_fenced(&error) {
@@ -136,14 +136,14 @@ impl ClassicMember {
         self.leave("the consumer is closed").await;
     }
 
-    async fn lost(&mut self, always: bool) -> Result<(), MembershipEnd> {
+    async fn lost(&mut self, always: bool) -> Result<(), LeaveGroupCause> {
         (self.generation, self.counted) = (-1, None);
         self.reason = "its partitions were lost";
         lose(&self.shared, always).await
     }
 
     /// Joins the group and stays until the membership ends. Returns the reason why it ended.
-    async fn stay(&mut self) -> Result<Infallible, MembershipEnd> {
+    async fn stay(&mut self) -> Result<Infallible, LeaveGroupCause> {
         self.must_rejoin = false;
         if !self.shared.with_state(|state| state.is_subscribed()) && self.generation >= 0 {
             self.revoke_all().await?;
@@ -158,7 +158,7 @@ impl ClassicMember {
         let assigned = self.sync(&joined).await?;
         self.adopt(assigned).await?;
         if self.must_rejoin {
-            return Err(MembershipEnd::Rejoin);
+            return Err(LeaveGroupCause::Rejoin);
         }
         let (version, shared) = (self.joined_version, Arc::clone(&self.shared));
         let resubscribed = shared.until(|state| (state.version != version).then_some("the subscription changed"));
@@ -170,27 +170,27 @@ impl ClassicMember {
             }
         };
         self.reason = self.with_heartbeats(changed, false).await?;
-        Err(MembershipEnd::Rejoin)
+        Err(LeaveGroupCause::Rejoin)
     }
 
     /// Waits for `doing` and sends heartbeats meanwhile. If the group rebalances, `doing` is cancelled; with `finish`,
     /// it runs to its end before the member joins again.
-    async fn with_heartbeats<T>(&mut self, doing: impl Future<Output = T>, finish: bool) -> Result<T, MembershipEnd> {
+    async fn with_heartbeats<T>(&mut self, doing: impl Future<Output = T>, finish: bool) -> Result<T, LeaveGroupCause> {
         let mut doing = pin!(doing);
         loop {
             if let Some(done) = until_heartbeat(&self.shared, self.next_heartbeat, doing.as_mut()).await? {
                 return Ok(done);
             }
             match self.send_heartbeat().await {
-                Err(MembershipEnd::Rejoin) if finish => self.must_rejoin = true,
+                Err(LeaveGroupCause::Rejoin) if finish => self.must_rejoin = true,
                 beat => beat?,
             }
         }
     }
 
-    async fn send_heartbeat(&mut self) -> Result<(), MembershipEnd> {
+    async fn send_heartbeat(&mut self) -> Result<(), LeaveGroupCause> {
         if self.link.is_overdue(self.config.max_poll_interval) {
-            return Err(MembershipEnd::Overdue);
+            return Err(LeaveGroupCause::Overdue);
         }
         self.next_heartbeat = Instant::now() + self.config.heartbeat_interval;
         if self.generation < 0 {
@@ -219,7 +219,7 @@ impl ClassicMember {
         &mut self,
         asked: GroupRequestKind,
         code: Result<ErrorCode, RequestError>,
-    ) -> Result<CoordinatorErrorAction, MembershipEnd> {
+    ) -> Result<CoordinatorErrorAction, LeaveGroupCause> {
         let code = match code {
             Ok(code) => code,
             Err(error) if error.is_retriable() => {
@@ -227,14 +227,14 @@ impl ClassicMember {
                 tracing::debug!(%error, "repeating a request to the coordinator");
                 return Ok(CoordinatorErrorAction::FindCoordinator);
             }
-            Err(error) => return Err(MembershipEnd::fatal(error)),
+            Err(error) => return Err(LeaveGroupCause::fatal(error)),
         };
         match action_for(asked, code) {
-            CoordinatorErrorAction::Rejoin => Err(MembershipEnd::Rejoin),
-            CoordinatorErrorAction::RejoinEmpty => Err(MembershipEnd::Lost { forgotten: false }),
-            CoordinatorErrorAction::RejoinWithoutId => Err(MembershipEnd::Lost { forgotten: true }),
+            CoordinatorErrorAction::Rejoin => Err(LeaveGroupCause::Rejoin),
+            CoordinatorErrorAction::RejoinEmpty => Err(LeaveGroupCause::Lost { forgotten: false }),
+            CoordinatorErrorAction::RejoinWithoutId => Err(LeaveGroupCause::Lost { forgotten: true }),
             CoordinatorErrorAction::Fail => {
-                Err(MembershipEnd::fatal(Refusal { subject: self.shared.coordinator.subject(), code, message: None }))
+                Err(LeaveGroupCause::fatal(Refusal { subject: self.shared.coordinator.subject(), code, message: None }))
             }
             CoordinatorErrorAction::FindCoordinator => {
                 self.link.reset();
@@ -245,19 +245,19 @@ impl ClassicMember {
     }
 
     /// Hands a change of the member's partitions to the caller and waits until the caller has completed it.
-    async fn hand_over(&mut self, change: AssignmentChange) -> Result<(), MembershipEnd> {
+    async fn hand_over(&mut self, change: AssignmentChange) -> Result<(), LeaveGroupCause> {
         self.shared.update(|state| state.announce(change));
         let settled = settled(Arc::clone(&self.shared));
         self.with_heartbeats(settled, true).await
     }
 
-    async fn revoke_all(&mut self) -> Result<(), MembershipEnd> {
+    async fn revoke_all(&mut self) -> Result<(), LeaveGroupCause> {
         let owned: Vec<TopicPartition> = self.shared.with_state(|state| state.owned()).into_iter().collect();
         if owned.is_empty() { Ok(()) } else { self.hand_over(AssignmentChange::Revoke(owned)).await }
     }
 
     /// Joins the group, and repeats the JoinGroup request until the member is in a generation.
-    async fn join(&mut self) -> Result<JoinedGeneration, MembershipEnd> {
+    async fn join(&mut self) -> Result<JoinedGeneration, LeaveGroupCause> {
         let (version, subscription) = self.shared.with_state(|state| {
             state.is_joining = true;
             (state.version, state.subscription())
@@ -292,12 +292,12 @@ impl ClassicMember {
     fn take_joined(
         &mut self,
         answered: Result<net::outgoing::ResponseFrame, RequestError>,
-    ) -> Result<Option<JoinedGeneration>, MembershipEnd> {
+    ) -> Result<Option<JoinedGeneration>, LeaveGroupCause> {
         let frame = match answered {
             Ok(frame) => frame,
             Err(error) => return self.handle_error(GroupRequestKind::Join, Err(error)).map(|_| None),
         };
-        let response = frame.read::<JoinGroupResponse<'_>>().map_err(MembershipEnd::fatal)?;
+        let response = frame.read::<JoinGroupResponse<'_>>().map_err(LeaveGroupCause::fatal)?;
         match self.handle_error(GroupRequestKind::Join, Ok(response.error_code))? {
             CoordinatorErrorAction::Proceed => {}
             // A new member first gets its id, and then joins with it (KIP-394).
@@ -352,7 +352,7 @@ impl ClassicMember {
 
     /// Computes the assignment for all members if this member has to, sends it to the broker (SyncGroup), and returns
     /// the partitions for this member.
-    async fn sync(&mut self, joined: &JoinedGeneration) -> Result<Vec<TopicPartition>, MembershipEnd> {
+    async fn sync(&mut self, joined: &JoinedGeneration) -> Result<Vec<TopicPartition>, LeaveGroupCause> {
         let assignments = self.assignments(joined).await?;
         let encode = |(id, partitions): (&String, &Vec<TopicPartition>)| {
             (id.clone(), consumer_protocol::encode_assignment(partitions))
@@ -384,14 +384,14 @@ impl ClassicMember {
                 self.link.reset_pauses();
                 return assigned.map_err(|bad| {
                     let (subject, code) = (self.shared.coordinator.subject(), ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
-                    MembershipEnd::fatal(Refusal { subject, code, message: Some(bad.to_string()) })
+                    LeaveGroupCause::fatal(Refusal { subject, code, message: Some(bad.to_string()) })
                 });
             }
             self.link.pause().await?;
         }
     }
 
-    async fn assignments(&mut self, joined: &JoinedGeneration) -> Result<Assignments, MembershipEnd> {
+    async fn assignments(&mut self, joined: &JoinedGeneration) -> Result<Assignments, LeaveGroupCause> {
         let Some(assignor) = joined.assignor.filter(|_| joined.leads) else { return Ok(Assignments::new()) };
         let counts = self.count(&joined.members).await?;
         let assignments = super::assignor::assign(assignor, &joined.members, &counts);
@@ -402,8 +402,8 @@ impl ClassicMember {
 
     /// Changes from the present partitions to a new assignment. Partitions to give up come first; the member then joins
     /// again, so that others get them.
-    async fn adopt(&mut self, assigned: Vec<TopicPartition>) -> Result<(), MembershipEnd> {
-        let membership = Membership {
+    async fn adopt(&mut self, assigned: Vec<TopicPartition>) -> Result<(), LeaveGroupCause> {
+        let membership = CommitMemberIdentity {
             member_id: self.member_id.clone(),
             instance_id: self.config.instance_id.clone(),
             generation: self.generation,
@@ -422,7 +422,7 @@ impl ClassicMember {
             self.must_rejoin = true;
         }
         let committed = with_committed(Arc::clone(&self.shared), added);
-        let added = self.with_heartbeats(committed, true).await?.map_err(MembershipEnd::fatal)?;
+        let added = self.with_heartbeats(committed, true).await?.map_err(LeaveGroupCause::fatal)?;
         if !added.is_empty() || owned.is_empty() {
             self.hand_over(AssignmentChange::Assign(added)).await?;
         }

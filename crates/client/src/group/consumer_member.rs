@@ -19,12 +19,12 @@ use wire::messages::consumer_group_heartbeat::{
 use super::assignment_diff::{AssignmentDiff, diff};
 use super::config::{GroupConfig, Subscription};
 use super::coordinator_connection::{
-    CoordinatorConnection, MembershipEnd, fail, is_fenced, lose, settled, subscribed, until_heartbeat, with_committed,
+    CoordinatorConnection, LeaveGroupCause, fail, is_fenced, lose, settled, subscribed, until_heartbeat, with_committed,
 };
 use super::member_state::{AssignmentChange, MemberState};
 use super::member_state_lock::SharedMemberState;
 use crate::coordinator::error_action::{CoordinatorErrorAction, GroupRequestKind, action_for};
-use crate::coordinator::offsets::{CommittedOffset, Membership};
+use crate::coordinator::offsets::{CommitMemberIdentity, CommittedOffset};
 use crate::{ErrorCode, Refusal, RequestError, TopicPartition};
 
 /// The member epoch in a heartbeat by which a member joins its group.
@@ -41,7 +41,7 @@ type PartitionsById = BTreeMap<TopicId, Vec<i32>>;
 type AssignedPartitions = Vec<(TopicPartition, Option<CommittedOffset>)>;
 
 /// The state of a member that uses the consumer protocol.
-pub(super) struct ConsumerMember {
+pub(super) struct ConsumerProtocolMember {
     shared: Arc<SharedMemberState>,
     config: GroupConfig,
     link: CoordinatorConnection,
@@ -77,11 +77,11 @@ struct HeartbeatResult {
     target: Option<PartitionsById>,
 }
 
-impl ConsumerMember {
-    pub(super) fn new(shared: Arc<SharedMemberState>, config: GroupConfig) -> ConsumerMember {
+impl ConsumerProtocolMember {
+    pub(super) fn new(shared: Arc<SharedMemberState>, config: GroupConfig) -> ConsumerProtocolMember {
         let client = shared.coordinator.client();
         let member_id = random_id(client.rng().next_u64(), client.rng().next_u64());
-        ConsumerMember {
+        ConsumerProtocolMember {
             link: CoordinatorConnection::new(Arc::clone(&shared)),
             shared,
             interval: config.heartbeat_interval,
@@ -106,17 +106,17 @@ impl ConsumerMember {
             let Err(reason) = self.stay().await;
             tracing::debug!(group = self.shared.coordinator.name(), ?reason, "the membership ends");
             let next = match reason {
-                MembershipEnd::Closing => Err(MembershipEnd::Closing),
-                MembershipEnd::Fatal(error) => Err(MembershipEnd::Fatal(error)),
-                MembershipEnd::Overdue => {
+                LeaveGroupCause::Closing => Err(LeaveGroupCause::Closing),
+                LeaveGroupCause::Fatal(error) => Err(LeaveGroupCause::Fatal(error)),
+                LeaveGroupCause::Overdue => {
                     self.leave().await;
                     self.lost(true).await
                 }
-                MembershipEnd::Rejoin | MembershipEnd::Lost { .. } => self.lost(false).await,
+                LeaveGroupCause::Rejoin | LeaveGroupCause::Lost { .. } => self.lost(false).await,
             };
             match next {
                 Ok(()) => {}
-                Err(MembershipEnd::Fatal(error)) => {
+                Err(LeaveGroupCause::Fatal(error)) => {
                     fail(&self.shared, Arc::clone(&error));
                     // The instance id of a fenced member belongs to its successor.
                     if !is_fenced(&error) {
@@ -132,7 +132,7 @@ impl ConsumerMember {
         self.leave().await;
     }
 
-    async fn lost(&mut self, always: bool) -> Result<(), MembershipEnd> {
+    async fn lost(&mut self, always: bool) -> Result<(), LeaveGroupCause> {
         (self.epoch, self.must_send_all, self.target) = (JOINS, true, None);
         (self.has_joined, self.has_assigned) = (false, false);
         self.owned.clear();
@@ -141,7 +141,7 @@ impl ConsumerMember {
     }
 
     /// Joins the group and stays until the membership ends. Returns the reason why it ended.
-    async fn stay(&mut self) -> Result<Infallible, MembershipEnd> {
+    async fn stay(&mut self) -> Result<Infallible, LeaveGroupCause> {
         subscribed(&self.shared).await?;
         loop {
             while let Some(target) = self.target.take() {
@@ -153,14 +153,14 @@ impl ConsumerMember {
             }
             let (version, shared) = (self.sent_version, Arc::clone(&self.shared));
             tokio::select! {
-                () = shared.closing() => return Err(MembershipEnd::Closing),
+                () = shared.closing() => return Err(LeaveGroupCause::Closing),
                 () = shared.until(|state| (state.version != version).then_some(())), if self.epoch != JOINS && !self.must_send_all => self.send_heartbeat().await?,
                 () = sleep_until(self.next_heartbeat) => self.send_heartbeat().await?,
             }
         }
     }
 
-    async fn unsubscribe(&mut self) -> Result<(), MembershipEnd> {
+    async fn unsubscribe(&mut self) -> Result<(), LeaveGroupCause> {
         let owned: Vec<TopicPartition> = self.shared.with_state(|state| state.owned()).into_iter().collect();
         if !owned.is_empty() {
             self.hand_over(AssignmentChange::Revoke(owned)).await?;
@@ -170,7 +170,7 @@ impl ConsumerMember {
     }
 
     /// Waits for `doing` and returns its result. Sends heartbeats meanwhile, so that the member stays in the group.
-    async fn with_heartbeats<T>(&mut self, doing: impl Future<Output = T>) -> Result<T, MembershipEnd> {
+    async fn with_heartbeats<T>(&mut self, doing: impl Future<Output = T>) -> Result<T, LeaveGroupCause> {
         let mut doing = pin!(doing);
         loop {
             if let Some(done) = until_heartbeat(&self.shared, self.next_heartbeat, doing.as_mut()).await? {
@@ -180,7 +180,7 @@ impl ConsumerMember {
         }
     }
 
-    async fn hand_over(&mut self, change: AssignmentChange) -> Result<(), MembershipEnd> {
+    async fn hand_over(&mut self, change: AssignmentChange) -> Result<(), LeaveGroupCause> {
         self.shared.update(|state| state.announce(change));
         let settled = settled(Arc::clone(&self.shared));
         self.with_heartbeats(settled).await
@@ -192,7 +192,7 @@ impl ConsumerMember {
 
     /// Hands the new partitions `added` to the caller and waits until the caller has taken them. Returns `false` if the
     /// broker has replaced the target assignment before.
-    async fn assign(&mut self, added: AssignedPartitions, target: &PartitionsById) -> Result<bool, MembershipEnd> {
+    async fn assign(&mut self, added: AssignedPartitions, target: &PartitionsById) -> Result<bool, LeaveGroupCause> {
         self.shared.update(|state| state.announce(AssignmentChange::Assign(added)));
         let mut settled = pin!(settled(Arc::clone(&self.shared)));
         while until_heartbeat(&self.shared, self.next_heartbeat, settled.as_mut()).await?.is_none() {
@@ -205,7 +205,7 @@ impl ConsumerMember {
     }
 
     /// Changes from the present partitions to the assignment `target`, and reports the new partitions to the broker.
-    async fn reconcile(&mut self, target: PartitionsById) -> Result<(), MembershipEnd> {
+    async fn reconcile(&mut self, target: PartitionsById) -> Result<(), LeaveGroupCause> {
         let unknown: Vec<TopicId> = target.keys().filter(|id| !self.names.contains_key(id)).copied().collect();
         if !unknown.is_empty() {
             self.learn_names(unknown).await?;
@@ -226,7 +226,7 @@ impl ConsumerMember {
             return Ok(());
         }
         let committed = with_committed(Arc::clone(&self.shared), added);
-        let added = self.with_heartbeats(committed).await?.map_err(MembershipEnd::fatal)?;
+        let added = self.with_heartbeats(committed).await?.map_err(LeaveGroupCause::fatal)?;
         if self.is_superseded(&target) {
             return Ok(());
         }
@@ -258,22 +258,22 @@ impl ConsumerMember {
         partitions.iter().flat_map(of_topic).collect()
     }
 
-    async fn learn_names(&mut self, ids: Vec<TopicId>) -> Result<(), MembershipEnd> {
+    async fn learn_names(&mut self, ids: Vec<TopicId>) -> Result<(), LeaveGroupCause> {
         let client = self.shared.coordinator.client().clone();
         let asked = self.with_heartbeats(async move { client.topic_names(&ids).await }).await?;
         match asked {
             Ok(names) => self.names.extend(names),
             Err(error) if error.is_retriable() => tracing::debug!(%error, "the names of topics could not be read"),
-            Err(error) => return Err(MembershipEnd::fatal(error)),
+            Err(error) => return Err(LeaveGroupCause::fatal(error)),
         }
         Ok(())
     }
 
     /// Sends a heartbeat with the fields that the broker does not know yet, and takes the target assignment from the
     /// response.
-    async fn send_heartbeat(&mut self) -> Result<(), MembershipEnd> {
+    async fn send_heartbeat(&mut self) -> Result<(), LeaveGroupCause> {
         if self.link.is_overdue(self.config.max_poll_interval) {
-            return Err(MembershipEnd::Overdue);
+            return Err(LeaveGroupCause::Overdue);
         }
         let (version, subscription) = self.shared.with_state(|state| (state.version, state.subscription()));
         let is_subscribed = subscription != Subscription::Nothing;
@@ -295,11 +295,11 @@ impl ConsumerMember {
                 self.next_heartbeat = Instant::now() + self.link.next_pause();
                 return Ok(());
             }
-            Err(error) => return Err(MembershipEnd::fatal(error)),
+            Err(error) => return Err(LeaveGroupCause::fatal(error)),
         };
         match action_for(GroupRequestKind::ConsumerHeartbeat, answered.code) {
             CoordinatorErrorAction::Proceed => {}
-            CoordinatorErrorAction::RejoinEmpty => return Err(MembershipEnd::Lost { forgotten: false }),
+            CoordinatorErrorAction::RejoinEmpty => return Err(LeaveGroupCause::Lost { forgotten: false }),
             reaction @ (CoordinatorErrorAction::Retry | CoordinatorErrorAction::FindCoordinator) => {
                 if reaction == CoordinatorErrorAction::FindCoordinator {
                     self.link.reset();
@@ -309,7 +309,11 @@ impl ConsumerMember {
             }
             _ => {
                 let subject = self.shared.coordinator.subject();
-                return Err(MembershipEnd::fatal(Refusal { subject, code: answered.code, message: answered.message }));
+                return Err(LeaveGroupCause::fatal(Refusal {
+                    subject,
+                    code: answered.code,
+                    message: answered.message,
+                }));
             }
         }
         (self.must_send_all, self.must_send_owned) = (false, false);
@@ -334,7 +338,7 @@ impl ConsumerMember {
         if answered.target.is_some() {
             self.target = answered.target;
         }
-        let membership = Membership {
+        let membership = CommitMemberIdentity {
             member_id: self.member_id.clone(),
             instance_id: self.config.instance_id.clone(),
             generation: self.epoch,
@@ -349,7 +353,7 @@ impl ConsumerMember {
         &mut self,
         subscription: &Subscription,
         sends_subscription: bool,
-    ) -> Result<Result<HeartbeatResult, RequestError>, MembershipEnd> {
+    ) -> Result<Result<HeartbeatResult, RequestError>, LeaveGroupCause> {
         let config = &self.config;
         let must_send_owned = self.must_send_owned || self.must_send_all;
         let (topics, pattern): (&[String], &str) = match subscription {

@@ -16,7 +16,7 @@ use crate::{ErrorCode, RequestError, TopicPartition};
 
 /// The reason why a consumer's membership in its group ends.
 #[derive(Debug)]
-pub(super) enum MembershipEnd {
+pub(super) enum LeaveGroupCause {
     /// The member joins again, because the group rebalances or the member's subscription has changed.
     Rejoin,
     /// The member has lost its partitions and joins again. With `forgotten`, the broker has also forgotten its member
@@ -31,9 +31,9 @@ pub(super) enum MembershipEnd {
     Fatal(Arc<RequestError>),
 }
 
-impl MembershipEnd {
-    pub(super) fn fatal(error: impl Into<RequestError>) -> MembershipEnd {
-        MembershipEnd::Fatal(Arc::new(error.into()))
+impl LeaveGroupCause {
+    pub(super) fn fatal(error: impl Into<RequestError>) -> LeaveGroupCause {
+        LeaveGroupCause::Fatal(Arc::new(error.into()))
     }
 }
 
@@ -57,13 +57,13 @@ impl CoordinatorConnection {
         &mut self,
         request: &Q,
         extra_time: Duration,
-    ) -> Result<Result<ResponseFrame, RequestError>, MembershipEnd> {
+    ) -> Result<Result<ResponseFrame, RequestError>, LeaveGroupCause> {
         let shared = Arc::clone(&self.shared);
         let called = tokio::select! {
             called = self.exchange(request, extra_time) => called,
             () = shared.closing() => {
                 self.connection = None;
-                return Err(MembershipEnd::Closing);
+                return Err(LeaveGroupCause::Closing);
             }
         };
         if called.is_err() {
@@ -116,11 +116,11 @@ impl CoordinatorConnection {
     }
 
     /// Counts one more failed request and pauses before the next attempt. Fails if the consumer is closed meanwhile.
-    pub(super) async fn pause(&mut self) -> Result<(), MembershipEnd> {
+    pub(super) async fn pause(&mut self) -> Result<(), LeaveGroupCause> {
         let pause = self.next_pause();
         tokio::select! {
             () = tokio::time::sleep(pause) => Ok(()),
-            () = self.shared.closing() => Err(MembershipEnd::Closing),
+            () = self.shared.closing() => Err(LeaveGroupCause::Closing),
         }
     }
 
@@ -139,18 +139,18 @@ pub(super) async fn until_heartbeat<T>(
     shared: &SharedMemberState,
     next_heartbeat: Instant,
     doing: Pin<&mut impl Future<Output = T>>,
-) -> Result<Option<T>, MembershipEnd> {
+) -> Result<Option<T>, LeaveGroupCause> {
     tokio::select! {
         done = doing => Ok(Some(done)),
-        () = shared.closing() => Err(MembershipEnd::Closing),
+        () = shared.closing() => Err(LeaveGroupCause::Closing),
         () = sleep_until(next_heartbeat) => Ok(None),
     }
 }
 
 /// Waits until the member has subscribed to topics. Fails if the consumer is closed.
-pub(super) async fn subscribed(shared: &SharedMemberState) -> Result<(), MembershipEnd> {
+pub(super) async fn subscribed(shared: &SharedMemberState) -> Result<(), LeaveGroupCause> {
     let what = shared.until(|state| match (state.closing, state.is_subscribed()) {
-        (true, _) => Some(Err(MembershipEnd::Closing)),
+        (true, _) => Some(Err(LeaveGroupCause::Closing)),
         (false, true) => Some(Ok(())),
         _ => None,
     });
@@ -164,7 +164,7 @@ pub(super) async fn settled(shared: Arc<SharedMemberState>) {
 
 /// Takes all partitions from the member, and waits until the caller has got the event `Lost`, so that no partition can
 /// come back before. With `always`, the event comes even if the member has no partitions.
-pub(super) async fn lose(shared: &Arc<SharedMemberState>, always: bool) -> Result<(), MembershipEnd> {
+pub(super) async fn lose(shared: &Arc<SharedMemberState>, always: bool) -> Result<(), LeaveGroupCause> {
     let is_told = shared.update(|state| {
         (state.membership, state.is_joining) = (None, false);
         state.lose_all(always)
@@ -174,7 +174,7 @@ pub(super) async fn lose(shared: &Arc<SharedMemberState>, always: bool) -> Resul
     }
     tokio::select! {
         () = settled(Arc::clone(shared)) => Ok(()),
-        () = shared.closing() => Err(MembershipEnd::Closing),
+        () = shared.closing() => Err(LeaveGroupCause::Closing),
     }
 }
 

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use tokio::sync::oneshot;
 
 use super::config::Subscription;
-use crate::coordinator::offsets::{CommittedOffset, Membership};
+use crate::coordinator::offsets::{CommitMemberIdentity, CommittedOffset};
 use crate::{GroupError, RequestError, TopicPartition};
 
 /// The state that the caller of a group consumer and its background tasks share.
@@ -28,7 +28,7 @@ pub(super) struct MemberState {
     revocations: u64,
     /// The member's id and its generation or epoch, which commits of offsets must name; `None` while the consumer is
     /// not a member.
-    pub(super) membership: Option<Membership>,
+    pub(super) membership: Option<CommitMemberIdentity>,
     /// `true` while the member joins a generation that `membership` does not have yet.
     pub(super) is_joining: bool,
     pending: CommitBatch,
@@ -288,7 +288,7 @@ impl MemberState {
 
     /// Returns whether a commit that the broker refused because of its generation, that in `used`, may succeed with a
     /// newer one.
-    pub(super) fn is_between_generations(&self, used: &Membership) -> bool {
+    pub(super) fn is_between_generations(&self, used: &CommitMemberIdentity) -> bool {
         self.membership.as_ref().is_some_and(|membership| self.is_joining || membership != used)
     }
 

@@ -80,16 +80,16 @@ impl SharedMemberState {
 }
 
 /// Marks the caller as waiting for records, from the creation of this guard until its drop.
-pub(super) struct PollGuard(Arc<SharedMemberState>);
+pub(super) struct PollInProgressGuard(Arc<SharedMemberState>);
 
-impl PollGuard {
-    pub(super) fn begin(shared: Arc<SharedMemberState>) -> PollGuard {
+impl PollInProgressGuard {
+    pub(super) fn begin(shared: Arc<SharedMemberState>) -> PollInProgressGuard {
         shared.is_polling.store(true, Ordering::Relaxed);
-        PollGuard(shared)
+        PollInProgressGuard(shared)
     }
 }
 
-impl Drop for PollGuard {
+impl Drop for PollInProgressGuard {
     fn drop(&mut self) {
         self.0.polls.fetch_add(1, Ordering::Relaxed);
         self.0.is_polling.store(false, Ordering::Relaxed);

@@ -11,15 +11,15 @@ use wire::ErrorCode;
 
 use super::batch::{ProducerBatch, ProducerIdentity, ReadyBatch};
 use super::delivery_result::{self, BatchOutcome, DeliveredBatchMetadata, Delivery};
-use super::partition_queue::{PartitionQueue, QueueSettings};
-use super::sticky_partitioner::{PartitionLoad, StickyPartition};
+use super::partition_queue::{PartitionQueue, PartitionQueueSettings};
+use super::sticky_partitioner::{PartitionQueueLoad, StickyPartition};
 use super::{ProducerConfig, ProducerRecord, SendError};
 use crate::{Partitioner, Topic};
 
 /// All batches of a producer that have no result yet, by topic and partition.
 pub(super) struct RecordAccumulator {
-    topics: HashMap<Arc<str>, TopicQueue>,
-    settings: QueueSettings,
+    topics: HashMap<Arc<str>, TopicBatchQueues>,
+    settings: PartitionQueueSettings,
     partitioner: Partitioner,
     /// The latest producer id and epoch from the broker, for partitions that have none yet.
     identity: Option<ProducerIdentity>,
@@ -33,7 +33,7 @@ pub(super) struct RecordAccumulator {
 }
 
 #[derive(Default)]
-struct TopicQueue {
+struct TopicBatchQueues {
     choice: StickyPartition,
     /// The queues of all partitions of the topic. Behind the first `count` follow partitions that an earlier topic of
     /// the same name had; they take no records.
@@ -65,7 +65,7 @@ impl RecordAccumulator {
     pub(super) fn new(config: &ProducerConfig) -> RecordAccumulator {
         RecordAccumulator {
             topics: HashMap::new(),
-            settings: QueueSettings::of(config),
+            settings: PartitionQueueSettings::of(config),
             partitioner: config.partitioner.clone(),
             identity: None,
             is_identity_requested: false,
@@ -89,7 +89,7 @@ impl RecordAccumulator {
     /// created again with fewer. Batches for a partition that is gone are still tried.
     pub(super) fn update_topic(&mut self, topic: &Topic) {
         if !self.topics.contains_key(&*topic.name) {
-            self.topics.insert(topic.name.as_str().into(), TopicQueue::default());
+            self.topics.insert(topic.name.as_str().into(), TopicBatchQueues::default());
         }
         let queue = self.topics.get_mut(&*topic.name).expect("it was inserted");
         queue.count = topic.partitions.len();
@@ -159,9 +159,9 @@ impl RecordAccumulator {
     }
 
     /// Returns the settings that apply now: no batch lingers while callers wait for room in the buffer.
-    fn settings(&self) -> QueueSettings {
+    fn settings(&self) -> PartitionQueueSettings {
         let linger = if self.buffer_waiters > 0 { Duration::ZERO } else { self.settings.linger };
-        QueueSettings { linger, ..self.settings }
+        PartitionQueueSettings { linger, ..self.settings }
     }
 
     /// Takes the batches that are due to be sent, at most one per partition.
@@ -265,12 +265,12 @@ impl RecordAccumulator {
     }
 }
 
-impl TopicQueue {
+impl TopicBatchQueues {
     fn partition_of(
         &mut self,
         placed: &NewRecord<'_>,
         partitioner: &Partitioner,
-        settings: &QueueSettings,
+        settings: &PartitionQueueSettings,
         random: impl FnOnce() -> u64,
     ) -> Result<usize, SendError> {
         let (record, count) = (placed.record, self.count);
@@ -283,7 +283,7 @@ impl TopicQueue {
         if let Some(named) = named {
             return usize::try_from(named.0).ok().filter(|&index| index < count).ok_or_else(|| missing(named));
         }
-        let load = |index: usize| PartitionLoad::of(&self.partitions[index], partitioner, placed.now, settings);
+        let load = |index: usize| PartitionQueueLoad::of(&self.partitions[index], partitioner, placed.now, settings);
         let last = self.choice.current().filter(|&current| !self.partitions[current].has_room(placed.len, settings));
         let index = self.choice.choose(partitioner, count, last.is_some(), load, random);
         // The sticky partitioner leaves a batch for good once it is too full for the next record.

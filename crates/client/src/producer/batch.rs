@@ -68,10 +68,10 @@ pub(super) struct ProducerBatch {
     compression: Compression,
     /// The size of the batch before compression, in bytes.
     full_len: usize,
-    content: BatchContent,
+    content: ProducerBatchContent,
 }
 
-enum BatchContent {
+enum ProducerBatchContent {
     Open(Box<BatchBuilder>),
     Built(Vec<u8>),
 }
@@ -91,13 +91,13 @@ impl ProducerBatch {
             record_count: 0,
             compression,
             full_len: HEADER_LEN,
-            content: BatchContent::Open(Box::new(BatchBuilder::new(compression))),
+            content: ProducerBatchContent::Open(Box::new(BatchBuilder::new(compression))),
         }
     }
 
     /// Adds a record that takes at most `len` bytes to the batch. Returns the future result of its delivery.
     pub(super) fn append(&mut self, record: &ProducerRecord<'_>, timestamp: Timestamp, len: usize) -> Delivery {
-        let BatchContent::Open(builder) = &mut self.content else {
+        let ProducerBatchContent::Open(builder) = &mut self.content else {
             unreachable!("a batch that was taken is not added to")
         };
         let index = i64::from(self.record_count);
@@ -121,8 +121,8 @@ impl ProducerBatch {
     /// batch.
     pub(super) fn len(&self) -> usize {
         match &self.content {
-            BatchContent::Open(builder) => builder.len(),
-            BatchContent::Built(bytes) => bytes.len(),
+            ProducerBatchContent::Open(builder) => builder.len(),
+            ProducerBatchContent::Built(bytes) => bytes.len(),
         }
     }
 
@@ -131,17 +131,17 @@ impl ProducerBatch {
         self.number = Some(number);
         let BatchSequence { identity, base_sequence } = number;
         match &mut self.content {
-            BatchContent::Open(builder) => {
+            ProducerBatchContent::Open(builder) => {
                 builder.producer(identity.id, identity.epoch, base_sequence).transactional(identity.is_transactional);
             }
-            BatchContent::Built(bytes) => renumber(bytes, number),
+            ProducerBatchContent::Built(bytes) => renumber(bytes, number),
         }
     }
 
     /// Encodes and compresses the batch, unless that was done before.
     pub(super) fn build(&mut self) {
-        self.content = match std::mem::replace(&mut self.content, BatchContent::Built(Vec::new())) {
-            BatchContent::Open(builder) => BatchContent::Built(builder.build()),
+        self.content = match std::mem::replace(&mut self.content, ProducerBatchContent::Built(Vec::new())) {
+            ProducerBatchContent::Open(builder) => ProducerBatchContent::Built(builder.build()),
             built => built,
         };
     }
@@ -149,8 +149,8 @@ impl ProducerBatch {
     /// Returns the encoded batch as it is sent.
     pub(super) fn bytes(&self) -> &[u8] {
         match &self.content {
-            BatchContent::Built(bytes) => bytes,
-            BatchContent::Open(_) => unreachable!("a batch is built before it is sent"),
+            ProducerBatchContent::Built(bytes) => bytes,
+            ProducerBatchContent::Open(_) => unreachable!("a batch is built before it is sent"),
         }
     }
 

@@ -26,7 +26,7 @@ const NUMBERED_IN_FLIGHT_MAX: usize = 5;
 
 /// The producer's settings that concern the queues of its partitions.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct QueueSettings {
+pub(super) struct PartitionQueueSettings {
     pub(super) compression: Compression,
     pub(super) batch_bytes: usize,
     pub(super) linger: Duration,
@@ -35,11 +35,11 @@ pub(super) struct QueueSettings {
     pub(super) max_in_flight: usize,
 }
 
-impl QueueSettings {
-    pub(super) fn of(config: &ProducerConfig) -> QueueSettings {
+impl PartitionQueueSettings {
+    pub(super) fn of(config: &ProducerConfig) -> PartitionQueueSettings {
         let idempotent = config.idempotence && config.acks == Acks::All;
         let most = if idempotent { NUMBERED_IN_FLIGHT_MAX } else { usize::MAX };
-        QueueSettings {
+        PartitionQueueSettings {
             compression: config.compression,
             batch_bytes: config.batch_bytes.min(config.max_request_bytes),
             linger: config.linger,
@@ -51,8 +51,11 @@ impl QueueSettings {
 
     /// Returns these settings with batches of at most `max_bytes`, because the topic refuses larger ones. With `None`
     /// the batch size stays.
-    pub(super) fn with_batches_of(self, max_bytes: Option<usize>) -> QueueSettings {
-        QueueSettings { batch_bytes: max_bytes.map_or(self.batch_bytes, |max| max.min(self.batch_bytes)), ..self }
+    pub(super) fn with_batches_of(self, max_bytes: Option<usize>) -> PartitionQueueSettings {
+        PartitionQueueSettings {
+            batch_bytes: max_bytes.map_or(self.batch_bytes, |max| max.min(self.batch_bytes)),
+            ..self
+        }
     }
 }
 
@@ -90,7 +93,7 @@ struct QueuedBatch {
 
 impl PartitionQueue {
     /// Returns whether the last batch of the partition takes `len` more bytes.
-    pub(super) fn has_room(&self, len: usize, settings: &QueueSettings) -> bool {
+    pub(super) fn has_room(&self, len: usize, settings: &PartitionQueueSettings) -> bool {
         let fits = |waiting: &QueuedBatch| !waiting.sealed && waiting.batch.len() + len <= settings.batch_bytes;
         self.waiting.back().is_some_and(fits)
     }
@@ -101,7 +104,7 @@ impl PartitionQueue {
         &mut self,
         record: &ProducerRecord<'_>,
         (timestamp, len, now): (Timestamp, usize, Instant),
-        settings: &QueueSettings,
+        settings: &PartitionQueueSettings,
     ) -> (Delivery, bool) {
         let is_new = !self.has_room(len, settings);
         if is_new {
@@ -131,7 +134,7 @@ impl PartitionQueue {
 
     /// Returns whether a batch of the partition still waits to be sent although `timeout` has passed since the end of
     /// its linger time.
-    pub(super) fn is_stuck(&self, now: Instant, timeout: Duration, settings: &QueueSettings) -> bool {
+    pub(super) fn is_stuck(&self, now: Instant, timeout: Duration, settings: &PartitionQueueSettings) -> bool {
         let late = |since: Instant| now > since + timeout;
         self.retries.front().is_some_and(|(_, batch)| late(batch.opened + settings.linger))
             || self.waiting.front().is_some_and(|waiting| late(waiting.batch.opened + settings.linger))
@@ -153,7 +156,7 @@ impl PartitionQueue {
 
     /// Returns the time at which the partition's next batch may be sent; `None` if no batch waits, the leader is
     /// unknown, or batches in flight must succeed first.
-    pub(super) fn due(&self, settings: &QueueSettings) -> Option<Instant> {
+    pub(super) fn due(&self, settings: &PartitionQueueSettings) -> Option<Instant> {
         let alone = self.in_flight.is_empty();
         let unproven = settings.idempotent && !self.established && !alone;
         if self.awaits_leader || unproven || self.in_flight.len() >= settings.max_in_flight {
@@ -175,7 +178,7 @@ impl PartitionQueue {
     }
 
     /// Returns the time at which the delivery timeout passes for the oldest batch that is not in flight.
-    pub(super) fn expires(&self, settings: &QueueSettings) -> Option<Instant> {
+    pub(super) fn expires(&self, settings: &PartitionQueueSettings) -> Option<Instant> {
         let first = self.retries.front().map(|(_, batch)| batch.opened);
         let first = first.or_else(|| self.waiting.front().map(|waiting| waiting.batch.opened));
         first.map(|opened| opened + settings.delivery_timeout)
@@ -185,7 +188,7 @@ impl PartitionQueue {
     pub(super) fn take_ready(
         &mut self,
         now: Instant,
-        settings: &QueueSettings,
+        settings: &PartitionQueueSettings,
         fresh: Option<ProducerIdentity>,
     ) -> Option<ProducerBatch> {
         if self.due(settings)? > now || settings.idempotent && !self.renew_identity(fresh) {

@@ -8,23 +8,23 @@ use tokio::sync::oneshot;
 
 /// For each leader, a receiver that ends when the last started request has reached the connection.
 #[derive(Default)]
-pub(super) struct RequestOrder(HashMap<BrokerId, oneshot::Receiver<()>>);
+pub(super) struct ProduceRequestOrder(HashMap<BrokerId, oneshot::Receiver<()>>);
 
 /// The position of a request in the order of its leader. Dropping the ticket lets the next request go.
-pub(super) struct OrderTicket {
+pub(super) struct ProduceOrderTicket {
     before: Option<oneshot::Receiver<()>>,
     _done: oneshot::Sender<()>,
 }
 
-impl RequestOrder {
+impl ProduceRequestOrder {
     /// Returns a ticket for a new request to this leader, behind all earlier ones.
-    pub(super) fn next_ticket(&mut self, leader: BrokerId) -> OrderTicket {
+    pub(super) fn next_ticket(&mut self, leader: BrokerId) -> ProduceOrderTicket {
         let (done, next) = oneshot::channel();
-        OrderTicket { before: self.0.insert(leader, next), _done: done }
+        ProduceOrderTicket { before: self.0.insert(leader, next), _done: done }
     }
 }
 
-impl OrderTicket {
+impl ProduceOrderTicket {
     /// Waits until the request before this one has reached the connection or has failed.
     pub(super) async fn wait(&mut self) {
         if let Some(before) = &mut self.before {

@@ -15,9 +15,9 @@ use super::accumulator::RecordAccumulator;
 use super::batch::{ProducerBatch, ProducerIdentity, ReadyBatch};
 use super::partition_queue::expired;
 use super::produce_request::{self, BatchFailure, BatchResult, BatchWithTopicId, batch_results, count_of_request};
-use super::request_order::{OrderTicket, RequestOrder};
+use super::request_order::{ProduceOrderTicket, ProduceRequestOrder};
 use super::shared_state::SharedProducerState;
-use super::transaction::TransactionScope;
+use super::transaction::ProducerTransactionState;
 use super::{Acks, SendError};
 use crate::{CallError, Refusal, RequestError, TopicPartition};
 
@@ -26,7 +26,7 @@ const LAST_BY_NAME: i16 = 12;
 
 /// Sends batches until the producer is dropped and each batch has a result.
 pub(super) async fn run(shared: Arc<SharedProducerState>) {
-    let mut request_order = RequestOrder::default();
+    let mut request_order = ProduceRequestOrder::default();
     let max_age = shared.client.config().metadata_max_age;
     let mut refresh = Instant::now() + max_age;
     while !shared.queues().is_done() {
@@ -115,7 +115,7 @@ async fn refresh_topics(shared: Arc<SharedProducerState>) {
 
 /// Starts to send batches to the leaders of their partitions. Batches without a known leader wait while it is looked
 /// up.
-fn dispatch(shared: &Arc<SharedProducerState>, request_order: &mut RequestOrder, ready: Vec<ReadyBatch>) {
+fn dispatch(shared: &Arc<SharedProducerState>, request_order: &mut ProduceRequestOrder, ready: Vec<ReadyBatch>) {
     let mut by_leader: HashMap<BrokerId, Vec<BatchWithTopicId>> = HashMap::new();
     let mut lost: HashMap<Arc<str>, Vec<ReadyBatch>> = HashMap::new();
     for ready in ready {
@@ -173,7 +173,7 @@ async fn send(
     shared: Arc<SharedProducerState>,
     leader: BrokerId,
     mut batches: Vec<BatchWithTopicId>,
-    mut ticket: OrderTicket,
+    mut ticket: ProduceOrderTicket,
 ) {
     // Compression runs in this task, without the lock of the queues, and before the wait for its turn.
     batches.iter_mut().for_each(|batch| batch.ready.batch.build());
@@ -291,7 +291,7 @@ async fn submit(
     let timeout_ms = i32::try_from(timeout.as_millis()).unwrap_or(i32::MAX);
     loop {
         let opened = batches.iter().map(|batch| batch.ready.batch.opened).min()?;
-        let transactional_id = shared.transaction.as_deref().map(TransactionScope::transactional_id);
+        let transactional_id = shared.transaction.as_deref().map(ProducerTransactionState::transactional_id);
         let request = produce_request::request(batches, transactional_id, shared.config.acks.code(), timeout_ms);
         let by_name = batches.iter().any(|batch| batch.topic_id == TopicId::ZERO);
         let ceiling = if by_name { LAST_BY_NAME } else { i16::MAX };

@@ -6,7 +6,7 @@ use tokio::sync::{Notify, Semaphore};
 
 use super::ProducerConfig;
 use super::accumulator::RecordAccumulator;
-use super::transaction::TransactionScope;
+use super::transaction::ProducerTransactionState;
 use crate::Client;
 use crate::mutex_poison_recovery::lock;
 
@@ -19,7 +19,7 @@ pub(super) struct SharedProducerState {
     /// Wakes the sender task when a batch is due, or when the time at which the next one is due has changed.
     pub(super) work: Notify,
     /// The transaction that all records belong to; `None` outside of transactions.
-    pub(super) transaction: Option<Arc<TransactionScope>>,
+    pub(super) transaction: Option<Arc<ProducerTransactionState>>,
 }
 
 impl SharedProducerState {

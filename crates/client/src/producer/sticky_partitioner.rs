@@ -2,12 +2,12 @@
 
 use tokio::time::Instant;
 
-use super::partition_queue::{PartitionQueue, QueueSettings};
+use super::partition_queue::{PartitionQueue, PartitionQueueSettings};
 use crate::Partitioner;
 
 /// The state of a partition's queue on which the choice of a partition for a record depends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct PartitionLoad {
+pub(super) struct PartitionQueueLoad {
     /// The number of the partition's batches that wait to be sent.
     pub(super) waiting: usize,
     /// `true` if the partition has a leader and no batch has waited for longer than
@@ -15,20 +15,20 @@ pub(super) struct PartitionLoad {
     pub(super) available: bool,
 }
 
-impl PartitionLoad {
+impl PartitionQueueLoad {
     pub(super) fn of(
         partition: &PartitionQueue,
         partitioner: &Partitioner,
         now: Instant,
-        settings: &QueueSettings,
-    ) -> PartitionLoad {
+        settings: &PartitionQueueSettings,
+    ) -> PartitionQueueLoad {
         let stuck = match partitioner {
             Partitioner::Adaptive(adaptive) => {
                 adaptive.availability_timeout.is_some_and(|timeout| partition.is_stuck(now, timeout, settings))
             }
             _ => false,
         };
-        PartitionLoad { waiting: partition.len(), available: partition.has_leader && !stuck }
+        PartitionQueueLoad { waiting: partition.len(), available: partition.has_leader && !stuck }
     }
 }
 
@@ -55,7 +55,7 @@ impl StickyPartition {
         partitioner: &Partitioner,
         count: usize,
         full: bool,
-        load: impl Fn(usize) -> PartitionLoad,
+        load: impl Fn(usize) -> PartitionQueueLoad,
         random: impl FnOnce() -> u64,
     ) -> usize {
         let current = self.current.filter(|&current| current < count);
@@ -74,7 +74,7 @@ impl StickyPartition {
     /// Counts `len` bytes of a record that the partition `index` got, and decides whether the next record goes to
     /// another partition (KIP-794): after the bytes of one batch if the last batch is complete (`sealed`), and after
     /// those of two in any case.
-    pub(super) fn placed(&mut self, index: usize, len: usize, sealed: bool, settings: &QueueSettings) {
+    pub(super) fn placed(&mut self, index: usize, len: usize, sealed: bool, settings: &PartitionQueueSettings) {
         if self.current == Some(index) {
             self.placed += len;
             let share = settings.batch_bytes.max(1);
@@ -84,19 +84,19 @@ impl StickyPartition {
 }
 
 /// Returns the indexes of the partitions that can send batches, or all if none can.
-fn candidates(count: usize, load: &impl Fn(usize) -> PartitionLoad) -> Vec<usize> {
+fn candidates(count: usize, load: &impl Fn(usize) -> PartitionQueueLoad) -> Vec<usize> {
     let available: Vec<usize> = (0..count).filter(|&index| load(index).available).collect();
     if available.is_empty() { (0..count).collect() } else { available }
 }
 
-fn next_in_turn(current: Option<usize>, count: usize, load: &impl Fn(usize) -> PartitionLoad) -> usize {
+fn next_in_turn(current: Option<usize>, count: usize, load: &impl Fn(usize) -> PartitionQueueLoad) -> usize {
     let first = current.map_or(0, |current| (current + 1) % count);
     let mut turn = (first..count).chain(0..first);
     turn.find(|&index| load(index).available).unwrap_or(first)
 }
 
 /// Returns a random available partition other than the current one (KIP-480).
-fn another(current: Option<usize>, count: usize, load: &impl Fn(usize) -> PartitionLoad, random: u64) -> usize {
+fn another(current: Option<usize>, count: usize, load: &impl Fn(usize) -> PartitionQueueLoad, random: u64) -> usize {
     let mut candidates = candidates(count, load);
     if candidates.len() > 1 {
         candidates.retain(|&index| Some(index) != current);
@@ -104,14 +104,14 @@ fn another(current: Option<usize>, count: usize, load: &impl Fn(usize) -> Partit
     candidates[(random % candidates.len() as u64) as usize]
 }
 
-fn evenly(count: usize, load: &impl Fn(usize) -> PartitionLoad, random: u64) -> usize {
+fn evenly(count: usize, load: &impl Fn(usize) -> PartitionQueueLoad, random: u64) -> usize {
     let candidates = candidates(count, load);
     candidates[(random % candidates.len() as u64) as usize]
 }
 
 /// Returns a random partition, where shorter queues are more likely. The weight of a partition is the length of the
 /// longest queue, plus one, minus that of its own.
-fn by_load(count: usize, load: &impl Fn(usize) -> PartitionLoad, random: u64) -> usize {
+fn by_load(count: usize, load: &impl Fn(usize) -> PartitionQueueLoad, random: u64) -> usize {
     let candidates = candidates(count, load);
     let longest = candidates.iter().map(|&index| load(index).waiting).max().unwrap_or(0);
     let weight = |index: usize| (longest + 1 - load(index).waiting.min(longest)) as u64;

@@ -19,30 +19,30 @@ const LAST_OF_CLIENTS: i16 = 3;
 const LAST_WITH_ANNOUNCEMENTS: i16 = 11;
 
 /// The transaction that all records of a producer belong to.
-pub(crate) struct TransactionScope {
+pub(crate) struct ProducerTransactionState {
     pub(super) coordinator: Arc<CoordinatorClient>,
     pub(super) identity: ProducerIdentity,
     /// The partitions that the coordinator knows; `None` if brokers tell it themselves (KIP-890). Locked while the
     /// coordinator is asked, so that no batch overtakes the question.
-    announced: Option<Mutex<AddedPartitions>>,
+    announced: Option<Mutex<PartitionsAddedToTxn>>,
 }
 
 #[derive(Default)]
-struct AddedPartitions {
+struct PartitionsAddedToTxn {
     partitions: BTreeSet<TopicPartition>,
     /// `true` once the transaction is about to end. Another partition would begin a new one.
     is_over: bool,
 }
 
-impl TransactionScope {
+impl ProducerTransactionState {
     /// Creates a transaction without records. With `announces` the coordinator learns of each partition before its
     /// first batch.
     pub(crate) fn new(
         coordinator: Arc<CoordinatorClient>,
         identity: ProducerIdentity,
         announces: bool,
-    ) -> TransactionScope {
-        TransactionScope { coordinator, identity, announced: announces.then(Mutex::default) }
+    ) -> ProducerTransactionState {
+        ProducerTransactionState { coordinator, identity, announced: announces.then(Mutex::default) }
     }
 
     pub(super) fn transactional_id(&self) -> &str {

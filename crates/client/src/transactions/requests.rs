@@ -12,7 +12,7 @@ use wire::messages::txn_offset_commit::{
     TxnOffsetCommitRequest, TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic, TxnOffsetCommitResponse,
 };
 
-use crate::coordinator::{CoordinatorClient, Membership, check_partitions};
+use crate::coordinator::{CommitMemberIdentity, CoordinatorClient, check_partitions};
 use crate::producer::ProducerIdentity;
 use crate::{Client, CommittedOffset, ErrorCode, GroupConsumer, Refusal, RequestError, TopicPartition};
 
@@ -123,7 +123,7 @@ pub(super) async fn commit_offsets(
     coordinator: &CoordinatorClient,
     producer: ProducerIdentity,
     has_own_epochs: bool,
-    (group, member): (&CoordinatorClient, Membership),
+    (group, member): (&CoordinatorClient, CommitMemberIdentity),
     offsets: &[(TopicPartition, CommittedOffset)],
 ) -> Result<(), RequestError> {
     // With epochs of their own, the group's coordinator announces the offsets itself.

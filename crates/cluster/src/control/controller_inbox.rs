@@ -7,7 +7,7 @@ use record::BrokerId;
 use super::error::ControllerReply;
 
 /// An order to the thread `controller`.
-pub enum ControllerOrder {
+pub enum ControllerCommand {
     /// Has the controller carry out a request, and sends the answer.
     Request {
         /// The request to the active controller.

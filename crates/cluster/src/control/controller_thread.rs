@@ -8,22 +8,25 @@ use std::sync::atomic::Ordering;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, SyncSender};
 use std::thread::{self, JoinHandle};
 
-use controller::{Answer, Controller, ControllerEffects, Now, ProbeResult, ProbeTarget, Request, RequestTicket};
+use controller::{
+    Controller, ControllerEffects, ControllerRequestId, ControllerResponse, CurrentTime, ProbeResult, ProbeTarget,
+    Request,
+};
 use host::Clock;
 use metadata::decide::{AllocateProducerIds, AlterScramCredentials, BrokerEpoch, RegisterBroker, UnfenceBroker};
 use metadata::records::UserScramCredentialRecord;
-use metadata::{Broker, Intent, LogEnd, Reply, VoterEndpoint};
-use metrics::{Metrics, ThreadEndGuard};
-use partitions::hosting::LogsOpenFlag;
+use metadata::{Broker, LogEnd, MetadataOp, Reply, VoterEndpoint};
+use metrics::{Metrics, ThreadExitFlagGuard};
+use partitions::hosting::LogsLoadedFlag;
 use partitions::log_dirs::LogDirs;
 use record::BrokerId;
 use security::authentication::ScramUser;
 use tokio::sync::{Semaphore, watch};
 
-use super::Control;
-use super::controller_inbox::{ControllerOrder, RaftDeliveryReport};
-use super::error::{ControlError, ControllerReply};
-use super::hosting_inbox::HostingInbox;
+use super::MetadataControlHandle;
+use super::controller_inbox::{ControllerCommand, RaftDeliveryReport};
+use super::error::{ControllerCommandError, ControllerReply};
+use super::hosting_inbox::MetadataApplierInbox;
 
 /// The largest number of requests of clients that wait for the controller. Beyond it clients get NOT_CONTROLLER and
 /// retry; no event loop blocks.
@@ -72,7 +75,7 @@ pub struct ControllerDriver {
     /// The state of the quorum for request handlers, which the thread replaces.
     pub state: watch::Sender<Arc<QuorumState>>,
     /// Tells whether the logs of this node are open.
-    pub logs_open: Arc<LogsOpenFlag>,
+    pub logs_open: Arc<LogsLoadedFlag>,
     /// The way to the controllers of other nodes.
     pub outgoing: SendToController,
     /// Stops the node because its metadata log failed, for the given reason. Must not block.
@@ -84,15 +87,15 @@ pub type SendToController = Box<dyn Fn(Vec<quorum::RaftMessage>) + Send>;
 
 /// The running thread `controller`, as a handle to stop it.
 pub struct ControllerThread {
-    orders: SyncSender<ControllerOrder>,
+    orders: SyncSender<ControllerCommand>,
     thread: JoinHandle<()>,
 }
 
 /// The loop of the thread `controller`, with the requests that wait for answers.
 struct ControllerLoop {
     driver: ControllerDriver,
-    hosting: HostingInbox,
-    waiting: HashMap<RequestTicket, ControllerReply>,
+    hosting: MetadataApplierInbox,
+    waiting: HashMap<ControllerRequestId, ControllerReply>,
     next_ticket: u64,
     probe_targets: watch::Sender<Vec<ProbeTarget>>,
     /// `true` if the controller has left decisions undone, so that the thread must not wait for orders.
@@ -102,10 +105,13 @@ struct ControllerLoop {
 
 impl ControllerThread {
     /// Starts the thread. New states of the metadata and the answers go to the thread `hosting`.
-    pub fn start(driver: ControllerDriver, hosting: HostingInbox) -> std::io::Result<(Control, ControllerThread)> {
+    pub fn start(
+        driver: ControllerDriver,
+        hosting: MetadataApplierInbox,
+    ) -> std::io::Result<(MetadataControlHandle, ControllerThread)> {
         let (orders, received) = mpsc::sync_channel(QUEUED_MAX);
         let probe_targets = watch::Sender::new(driver.controller.probe_targets());
-        let control = Control {
+        let control = MetadataControlHandle {
             to_controller: Some(orders.clone()),
             client_places: Arc::new(Semaphore::new(CLIENTS_MAX)),
             probe_targets: probe_targets.subscribe(),
@@ -113,7 +119,7 @@ impl ControllerThread {
         };
         let thread = thread::Builder::new().name("controller".to_owned()).spawn(move || {
             let _guard =
-                ThreadEndGuard { metrics: Arc::clone(&driver.metrics), flag: |metrics| &metrics.control_ended };
+                ThreadExitFlagGuard { metrics: Arc::clone(&driver.metrics), flag: |metrics| &metrics.control_ended };
             let (waiting, next_ticket) = (HashMap::new(), 0);
             ControllerLoop { driver, hosting, waiting, next_ticket, probe_targets, has_more: false, has_failed: false }
                 .run(&received);
@@ -124,7 +130,7 @@ impl ControllerThread {
     /// Waits until the thread has carried out the orders that were sent before, and has ended.
     pub fn stop(self) {
         // Fails when the thread has ended already, after a panic. Joining it reports that.
-        let _ = self.orders.send(ControllerOrder::Stop);
+        let _ = self.orders.send(ControllerCommand::Stop);
         if self.thread.join().is_err() {
             tracing::error!("the thread that changes the cluster metadata panicked");
         }
@@ -133,8 +139,8 @@ impl ControllerThread {
 
 impl ControllerDriver {
     /// Returns the present time for the controller.
-    pub fn now(&self) -> Now {
-        Now { monotonic: self.clock.monotonic(), unix_ms: self.clock.now_ms() }
+    pub fn now(&self) -> CurrentTime {
+        CurrentTime { monotonic: self.clock.monotonic(), unix_ms: self.clock.now_ms() }
     }
 
     /// Gives request handlers the present state of the quorum.
@@ -151,7 +157,7 @@ impl ControllerDriver {
     }
 
     /// Sends the present cluster metadata to the thread `hosting`.
-    pub fn send_image(&self, hosting: &HostingInbox) {
+    pub fn send_image(&self, hosting: &MetadataApplierInbox) {
         let quorum = self.controller.quorum();
         hosting.add(|orders| {
             orders.image = Some(quorum.image());
@@ -163,18 +169,18 @@ impl ControllerDriver {
 
     /// Registers this node's broker in the cluster metadata, and lets it lead partitions. Works only while this node
     /// alone decides.
-    pub fn register(&mut self, registration: RegisterBroker) -> Result<(), ControlError> {
+    pub fn register(&mut self, registration: RegisterBroker) -> Result<(), ControllerCommandError> {
         let id = registration.id;
-        let reply = self.decide(Intent::RegisterBroker(registration))?;
+        let reply = self.decide(MetadataOp::RegisterBroker(registration))?;
         let Reply::RegisterBroker(BrokerEpoch(epoch)) = reply else {
             unreachable!("the reply does not match the request: {reply:?}")
         };
         // A broker registers as fenced (KIP-631), and a single node sends no heartbeat that would unfence it.
-        self.decide(Intent::UnfenceBroker(UnfenceBroker { id, epoch })).map(drop)
+        self.decide(MetadataOp::UnfenceBroker(UnfenceBroker { id, epoch })).map(drop)
     }
 
     /// Adds users who authenticate by SCRAM to a new cluster. Works only while this node alone decides.
-    pub fn add_users(&mut self, users: Vec<ScramUser>) -> Result<(), ControlError> {
+    pub fn add_users(&mut self, users: Vec<ScramUser>) -> Result<(), ControllerCommandError> {
         if users.is_empty() {
             return Ok(());
         }
@@ -188,10 +194,12 @@ impl ControllerDriver {
         };
         let upsertions = users.into_iter().map(record).collect();
         let wanted = AlterScramCredentials { upsertions, only_new: true, ..AlterScramCredentials::default() };
-        match self.decide(Intent::AlterScramCredentials(wanted))? {
+        match self.decide(MetadataOp::AlterScramCredentials(wanted))? {
             Reply::AlterScramCredentials(results) => {
                 for (user, result) in results {
-                    result.map_err(|refusal| ControlError::Failed(format!("--add-scram: user {user}: {refusal}")))?;
+                    result.map_err(|refusal| {
+                        ControllerCommandError::Failed(format!("--add-scram: user {user}: {refusal}"))
+                    })?;
                     tracing::info!(user, "added a user (--add-scram)");
                 }
                 Ok(())
@@ -202,18 +210,18 @@ impl ControllerDriver {
 
     /// Begins the sessions of brokers, on a node that decides alone and has no broker. It may have had one before,
     /// which is then fenced.
-    pub fn begin_sessions(&mut self) -> Result<(), ControlError> {
-        self.controller.work(self.now()).map(drop).map_err(|error| ControlError::Failed(text(&error)))
+    pub fn begin_sessions(&mut self) -> Result<(), ControllerCommandError> {
+        self.controller.work(self.now()).map(drop).map_err(|error| ControllerCommandError::Failed(text(&error)))
     }
 
-    fn decide(&mut self, intent: Intent) -> Result<Reply, ControlError> {
-        self.controller.request(RequestTicket(0), Request::Change(intent));
-        let effects = self.controller.work(self.now()).map_err(|error| ControlError::Failed(text(&error)))?;
+    fn decide(&mut self, intent: MetadataOp) -> Result<Reply, ControllerCommandError> {
+        self.controller.request(ControllerRequestId(0), Request::Change(intent));
+        let effects = self.controller.work(self.now()).map_err(|error| ControllerCommandError::Failed(text(&error)))?;
         match effects.answers.into_iter().next() {
-            Some((_, Ok(Answer::Change(reply)))) => Ok(reply),
+            Some((_, Ok(ControllerResponse::Change(reply)))) => Ok(reply),
             Some((_, Err(refused))) => Err(refused.into()),
             Some((_, Ok(other))) => unreachable!("the answer does not match the request: {other:?}"),
-            None => Err(ControlError::Failed("the decision was not committed".to_owned())),
+            None => Err(ControllerCommandError::Failed("the decision was not committed".to_owned())),
         }
     }
 }
@@ -221,13 +229,13 @@ impl ControllerDriver {
 impl ControllerLoop {
     /// Takes all waiting orders before each decision for a client. So ticks, heartbeats and messages of the quorum wait
     /// for one such decision at most.
-    fn run(mut self, orders: &Receiver<ControllerOrder>) {
+    fn run(mut self, orders: &Receiver<ControllerCommand>) {
         while let Some(first) = self.next(orders) {
             // The results of most probes change nothing, so they can wait for the next tick.
             let mut needs_work = first.is_none();
             // Bounded, so that a steady stream of orders can't keep the controller from its work.
             for order in first.into_iter().chain(orders.try_iter().take(QUEUED_MAX)) {
-                needs_work |= !matches!(order, ControllerOrder::Probed(_, ProbeResult::Answered));
+                needs_work |= !matches!(order, ControllerCommand::Probed(_, ProbeResult::Answered));
                 if self.take(order).is_break() {
                     // All requests that came before the stop are still decided.
                     return self.work(usize::MAX);
@@ -245,7 +253,7 @@ impl ControllerLoop {
 
     /// Returns the next order. Returns `Some(None)` when the controller has work without one, and `None` when nobody
     /// can send orders any more.
-    fn next(&mut self, orders: &Receiver<ControllerOrder>) -> Option<Option<ControllerOrder>> {
+    fn next(&mut self, orders: &Receiver<ControllerCommand>) -> Option<Option<ControllerCommand>> {
         if self.has_more {
             return Some(None);
         }
@@ -259,25 +267,25 @@ impl ControllerLoop {
         }
     }
 
-    fn take(&mut self, order: ControllerOrder) -> ControlFlow<()> {
+    fn take(&mut self, order: ControllerCommand) -> ControlFlow<()> {
         let now = self.driver.now();
         match order {
-            ControllerOrder::Request { request, answered } => self.request(request, answered),
-            ControllerOrder::AllocateProducerIds { answered } => {
+            ControllerCommand::Request { request, answered } => self.request(request, answered),
+            ControllerCommand::AllocateProducerIds { answered } => {
                 let intent = self.producer_ids_intent();
                 self.request(Request::Change(intent), answered);
             }
-            ControllerOrder::Received(message) => {
+            ControllerCommand::Received(message) => {
                 if let Err(error) = self.driver.controller.receive(*message, now) {
                     tracing::debug!(%error, "refused a message from another controller");
                 }
             }
-            ControllerOrder::Delivery(report) => self.report(report),
-            ControllerOrder::Probed(node, probe) => self.driver.controller.probed(node, probe, now),
-            ControllerOrder::Greeted => self.driver.controller.quorum_mut().send_heartbeats(),
-            ControllerOrder::Met(roster) => self.driver.controller.quorum_mut().meet(&roster),
-            ControllerOrder::Resign => self.resign(),
-            ControllerOrder::Stop => return ControlFlow::Break(()),
+            ControllerCommand::Delivery(report) => self.report(report),
+            ControllerCommand::Probed(node, probe) => self.driver.controller.probed(node, probe, now),
+            ControllerCommand::Greeted => self.driver.controller.quorum_mut().send_heartbeats(),
+            ControllerCommand::Met(roster) => self.driver.controller.quorum_mut().meet(&roster),
+            ControllerCommand::Resign => self.resign(),
+            ControllerCommand::Stop => return ControlFlow::Break(()),
         }
         ControlFlow::Continue(())
     }
@@ -305,23 +313,24 @@ impl ControllerLoop {
             self.answer(vec![(answered, Err(error))]);
             return;
         }
-        let ticket = RequestTicket(self.next_ticket);
+        let ticket = ControllerRequestId(self.next_ticket);
         self.next_ticket += 1;
         self.waiting.insert(ticket, answered);
         self.driver.controller.request(ticket, request);
     }
 
-    fn check(&self, request: &Request) -> Result<(), ControlError> {
+    fn check(&self, request: &Request) -> Result<(), ControllerCommandError> {
         if self.has_failed {
-            return Err(ControlError::Failed("it failed earlier; restart the broker".to_owned()));
+            return Err(ControllerCommandError::Failed("it failed earlier; restart the broker".to_owned()));
         }
         // The request of a client that has left waits on, but has given its place back.
         if self.waiting.len() >= if request.is_of_client() { QUEUED_MAX } else { 2 * QUEUED_MAX } {
-            return Err(ControlError::Busy);
+            return Err(ControllerCommandError::Busy);
         }
         // Only new partitions need disk space. Deletions and changed settings must work on a full disk, because they
         // free space. With other brokers, these may have room.
-        let makes_logs = matches!(request, Request::Change(Intent::CreateTopics(_) | Intent::CreatePartitions(_)));
+        let makes_logs =
+            matches!(request, Request::Change(MetadataOp::CreateTopics(_) | MetadataOp::CreatePartitions(_)));
         let is_own = |broker: &Arc<Broker>| broker.id == self.driver.broker;
         if makes_logs && self.driver.controller.quorum().image().brokers().all(is_own) {
             self.driver.dirs.check_new_logs()?;
@@ -329,10 +338,10 @@ impl ControllerLoop {
         Ok(())
     }
 
-    fn producer_ids_intent(&self) -> Intent {
+    fn producer_ids_intent(&self) -> MetadataOp {
         let broker = self.driver.broker;
         let broker_epoch = self.driver.controller.quorum().image().broker(broker).map_or(0, |broker| broker.epoch);
-        Intent::AllocateProducerIds(AllocateProducerIds { broker, broker_epoch })
+        MetadataOp::AllocateProducerIds(AllocateProducerIds { broker, broker_epoch })
     }
 
     fn work(&mut self, decisions_max: usize) {
@@ -351,7 +360,7 @@ impl ControllerLoop {
                     reason,
                     "the metadata log failed; topics and configs cannot be changed until the broker is restarted"
                 );
-                let failed = |(_, answered)| (answered, Err(ControlError::Failed(reason.clone())));
+                let failed = |(_, answered)| (answered, Err(ControllerCommandError::Failed(reason.clone())));
                 let answers = self.waiting.drain().map(failed).collect();
                 self.answer(answers);
                 // A single node serves on: without other nodes, its metadata can't become outdated.
@@ -396,7 +405,7 @@ impl ControllerLoop {
         let mut answers = Vec::new();
         for (ticket, answer) in effects.answers {
             let Some(answered) = self.waiting.remove(&ticket) else { continue };
-            let answer = answer.map_err(ControlError::from);
+            let answer = answer.map_err(ControllerCommandError::from);
             if needs_hosting(&answer) {
                 answers.push((answered, answer));
             } else {
@@ -412,7 +421,7 @@ impl ControllerLoop {
     }
 
     /// Sends answers by way of the thread `hosting`, which first puts the metadata in force on which they are based.
-    fn answer(&self, answers: Vec<(ControllerReply, Result<Answer, ControlError>)>) {
+    fn answer(&self, answers: Vec<(ControllerReply, Result<ControllerResponse, ControllerCommandError>)>) {
         if !answers.is_empty() {
             self.hosting.add(|orders| orders.answers.extend(answers));
         }
@@ -421,11 +430,11 @@ impl ControllerLoop {
 
 /// Returns whether an answer must wait until its metadata are in force on this node. That takes seconds when many logs
 /// are opened, in which a broker without the response to its heartbeat would send no further one.
-fn needs_hosting(answer: &Result<Answer, ControlError>) -> bool {
+fn needs_hosting(answer: &Result<ControllerResponse, ControllerCommandError>) -> bool {
     match answer {
         // Clients of a broker that stops ask this node for the new leaders.
-        Ok(Answer::Heartbeat(reply)) => reply.should_shut_down,
-        Ok(Answer::Change(Reply::ReportLogDirs)) | Err(ControlError::NotController) => false,
+        Ok(ControllerResponse::Heartbeat(reply)) => reply.should_shut_down,
+        Ok(ControllerResponse::Change(Reply::ReportLogDirs)) | Err(ControllerCommandError::NotController) => false,
         _ => true,
     }
 }

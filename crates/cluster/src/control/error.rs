@@ -1,6 +1,6 @@
 //! The answers of the thread `controller`, and the reasons why it did not carry out an order.
 
-use controller::{Answer, RequestError};
+use controller::{ControllerResponse, RequestError};
 use metadata::Refusal;
 use partitions::error_codes::{DISK_FULL, refusal_code};
 use partitions::log_dirs::NoDirForNewLogs;
@@ -8,11 +8,11 @@ use tokio::sync::oneshot;
 use wire::ErrorCode;
 
 /// The answer to a request to the controller, on its way to the request's handler.
-pub type ControllerReply = oneshot::Sender<Result<Answer, ControlError>>;
+pub type ControllerReply = oneshot::Sender<Result<ControllerResponse, ControllerCommandError>>;
 
 /// The reason why the controller did not carry out an order.
 #[derive(Debug, Clone, thiserror::Error)]
-pub enum ControlError {
+pub enum ControllerCommandError {
     /// The controller refused the change of the cluster metadata, for example because a topic exists already.
     #[error(transparent)]
     Refused(#[from] Refusal),
@@ -36,35 +36,37 @@ pub enum ControlError {
     Stopping,
 }
 
-impl From<RequestError> for ControlError {
-    fn from(refused: RequestError) -> ControlError {
+impl From<RequestError> for ControllerCommandError {
+    fn from(refused: RequestError) -> ControllerCommandError {
         match refused {
-            RequestError::Refusal(refusal) => ControlError::Refused(refusal),
-            RequestError::NotController => ControlError::NotController,
-            RequestError::StorageFull => ControlError::DiskFull,
-            RequestError::NotCommitted(reason) => ControlError::Failed(reason),
+            RequestError::Refusal(refusal) => ControllerCommandError::Refused(refusal),
+            RequestError::NotController => ControllerCommandError::NotController,
+            RequestError::StorageFull => ControllerCommandError::DiskFull,
+            RequestError::NotCommitted(reason) => ControllerCommandError::Failed(reason),
         }
     }
 }
 
-impl From<NoDirForNewLogs> for ControlError {
-    fn from(reason: NoDirForNewLogs) -> ControlError {
+impl From<NoDirForNewLogs> for ControllerCommandError {
+    fn from(reason: NoDirForNewLogs) -> ControllerCommandError {
         match reason {
-            NoDirForNewLogs::Cordoned => ControlError::Cordoned,
-            NoDirForNewLogs::Full => ControlError::DiskFull,
+            NoDirForNewLogs::Cordoned => ControllerCommandError::Cordoned,
+            NoDirForNewLogs::Full => ControllerCommandError::DiskFull,
         }
     }
 }
 
-impl ControlError {
+impl ControllerCommandError {
     /// Returns Apache Kafka's error code for this error, which the response to the client contains.
     pub fn code(&self) -> ErrorCode {
         match self {
-            ControlError::Refused(refusal) => refusal_code(refusal),
-            ControlError::Failed(_) | ControlError::DiskFull => ErrorCode::KAFKA_STORAGE_ERROR,
-            ControlError::Cordoned => ErrorCode::INVALID_REPLICATION_FACTOR,
+            ControllerCommandError::Refused(refusal) => refusal_code(refusal),
+            ControllerCommandError::Failed(_) | ControllerCommandError::DiskFull => ErrorCode::KAFKA_STORAGE_ERROR,
+            ControllerCommandError::Cordoned => ErrorCode::INVALID_REPLICATION_FACTOR,
             // Kafka's clients retry after this code.
-            ControlError::NotController | ControlError::Busy | ControlError::Stopping => ErrorCode::NOT_CONTROLLER,
+            ControllerCommandError::NotController | ControllerCommandError::Busy | ControllerCommandError::Stopping => {
+                ErrorCode::NOT_CONTROLLER
+            }
         }
     }
 }

@@ -4,22 +4,22 @@
 use std::sync::mpsc::SyncSender;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 
-use controller::Answer;
+use controller::ControllerResponse;
 use metadata::Image;
 use partitions::hosting::FinishedFutureLog;
 use record::Uuid;
 
-use super::error::{ControlError, ControllerReply};
+use super::error::{ControllerCommandError, ControllerReply};
 
 /// The orders that wait for the thread `hosting`, merged.
 #[derive(Default)]
-pub struct HostingOrders {
+pub struct MetadataApplierOrders {
     /// The newest cluster metadata to put in force; `None` if they have not changed.
     pub image: Option<Arc<Image>>,
     /// The ids of deleted topics, as long as the logs of the node are not open.
     pub removed_topics: Vec<Uuid>,
     /// The answers to send once `image` is in force, each with the way to its receiver.
-    pub answers: Vec<(ControllerReply, Result<Answer, ControlError>)>,
+    pub answers: Vec<(ControllerReply, Result<ControllerResponse, ControllerCommandError>)>,
     /// `true` to try again to open the partitions that are offline.
     pub opens_offline: bool,
     /// Copies that replace the logs of partitions. The thread sends to the channel when it has finished, also after a
@@ -31,31 +31,31 @@ pub struct HostingOrders {
 
 /// The sending side of the inbox. Clones send to the same thread.
 #[derive(Clone, Default)]
-pub struct HostingInbox(Arc<SharedHostingInbox>);
+pub struct MetadataApplierInbox(Arc<SharedMetadataApplierInbox>);
 
 /// The receiving side of the inbox. When it is dropped, orders that wait and later ones are dropped, too.
-pub struct HostingReceiver(Arc<SharedHostingInbox>);
+pub struct MetadataApplierReceiver(Arc<SharedMetadataApplierInbox>);
 
 #[derive(Default)]
-struct SharedHostingInbox {
-    waiting: Mutex<PendingOrders>,
+struct SharedMetadataApplierInbox {
+    waiting: Mutex<PendingApplierOrders>,
     arrived: Condvar,
 }
 
 #[derive(Default)]
-struct PendingOrders {
-    orders: Option<HostingOrders>,
+struct PendingApplierOrders {
+    orders: Option<MetadataApplierOrders>,
     is_closed: bool,
 }
 
-impl HostingInbox {
+impl MetadataApplierInbox {
     /// Returns the receiving side of the inbox. There must be only one.
-    pub fn receiver(&self) -> HostingReceiver {
-        HostingReceiver(Arc::clone(&self.0))
+    pub fn receiver(&self) -> MetadataApplierReceiver {
+        MetadataApplierReceiver(Arc::clone(&self.0))
     }
 
     /// Adds to the waiting orders. Does nothing if the thread has ended.
-    pub fn add(&self, change: impl FnOnce(&mut HostingOrders)) {
+    pub fn add(&self, change: impl FnOnce(&mut MetadataApplierOrders)) {
         let mut waiting = self.0.lock();
         if !waiting.is_closed {
             change(waiting.orders.get_or_insert_default());
@@ -64,9 +64,9 @@ impl HostingInbox {
     }
 }
 
-impl HostingReceiver {
+impl MetadataApplierReceiver {
     /// Waits for orders and takes all of them.
-    pub fn take(&self) -> HostingOrders {
+    pub fn take(&self) -> MetadataApplierOrders {
         let mut waiting = self.0.lock();
         loop {
             if let Some(orders) = waiting.orders.take() {
@@ -77,7 +77,7 @@ impl HostingReceiver {
     }
 }
 
-impl Drop for HostingReceiver {
+impl Drop for MetadataApplierReceiver {
     fn drop(&mut self) {
         let mut waiting = self.0.lock();
         waiting.is_closed = true;
@@ -88,8 +88,8 @@ impl Drop for HostingReceiver {
     }
 }
 
-impl SharedHostingInbox {
-    fn lock(&self) -> MutexGuard<'_, PendingOrders> {
+impl SharedMetadataApplierInbox {
+    fn lock(&self) -> MutexGuard<'_, PendingApplierOrders> {
         self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -1,6 +1,6 @@
 //! The reasons why this node can't serve in its cluster any longer. Each text tells the operator what to do.
 
-use config::{Authorization, STANDARD_AUTHORIZER};
+use config::{AuthorizerMode, STANDARD_AUTHORIZER};
 use metadata::Image;
 use metadata::records::FeatureRange;
 use observer::{ControllerAddress, FatalFetchError};
@@ -59,10 +59,10 @@ impl ClusterError {
 
     /// Returns the error if the cluster with the metadata `image` has ACLs, although `authorization` doesn't say what
     /// this node does with them.
-    pub fn of_acls(image: &Image, authorization: &Authorization) -> Option<ClusterError> {
+    pub fn of_acls(image: &Image, authorization: &AuthorizerMode) -> Option<ClusterError> {
         match authorization {
-            Authorization::Unset => image.acls().first().map(ClusterError::Acl),
-            Authorization::Off | Authorization::On(_) => None,
+            AuthorizerMode::Unset => image.acls().first().map(ClusterError::Acl),
+            AuthorizerMode::Off | AuthorizerMode::On(_) => None,
         }
     }
 

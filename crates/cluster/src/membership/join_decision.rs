@@ -62,7 +62,7 @@ pub struct Member<'a> {
 
 /// The reason why a cluster does not take a node. The text is printed where the node was started, and says what to do.
 #[derive(Debug, thiserror::Error, PartialEq, Eq)]
-pub enum JoinError {
+pub enum ClusterJoinError {
     /// The node wants to join another cluster.
     #[error(
         "the cluster has the id {own}, not {wanted}: name a node of the right cluster, or start with an empty directory"
@@ -156,11 +156,11 @@ pub enum JoinError {
     },
 }
 
-impl JoinError {
+impl ClusterJoinError {
     /// Returns whether the node may ask again after a moment. A node that returns with an empty disk has to wait until
     /// the session of its earlier process has ended.
     pub fn is_retriable(&self) -> bool {
-        matches!(self, JoinError::IdInUse { .. } | JoinError::AddressInUse { .. })
+        matches!(self, ClusterJoinError::IdInUse { .. } | ClusterJoinError::AddressInUse { .. })
     }
 }
 
@@ -179,21 +179,21 @@ pub fn with_last_advice(refusal: String) -> String {
 /// Decides whether the cluster with the id `cluster` and these `members` takes a node, and returns the node's id: the
 /// one that the operator set, or else the one that the node had before it lost its disk, or the first after all that
 /// are in use.
-pub fn admit(joining: &JoiningNode<'_>, cluster: Uuid, members: &[Member<'_>]) -> Result<BrokerId, JoinError> {
+pub fn admit(joining: &JoiningNode<'_>, cluster: Uuid, members: &[Member<'_>]) -> Result<BrokerId, ClusterJoinError> {
     if let Some(wanted) = joining.cluster.filter(|wanted| *wanted != cluster) {
-        return Err(JoinError::OtherCluster { own: cluster, wanted });
+        return Err(ClusterJoinError::OtherCluster { own: cluster, wanted });
     }
     if joining.protocol_version < *PROTOCOL_VERSIONS.start() {
-        return Err(JoinError::TooOld);
+        return Err(ClusterJoinError::TooOld);
     }
     match (joining.has_tls, joining.members_use_tls) {
-        (false, true) => return Err(JoinError::NeedsTls),
-        (true, false) => return Err(JoinError::HasTls),
+        (false, true) => return Err(ClusterJoinError::NeedsTls),
+        (true, false) => return Err(ClusterJoinError::HasTls),
         _ => {}
     }
     match (joining.demands_login, joining.members_log_in) {
-        (false, true) => return Err(JoinError::NeedsLogins),
-        (true, false) => return Err(JoinError::HasLogins),
+        (false, true) => return Err(ClusterJoinError::NeedsLogins),
+        (true, false) => return Err(ClusterJoinError::HasLogins),
         _ => check_addresses(joining, members)?,
     }
     let owner = |directory: &Uuid| members.iter().find(|member| member.directories.contains(directory));
@@ -201,11 +201,13 @@ pub fn admit(joining: &JoiningNode<'_>, cluster: Uuid, members: &[Member<'_>]) -
     match (joining.id, owned) {
         // The node asks again, because it didn't get the first answer.
         (None, Some((_, member))) => Ok(member.id),
-        (Some(id), Some((directory, member))) if member.id != id => Err(JoinError::Copy { directory, id: member.id }),
+        (Some(id), Some((directory, member))) if member.id != id => {
+            Err(ClusterJoinError::Copy { directory, id: member.id })
+        }
         (Some(id), Some(_)) => Ok(id),
         (Some(id), None) => match members.iter().find(|member| member.id == id && member.is_alive) {
             Some(Member { address: Address { host, port }, .. }) => {
-                Err(JoinError::IdInUse { id, host: (*host).to_owned(), port: *port })
+                Err(ClusterJoinError::IdInUse { id, host: (*host).to_owned(), port: *port })
             }
             None => Ok(id),
         },
@@ -213,7 +215,7 @@ pub fn admit(joining: &JoiningNode<'_>, cluster: Uuid, members: &[Member<'_>]) -
             // The node has lost its disk: nobody else can listen at its address.
             Some(member) if !member.is_alive => Ok(member.id),
             Some(Member { id, address: Address { host, port }, .. }) => {
-                Err(JoinError::AddressInUse { id: *id, host: (*host).to_owned(), port: *port })
+                Err(ClusterJoinError::AddressInUse { id: *id, host: (*host).to_owned(), port: *port })
             }
             None => Ok(free_id(members)),
         },
@@ -222,15 +224,15 @@ pub fn admit(joining: &JoiningNode<'_>, cluster: Uuid, members: &[Member<'_>]) -
 
 /// Refuses a node if it and the members would look for each other at loopback addresses although they are on different
 /// machines.
-fn check_addresses(joining: &JoiningNode<'_>, members: &[Member<'_>]) -> Result<(), JoinError> {
+fn check_addresses(joining: &JoiningNode<'_>, members: &[Member<'_>]) -> Result<(), ClusterJoinError> {
     let Address { host, port } = joining.address;
     let is_distant = |member: &Member<'_>| !is_loopback(member.address.host);
     if is_loopback(host) && (!joining.is_on_this_machine || members.iter().any(is_distant)) {
-        return Err(JoinError::Unreachable { host: host.to_owned(), port });
+        return Err(ClusterJoinError::Unreachable { host: host.to_owned(), port });
     }
     match members.iter().find(|member| !joining.is_on_this_machine && !is_distant(member)) {
         Some(Member { id, address: Address { host, port }, .. }) => {
-            Err(JoinError::UnreachableMember { id: *id, host: (*host).to_owned(), port: *port })
+            Err(ClusterJoinError::UnreachableMember { id: *id, host: (*host).to_owned(), port: *port })
         }
         None => Ok(()),
     }

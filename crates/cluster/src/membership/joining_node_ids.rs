@@ -8,7 +8,7 @@ use metadata::{Broker, Endpoint, Image, Voter};
 use quorum::QuorumStatus;
 use record::{BrokerId, Uuid};
 
-use super::join_decision::{Address, JoinError, JoiningNode, Member, admit};
+use super::join_decision::{Address, ClusterJoinError, JoiningNode, Member, admit};
 
 /// The time after which a node that hasn't registered loses its id.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -17,10 +17,10 @@ const PATIENCE: Duration = Duration::from_secs(60);
 /// another one becomes active before such a node registers, two nodes may get the same id; the second one is then
 /// refused when it registers.
 #[derive(Debug, Default)]
-pub struct PendingNodes(Mutex<Vec<PendingNode>>);
+pub struct UnregisteredJoinedNodes(Mutex<Vec<UnregisteredJoinedNode>>);
 
 #[derive(Debug)]
-struct PendingNode {
+struct UnregisteredJoinedNode {
     id: BrokerId,
     directories: Vec<Uuid>,
     host: String,
@@ -29,7 +29,7 @@ struct PendingNode {
     until: Duration,
 }
 
-impl PendingNodes {
+impl UnregisteredJoinedNodes {
     /// Decides whether the cluster of `image` and `quorum` takes a node, and returns the node's id. `now` is the time
     /// on the monotonic clock.
     pub fn admit(
@@ -38,7 +38,7 @@ impl PendingNodes {
         image: &Image,
         quorum: &QuorumStatus,
         now: Duration,
-    ) -> Result<BrokerId, JoinError> {
+    ) -> Result<BrokerId, ClusterJoinError> {
         // Held until the node is listed, so that two nodes that join at once get different ids.
         let mut pending = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         pending.retain(|node| now < node.until && image.broker(node.id).is_none());
@@ -53,7 +53,7 @@ impl PendingNodes {
         let id = admit(joining, image.cluster_id(), &members)?;
         // A node that asks again replaces its earlier entry.
         pending.retain(|node| node.id != id);
-        pending.push(PendingNode {
+        pending.push(UnregisteredJoinedNode {
             id,
             directories: joining.directories.to_vec(),
             host: joining.address.host.to_owned(),
@@ -76,7 +76,7 @@ pub fn is_displaced(image: &Image, registration: &RegisterBroker) -> bool {
         && controllers.any(|controller| controller.incarnation_id == known.incarnation)
 }
 
-impl PendingNode {
+impl UnregisteredJoinedNode {
     /// Returns the pending node as a member. It has stopped if `joining` has its address.
     fn member(&self, joining: &JoiningNode<'_>) -> Member<'_> {
         let address = Address { host: &self.host, port: self.port };

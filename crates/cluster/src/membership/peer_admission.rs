@@ -26,7 +26,7 @@ pub enum AdmittedPeers {
 
 /// The facts that decide which nodes may use a listener.
 #[derive(Debug, Clone, Copy)]
-pub struct ListenerAdmissionInput {
+pub struct PeerAdmissionInput {
     /// The address on which the node listens.
     pub address: SocketAddr,
     /// The users of the listener.
@@ -40,7 +40,7 @@ pub struct ListenerAdmissionInput {
 
 /// The reason why another node may not use a listener. The text tells its operator what to do.
 #[derive(Debug, thiserror::Error)]
-pub enum PeerRefusal {
+pub enum PeerAdmissionRefusal {
     /// The listener at this address takes only nodes on its own machine.
     #[error(
         "the node at {0} takes only nodes on its own machine, because it was started as a single broker: start it \
@@ -60,7 +60,7 @@ pub enum PeerRefusal {
 
 impl AdmittedPeers {
     /// Returns the nodes that may use the listener.
-    pub fn of(listening: &ListenerAdmissionInput) -> AdmittedPeers {
+    pub fn of(listening: &PeerAdmissionInput) -> AdmittedPeers {
         // Only processes on this machine reach a loopback address.
         if listening.address.ip().to_canonical().is_loopback() {
             return AdmittedPeers::Open;
@@ -75,12 +75,12 @@ impl AdmittedPeers {
     }
 
     /// Refuses a node that has connected from `peer` to the listener at `address`. The text says what to do.
-    pub fn check(self, peer: IpAddr, address: SocketAddr, own: &OwnAddresses) -> Result<(), PeerRefusal> {
+    pub fn check(self, peer: IpAddr, address: SocketAddr, own: &OwnAddresses) -> Result<(), PeerAdmissionRefusal> {
         match self {
             AdmittedPeers::Open => Ok(()),
             AdmittedPeers::ThisMachine if own.is_this_machine(peer) => Ok(()),
-            AdmittedPeers::ThisMachine => Err(PeerRefusal::OtherMachine(address)),
-            AdmittedPeers::Closed => Err(PeerRefusal::SingleBroker(address)),
+            AdmittedPeers::ThisMachine => Err(PeerAdmissionRefusal::OtherMachine(address)),
+            AdmittedPeers::Closed => Err(PeerAdmissionRefusal::SingleBroker(address)),
         }
     }
 }
@@ -91,7 +91,7 @@ pub struct PeerAdmission {
     own: OwnAddresses,
     node: BrokerId,
     /// The facts about each listener at the start, in the order of `config.listeners`.
-    listeners: Vec<ListenerAdmissionInput>,
+    listeners: Vec<PeerAdmissionInput>,
 }
 
 impl PeerAdmission {
@@ -108,7 +108,7 @@ impl PeerAdmission {
             config.cluster.controller_listeners.iter().any(|other| other.name == listener.name)
         };
         let has_own = config.listeners.iter().any(is_for_controllers);
-        let listening = |(listener, address): (&config::Listener, &SocketAddr)| ListenerAdmissionInput {
+        let listening = |(listener, address): (&config::Listener, &SocketAddr)| PeerAdmissionInput {
             address: *address,
             audience: match is_for_controllers(listener) {
                 true => ListenerAudience::Controllers,
@@ -128,7 +128,7 @@ impl PeerAdmission {
 
     /// Refuses another node that has connected from `peer` to the listener with this index, unless this node takes
     /// others. The text says what to do. `image` is the newest cluster metadata.
-    pub fn check(&self, listener: usize, peer: IpAddr, image: &Image) -> Result<(), PeerRefusal> {
+    pub fn check(&self, listener: usize, peer: IpAddr, image: &Image) -> Result<(), PeerAdmissionRefusal> {
         let mut listening = self.listeners[listener];
         if AdmittedPeers::of(&listening) != AdmittedPeers::Open {
             let mut others = image.brokers().filter(|broker| broker.id != self.node);
@@ -145,10 +145,10 @@ impl PeerAdmission {
 
     /// Refuses a node that looks for its cluster at the listener with this index, if the listener is only for clients.
     /// The text names the port of the right one.
-    pub fn check_audience(&self, listener: usize) -> Result<(), PeerRefusal> {
+    pub fn check_audience(&self, listener: usize) -> Result<(), PeerAdmissionRefusal> {
         let other = self.listeners.iter().find(|other| other.audience == ListenerAudience::Controllers);
         match other.filter(|_| self.listeners[listener].audience == ListenerAudience::Clients) {
-            Some(other) => Err(PeerRefusal::ClientPort { controller_port: other.address.port() }),
+            Some(other) => Err(PeerAdmissionRefusal::ClientPort { controller_port: other.address.port() }),
             None => Ok(()),
         }
     }
@@ -182,7 +182,7 @@ mod tests {
             ("0.0.0.0:9092", clients, false, true, AdmittedPeers::Open),
         ] {
             let address = address.parse().unwrap();
-            let listening = ListenerAdmissionInput { address, audience, is_cluster_wanted, has_distant_members };
+            let listening = PeerAdmissionInput { address, audience, is_cluster_wanted, has_distant_members };
             assert_eq!(AdmittedPeers::of(&listening), admitted, "{listening:?}");
         }
     }

@@ -14,7 +14,7 @@ use config::Config;
 use host::Disk;
 use metadata::Voter;
 use net::outgoing::{Address, ConnectOptions, Connection, LinkFailure, greeting_refusal};
-use quorum::{Roster, RosterVerdict};
+use quorum::{Roster, RosterComparisonResult};
 use record::Uuid;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -23,9 +23,9 @@ use wire::messages::node_state::NodeStateResponse;
 
 use super::fatal_error::ClusterError;
 use super::peer_addresses::addresses;
-use super::quorum_roster_request::{self, RosterAnswer};
+use super::quorum_roster_request::{self, QuorumRosterAnswer};
 use super::stale_node_marker_file;
-use crate::control::{Control, QuorumState};
+use crate::control::{MetadataControlHandle, QuorumState};
 
 /// The time between two calls of one address by a node without a leader.
 const PAUSE: Duration = Duration::from_millis(500);
@@ -45,13 +45,13 @@ pub struct RosterExchangeContext {
 }
 
 /// The side of this node in exchanges of rosters. It doesn't keep the connections alive that use it.
-pub struct RosterExchange {
+pub struct QuorumRosterExchange {
     pub(crate) origin: RosterExchangeContext,
     pub(crate) cluster: Uuid,
     pub(crate) own: Voter,
     pub(crate) listener: Arc<str>,
     pub(crate) quorum: watch::Receiver<Arc<QuorumState>>,
-    pub(crate) control: Arc<OnceLock<Control>>,
+    pub(crate) control: Arc<OnceLock<MetadataControlHandle>>,
     pub(crate) errors: watch::Sender<Option<ClusterError>>,
     /// `true` if no process with this node's identity listens at the address that the node had before.
     pub(crate) has_vacated: AtomicBool,
@@ -71,7 +71,7 @@ impl RosterExchangeContext {
     }
 }
 
-impl RosterExchange {
+impl QuorumRosterExchange {
     /// Returns the present roster of this node.
     pub fn roster(&self) -> Roster {
         let roster = Roster::of(&self.quorum.borrow().status, self.own.clone(), self.origin.directory);
@@ -94,7 +94,7 @@ impl RosterExchange {
         let request = quorum_roster_request::request(self.cluster, &self.own, &roster);
         let response = connection.call_unlisted(&request).await?;
         let (response, address) = (response.read::<NodeStateResponse<'_>>()?, connection.address());
-        let may_go_on = self.take(&RosterAnswer::of(&response, address, self.cluster, self.own.node));
+        let may_go_on = self.take(&QuorumRosterAnswer::of(&response, address, self.cluster, self.own.node));
         let outdated = || (!may_go_on).then(|| "shows that this node must not take part in the quorum".to_owned());
         match greeting_refusal(&request, expected, &response).or_else(outdated) {
             None => Ok(()),
@@ -110,7 +110,7 @@ impl RosterExchange {
             let own = self.roster();
             while let Some(Ok((address, answer))) = calls.try_join_next() {
                 under_way.remove(&address);
-                let theirs = RosterAnswer::roster(&answer).into_iter();
+                let theirs = QuorumRosterAnswer::roster(&answer).into_iter();
                 told.extend(
                     theirs.flat_map(|theirs| quorum_roster_request::worth_asking(&own, theirs, &self.listener)),
                 );
@@ -132,7 +132,7 @@ impl RosterExchange {
         }
     }
 
-    async fn call(self: Arc<Self>, address: Address, options: ConnectOptions) -> (Address, RosterAnswer) {
+    async fn call(self: Arc<Self>, address: Address, options: ConnectOptions) -> (Address, QuorumRosterAnswer) {
         let own = self.roster();
         let answer = quorum_roster_request::ask(
             &address,
@@ -142,18 +142,18 @@ impl RosterExchange {
         .await;
         if own.former_self().is_some_and(|former| addresses(&former.endpoints, &self.listener).contains(&address)) {
             // The old address may be another name of the present one. A copy of this node there is a reason to stop.
-            self.has_vacated.store(!matches!(answer, RosterAnswer::Unknown), Ordering::Relaxed);
+            self.has_vacated.store(!matches!(answer, QuorumRosterAnswer::Unknown), Ordering::Relaxed);
         }
         self.take(&answer);
         (address, answer)
     }
 
     /// Acts on an answer. Returns whether this node may go on.
-    fn take(&self, answer: &RosterAnswer) -> bool {
+    fn take(&self, answer: &QuorumRosterAnswer) -> bool {
         match answer {
-            RosterAnswer::Roster(theirs) => self.meet(theirs),
-            RosterAnswer::Sketch(theirs) => self.judge(theirs),
-            RosterAnswer::OtherCluster | RosterAnswer::Vacant | RosterAnswer::Unknown => true,
+            QuorumRosterAnswer::Roster(theirs) => self.meet(theirs),
+            QuorumRosterAnswer::Sketch(theirs) => self.judge(theirs),
+            QuorumRosterAnswer::OtherCluster | QuorumRosterAnswer::Vacant | QuorumRosterAnswer::Unknown => true,
         }
     }
 
@@ -162,14 +162,18 @@ impl RosterExchange {
         let own = self.roster();
         let place = |member: &Voter| addresses(&member.endpoints, &self.listener).first().map(Address::to_string);
         let error = match own.judge(theirs) {
-            RosterVerdict::Current => return true,
+            RosterComparisonResult::Current => return true,
             // A new member has no metadata by which it could tell a roster from before it joined.
-            RosterVerdict::Forgotten if own.voters.is_empty() => return true,
+            RosterComparisonResult::Forgotten if own.voters.is_empty() => return true,
             // A controller that was removed while it runs has no clients and no say.
-            RosterVerdict::Forgotten if !self.origin.has_broker && !own.standing.has_leader => return false,
-            RosterVerdict::Outdated | RosterVerdict::Forgotten => ClusterError::Outdated(theirs.own.node),
-            RosterVerdict::Displaced => ClusterError::Twin(theirs.member(own.id()).and_then(place).unwrap_or_default()),
-            RosterVerdict::Copy => ClusterError::Twin(place(&theirs.own).unwrap_or_default()),
+            RosterComparisonResult::Forgotten if !self.origin.has_broker && !own.standing.has_leader => return false,
+            RosterComparisonResult::Outdated | RosterComparisonResult::Forgotten => {
+                ClusterError::Outdated(theirs.own.node)
+            }
+            RosterComparisonResult::Displaced => {
+                ClusterError::Twin(theirs.member(own.id()).and_then(place).unwrap_or_default())
+            }
+            RosterComparisonResult::Copy => ClusterError::Twin(place(&theirs.own).unwrap_or_default()),
         };
         self.errors.send_if_modified(|known| {
             let is_first = known.is_none();

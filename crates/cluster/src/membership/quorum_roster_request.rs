@@ -12,7 +12,7 @@ use super::peer_addresses::addresses;
 
 /// The result of asking an address for a roster.
 #[derive(Debug, Clone)]
-pub enum RosterAnswer {
+pub enum QuorumRosterAnswer {
     /// A node of the same cluster has sent its roster.
     Roster(Box<Roster>),
     /// A node of the same cluster runs an older release, which tells only its voters. The incomplete roster serves
@@ -26,22 +26,22 @@ pub enum RosterAnswer {
     Unknown,
 }
 
-impl RosterAnswer {
+impl QuorumRosterAnswer {
     /// Returns the answer in the `response` from `address`, for a node of `cluster` with the id `own`.
-    pub fn of(response: &NodeStateResponse<'_>, address: &Address, cluster: Uuid, own: BrokerId) -> RosterAnswer {
+    pub fn of(response: &NodeStateResponse<'_>, address: &Address, cluster: Uuid, own: BrokerId) -> QuorumRosterAnswer {
         match Roster::decode(response.roster) {
-            _ if !response.error_code.is_none() => RosterAnswer::Unknown,
-            _ if response.cluster_id != cluster => RosterAnswer::OtherCluster,
-            Ok(roster) => RosterAnswer::Roster(Box::new(roster)),
-            Err(_) => RosterAnswer::Sketch(Box::new(sketch(response, address, own))),
+            _ if !response.error_code.is_none() => QuorumRosterAnswer::Unknown,
+            _ if response.cluster_id != cluster => QuorumRosterAnswer::OtherCluster,
+            Ok(roster) => QuorumRosterAnswer::Roster(Box::new(roster)),
+            Err(_) => QuorumRosterAnswer::Sketch(Box::new(sketch(response, address, own))),
         }
     }
 
     /// Returns the roster, if a node of the same cluster has answered.
     pub fn roster(&self) -> Option<&Roster> {
         match self {
-            RosterAnswer::Roster(roster) | RosterAnswer::Sketch(roster) => Some(roster),
-            RosterAnswer::OtherCluster | RosterAnswer::Vacant | RosterAnswer::Unknown => None,
+            QuorumRosterAnswer::Roster(roster) | QuorumRosterAnswer::Sketch(roster) => Some(roster),
+            QuorumRosterAnswer::OtherCluster | QuorumRosterAnswer::Vacant | QuorumRosterAnswer::Unknown => None,
         }
     }
 }
@@ -53,19 +53,19 @@ pub fn request<'r>(cluster: Uuid, own: &Voter, roster: &'r [u8]) -> NodeStateReq
 }
 
 /// Sends `request` to the node at `address`, on a connection of its own.
-pub async fn ask(address: &Address, options: &ConnectOptions, request: &NodeStateRequest<'_>) -> RosterAnswer {
+pub async fn ask(address: &Address, options: &ConnectOptions, request: &NodeStateRequest<'_>) -> QuorumRosterAnswer {
     let answer = async {
         let connection = Connection::open(address, options).await?;
         if is_kafkas_controller(&connection) {
-            return Ok(RosterAnswer::OtherCluster);
+            return Ok(QuorumRosterAnswer::OtherCluster);
         }
         let response = connection.call_unlisted(request).await?;
-        Ok(RosterAnswer::of(&response.read()?, address, request.cluster_id, BrokerId(request.node_id)))
+        Ok(QuorumRosterAnswer::of(&response.read()?, address, request.cluster_id, BrokerId(request.node_id)))
     };
     match answer.await {
         Ok(answer) => answer,
-        Err(CallError::Connect(ConnectError::NobodyListens { .. })) => RosterAnswer::Vacant,
-        Err(_) => RosterAnswer::Unknown,
+        Err(CallError::Connect(ConnectError::NobodyListens { .. })) => QuorumRosterAnswer::Vacant,
+        Err(_) => QuorumRosterAnswer::Unknown,
     }
 }
 

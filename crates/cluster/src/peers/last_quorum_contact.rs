@@ -16,7 +16,7 @@ const SILENCE_MAX: Duration = Duration::from_secs(2);
 
 /// The times at which messages of the quorum arrived, on the monotonic clock, which begins with the process.
 #[derive(Debug, Default)]
-pub struct QuorumContact {
+pub struct LastQuorumContactTimes {
     /// The time of the latest message of each member of the quorum.
     pub(super) heard: HashMap<BrokerId, Duration>,
     /// The latest time at which this node knew of a leader with a majority; `None` if it never did.
@@ -36,7 +36,7 @@ pub struct QuorumHealth {
     pub silent_voters: Vec<BrokerId>,
 }
 
-impl QuorumContact {
+impl LastQuorumContactTimes {
     pub(super) fn note(&mut self, state: &QuorumState, own: BrokerId, from: BrokerId, now: Duration) {
         if state.status.voters.iter().chain(&state.status.learners).any(|one| one.member.node == from) {
             self.heard.insert(from, now);
@@ -93,7 +93,7 @@ mod tests {
         let leader = Some(BrokerId(1));
         let status = QuorumStatus { leader, voters: (1..=voters).map(voter).collect(), ..QuorumStatus::default() };
         let state = Arc::new(QuorumState { status, is_active: own == 1, ..QuorumState::default() });
-        let mut contact = QuorumContact::default();
+        let mut contact = LastQuorumContactTimes::default();
         for &(from, second) in messages {
             contact.note(&state, BrokerId(own), BrokerId(from), Duration::from_secs(second));
         }

@@ -18,7 +18,7 @@ use tokio::task::AbortHandle;
 use tokio::time::sleep;
 use wire::messages::api_versions::ApiVersionsRequest;
 
-use crate::control::Control;
+use crate::control::MetadataControlHandle;
 use crate::membership::peer_addresses::addresses;
 
 /// The number of refused attempts to connect that are evidence of a dead process.
@@ -34,7 +34,7 @@ const REJECTED_PAUSE_MAX: Duration = Duration::from_secs(600);
 
 /// Keeps a task for each node that `control` wants probed, until the controller has stopped. `listener` is the name of
 /// the listener at which this node connects to others.
-pub async fn probe_nodes(control: Control, connect: ConnectOptions, listener: &str) {
+pub async fn probe_nodes(control: MetadataControlHandle, connect: ConnectOptions, listener: &str) {
     let mut wanted = control.probe_targets();
     let mut tasks: BTreeMap<BrokerId, (ProbeTarget, AbortHandle)> = BTreeMap::new();
     loop {
@@ -59,14 +59,19 @@ struct LivenessProber {
     node: BrokerId,
     addresses: Vec<Address>,
     connect: ConnectOptions,
-    control: Control,
+    control: MetadataControlHandle,
     /// `true` if the node has answered in the present interval.
     has_answered: AtomicBool,
     interval_began: Notify,
 }
 
 impl LivenessProber {
-    fn new(target: &ProbeTarget, control: &Control, connect: &ConnectOptions, listener: &str) -> LivenessProber {
+    fn new(
+        target: &ProbeTarget,
+        control: &MetadataControlHandle,
+        connect: &ConnectOptions,
+        listener: &str,
+    ) -> LivenessProber {
         let addresses = match &target.listeners {
             ProbedListeners::Voter(endpoints) => addresses(endpoints, listener),
             ProbedListeners::Broker(endpoints) => {

@@ -11,13 +11,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use config::Authorization;
+use config::AuthorizerMode;
 use host::Clock;
 use metadata::{Image, LogEnd};
 use net::outgoing::{Address, CallError, Connection, ResponseFrame};
 use observer::{
-    FatalFetchError, FetchResult, ImageUpdate, MetadataFetchTarget, NextMetadataFetch, Observer, ObserverFetchResponse,
-    ReportedLeader, SnapshotChunkResponse,
+    FatalFetchError, MetadataFetchResult, MetadataFetchTarget, MetadataImageUpdate, NextMetadataFetch, Observer,
+    ObserverFetchResponse, ReportedActiveController, SnapshotChunkResponse,
 };
 use partitions::internal_topics::METADATA_TOPIC_ID;
 use record::{BrokerId, LeaderEpoch, Offset, Uuid};
@@ -30,7 +30,7 @@ use wire::{Array, ErrorCode};
 
 use super::broker_lifecycle::task_dependencies::BrokerLifecycleContext;
 use super::{ActiveController, Peers};
-use crate::control::{HostingInbox, QuorumState};
+use crate::control::{MetadataApplierInbox, QuorumState};
 use crate::membership::fatal_error::ClusterError;
 
 /// The longest time that the controller waits for new records, in milliseconds, as in Apache Kafka.
@@ -47,9 +47,9 @@ pub struct MetadataFetcher {
     /// The id of the directory that would hold the node's metadata. Controllers show it to operators.
     pub directory: Uuid,
     /// The setting that says whether this node enforces the ACLs of the cluster.
-    pub authorization: Authorization,
+    pub authorization: AuthorizerMode,
     /// The inbox of the thread that puts new metadata in force.
-    pub hosting: HostingInbox,
+    pub hosting: MetadataApplierInbox,
     /// The state of the quorum for request handlers, which the fetcher replaces.
     pub state: watch::Sender<Arc<QuorumState>>,
 }
@@ -59,7 +59,7 @@ impl Peers {
     /// cluster. The thread `peers` must run.
     pub fn follow(&self, follower: MetadataFetcher, lifecycle: BrokerLifecycleContext) {
         let (clock, peers) = (lifecycle.clock.clone(), self.clone());
-        let silence = ControllerSilence { since: clock.monotonic(), reason: String::new(), is_reported: false };
+        let silence = ControllerOutageTimer { since: clock.monotonic(), reason: String::new(), is_reported: false };
         let task =
             MetadataFetcherTask { peers: peers.clone(), follower, clock, unregistered: Some(lifecycle), silence };
         self.runtime().spawn(async move { peers.report(task.run().await) });
@@ -69,7 +69,7 @@ impl Peers {
     /// `images` are the cluster metadata, which may get ACLs that a node with this `authorization` would ignore.
     pub async fn cluster_error(
         &self,
-        authorization: &Authorization,
+        authorization: &AuthorizerMode,
         mut images: watch::Receiver<Arc<Image>>,
     ) -> ClusterError {
         let mut reported = self.0.cluster_error.subscribe();
@@ -114,11 +114,11 @@ struct MetadataFetcherTask {
     clock: Clock,
     /// The lifecycle of the broker; `None` once the node knows that it can serve in the cluster.
     unregistered: Option<BrokerLifecycleContext>,
-    silence: ControllerSilence,
+    silence: ControllerOutageTimer,
 }
 
 /// The time without an active controller.
-struct ControllerSilence {
+struct ControllerOutageTimer {
     /// The time at which the active controller responded last.
     since: Duration,
     /// The result of the latest attempt to reach the active controller.
@@ -139,7 +139,7 @@ impl MetadataFetcherTask {
                 Ok((_, response)) => self.receive(&position, response),
                 Err(error) => {
                     self.silence.reason = error.to_string();
-                    self.follower.observer.receive(&FetchResult::Nothing, self.clock.monotonic())
+                    self.follower.observer.receive(&MetadataFetchResult::Nothing, self.clock.monotonic())
                 }
             };
             // After a failure the next request gets a new connection.
@@ -233,25 +233,29 @@ impl MetadataFetcherTask {
         &mut self,
         position: &NextMetadataFetch,
         response: &ResponseFrame,
-    ) -> Result<ImageUpdate, FatalFetchError> {
+    ) -> Result<MetadataImageUpdate, FatalFetchError> {
         let now = self.clock.monotonic();
         let observer = &mut self.follower.observer;
         let unreadable = match position.wanted {
             MetadataFetchTarget::Log { .. } => match response.read::<FetchResponse<'_>>() {
-                Ok(response) => return observer.receive(&FetchResult::Fetch(fetched(&response)), now),
+                Ok(response) => return observer.receive(&MetadataFetchResult::Fetch(fetched(&response)), now),
                 Err(error) => error,
             },
             MetadataFetchTarget::Snapshot { .. } => match response.read::<FetchSnapshotResponse<'_>>() {
-                Ok(response) => return observer.receive(&FetchResult::Snapshot(downloaded(&response)), now),
+                Ok(response) => return observer.receive(&MetadataFetchResult::Snapshot(downloaded(&response)), now),
                 Err(error) => error,
             },
         };
         self.silence.reason = unreadable.to_string();
-        observer.receive(&FetchResult::Nothing, now)
+        observer.receive(&MetadataFetchResult::Nothing, now)
     }
 
     /// Carries out the effects of a response that came over `connection`. Fails if the node can't serve in the cluster.
-    fn carry_out(&mut self, progress: ImageUpdate, connection: Option<&Connection>) -> Result<(), ClusterError> {
+    fn carry_out(
+        &mut self,
+        progress: MetadataImageUpdate,
+        connection: Option<&Connection>,
+    ) -> Result<(), ClusterError> {
         if let Some(setback) = &progress.setback {
             tracing::debug!(%setback, "asking again for the metadata log");
             if connection.is_some() {
@@ -345,7 +349,11 @@ fn fetched<'r>(response: &FetchResponse<'r>) -> ObserverFetchResponse<'r> {
     });
     ObserverFetchResponse {
         error_code: error_code.0,
-        leader: ReportedLeader { id: BrokerId(leader.leader_id), epoch: LeaderEpoch(leader.leader_epoch), address },
+        leader: ReportedActiveController {
+            id: BrokerId(leader.leader_id),
+            epoch: LeaderEpoch(leader.leader_epoch),
+            address,
+        },
         high_watermark: Offset(partition.high_watermark),
         diverging_epoch: end(partition.diverging_epoch.end_offset, partition.diverging_epoch.epoch),
         snapshot_id: end(partition.snapshot_id.end_offset, partition.snapshot_id.epoch),
@@ -362,7 +370,11 @@ fn downloaded<'r>(response: &FetchSnapshotResponse<'r>) -> SnapshotChunkResponse
         endpoint.map(|endpoint| observer::ControllerAddress { host: endpoint.host.into(), port: endpoint.port });
     SnapshotChunkResponse {
         error_code: error_code.0,
-        leader: ReportedLeader { id: BrokerId(leader.leader_id), epoch: LeaderEpoch(leader.leader_epoch), address },
+        leader: ReportedActiveController {
+            id: BrokerId(leader.leader_id),
+            epoch: LeaderEpoch(leader.leader_epoch),
+            address,
+        },
         id: LogEnd {
             offset: Offset(partition.snapshot_id.end_offset),
             epoch: LeaderEpoch(partition.snapshot_id.epoch),

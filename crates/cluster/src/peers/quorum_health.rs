@@ -6,7 +6,7 @@ use std::time::Duration;
 use record::BrokerId;
 
 use super::Peers;
-use super::last_quorum_contact::{QuorumContact, QuorumHealth};
+use super::last_quorum_contact::{LastQuorumContactTimes, QuorumHealth};
 
 impl Peers {
     /// Takes note that a message of the controller on node `from` has arrived.
@@ -34,7 +34,7 @@ impl Peers {
         self.contact().health(state, self.0.node, leader, now)
     }
 
-    fn contact(&self) -> MutexGuard<'_, QuorumContact> {
+    fn contact(&self) -> MutexGuard<'_, LastQuorumContactTimes> {
         self.0.contact.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -12,7 +12,7 @@ use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 use wire::messages::quorum_messages::{Member, QuorumMessagesRequest, QuorumMessagesResponse};
 
-use crate::control::{Control, RaftDeliveryReport};
+use crate::control::{MetadataControlHandle, RaftDeliveryReport};
 use crate::membership::peer_addresses::addresses;
 
 /// The version of the messages of the consensus engine that this software speaks.
@@ -30,7 +30,7 @@ pub struct RaftSenderContext {
     /// The name of the listener at which this node connects to others, where they have it.
     pub(super) listener: Arc<str>,
     /// The handle to the node's own controller, which learns the fate of its messages.
-    pub(super) control: Arc<OnceLock<Control>>,
+    pub(super) control: Arc<OnceLock<MetadataControlHandle>>,
 }
 
 impl RaftSenderContext {

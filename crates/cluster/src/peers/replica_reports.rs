@@ -7,6 +7,6 @@ pub mod isr_changes;
 mod leaderless_logs;
 pub mod replica_dirs;
 
-pub use alter_partition::LedPartitions;
+pub use alter_partition::IsrUpdateContext;
 pub use isr_changes::{IsrChange, IsrChangeResults};
 pub use replica_dirs::ReplicaDirs;

@@ -194,13 +194,13 @@ mod tests {
     use host::Clock;
     use metadata::decide::RegisterBroker;
     use net::outgoing::ClientSecurity;
-    use observer::LifecycleTimeouts;
+    use observer::BrokerLifecycleTimeouts;
     use record::Uuid;
     use tokio::sync::watch;
 
     use super::*;
     use crate::peers::PeerConnectOptions;
-    use crate::peers::replica_reports::alter_partition::LedPartitions;
+    use crate::peers::replica_reports::alter_partition::IsrUpdateContext;
     use crate::peers::replica_reports::replica_dirs::ReplicaDirs;
     use partitions::log_dirs::LogDirs;
     use partitions::partition::IsrChangeQueue;
@@ -232,13 +232,18 @@ mod tests {
         let (published, clock) = (Arc::new(ArcSwap::from_pointee(View::default())), Clock::real());
         let lifecycle = BrokerLifecycleContext {
             registration: registration(),
-            timing: LifecycleTimeouts::default(),
+            timing: BrokerLifecycleTimeouts::default(),
             doubts: Default::default(),
             clock: clock.clone(),
             images,
             logs_open,
             replicas: ReplicaDirs { dirs: Arc::new(LogDirs::none()), published: Arc::clone(&published) },
-            led: LedPartitions { queue: IsrChangeQueue::default(), published, max_lag: Duration::from_secs(30), clock },
+            led: IsrUpdateContext {
+                queue: IsrChangeQueue::default(),
+                published,
+                max_lag: Duration::from_secs(30),
+                clock,
+            },
         };
         let connecting = PeerConnectOptions { protection: ClientSecurity::default(), listener: "PLAINTEXT".to_owned() };
         let peers = Peers::new(BrokerId(1), Uuid([1; 16]), connecting, &ClusterConfig::default().times, quorum);

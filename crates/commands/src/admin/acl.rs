@@ -288,7 +288,7 @@ async fn remove(args: &AclRemoveArgs, admin: &Admin, output: OutputFormat) -> Re
     let removed: Outcomes<AclFilter, Vec<Acl>> = admin.delete_acls(&filters).await?;
     if removed.iter().all(|(_, removed)| removed.as_ref().is_ok_and(Vec::is_empty)) {
         return Err(CommandError::of(
-            crate::command_error::FailureKind::Existence,
+            crate::command_error::CommandFailureKind::Existence,
             "no ACL matches: `ottla acl list` shows them",
         ));
     }

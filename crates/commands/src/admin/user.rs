@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use client::{Admin, Mechanism, ScramHash, ScramUser};
 use serde_json::json;
 
-use crate::command_error::{CommandError, FailureKind};
+use crate::command_error::{CommandError, CommandFailureKind};
 use crate::connection::options::ConnectionArgs;
 use crate::connection::password;
 use crate::output::{OutputFormat, table};
@@ -110,7 +110,7 @@ async fn remove(args: &UserRemoveArgs, admin: &Admin, output: OutputFormat) -> R
     let users = admin.list_scram_users().await?;
     let find = |name: &String| {
         let user = users.iter().find(|user| user.name == *name);
-        user.ok_or_else(|| CommandError::of(FailureKind::Existence, format!("there is no user `{name}`")))
+        user.ok_or_else(|| CommandError::of(CommandFailureKind::Existence, format!("there is no user `{name}`")))
     };
     // Either all users are removed or none.
     let mut named = args.names.iter().map(find).collect::<Result<Vec<&ScramUser>, CommandError>>()?;

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use broker::NodeLogin;
+use broker::InterNodeCredentials;
 use client::{Mechanism, Sasl, ScramHash};
 
 use crate::command_error::CommandError;
@@ -42,7 +42,7 @@ impl LoginArgs {
                 false => Ok(Some(Sasl::token_file(file.clone()))),
             };
         }
-        if let Some(NodeLogin { user, password }) = self.with_password()? {
+        if let Some(InterNodeCredentials { user, password }) = self.with_password()? {
             let from_file = || Mechanism::parse(properties.get("sasl.mechanism")?);
             let mechanism = self.mechanism.or_else(from_file).unwrap_or(DEFAULT);
             return Ok(Some(Sasl::with_password(mechanism, user, password)));
@@ -63,7 +63,7 @@ impl LoginArgs {
     }
 
     /// Returns the login with which a node logs in at others; `None` without one.
-    pub fn of_node(&self) -> Result<Option<NodeLogin>, CommandError> {
+    pub fn of_node(&self) -> Result<Option<InterNodeCredentials>, CommandError> {
         if self.mechanism.is_some() || self.token_file.is_some() {
             return Err(CommandError::usage(
                 "a node logs in by a password: set its mechanism with --set sasl.mechanism.inter.broker.protocol=NAME",
@@ -77,7 +77,7 @@ impl LoginArgs {
         self.password_file.as_ref().is_some_and(|file| file.as_os_str() == "-")
     }
 
-    fn with_password(&self) -> Result<Option<NodeLogin>, CommandError> {
+    fn with_password(&self) -> Result<Option<InterNodeCredentials>, CommandError> {
         let Some(user) = self.user.clone() else {
             return match self.password_file {
                 Some(_) => Err(CommandError::usage("--password-file needs --as")),
@@ -91,7 +91,7 @@ impl LoginArgs {
         let missing = || {
             CommandError::usage(format!("--as needs a password: name its file with --password-file, or set {PASSWORD}"))
         };
-        Ok(Some(NodeLogin { user, password: password.ok_or_else(missing)? }))
+        Ok(Some(InterNodeCredentials { user, password: password.ok_or_else(missing)? }))
     }
 }
 

@@ -19,8 +19,8 @@ use crate::input::signals::{SignalListener, StopSignal};
 use crate::output::OutputFormat;
 use crate::output::formatting::{plural, size};
 pub use args::ProduceArgs;
-use delivery_counts::{DeliveryCounts, SentLine};
-use input_lines::InputLines;
+use delivery_counts::{DeliveryCounts, ProducedInputLine};
+use input_lines::ProduceInputLines;
 use progress::ProduceProgress;
 
 /// The largest number of sent lines without an acknowledgement. The next line is sent when the oldest has one.
@@ -30,7 +30,7 @@ const GRACE: Duration = Duration::from_secs(5);
 
 /// Produces a record for each line until the input ends, a signal arrives, or a line can't be delivered.
 pub async fn run(args: ProduceArgs, connect: &ConnectionArgs, output: OutputFormat) -> Result<(), CommandError> {
-    let input = InputLines::open(args.file.as_deref(), args.raw_lines)?;
+    let input = ProduceInputLines::open(args.file.as_deref(), args.raw_lines)?;
     let client = connect.client().await?;
     let timeout = Duration::from_secs(args.delivery_timeout);
     let producer = client.producer(ProducerConfig {
@@ -135,7 +135,7 @@ struct LineProducerTask<'a> {
     args: &'a ProduceArgs,
     producer: &'a Producer,
     progress: &'a ProduceProgress,
-    sent: mpsc::Sender<SentLine>,
+    sent: mpsc::Sender<ProducedInputLine>,
     /// The number of bytes of the input that were read, which the progress bar shows.
     read: u64,
     /// The number of lines that were read, which is also the number of the latest line in error messages.
@@ -145,7 +145,7 @@ struct LineProducerTask<'a> {
 impl LineProducerTask<'_> {
     /// Sends all lines of the input. Can be cancelled at any time, because the counting task has every line that was
     /// sent.
-    async fn all(mut self, mut input: InputLines) -> Result<(), CommandError> {
+    async fn all(mut self, mut input: ProduceInputLines) -> Result<(), CommandError> {
         let headers: Vec<Header<'_>> = self
             .args
             .header
@@ -190,7 +190,7 @@ impl LineProducerTask<'_> {
         };
         self.lines += 1;
         let is_sent = delivery.is_ok();
-        slot.send(SentLine { number: self.lines, len: line.len(), delivery });
+        slot.send(ProducedInputLine { number: self.lines, len: line.len(), delivery });
         Ok(is_sent)
     }
 

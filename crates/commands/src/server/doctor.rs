@@ -3,7 +3,7 @@
 use std::io;
 
 use broker::LogLevels;
-use broker::doctor::{Finding, Severity, examine};
+use broker::doctor::{DoctorFinding, DoctorSeverity, examine};
 use serde_json::json;
 
 use crate::command_error::CommandError;
@@ -28,19 +28,19 @@ pub struct DoctorArgs {
     settings: BrokerArgs,
 }
 
-/// Checks the settings and prints the result of each check. Fails if one of them is [`Severity::Fail`].
+/// Checks the settings and prints the result of each check. Fails if one of them is [`DoctorSeverity::Fail`].
 pub fn run(args: DoctorArgs, connect: &ConnectionArgs, output: OutputFormat) -> Result<(), CommandError> {
     let options = args.settings.options(connect, LogLevels::default())?;
     let findings = examine(&options);
     findings.iter().try_for_each(|finding| print(finding, output))?;
-    match findings.iter().filter(|finding| finding.severity == Severity::Fail).count() {
+    match findings.iter().filter(|finding| finding.severity == DoctorSeverity::Fail).count() {
         0 => Ok(()),
         failed => Err(CommandError::failed(format!("{failed} of {} checks failed", findings.len()))),
     }
 }
 
-fn print(finding: &Finding, output: OutputFormat) -> io::Result<()> {
-    let Finding { severity, subject, text, advice } = finding;
+fn print(finding: &DoctorFinding, output: OutputFormat) -> io::Result<()> {
+    let DoctorFinding { severity, subject, text, advice } = finding;
     let mut people = format!("{severity:<5} {subject}: {text}");
     if !advice.is_empty() {
         people += &format!("\n      -> {advice}");

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use crate::command_error::CommandError;
 use crate::input::file;
 use crate::output::OutputFormat;
-use damage::FileDamage;
+use damage::SegmentFileCorruption;
 
 /// Show the content of log files
 #[derive(Debug, clap::Subcommand)]
@@ -53,7 +53,7 @@ pub fn run(args: &LogDumpArgs, output: OutputFormat) -> Result<(), CommandError>
     };
     // The intact part is shown before the error.
     io::Write::flush(&mut out)?;
-    let Some(FileDamage { position, reason }) = damage else { return Ok(()) };
+    let Some(SegmentFileCorruption { position, reason }) = damage else { return Ok(()) };
     Err(CommandError::failed(format!("{} is damaged from byte {position} on: {reason}", path.display())))
 }
 

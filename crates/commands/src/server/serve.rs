@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
-use broker::{LogLevels, Options, ScramUser, ServeCertificateOptions};
+use broker::{LogLevels, ScramUser, ServeCertificateOptions, ServeOptions};
 use clap::builder::BoolishValueParser;
 use client::Password;
 use host::Rng;
@@ -123,12 +123,12 @@ impl BrokerArgs {
     /// # Errors
     /// With `--env`: the value of a variable with a setting isn't UTF-8. A password can't be read, or a user can't be
     /// added.
-    pub fn options(self, connect: &ConnectionArgs, log_levels: LogLevels) -> Result<Options, CommandError> {
+    pub fn options(self, connect: &ConnectionArgs, log_levels: LogLevels) -> Result<ServeOptions, CommandError> {
         let tls = match (self.tls_cert, self.tls_key) {
             (Some(certificate), Some(key)) => Some(ServeCertificateOptions::Files { certificate, key }),
             _ => self.tls.then_some(ServeCertificateOptions::Private { anyone: self.tls_anyone }),
         };
-        Ok(Options {
+        Ok(ServeOptions {
             config_file: self.config,
             environment: environment(self.env || self.container)?,
             reads_environment: self.env,

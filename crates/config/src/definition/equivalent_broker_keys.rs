@@ -2,7 +2,7 @@
 
 /// One of the broker keys that set the same value, such as `log.retention.hours` for `log.retention.ms`.
 #[derive(Clone, Copy)]
-pub struct KeySynonym {
+pub struct ConfigKeySynonym {
     /// The name of the broker key, such as `log.retention.hours`.
     pub name: &'static str,
     /// The number of milliseconds in one unit of the configuration key's values; 1 also for values that aren't times.
@@ -11,13 +11,13 @@ pub struct KeySynonym {
     pub default: Option<&'static str>,
 }
 
-const fn synonym(name: &'static str, unit_ms: i64, default: Option<&'static str>) -> KeySynonym {
-    KeySynonym { name, unit_ms, default }
+const fn synonym(name: &'static str, unit_ms: i64, default: Option<&'static str>) -> ConfigKeySynonym {
+    ConfigKeySynonym { name, unit_ms, default }
 }
 
 /// The settings that several broker keys can set, each as a list of these keys. The first key in the list that is set
 /// counts, and only the first one in the list can be changed at run time.
-const SETTINGS: &[&[KeySynonym]] = &[
+const SETTINGS: &[&[ConfigKeySynonym]] = &[
     &[
         synonym("log.flush.interval.ms", 1, None),
         synonym("log.flush.scheduler.interval.ms", 1, Some("9223372036854775807")),
@@ -33,6 +33,6 @@ const SETTINGS: &[&[KeySynonym]] = &[
 
 /// Returns all synonyms of the broker key `name`, itself included, by precedence; `None` if the setting has a single
 /// key.
-pub fn of(name: &str) -> Option<&'static [KeySynonym]> {
+pub fn of(name: &str) -> Option<&'static [ConfigKeySynonym]> {
     SETTINGS.iter().copied().find(|synonyms| synonyms.iter().any(|synonym| synonym.name == name))
 }

@@ -2,9 +2,9 @@
 
 use std::borrow::Cow;
 
-use crate::definition::key_support_level::{ConfigKeySupport, ValueRejection};
-use crate::definition::validator::{ConfigType, Validator};
-use crate::error::InvalidValue;
+use crate::definition::key_support_level::{ConfigKeySupport, ConfigValueRejection};
+use crate::definition::validator::{ConfigType, ConfigValueValidator};
+use crate::error::InvalidConfigValue;
 
 /// A configuration key whose values change the settings `C`. Built with a constructor such as [`int`] and the methods
 /// below.
@@ -28,9 +28,9 @@ pub struct ConfigKeyInfo {
     /// The function that returns Ottla's default of the configuration key; `None` where it is that of Kafka.
     pub own_default: Option<fn() -> String>,
     /// The valid values of the configuration key, beyond their type.
-    pub valid: Validator,
+    pub valid: ConfigValueValidator,
     /// The times at which the configuration key can be changed: at startup, at run time, or both.
-    pub scope: UpdateMode,
+    pub scope: ConfigUpdateMode,
     /// The name of the broker's key from which this key takes its default, if it is a key of topics or groups. Empty
     /// without one.
     pub synonym: &'static str,
@@ -42,7 +42,7 @@ pub struct ConfigKeyInfo {
 
 /// The times at which a configuration key can be changed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum UpdateMode {
+pub enum ConfigUpdateMode {
     /// The configuration key can be set only at startup.
     ReadOnly,
     /// The configuration key can be set at startup, and at run time for a single broker.
@@ -67,8 +67,8 @@ const fn key<C>(name: &'static str, kind: ConfigType) -> ConfigKey<C> {
         kind,
         default: None,
         own_default: None,
-        valid: Validator::Any,
-        scope: UpdateMode::ReadOnly,
+        valid: ConfigValueValidator::Any,
+        scope: ConfigUpdateMode::ReadOnly,
         synonym: "",
         internal: false,
         doc: "",
@@ -112,28 +112,28 @@ impl<C> ConfigKey<C> {
 
     /// Limits the configuration key's values to numbers from `least` on.
     pub const fn at_least(self, least: i64) -> Self {
-        self.valid(Validator::AtLeast(least))
+        self.valid(ConfigValueValidator::AtLeast(least))
     }
 
     /// Limits the configuration key's values to numbers from `least` to `most`, both included.
     pub const fn between(self, least: i64, most: i64) -> Self {
-        self.valid(Validator::Between(least, most))
+        self.valid(ConfigValueValidator::Between(least, most))
     }
 
     /// Limits the configuration key's values to these words; a list may have any of them.
     pub const fn one_of(self, words: &'static [&'static str]) -> Self {
-        self.valid(Validator::OneOf(words))
+        self.valid(ConfigValueValidator::OneOf(words))
     }
 
     /// Sets the valid values of the configuration key, beyond their type.
-    pub const fn valid(mut self, valid: Validator) -> Self {
+    pub const fn valid(mut self, valid: ConfigValueValidator) -> Self {
         self.info.valid = valid;
         self
     }
 
     /// Sets the times at which the configuration key can be changed. Without this call, the key can be set only at
     /// startup.
-    pub const fn scope(mut self, scope: UpdateMode) -> Self {
+    pub const fn scope(mut self, scope: ConfigUpdateMode) -> Self {
         self.info.scope = scope;
         self
     }
@@ -151,7 +151,7 @@ impl<C> ConfigKey<C> {
     }
 
     /// Declares that Ottla obeys the configuration key: `set` parses a value and stores it in the settings.
-    pub const fn obeyed(mut self, set: fn(&mut C, &str) -> Result<(), InvalidValue>) -> Self {
+    pub const fn obeyed(mut self, set: fn(&mut C, &str) -> Result<(), InvalidConfigValue>) -> Self {
         self.support = ConfigKeySupport::Obeyed(set);
         self
     }
@@ -181,7 +181,7 @@ impl<C> ConfigKey<C> {
 
     /// Checks `value` and stores it in `settings`. Returns `None`, or the reason why the configuration key has no
     /// effect in Ottla.
-    pub fn apply(&self, settings: &mut C, value: &str) -> Result<Option<&'static str>, ValueRejection> {
+    pub fn apply(&self, settings: &mut C, value: &str) -> Result<Option<&'static str>, ConfigValueRejection> {
         // Checked even for keys without effect, because Kafka refuses such a value too.
         self.info.check(value)?;
         self.support.apply(settings, &self.info.kind.normalize(value))
@@ -190,7 +190,7 @@ impl<C> ConfigKey<C> {
 
 impl ConfigKeyInfo {
     /// Rejects a value that doesn't have the configuration key's type, or that isn't valid for the key.
-    pub fn check(&self, value: &str) -> Result<(), ValueRejection> {
+    pub fn check(&self, value: &str) -> Result<(), ConfigValueRejection> {
         self.kind.check(value)?;
         self.valid.check(self.name, self.kind, value)
     }
@@ -205,6 +205,6 @@ impl ConfigKeyInfo {
 
     /// Returns whether Kafka allows changes of the configuration key at run time.
     pub fn is_dynamic(&self) -> bool {
-        self.scope != UpdateMode::ReadOnly
+        self.scope != ConfigUpdateMode::ReadOnly
     }
 }

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use crate::definition::key_support_level::ValueRejection;
+use crate::definition::key_support_level::ConfigValueRejection;
 
 /// The type of a configuration key's values, with its number in DescribeConfigs (KIP-569).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -47,7 +47,7 @@ impl ConfigType {
     }
 
     /// Rejects a configuration value that doesn't have this type.
-    pub fn check(self, value: &str) -> Result<(), ValueRejection> {
+    pub fn check(self, value: &str) -> Result<(), ConfigValueRejection> {
         let trimmed = value.trim();
         let fits = match self {
             ConfigType::Boolean => {
@@ -82,7 +82,7 @@ impl ConfigType {
 
 /// The valid values of a configuration key, beyond their type.
 #[derive(Debug, Clone, Copy)]
-pub enum Validator {
+pub enum ConfigValueValidator {
     /// Every value of the configuration key's type is valid.
     Any,
     /// Numbers from the given one on are valid.
@@ -106,52 +106,56 @@ pub enum Validator {
     OffsetReset,
 }
 
-impl Validator {
+impl ConfigValueValidator {
     /// Rejects a value of the configuration key `name` that has the right type but isn't valid.
-    pub fn check(self, name: &str, kind: ConfigType, value: &str) -> Result<(), ValueRejection> {
+    pub fn check(self, name: &str, kind: ConfigType, value: &str) -> Result<(), ConfigValueRejection> {
         let trimmed = value.trim();
         match self {
-            Validator::Any => Ok(()),
-            Validator::AtLeast(least) => within(trimmed, least, i64::MAX),
-            Validator::Between(least, most) => within(trimmed, least, most),
-            Validator::BetweenOrMinusOne(least, most) => match within(trimmed, least, most) {
+            ConfigValueValidator::Any => Ok(()),
+            ConfigValueValidator::AtLeast(least) => within(trimmed, least, i64::MAX),
+            ConfigValueValidator::Between(least, most) => within(trimmed, least, most),
+            ConfigValueValidator::BetweenOrMinusOne(least, most) => match within(trimmed, least, most) {
                 Err(_) if trimmed != "-1" => {
                     Err(invalid(trimmed, &format!("Value must be between {least} and {most} or equal to -1")))
                 }
                 _ => Ok(()),
             },
-            Validator::UpTo(most) => match trimmed.parse::<f64>() {
+            ConfigValueValidator::UpTo(most) => match trimmed.parse::<f64>() {
                 Ok(number) if number < 0.0 => Err(invalid(trimmed, "Value must be at least 0")),
                 Ok(number) if number <= most => Ok(()),
                 _ => Err(invalid(trimmed, &format!("Value must be no more than {most}"))),
             },
-            Validator::OneOf(words) if kind == ConfigType::List => {
+            ConfigValueValidator::OneOf(words) if kind == ConfigType::List => {
                 entries(trimmed).try_for_each(|entry| one_of(entry, words))
             }
-            Validator::OneOf(words) => one_of(trimmed, words),
-            Validator::OneOfAnyCase(words) if words.iter().any(|word| word.eq_ignore_ascii_case(trimmed)) => Ok(()),
-            Validator::OneOfAnyCase(words) => {
+            ConfigValueValidator::OneOf(words) => one_of(trimmed, words),
+            ConfigValueValidator::OneOfAnyCase(words)
+                if words.iter().any(|word| word.eq_ignore_ascii_case(trimmed)) =>
+            {
+                Ok(())
+            }
+            ConfigValueValidator::OneOfAnyCase(words) => {
                 Err(invalid(trimmed, &format!("String must be one of (case insensitive): {}", words.join(", "))))
             }
-            Validator::NotEmpty if trimmed.is_empty() => Err(invalid(trimmed, "String must be non-empty")),
-            Validator::NotEmpty => Ok(()),
-            Validator::Replicas => replicas(name, trimmed),
-            Validator::OffsetReset => offset_reset(trimmed),
+            ConfigValueValidator::NotEmpty if trimmed.is_empty() => Err(invalid(trimmed, "String must be non-empty")),
+            ConfigValueValidator::NotEmpty => Ok(()),
+            ConfigValueValidator::Replicas => replicas(name, trimmed),
+            ConfigValueValidator::OffsetReset => offset_reset(trimmed),
         }
     }
 
     /// Returns the valid values in words, for `docs/configs.md`; empty if every value of the type is valid.
     pub fn text(self) -> String {
         match self {
-            Validator::Any => String::new(),
-            Validator::AtLeast(least) => format!("{least} or more"),
-            Validator::Between(least, most) => format!("{least} to {most}"),
-            Validator::BetweenOrMinusOne(least, most) => format!("{least} to {most}, or -1"),
-            Validator::UpTo(most) => format!("0 to {most}"),
-            Validator::OneOf(words) | Validator::OneOfAnyCase(words) => words.join(", "),
-            Validator::NotEmpty => "not empty".to_owned(),
-            Validator::Replicas => "`*`, or partition:broker,...".to_owned(),
-            Validator::OffsetReset => "latest, earliest, by_duration:PnDTnHnMnS".to_owned(),
+            ConfigValueValidator::Any => String::new(),
+            ConfigValueValidator::AtLeast(least) => format!("{least} or more"),
+            ConfigValueValidator::Between(least, most) => format!("{least} to {most}"),
+            ConfigValueValidator::BetweenOrMinusOne(least, most) => format!("{least} to {most}, or -1"),
+            ConfigValueValidator::UpTo(most) => format!("0 to {most}"),
+            ConfigValueValidator::OneOf(words) | ConfigValueValidator::OneOfAnyCase(words) => words.join(", "),
+            ConfigValueValidator::NotEmpty => "not empty".to_owned(),
+            ConfigValueValidator::Replicas => "`*`, or partition:broker,...".to_owned(),
+            ConfigValueValidator::OffsetReset => "latest, earliest, by_duration:PnDTnHnMnS".to_owned(),
         }
     }
 }
@@ -162,7 +166,7 @@ fn entries(value: &str) -> impl Iterator<Item = &str> {
     value.split(',').map(str::trim).filter(move |entry| !entry.is_empty() && seen.insert(*entry))
 }
 
-fn within(value: &str, least: i64, most: i64) -> Result<(), ValueRejection> {
+fn within(value: &str, least: i64, most: i64) -> Result<(), ConfigValueRejection> {
     match value.parse::<i64>() {
         Ok(number) if number < least => Err(invalid(value, &format!("Value must be at least {least}"))),
         Ok(number) if number <= most => Ok(()),
@@ -170,14 +174,14 @@ fn within(value: &str, least: i64, most: i64) -> Result<(), ValueRejection> {
     }
 }
 
-fn one_of(word: &str, words: &[&str]) -> Result<(), ValueRejection> {
+fn one_of(word: &str, words: &[&str]) -> Result<(), ConfigValueRejection> {
     match words.contains(&word) {
         true => Ok(()),
         false => Err(invalid(word, &format!("String must be one of: {}", words.join(", ")))),
     }
 }
 
-fn replicas(name: &str, value: &str) -> Result<(), ValueRejection> {
+fn replicas(name: &str, value: &str) -> Result<(), ConfigValueRejection> {
     let pair = |entry: &str| {
         let (partition, broker) = entry.split_once(':')?;
         (partition.parse::<u32>().is_ok() && broker.parse::<u32>().is_ok()).then_some(())
@@ -194,7 +198,7 @@ fn replicas(name: &str, value: &str) -> Result<(), ValueRejection> {
     }
 }
 
-fn offset_reset(value: &str) -> Result<(), ValueRejection> {
+fn offset_reset(value: &str) -> Result<(), ConfigValueRejection> {
     let duration = |text: &str| {
         let count = text.strip_prefix('P')?;
         let units = count.bytes().all(|b| b.is_ascii_digit() || matches!(b, b'D' | b'T' | b'H' | b'M' | b'S' | b'.'));
@@ -211,6 +215,6 @@ fn offset_reset(value: &str) -> Result<(), ValueRejection> {
     }
 }
 
-fn invalid(value: &str, reason: &str) -> ValueRejection {
-    ValueRejection::Invalid { value: value.to_owned(), reason: reason.to_owned() }
+fn invalid(value: &str, reason: &str) -> ConfigValueRejection {
+    ConfigValueRejection::Invalid { value: value.to_owned(), reason: reason.to_owned() }
 }

@@ -14,7 +14,7 @@ const OF_INTERNAL_TOPICS: [(&str, &str, &str); 1] =
 
 /// A setting from a node's file, environment or options that has no effect.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct OverriddenValue {
+pub struct OverriddenConfigValue {
     /// The key, as the operator wrote it.
     pub key: String,
     /// The value that the node was started with.
@@ -27,7 +27,7 @@ pub struct OverriddenValue {
 
 /// Returns the settings in `config` for which `image` has other values. Passwords and values of config providers
 /// are left out.
-pub fn overridden(config: &Config, image: &Image) -> Vec<OverriddenValue> {
+pub fn overridden(config: &Config, image: &Image) -> Vec<OverriddenConfigValue> {
     // By precedence: only the first stored value is in force.
     let layers = [
         image.broker_configs(config.node_id).map(|configs| (ConfigResource::Broker(config.node_id), &**configs)),
@@ -40,31 +40,31 @@ pub fn overridden(config: &Config, image: &Image) -> Vec<OverriddenValue> {
         let (name, wanted) = as_stored(key, &kind.normalize(value), &config.originals)?;
         let (resource, stored) = layers.iter().flatten().find_map(|(of, configs)| Some((of, configs.value(name)?)))?;
         let differs = kind != ConfigType::Password && kind.normalize(stored) != wanted;
-        differs.then(|| OverriddenValue::new((key, value), resource, (name, stored), &wanted))
+        differs.then(|| OverriddenConfigValue::new((key, value), resource, (name, stored), &wanted))
     });
     let of_topics = OF_INTERNAL_TOPICS.iter().filter_map(|&(key, topic, name)| {
         let (value, configs): (_, &Configs) = (config.originals.get(key)?, &image.topic(topic)?.configs);
         let (wanted, stored) = (ConfigType::Int.normalize(value), configs.value(name)?);
         let resource = ConfigResource::Topic(topic.into());
         (ConfigType::Int.normalize(stored) != wanted)
-            .then(|| OverriddenValue::new((key, value), &resource, (name, stored), &wanted))
+            .then(|| OverriddenConfigValue::new((key, value), &resource, (name, stored), &wanted))
     });
     of_brokers.chain(of_topics).filter(|overridden| !config.provided.has(&overridden.key)).collect()
 }
 
-impl OverriddenValue {
+impl OverriddenConfigValue {
     fn new(
         given: (&str, &str),
         resource: &ConfigResource,
         (name, stored): (&str, &str),
         wanted: &str,
-    ) -> OverriddenValue {
+    ) -> OverriddenConfigValue {
         let option = match resource {
             ConfigResource::Broker(id) => format!("--broker {id}"),
             ConfigResource::Topic(topic) => format!("--topic {topic}"),
             _ => "--broker-defaults".to_owned(),
         };
-        OverriddenValue {
+        OverriddenConfigValue {
             key: given.0.to_owned(),
             value: given.1.trim().to_owned(),
             in_force: format!("{name}={}", stored.trim()),

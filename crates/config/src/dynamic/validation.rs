@@ -9,8 +9,8 @@ use std::path::PathBuf;
 use metadata::decide::ConfigRules;
 use metadata::{ConfigResource, Image, Refusal};
 
-use crate::definition::key::{ConfigKeyInfo, UpdateMode};
-use crate::definition::key_support_level::ValueRejection;
+use crate::definition::key::{ConfigKeyInfo, ConfigUpdateMode};
+use crate::definition::key_support_level::ConfigValueRejection;
 use crate::definition::unsupported_reasons::NO_LISTENER_KEYS;
 use crate::definition::validator::ConfigType;
 use crate::error::HIDDEN;
@@ -18,7 +18,7 @@ use crate::keys;
 use crate::keys::BrokerConfigKey;
 use crate::keys::{client_metrics, group, topic};
 use crate::listeners::tls::CLIENT_AUTH;
-use crate::listeners::unused_security_settings::{self, UnusedKeyReason};
+use crate::listeners::unused_security_settings::{self, UnusedSecurityKeyReason};
 use crate::settings::Config;
 use crate::settings::consumer_group_bounds::ConsumerGroupBounds;
 use crate::settings::{connection_limits, cordoned_log_dirs};
@@ -89,7 +89,7 @@ fn check_broker(configs: &BTreeMap<&str, &str>, for_all: bool) -> Result<(), Ref
     check_open(configs)?;
     let is_of_one = |name: &&str| {
         let key = keys::find_for_listener(name);
-        key.is_some_and(|key| key.info().scope == UpdateMode::PerBroker || keys::split_listener(name).is_some())
+        key.is_some_and(|key| key.info().scope == ConfigUpdateMode::PerBroker || keys::split_listener(name).is_some())
     };
     require_none(
         configs.keys().copied().filter(|name| for_all && is_of_one(name)).collect(),
@@ -141,12 +141,12 @@ fn check_broker_key(name: &str, value: &str) -> Result<(), Refusal> {
     }
 }
 
-fn refusal(key: &BrokerConfigKey, name: &str, value: &str, rejection: &ValueRejection) -> Refusal {
+fn refusal(key: &BrokerConfigKey, name: &str, value: &str, rejection: &ConfigValueRejection) -> Refusal {
     let text = rejection.text(name, if key.info().kind == ConfigType::Password { HIDDEN } else { value });
     match rejection {
         // Kafka answers INVALID_REQUEST for brokers (KAFKA-13609).
-        ValueRejection::Invalid { .. } => Refusal::InvalidRequest(text),
-        ValueRejection::Unsupported(_) => Refusal::InvalidConfig(text),
+        ConfigValueRejection::Invalid { .. } => Refusal::InvalidRequest(text),
+        ConfigValueRejection::Unsupported(_) => Refusal::InvalidConfig(text),
     }
 }
 
@@ -161,7 +161,7 @@ pub fn check_protection(config: &Config, name: &str, value: &str) -> Result<(), 
     match protection_key(name).map(|_| config.why_unused(name)) {
         Some(None) => check_broker_key(name, value),
         // Under a misspelled name, a new certificate or a demand for those of clients would seem to be in force.
-        Some(Some(UnusedKeyReason::UnknownListener))
+        Some(Some(UnusedSecurityKeyReason::UnknownListener))
             if keys::is_store(keys::without_listener(name)) || name.ends_with(CLIENT_AUTH) =>
         {
             Err(Refusal::InvalidRequest(format!("{name}: no listener has this name")))

@@ -30,13 +30,13 @@ pub fn read(file: &str, bytes: &[u8]) -> Result<Vec<(String, String)>, ConfigErr
 /// # Errors
 /// The bytes can't be decoded. The error contains the name `file` and the line.
 pub fn decode(file: &str, bytes: &[u8]) -> Result<String, ConfigError> {
-    let refused = |text_encoding::DecodeError { line, reason }| syntax(file, line, reason);
+    let refused = |text_encoding::TextDecodeError { line, reason }| syntax(file, line, reason);
     text_encoding::decode(bytes).map(|text| text.into_owned()).map_err(refused)
 }
 
 /// Returns the keys and values of a `.properties` file whose `text` is decoded already, like [`read`].
 pub fn parse(file: &str, text: &str) -> Result<Vec<(String, String)>, ConfigError> {
-    let pair = |LogicalLine { number, text }: &LogicalLine| {
+    let pair = |PropertiesLogicalLine { number, text }: &PropertiesLogicalLine| {
         let (key, value) = split(text);
         if key.is_empty() {
             return Err(syntax(file, *number, "a line must be key=value"));
@@ -52,7 +52,7 @@ fn syntax(file: &str, line: usize, reason: &str) -> ConfigError {
 }
 
 /// A line of a `.properties` file, together with the lines that continue it.
-struct LogicalLine {
+struct PropertiesLogicalLine {
     /// The number of the line in the file, from 1; for a line that was continued, that of its first part.
     number: usize,
     text: String,
@@ -60,8 +60,8 @@ struct LogicalLine {
 
 /// Returns the lines of a `.properties` file that are neither blank nor comments. A line that ends with a backslash is
 /// joined with the next one.
-fn logical_lines(text: &str) -> Vec<LogicalLine> {
-    let mut lines: Vec<LogicalLine> = Vec::new();
+fn logical_lines(text: &str) -> Vec<PropertiesLogicalLine> {
+    let mut lines: Vec<PropertiesLogicalLine> = Vec::new();
     let mut continues = false;
     for (index, natural) in text_encoding::lines(text).enumerate() {
         let piece = natural.trim_start_matches(BLANKS);
@@ -71,7 +71,7 @@ fn logical_lines(text: &str) -> Vec<LogicalLine> {
             if piece.is_empty() || piece.starts_with(['#', '!']) {
                 continue;
             }
-            lines.push(LogicalLine { number: index + 1, text: String::new() });
+            lines.push(PropertiesLogicalLine { number: index + 1, text: String::new() });
         }
         continues = ends_with_escape(piece);
         let line = lines.last_mut().expect("a line is pushed before the first one continues it");

@@ -5,7 +5,7 @@ use std::borrow::Cow;
 /// The error for a text file whose bytes cannot be decoded.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("line {line}: {reason}")]
-pub struct DecodeError {
+pub struct TextDecodeError {
     /// The number of the line with the first wrong byte, from 1.
     pub line: usize,
     /// The cause of the error, and the way to repair the file.
@@ -19,11 +19,11 @@ const NUL: &str = "a NUL character: the file is damaged, or it is UTF-16 without
 ///
 /// # Errors
 /// The bytes are not in the encoding of the mark, or the text has a NUL character.
-pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, DecodeError> {
+pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, TextDecodeError> {
     let text = match bytes {
         // Checked first, because the mark of little-endian UTF-32 begins with that of UTF-16.
         [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..] => {
-            return Err(DecodeError { line: 1, reason: "the file is UTF-32; save it as UTF-8" });
+            return Err(TextDecodeError { line: 1, reason: "the file is UTF-32; save it as UTF-8" });
         }
         [0xff, 0xfe, rest @ ..] => Cow::Owned(utf16(rest, u16::from_le_bytes)?),
         [0xfe, 0xff, rest @ ..] => Cow::Owned(utf16(rest, u16::from_be_bytes)?),
@@ -34,7 +34,7 @@ pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, DecodeError> {
         },
     };
     match text.find('\0') {
-        Some(at) => Err(DecodeError { line: line_at(&text[..at]), reason: NUL }),
+        Some(at) => Err(TextDecodeError { line: line_at(&text[..at]), reason: NUL }),
         None => Ok(text),
     }
 }
@@ -52,17 +52,17 @@ pub fn lines(text: &str) -> impl Iterator<Item = &str> {
     })
 }
 
-fn marked_utf8(bytes: &[u8]) -> Result<&str, DecodeError> {
+fn marked_utf8(bytes: &[u8]) -> Result<&str, TextDecodeError> {
     std::str::from_utf8(bytes).map_err(|error| {
         let valid = std::str::from_utf8(&bytes[..error.valid_up_to()]).expect("valid up to there");
-        DecodeError {
+        TextDecodeError {
             line: line_at(valid),
             reason: "the byte-order mark says UTF-8, but this line has other bytes; save the file as UTF-8",
         }
     })
 }
 
-fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, DecodeError> {
+fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, TextDecodeError> {
     let (pairs, odd) = bytes.as_chunks::<2>();
     let mut text = String::with_capacity(pairs.len());
     for decoded in char::decode_utf16(pairs.iter().map(|&pair| unit(pair))) {
@@ -72,9 +72,9 @@ fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, DecodeError> 
     if odd.is_empty() { Ok(text) } else { Err(not_utf16(&text)) }
 }
 
-fn not_utf16(before: &str) -> DecodeError {
+fn not_utf16(before: &str) -> TextDecodeError {
     let reason = "the byte-order mark says UTF-16, but this line has other bytes; save the file as UTF-8";
-    DecodeError { line: line_at(before), reason }
+    TextDecodeError { line: line_at(before), reason }
 }
 
 /// Returns the number of the line, from 1, in which the text that follows `before` begins.

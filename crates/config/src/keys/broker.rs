@@ -31,8 +31,8 @@ use metadata::decide::AlterConfigs;
 
 use super::topic;
 use crate::definition::equivalent_broker_keys;
-use crate::definition::key::{ConfigKey, ConfigKeyInfo, UpdateMode};
-use crate::definition::key_support_level::{ConfigKeySupport, ValueRejection};
+use crate::definition::key::{ConfigKey, ConfigKeyInfo, ConfigUpdateMode};
+use crate::definition::key_support_level::{ConfigKeySupport, ConfigValueRejection};
 use crate::definition::unsupported_reasons::{ONE_LOGIN_SIZE, UNKNOWN_SASL, UNKNOWN_SSL};
 use crate::definition::validator::ConfigType;
 use crate::settings::Config;
@@ -198,7 +198,7 @@ impl BrokerConfigKey {
         match self {
             BrokerConfigKey::Own(key) => key.info,
             BrokerConfigKey::TopicDefault(key) => {
-                ConfigKeyInfo { name: key.info.synonym, synonym: "", scope: UpdateMode::ClusterWide, ..key.info }
+                ConfigKeyInfo { name: key.info.synonym, synonym: "", scope: ConfigUpdateMode::ClusterWide, ..key.info }
             }
         }
     }
@@ -224,7 +224,7 @@ impl BrokerConfigKey {
 
     /// Checks `value` and stores it in `config`. Returns `None`, or the reason why the configuration key has no effect
     /// in Ottla.
-    pub fn apply(&self, config: &mut Config, value: &str) -> Result<Option<&'static str>, ValueRejection> {
+    pub fn apply(&self, config: &mut Config, value: &str) -> Result<Option<&'static str>, ConfigValueRejection> {
         match self {
             BrokerConfigKey::Own(key) => key.apply(config, value),
             BrokerConfigKey::TopicDefault(key) => key.apply(&mut config.topic_defaults, value),

@@ -6,19 +6,19 @@ use std::collections::BTreeMap;
 use metadata::Refusal;
 use regex::{Regex, RegexBuilder};
 
-use crate::definition::key::{ConfigKey, UpdateMode, int, list};
+use crate::definition::key::{ConfigKey, ConfigUpdateMode, int, list};
 
 /// All configuration keys that a subscription to client metrics has in Kafka 4.3 (KIP-714).
 pub const KEYS: &[ConfigKey<()>] = &[
-    int("interval.ms").default("300000").scope(UpdateMode::RunTime).obeyed(|_, _| Ok(())).doc(
+    int("interval.ms").default("300000").scope(ConfigUpdateMode::RunTime).obeyed(|_, _| Ok(())).doc(
         "The time between two pushes of metrics by a client, from 100 ms to an hour. Ottla discards the \
          metrics so far.",
     ),
-    list("match").default("").scope(UpdateMode::RunTime).obeyed(|_, _| Ok(())).doc(
+    list("match").default("").scope(ConfigUpdateMode::RunTime).obeyed(|_, _| Ok(())).doc(
         "The clients that the subscription selects: NAME=PATTERN entries, all of which must match. Empty \
          selects all clients.",
     ),
-    list("metrics").default("").scope(UpdateMode::RunTime).obeyed(|_, _| Ok(())).doc(
+    list("metrics").default("").scope(ConfigUpdateMode::RunTime).obeyed(|_, _| Ok(())).doc(
         "Prefixes of the names of metrics that clients push, and that Ottla discards so far. * selects all \
          metrics, an empty list none.",
     ),
@@ -26,7 +26,7 @@ pub const KEYS: &[ConfigKey<()>] = &[
 
 /// The property of a client that a pattern in the `match` of a metrics subscription is compared with.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ClientProperty {
+pub enum ClientMetricsMatchKey {
     /// The client's instance id, which the broker assigned for its metrics (`client_instance_id`).
     InstanceId,
     /// The `client.id` that the client was configured with.
@@ -41,16 +41,16 @@ pub enum ClientProperty {
     SourcePort,
 }
 
-impl ClientProperty {
+impl ClientMetricsMatchKey {
     /// Returns the property of clients that Kafka calls `name`; `None` for an unknown name.
-    fn named(name: &str) -> Option<ClientProperty> {
+    fn named(name: &str) -> Option<ClientMetricsMatchKey> {
         Some(match name {
-            "client_instance_id" => ClientProperty::InstanceId,
-            "client_id" => ClientProperty::ClientId,
-            "client_software_name" => ClientProperty::SoftwareName,
-            "client_software_version" => ClientProperty::SoftwareVersion,
-            "client_source_address" => ClientProperty::SourceAddress,
-            "client_source_port" => ClientProperty::SourcePort,
+            "client_instance_id" => ClientMetricsMatchKey::InstanceId,
+            "client_id" => ClientMetricsMatchKey::ClientId,
+            "client_software_name" => ClientMetricsMatchKey::SoftwareName,
+            "client_software_version" => ClientMetricsMatchKey::SoftwareVersion,
+            "client_source_address" => ClientMetricsMatchKey::SourceAddress,
+            "client_source_port" => ClientMetricsMatchKey::SourcePort,
             _ => return None,
         })
     }
@@ -69,15 +69,15 @@ const PATTERN_BYTES_MAX: usize = 256 << 10;
 /// # Errors
 /// The first entry that isn't `NAME=PATTERN` with a valid pattern. Patterns are regular expressions that take linear
 /// time, so those of Java that look ahead or back are refused.
-pub fn patterns(value: &str) -> Result<Vec<(ClientProperty, Regex)>, &str> {
+pub fn patterns(value: &str) -> Result<Vec<(ClientMetricsMatchKey, Regex)>, &str> {
     let entries = value.split(',').map(str::trim).filter(|entry| !entry.is_empty());
     entries.map(|entry| pattern(entry).ok_or(entry)).collect()
 }
 
-fn pattern(entry: &str) -> Option<(ClientProperty, Regex)> {
+fn pattern(entry: &str) -> Option<(ClientMetricsMatchKey, Regex)> {
     let (subject, pattern) = entry.split_once('=').filter(|(_, pattern)| !pattern.is_empty())?;
     let whole = RegexBuilder::new(&format!("^(?:{pattern})$")).size_limit(PATTERN_BYTES_MAX).build();
-    Some((ClientProperty::named(subject.trim())?, whole.ok()?))
+    Some((ClientMetricsMatchKey::named(subject.trim())?, whole.ok()?))
 }
 
 /// Rejects configs that a subscription to client metrics can't have, with Kafka's error messages.

@@ -8,11 +8,11 @@ use std::collections::BTreeMap;
 use metadata::Refusal;
 use record::{Compression, TimestampType};
 
-use crate::definition::key::{ConfigKey, UpdateMode, double, flag, int, list, long, text};
+use crate::definition::key::{ConfigKey, ConfigUpdateMode, double, flag, int, list, long, text};
 use crate::definition::unsupported_reasons::NO_REMOTE;
-use crate::definition::validator::Validator;
+use crate::definition::validator::ConfigValueValidator;
 use crate::definition::value_parsers::{boolean, decimal, millis, number, put};
-use crate::error::InvalidValue;
+use crate::error::InvalidConfigValue;
 use crate::settings::replication::ThrottledReplicas;
 pub use crate::settings::topic::CleanupPolicy;
 use crate::settings::topic::TopicConfig;
@@ -22,7 +22,7 @@ pub const KEYS: &[ConfigKey<TopicConfig>] = &[
     list("cleanup.policy")
         .default("delete")
         .one_of(&["compact", "delete"])
-        .scope(UpdateMode::RunTime)
+        .scope(ConfigUpdateMode::RunTime)
         .synonym("log.cleanup.policy")
         .obeyed(|c: &mut TopicConfig, v| put(&mut c.cleanup, Ok(CleanupPolicy::of(v))))
         .doc(
@@ -31,50 +31,50 @@ pub const KEYS: &[ConfigKey<TopicConfig>] = &[
         ),
     int("compression.gzip.level")
         .default("-1")
-        .valid(Validator::BetweenOrMinusOne(1, 9))
-        .scope(UpdateMode::RunTime)
+        .valid(ConfigValueValidator::BetweenOrMinusOne(1, 9))
+        .scope(ConfigUpdateMode::RunTime)
         .synonym("compression.gzip.level")
         .obeyed(|c: &mut TopicConfig, v| put(&mut c.gzip_level, gzip_level(v)))
         .doc("The compression level of gzip."),
     int("compression.lz4.level")
         .default("9")
         .between(1, 17)
-        .scope(UpdateMode::RunTime)
+        .scope(ConfigUpdateMode::RunTime)
         .synonym("compression.lz4.level")
         .no_effect(ONE_LZ4)
         .doc("The compression level of lz4."),
     text("compression.type")
         .default("producer")
         .one_of(&["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"])
-        .scope(UpdateMode::RunTime)
+        .scope(ConfigUpdateMode::RunTime)
         .synonym("compression.type")
         .obeyed(|c: &mut TopicConfig, v| put(&mut c.compression, compression(v)))
         .doc("The compression of stored batches; producer keeps the one that the producer chose."),
     int("compression.zstd.level")
         .default("3")
         .between(-131_072, 22)
-        .scope(UpdateMode::RunTime)
+        .scope(ConfigUpdateMode::RunTime)
         .synonym("compression.zstd.level")
         .obeyed(|c: &mut TopicConfig, v| put(&mut c.zstd_level, number(v)))
         .doc("The compression level of zstd."),
     long("delete.retention.ms")
         .default("86400000")
         .at_least(0)
-        .scope(UpdateMode::RunTime)
+        .scope(ConfigUpdateMode::RunTime)
         .synonym("log.cleaner.delete.retention.ms")
         .obeyed(|c: &mut TopicConfig, v| put(&mut c.compaction.delete_retention_ms, number(v)))
         .doc("The time for which a compacted topic keeps tombstones after their first compaction."),
     long("file.delete.delay.ms")
         .default("60000")
         .at_least(0)
-        .scope(UpdateMode::RunTime)
+        .scope(ConfigUpdateMode::RunTime)
         .synonym("log.segment.delete.delay.ms")
         .obeyed(|c: &mut TopicConfig, v| put(&mut c.file_delete_delay, millis(v)))
         .doc("The time from the deletion of a segment to the deletion of its files."),
     long("flush.messages")
         .default("9223372036854775807")
         .at_least(1)
-        .scope(UpdateMode::RunTime)
+        .scope(ConfigUpdateMode::RunTime)
         .synonym("log.flush.interval.messages")
         .obeyed(|c: &mut TopicConfig, v| put(&mut c.flush_messages, number(v)))
         .doc(
@@ -84,169 +84,169 @@ pub const KEYS: &[ConfigKey<TopicConfig>] = &[
     long("flush.ms")
         .default("9223372036854775807")
         .at_least(0)
-        .scope(UpdateMode::RunTime)
+        .scope(ConfigUpdateMode::RunTime)
         .synonym("log.flush.interval.ms")
         .obeyed(|c: &mut TopicConfig, v| put(&mut c.flush_ms, number(v)))
         .doc("The longest time until a record is flushed to disk."),
     list("follower.replication.throttled.replicas")
         .default("")
-        .valid(Validator::Replicas)
-        .scope(UpdateMode::RunTime)
+        .valid(ConfigValueValidator::Replicas)
+        .scope(ConfigUpdateMode::RunTime)
         .obeyed(|c: &mut TopicConfig, v| put(&mut c.throttled_followers, ThrottledReplicas::parse(v)))
         .doc("The replicas that fetch from their leader at a limited rate."),
     int("index.interval.bytes")
         .default("4096")
         .at_least(0)
-        .scope(UpdateMode::RunTime)
+        .scope(ConfigUpdateMode::RunTime)
         .synonym("log.index.interval.bytes")
         .obeyed(|c: &mut TopicConfig, v| put(&mut c.index_interval_bytes, number(v)))
         .doc("The number of log bytes between two index entries."),
     list("leader.replication.throttled.replicas")
         .default("")
-        .valid(Validator::Replicas)
-        .scope(UpdateMode::RunTime)
+        .valid(ConfigValueValidator::Replicas)
+        .scope(ConfigUpdateMode::RunTime)
         .obeyed(|c: &mut TopicConfig, v| put(&mut c.throttled_leaders, ThrottledReplicas::parse(v)))
         .doc("The replicas to which the leader sends at a limited rate."),
     long("local.retention.bytes")
         .default("-2")
         .at_least(-2)
-        .scope(UpdateMode::RunTime)
+        .scope(ConfigUpdateMode::RunTime)
         .synonym("log.local.retention.bytes")
         .no_effect(NOT_TIERED)
         .doc("The size of the part of a tiered log that stays on the broker's disk."),
     long("local.retention.ms")
         .default("-2")
         .at_least(-2)
-        .scope(UpdateMode::RunTime)
+        .scope(ConfigUpdateMode::RunTime)
         .synonym("log.local.retention.ms")
         .no_effect(NOT_TIERED)
         .doc("The time for which the records of a tiered log stay on the broker's disk."),
     long("max.compaction.lag.ms")
         .default("9223372036854775807")
         .at_least(1)
-        .scope(UpdateMode::RunTime)
+        .scope(ConfigUpdateMode::RunTime)
         .synonym("log.cleaner.max.compaction.lag.ms")
         .obeyed(|c: &mut TopicConfig, v| put(&mut c.compaction.max_lag_ms, number(v)))
         .doc("The longest time for which a record stays uncompacted."),
     int("max.message.bytes")
         .default("1048588")
         .at_least(0)
-        .scope(UpdateMode::RunTime)
+        .scope(ConfigUpdateMode::RunTime)
         .synonym("message.max.bytes")
         .obeyed(|c: &mut TopicConfig, v| put(&mut c.max_message_bytes, number(v)))
         .doc("The size of the largest record batch, with its header."),
     long("message.timestamp.after.max.ms")
         .default("3600000")
         .at_least(0)
-        .scope(UpdateMode::RunTime)
+        .scope(ConfigUpdateMode::RunTime)
         .synonym("log.message.timestamp.after.max.ms")
         .obeyed(|c: &mut TopicConfig, v| put(&mut c.timestamp_after_max_ms, number(v)))
         .doc("The most that a record's timestamp may be ahead of the broker's clock."),
     long("message.timestamp.before.max.ms")
         .default("9223372036854775807")
         .at_least(0)
-        .scope(UpdateMode::RunTime)
+        .scope(ConfigUpdateMode::RunTime)
         .synonym("log.message.timestamp.before.max.ms")
         .obeyed(|c: &mut TopicConfig, v| put(&mut c.timestamp_before_max_ms, number(v)))
         .doc("The most that a record's timestamp may be behind the broker's clock."),
     text("message.timestamp.type")
         .default("CreateTime")
         .one_of(&["CreateTime", "LogAppendTime"])
-        .scope(UpdateMode::RunTime)
+        .scope(ConfigUpdateMode::RunTime)
         .synonym("log.message.timestamp.type")
         .obeyed(|c: &mut TopicConfig, v| put(&mut c.timestamp_type, timestamp_type(v)))
         .doc("The timestamp of stored records: the one that the producer set, or the time of the append."),
     double("min.cleanable.dirty.ratio")
         .default("0.5")
-        .valid(Validator::UpTo(1.0))
-        .scope(UpdateMode::RunTime)
+        .valid(ConfigValueValidator::UpTo(1.0))
+        .scope(ConfigUpdateMode::RunTime)
         .synonym("log.cleaner.min.cleanable.ratio")
         .obeyed(|c: &mut TopicConfig, v| put(&mut c.min_dirty_ratio, decimal(v)))
         .doc("The uncompacted part of a log from which on it is compacted."),
     long("min.compaction.lag.ms")
         .default("0")
         .at_least(0)
-        .scope(UpdateMode::RunTime)
+        .scope(ConfigUpdateMode::RunTime)
         .synonym("log.cleaner.min.compaction.lag.ms")
         .obeyed(|c: &mut TopicConfig, v| put(&mut c.compaction.min_lag_ms, number(v)))
         .doc("The shortest time for which a record stays uncompacted."),
     int("min.insync.replicas")
         .default("1")
         .at_least(1)
-        .scope(UpdateMode::RunTime)
+        .scope(ConfigUpdateMode::RunTime)
         .synonym("min.insync.replicas")
         .obeyed(|c: &mut TopicConfig, v| put(&mut c.min_insync_replicas, number(v)))
         .doc("The number of replicas that must be in sync for acks=all; never more than the topic has replicas."),
     flag("preallocate")
         .default("false")
-        .scope(UpdateMode::RunTime)
+        .scope(ConfigUpdateMode::RunTime)
         .synonym("log.preallocate")
         .no_effect(PREALLOCATED)
         .doc("Reserves the disk space of a segment when the segment begins."),
     flag("remote.log.copy.disable")
         .default("false")
-        .scope(UpdateMode::RunTime)
+        .scope(ConfigUpdateMode::RunTime)
         .no_effect(NOT_TIERED)
         .doc("Stops copying the segments of a tiered log to remote storage."),
     flag("remote.log.delete.on.disable")
         .default("false")
-        .scope(UpdateMode::RunTime)
+        .scope(ConfigUpdateMode::RunTime)
         .no_effect(NOT_TIERED)
         .doc("Deletes a topic's segments in remote storage when tiered storage is turned off for it."),
     flag("remote.storage.enable")
         .default("false")
-        .scope(UpdateMode::RunTime)
+        .scope(ConfigUpdateMode::RunTime)
         .only_default(NO_REMOTE)
         .doc("Copies segments to remote storage."),
     long("retention.bytes")
         .default("-1")
-        .scope(UpdateMode::RunTime)
+        .scope(ConfigUpdateMode::RunTime)
         .synonym("log.retention.bytes")
         .obeyed(|c: &mut TopicConfig, v| put(&mut c.retention_bytes, number(v)))
         .doc("The size of a partition above which its oldest segments are deleted; -1 for no limit."),
     long("retention.ms")
         .default("604800000")
         .at_least(-1)
-        .scope(UpdateMode::RunTime)
+        .scope(ConfigUpdateMode::RunTime)
         .synonym("log.retention.ms")
         .obeyed(|c: &mut TopicConfig, v| put(&mut c.retention_ms, number(v)))
         .doc("The time for which records are kept; -1 for no limit."),
     int("segment.bytes")
         .default("1073741824")
         .at_least(1_048_576)
-        .scope(UpdateMode::RunTime)
+        .scope(ConfigUpdateMode::RunTime)
         .synonym("log.segment.bytes")
         .obeyed(|c: &mut TopicConfig, v| put(&mut c.segment_bytes, number(v)))
         .doc("The largest size of a segment."),
     int("segment.index.bytes")
         .default("10485760")
         .at_least(4)
-        .scope(UpdateMode::RunTime)
+        .scope(ConfigUpdateMode::RunTime)
         .synonym("log.index.size.max.bytes")
         .obeyed(|c: &mut TopicConfig, v| put(&mut c.segment_index_bytes, number(v)))
         .doc("The size of an index at which its segment ends."),
     long("segment.jitter.ms")
         .default("0")
         .at_least(0)
-        .scope(UpdateMode::RunTime)
+        .scope(ConfigUpdateMode::RunTime)
         .synonym("log.roll.jitter.ms")
         .obeyed(|c: &mut TopicConfig, v| put(&mut c.segment_jitter_ms, number(v)))
         .doc("The largest random time by which a segment ends earlier, so that not all segments end at once."),
     long("segment.ms")
         .default("604800000")
         .at_least(1)
-        .scope(UpdateMode::RunTime)
+        .scope(ConfigUpdateMode::RunTime)
         .synonym("log.roll.ms")
         .obeyed(|c: &mut TopicConfig, v| put(&mut c.segment_ms, number(v)))
         .doc("The age at which a segment ends, even if it isn't full."),
     flag("unclean.leader.election.enable")
         .default("false")
-        .scope(UpdateMode::RunTime)
+        .scope(ConfigUpdateMode::RunTime)
         .synonym("unclean.leader.election.enable")
         .obeyed(|c: &mut TopicConfig, v| put(&mut c.unclean_leader_election, boolean(v)))
         .doc("Allows a replica that isn't in sync to become the leader, which loses records."),
     int("internal.segment.bytes")
-        .scope(UpdateMode::RunTime)
+        .scope(ConfigUpdateMode::RunTime)
         .internal()
         .no_effect(OF_TESTS)
         .doc("The largest size of a segment, for tests."),
@@ -275,27 +275,27 @@ pub fn check(configs: &BTreeMap<&str, &str>) -> Result<(), Refusal> {
 }
 
 /// Parses the value of `compression.type`. Returns `None` for `producer`, which keeps the producer's compression.
-fn compression(value: &str) -> Result<Option<Compression>, InvalidValue> {
+fn compression(value: &str) -> Result<Option<Compression>, InvalidConfigValue> {
     match value.trim() {
         "producer" => Ok(None),
         "uncompressed" => Ok(Some(Compression::None)),
         name => {
             let codec = Compression::ALL.into_iter().find(|codec| codec.name() == name);
-            codec.map(Some).ok_or_else(|| InvalidValue::new("there is no such codec"))
+            codec.map(Some).ok_or_else(|| InvalidConfigValue::new("there is no such codec"))
         }
     }
 }
 
 /// Parses the value of `compression.gzip.level`. Returns `None` for -1, gzip's default.
-fn gzip_level(value: &str) -> Result<Option<i32>, InvalidValue> {
+fn gzip_level(value: &str) -> Result<Option<i32>, InvalidConfigValue> {
     number(value).map(|level: i32| Some(level).filter(|level| *level != -1))
 }
 
-fn timestamp_type(value: &str) -> Result<TimestampType, InvalidValue> {
+fn timestamp_type(value: &str) -> Result<TimestampType, InvalidConfigValue> {
     match value.trim() {
         "CreateTime" => Ok(TimestampType::CreateTime),
         "LogAppendTime" => Ok(TimestampType::LogAppendTime),
-        _ => Err(InvalidValue::new("there is no such timestamp type")),
+        _ => Err(InvalidConfigValue::new("there is no such timestamp type")),
     }
 }
 
@@ -306,7 +306,7 @@ impl TopicConfig {
     pub fn with_stored<'p>(
         &self,
         pairs: impl IntoIterator<Item = (&'p str, &'p str)>,
-    ) -> (TopicConfig, Vec<InvalidValue>) {
+    ) -> (TopicConfig, Vec<InvalidConfigValue>) {
         let (mut config, mut ignored) = (self.clone(), Vec::new());
         for (name, value) in pairs {
             match config.with([(name, Some(value))]) {
@@ -330,14 +330,17 @@ impl TopicConfig {
     pub fn with<'p>(
         &self,
         pairs: impl IntoIterator<Item = (&'p str, Option<&'p str>)>,
-    ) -> Result<TopicConfig, InvalidValue> {
+    ) -> Result<TopicConfig, InvalidConfigValue> {
         let mut config = self.clone();
         for (name, value) in pairs {
-            let value = value
-                .ok_or_else(|| InvalidValue::new(format!("Null value not supported for topic configs: {name}")))?;
+            let value = value.ok_or_else(|| {
+                InvalidConfigValue::new(format!("Null value not supported for topic configs: {name}"))
+            })?;
             let known = KEYS.iter().find(|key| key.info.name == name);
-            let known = known.ok_or_else(|| InvalidValue::new(format!("Unknown topic config name: {name}")))?;
-            known.apply(&mut config, value).map_err(|rejection| InvalidValue::new(rejection.text(name, value)))?;
+            let known = known.ok_or_else(|| InvalidConfigValue::new(format!("Unknown topic config name: {name}")))?;
+            known
+                .apply(&mut config, value)
+                .map_err(|rejection| InvalidConfigValue::new(rejection.text(name, value)))?;
         }
         Ok(config)
     }

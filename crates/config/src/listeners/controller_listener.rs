@@ -7,7 +7,7 @@ use metadata::SecurityProtocol;
 use crate::error::ConfigError;
 use crate::listeners::tls::CLIENT_AUTH;
 use crate::settings::Config;
-use crate::settings::authorization::Authorization;
+use crate::settings::authorization::AuthorizerMode;
 use crate::settings::listener_addresses::Listener;
 
 impl Config {
@@ -83,7 +83,7 @@ impl Config {
         let is_open =
             |listener: &Listener| listener.protocol() == SecurityProtocol::Plaintext && !is_local(&listener.bind.host);
         let serves_everybody =
-            !matches!(self.authorization, Authorization::On(_)) && self.listeners.iter().all(is_open);
+            !matches!(self.authorization, AuthorizerMode::On(_)) && self.listeners.iter().all(is_open);
         !self.cluster.roles.broker || is_named_for_others && (knows_users(listener) || is_container && serves_everybody)
     }
 }

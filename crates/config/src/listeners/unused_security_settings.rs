@@ -17,7 +17,7 @@ const OAUTHBEARER: &str = "oauthbearer";
 
 /// The reason why a key of TLS or SASL has no effect on a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum UnusedKeyReason {
+pub enum UnusedSecurityKeyReason {
     /// No listener is encrypted.
     NoEncryption,
     /// No listener has logins.
@@ -36,24 +36,24 @@ pub enum UnusedKeyReason {
     NotNeeded,
 }
 
-impl fmt::Display for UnusedKeyReason {
+impl fmt::Display for UnusedSecurityKeyReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            UnusedKeyReason::NoEncryption => {
+            UnusedSecurityKeyReason::NoEncryption => {
                 f.write_str("no listener is encrypted; listeners=SSL://HOST:PORT would be")
             }
-            UnusedKeyReason::NoLogins => {
+            UnusedSecurityKeyReason::NoLogins => {
                 f.write_str("no listener has logins; listeners=SASL_SSL://HOST:PORT would have them")
             }
-            UnusedKeyReason::UnknownListener => f.write_str("no listener has this name"),
-            UnusedKeyReason::OtherNodes => f.write_str("only other nodes have this listener"),
-            UnusedKeyReason::NotEncrypted(name) => write!(f, "the listener {name} is not encrypted"),
-            UnusedKeyReason::WithoutLogins(name) => write!(f, "nobody logs in at the listener {name}"),
-            UnusedKeyReason::ClientLogin => f.write_str(
+            UnusedSecurityKeyReason::UnknownListener => f.write_str("no listener has this name"),
+            UnusedSecurityKeyReason::OtherNodes => f.write_str("only other nodes have this listener"),
+            UnusedSecurityKeyReason::NotEncrypted(name) => write!(f, "the listener {name} is not encrypted"),
+            UnusedSecurityKeyReason::WithoutLogins(name) => write!(f, "nobody logs in at the listener {name}"),
+            UnusedSecurityKeyReason::ClientLogin => f.write_str(
                 "the login of a broker belongs to a listener and a mechanism, as in \
                  listener.name.NAME.scram-sha-512.sasl.jaas.config",
             ),
-            UnusedKeyReason::NotNeeded => f.write_str("no listener of this node needs it"),
+            UnusedSecurityKeyReason::NotNeeded => f.write_str("no listener of this node needs it"),
         }
     }
 }
@@ -88,13 +88,15 @@ impl Config {
             let Some(unused) = self.why_unused(name) else { continue };
             let is_mistake = match unused {
                 // An operator who sets such keys but no listeners expects protection that the default lacks.
-                UnusedKeyReason::NoEncryption
-                | UnusedKeyReason::NoLogins
-                | UnusedKeyReason::NotEncrypted(_)
-                | UnusedKeyReason::WithoutLogins(_) => !has_own_listeners,
+                UnusedSecurityKeyReason::NoEncryption
+                | UnusedSecurityKeyReason::NoLogins
+                | UnusedSecurityKeyReason::NotEncrypted(_)
+                | UnusedSecurityKeyReason::WithoutLogins(_) => !has_own_listeners,
                 // Under a misspelled name, the real listener would demand no certificates.
-                UnusedKeyReason::UnknownListener => self.cluster.roles.broker && name.ends_with(CLIENT_AUTH),
-                UnusedKeyReason::OtherNodes | UnusedKeyReason::ClientLogin | UnusedKeyReason::NotNeeded => false,
+                UnusedSecurityKeyReason::UnknownListener => self.cluster.roles.broker && name.ends_with(CLIENT_AUTH),
+                UnusedSecurityKeyReason::OtherNodes
+                | UnusedSecurityKeyReason::ClientLogin
+                | UnusedSecurityKeyReason::NotNeeded => false,
             };
             if is_mistake {
                 let is_secret = keys::find_for_listener(name).is_none() || keys::is_password(name);
@@ -109,7 +111,7 @@ impl Config {
     }
 
     /// Returns the reason why no listener uses `name`, a key of TLS or SASL; `None` if one does.
-    pub(crate) fn why_unused(&self, name: &str) -> Option<UnusedKeyReason> {
+    pub(crate) fn why_unused(&self, name: &str) -> Option<UnusedSecurityKeyReason> {
         let key = keys::without_listener(name);
         let is_of_tls = key.starts_with("ssl.");
         let fits = |protocol: SecurityProtocol| if is_of_tls { protocol.is_encrypted() } else { protocol.has_sasl() };
@@ -119,22 +121,26 @@ impl Config {
         let Some(wanted) = wanted else {
             let mut fitting = self.protocols().filter(|(_, protocol)| fits(*protocol)).peekable();
             if fitting.peek().is_none() {
-                return Some(if is_of_tls { UnusedKeyReason::NoEncryption } else { UnusedKeyReason::NoLogins });
+                return Some(if is_of_tls {
+                    UnusedSecurityKeyReason::NoEncryption
+                } else {
+                    UnusedSecurityKeyReason::NoLogins
+                });
             }
             let uses = |listener| self.own_value(listener, key).is_none() && self.needs(listener, None, key);
             return match key {
-                JAAS => Some(UnusedKeyReason::ClientLogin),
-                _ => (!fitting.any(|(listener, _)| uses(listener))).then_some(UnusedKeyReason::NotNeeded),
+                JAAS => Some(UnusedSecurityKeyReason::ClientLogin),
+                _ => (!fitting.any(|(listener, _)| uses(listener))).then_some(UnusedSecurityKeyReason::NotNeeded),
             };
         };
         match self.protocols().find(|(listener, _)| listener.eq_ignore_ascii_case(wanted)) {
             Some((listener, protocol)) if fits(protocol) => {
-                (!self.needs(listener, mechanism, key)).then_some(UnusedKeyReason::NotNeeded)
+                (!self.needs(listener, mechanism, key)).then_some(UnusedSecurityKeyReason::NotNeeded)
             }
-            Some((listener, _)) if is_of_tls => Some(UnusedKeyReason::NotEncrypted(listener.to_owned())),
-            Some((listener, _)) => Some(UnusedKeyReason::WithoutLogins(listener.to_owned())),
-            None if self.unresolved.listeners.mentions(wanted) => Some(UnusedKeyReason::OtherNodes),
-            None => Some(UnusedKeyReason::UnknownListener),
+            Some((listener, _)) if is_of_tls => Some(UnusedSecurityKeyReason::NotEncrypted(listener.to_owned())),
+            Some((listener, _)) => Some(UnusedSecurityKeyReason::WithoutLogins(listener.to_owned())),
+            None if self.unresolved.listeners.mentions(wanted) => Some(UnusedSecurityKeyReason::OtherNodes),
+            None => Some(UnusedSecurityKeyReason::UnknownListener),
         }
     }
 

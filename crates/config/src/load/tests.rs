@@ -2,7 +2,7 @@
 //! that dangerous or contradictory ones are refused.
 
 use super::*;
-use crate::settings::authorization::Authorization;
+use crate::settings::authorization::AuthorizerMode;
 use crate::settings::interdependent_keys::RawInterdependentSettings;
 use crate::settings::listener_addresses::{Endpoint, Listener};
 
@@ -305,7 +305,7 @@ fn setting_a_key_to_its_default_changes_nothing() {
         config.listeners = config.unresolved.listeners.resolve().unwrap();
         config.unresolved = RawInterdependentSettings::default();
         // An empty `authorizer.class.name` says more than none.
-        config.authorization = Authorization::default();
+        config.authorization = AuthorizerMode::default();
         // An operator who sets these times wants nothing to happen earlier.
         config.cluster.times.suspects_silent |= key.info().name == "broker.session.timeout.ms";
         config.replication.returns_leaders |= key.info().name == "leader.imbalance.check.interval.seconds";

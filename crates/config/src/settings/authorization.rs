@@ -5,10 +5,10 @@ mod tests;
 
 use std::collections::{BTreeMap, HashSet};
 
-use access::{Principal, Settings};
+use access::{AuthorizerSettings, Principal};
 
 use crate::definition::value_parsers::boolean;
-use crate::error::{ConfigError, InvalidValue};
+use crate::error::{ConfigError, InvalidConfigValue};
 
 /// The value of `authorizer.class.name` that switches the authorizer on: the class of Apache Kafka that decides in the
 /// same way.
@@ -25,23 +25,23 @@ const WITHOUT_CLASS: &str = "without an authorizer every client may do everythin
 
 /// The use of ACLs, as `authorizer.class.name` sets it.
 #[derive(Debug, Clone, Default)]
-pub enum Authorization {
+pub enum AuthorizerMode {
     /// The key isn't set. All clients may do everything, and a cluster with ACLs is refused.
     #[default]
     Unset,
     /// The key is empty: the operator wants all clients to do everything, whatever ACLs the cluster has.
     Off,
     /// ACLs decide what clients may do.
-    On(Settings),
+    On(AuthorizerSettings),
 }
 
-impl Authorization {
+impl AuthorizerMode {
     /// Parses the value of `authorizer.class.name`.
-    pub(crate) fn parse(class: &str) -> Result<Authorization, InvalidValue> {
+    pub(crate) fn parse(class: &str) -> Result<AuthorizerMode, InvalidConfigValue> {
         match class {
-            "" => Ok(Authorization::Off),
-            STANDARD_AUTHORIZER => Ok(Authorization::On(Settings::default())),
-            _ => Err(InvalidValue::new(format!(
+            "" => Ok(AuthorizerMode::Off),
+            STANDARD_AUTHORIZER => Ok(AuthorizerMode::On(AuthorizerSettings::default())),
+            _ => Err(InvalidConfigValue::new(format!(
                 "Ottla loads no Java classes, but decides like {STANDARD_AUTHORIZER}: set that one"
             ))),
         }
@@ -56,7 +56,7 @@ impl Authorization {
     pub(crate) fn resolve(&mut self, originals: &BTreeMap<String, String>) -> Result<Vec<String>, ConfigError> {
         let set = KEYS.into_iter().filter_map(|key| Some((key, originals.get(key)?)));
         match self {
-            Authorization::On(settings) => {
+            AuthorizerMode::On(settings) => {
                 for (key, value) in set {
                     let invalid = |reason| ConfigError::invalid(key, value, reason);
                     match key {
@@ -71,12 +71,12 @@ impl Authorization {
                     .collect())
             }
             // Starting without an authorizer would allow every client what the operator meant to restrict.
-            Authorization::Unset if let Some((key, value)) = set.clone().find(needs_authorizer) => {
+            AuthorizerMode::Unset if let Some((key, value)) = set.clone().find(needs_authorizer) => {
                 let reason =
                     format!("{WITHOUT_CLASS}: set authorizer.class.name={STANDARD_AUTHORIZER}, or remove this key");
                 Err(ConfigError::invalid(key, value, reason))
             }
-            Authorization::Off | Authorization::Unset => {
+            AuthorizerMode::Off | AuthorizerMode::Unset => {
                 Ok(set.map(|(key, _)| format!("{key} has no effect: {WITHOUT_CLASS}")).collect())
             }
         }
@@ -93,11 +93,13 @@ fn needs_authorizer((key, value): &(&str, &String)) -> bool {
     if *key == SUPER_USERS { !value.is_empty() } else { boolean(value) != Ok(true) }
 }
 
-fn super_users(value: &str) -> Result<HashSet<Principal>, InvalidValue> {
+fn super_users(value: &str) -> Result<HashSet<Principal>, InvalidConfigValue> {
     let users = value.split(';').map(str::trim).filter(|user| !user.is_empty());
     let principal = |user| {
         Principal::parse(user).ok_or_else(|| {
-            InvalidValue::new(format!("`{user}` is no principal: separate principals such as User:alice by semicolons"))
+            InvalidConfigValue::new(format!(
+                "`{user}` is no principal: separate principals such as User:alice by semicolons"
+            ))
         })
     };
     users.map(principal).collect()

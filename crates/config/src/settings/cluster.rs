@@ -10,7 +10,7 @@ use metadata::SecurityProtocol;
 use record::BrokerId;
 
 use super::listener_addresses::{Endpoint, Listener};
-use crate::error::{ConfigError, InvalidValue};
+use crate::error::{ConfigError, InvalidConfigValue};
 
 /// The settings of a node as a member of a cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -177,19 +177,19 @@ impl RawInterNodeSettings {
 }
 
 /// Parses `process.roles`, whose words were checked before. Refuses an empty list.
-pub fn roles(value: &str) -> Result<ProcessRoles, InvalidValue> {
+pub fn roles(value: &str) -> Result<ProcessRoles, InvalidConfigValue> {
     let has = |role| value.split(',').any(|word| word.trim() == role);
     match (has("broker"), has("controller")) {
-        (false, false) => Err(InvalidValue::new("a role is needed: broker, controller, or both")),
+        (false, false) => Err(InvalidConfigValue::new("a role is needed: broker, controller, or both")),
         (broker, controller) => Ok(ProcessRoles { broker, controller }),
     }
 }
 
 /// Parses a list of `HOST:PORT`, such as the value of `controller.quorum.bootstrap.servers`.
-pub fn addresses(value: &str) -> Result<Vec<SeedAddress>, InvalidValue> {
+pub fn addresses(value: &str) -> Result<Vec<SeedAddress>, InvalidConfigValue> {
     let parse = |entry: &str| {
-        let address =
-            Endpoint::parse(entry).ok_or_else(|| InvalidValue::new(format!("expected HOST:PORT, not {entry}")))?;
+        let address = Endpoint::parse(entry)
+            .ok_or_else(|| InvalidConfigValue::new(format!("expected HOST:PORT, not {entry}")))?;
         Ok(SeedAddress { id: None, address })
     };
     entries(value).map(parse).collect()
@@ -197,20 +197,21 @@ pub fn addresses(value: &str) -> Result<Vec<SeedAddress>, InvalidValue> {
 
 /// Parses a list of `ID@HOST:PORT`, the value of `controller.quorum.voters`. Leaves out entries with the host 0.0.0.0,
 /// by which Kafka names voters whose address isn't known yet.
-pub fn voters(value: &str) -> Result<Vec<SeedAddress>, InvalidValue> {
+pub fn voters(value: &str) -> Result<Vec<SeedAddress>, InvalidConfigValue> {
     let parse = |entry: &str| {
         let (id, address) = entry.split_once('@')?;
         let id: i32 = id.trim().parse().ok().filter(|id| *id >= 0)?;
         Some(SeedAddress { id: Some(BrokerId(id)), address: Endpoint::parse(address)? })
     };
-    let parsed = entries(value)
-        .map(|entry| parse(entry).ok_or_else(|| InvalidValue::new(format!("expected ID@HOST:PORT, not {entry}"))));
+    let parsed = entries(value).map(|entry| {
+        parse(entry).ok_or_else(|| InvalidConfigValue::new(format!("expected ID@HOST:PORT, not {entry}")))
+    });
     parsed.filter(|voter| !matches!(voter, Ok(voter) if voter.address.host == "0.0.0.0")).collect()
 }
 
 /// Parses a number of milliseconds from 0 on. Returns at least one millisecond, because work that repeats after no time
 /// would never end.
-pub fn period(value: &str) -> Result<Duration, InvalidValue> {
+pub fn period(value: &str) -> Result<Duration, InvalidConfigValue> {
     crate::definition::value_parsers::millis(value).map(|period| period.max(Duration::from_millis(1)))
 }
 

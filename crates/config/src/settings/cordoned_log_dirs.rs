@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use crate::error::InvalidValue;
+use crate::error::InvalidConfigValue;
 
 /// The name of the configuration key for log directories that get no new partitions.
 pub const KEY: &str = "cordoned.log.dirs";
@@ -18,17 +18,17 @@ pub fn entries(value: &str) -> Vec<String> {
 ///
 /// # Errors
 /// Kafka's error message for this mistake at startup.
-pub fn check(entries: &[String], log_dirs: &[PathBuf]) -> Result<(), InvalidValue> {
+pub fn check(entries: &[String], log_dirs: &[PathBuf]) -> Result<(), InvalidConfigValue> {
     if entries == [ALL] {
         return Ok(());
     }
     if entries.iter().any(|entry| entry == ALL) {
-        return Err(InvalidValue::new(format!("When {KEY} is set to {ALL}, it must not contain other values")));
+        return Err(InvalidConfigValue::new(format!("When {KEY} is set to {ALL}, it must not contain other values")));
     }
     let missing: Vec<&str> = missing(entries, log_dirs).collect();
     match missing.is_empty() {
         true => Ok(()),
-        false => Err(InvalidValue::new(format!(
+        false => Err(InvalidConfigValue::new(format!(
             "All entries in {KEY} must be present in log.dirs or log.dir. Missing entries : {}",
             missing.join(",")
         ))),
@@ -39,14 +39,14 @@ pub fn check(entries: &[String], log_dirs: &[PathBuf]) -> Result<(), InvalidValu
 ///
 /// # Errors
 /// Kafka's error message for this mistake at run time.
-pub fn check_change(value: &str, log_dirs: &[PathBuf]) -> Result<(), InvalidValue> {
+pub fn check_change(value: &str, log_dirs: &[PathBuf]) -> Result<(), InvalidConfigValue> {
     let entries = entries(value);
     if entries == [ALL] {
         return Ok(());
     }
     match missing(&entries, log_dirs).next() {
         None => Ok(()),
-        Some(entry) => Err(InvalidValue::new(format!(
+        Some(entry) => Err(InvalidConfigValue::new(format!(
             "Invalid entry in {KEY}: {entry}. All cordoned log dirs must be entries of log.dirs or log.dir."
         ))),
     }

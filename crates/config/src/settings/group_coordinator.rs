@@ -7,8 +7,8 @@ use std::time::Duration;
 use coordinator::{MigrationPolicy, Settings};
 use record::Compression;
 
-use super::consumer_group_bounds::{ConsumerGroupBounds, ValueRange};
-use crate::error::{ConfigError, InvalidValue};
+use super::consumer_group_bounds::{ConsumerGroupBounds, GroupSettingRange};
+use crate::error::{ConfigError, InvalidConfigValue};
 
 /// The settings of the group coordinator and of its topic `__consumer_offsets`, as read at startup.
 #[derive(Debug, Clone)]
@@ -52,7 +52,7 @@ impl GroupCoordinatorConfig {
         let millis = |time: Duration| i64::try_from(time.as_millis()).unwrap_or(i64::MAX);
         let (session, heartbeat) = (millis(consumer.session_timeout), millis(consumer.heartbeat_interval));
         let key = |setting: &str| format!("group.consumer.{setting}");
-        for (setting, value, ValueRange { least, most }) in [
+        for (setting, value, GroupSettingRange { least, most }) in [
             ("session.timeout.ms", session, bounds.session_timeout),
             ("heartbeat.interval.ms", heartbeat, bounds.heartbeat_interval),
             ("assignment.interval.ms", millis(consumer.assignment_interval), bounds.assignment_interval),
@@ -78,47 +78,47 @@ impl GroupCoordinatorConfig {
 }
 
 /// Parses the number that stands for a compression type in `offsets.topic.compression.codec`: 0 to 4.
-pub fn codec(value: &str) -> Result<Compression, InvalidValue> {
+pub fn codec(value: &str) -> Result<Compression, InvalidConfigValue> {
     match value.trim() {
         "0" => Ok(Compression::None),
         "1" => Ok(Compression::Gzip),
         "2" => Ok(Compression::Snappy),
         "3" => Ok(Compression::Lz4),
         "4" => Ok(Compression::Zstd),
-        _ => Err(InvalidValue::new(format!("Unknown compression type id: {}", value.trim()))),
+        _ => Err(InvalidConfigValue::new(format!("Unknown compression type id: {}", value.trim()))),
     }
 }
 
 /// Parses the value of `group.consumer.migration.policy`, in upper or lower case.
-pub fn migration_policy(value: &str) -> Result<MigrationPolicy, InvalidValue> {
+pub fn migration_policy(value: &str) -> Result<MigrationPolicy, InvalidConfigValue> {
     match value.trim().to_ascii_lowercase().as_str() {
         "bidirectional" => Ok(MigrationPolicy::Bidirectional),
         "upgrade" => Ok(MigrationPolicy::Upgrade),
         "downgrade" => Ok(MigrationPolicy::Downgrade),
         "disabled" => Ok(MigrationPolicy::Disabled),
-        _ => Err(InvalidValue::new("there is no such policy")),
+        _ => Err(InvalidConfigValue::new("there is no such policy")),
     }
 }
 
 /// Parses the value of `group.consumer.assignors`, a list of assignors, each by its name or by the name of its class in
 /// Kafka. Returns their names.
-pub fn assignors(value: &str) -> Result<Vec<Arc<str>>, InvalidValue> {
+pub fn assignors(value: &str) -> Result<Vec<Arc<str>>, InvalidConfigValue> {
     let parse = |name: &str| match name {
         "uniform" | "org.apache.kafka.coordinator.group.assignor.UniformAssignor" => Ok("uniform".into()),
         "range" | "org.apache.kafka.coordinator.group.assignor.RangeAssignor" => Ok("range".into()),
-        other => Err(InvalidValue::new(format!("unknown assignor {other}: Ottla has uniform and range"))),
+        other => Err(InvalidConfigValue::new(format!("unknown assignor {other}: Ottla has uniform and range"))),
     };
     let names = value.split(',').map(str::trim).filter(|name| !name.is_empty());
     let assignors: Vec<_> = names.map(parse).collect::<Result<_, _>>()?;
-    if assignors.is_empty() { Err(InvalidValue::new("at least one assignor is needed")) } else { Ok(assignors) }
+    if assignors.is_empty() { Err(InvalidConfigValue::new("at least one assignor is needed")) } else { Ok(assignors) }
 }
 
 /// Returns whether a value of `group.coordinator.rebalance.protocols` has `consumer`. Refuses a list without `classic`,
 /// as Kafka does.
-pub fn serves_consumer_protocol(value: &str) -> Result<bool, InvalidValue> {
+pub fn serves_consumer_protocol(value: &str) -> Result<bool, InvalidConfigValue> {
     let mut protocols = value.split(',').map(str::trim);
     if protocols.clone().any(|protocol| protocol == "classic") {
         return Ok(protocols.any(|protocol| protocol == "consumer"));
     }
-    Err(InvalidValue::new("Disabling the 'classic' protocol is not supported."))
+    Err(InvalidConfigValue::new("Disabling the 'classic' protocol is not supported."))
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use crate::error::FileError;
+use crate::error::ConfigFileError;
 
 /// The file with Java's login configuration (`java.security.auth.login.config`). `Debug` shows only the path.
 #[derive(Clone)]
@@ -12,7 +12,7 @@ pub struct JaasFile {
     pub path: String,
     /// The text of the file, or the reason why it can't be read. As in Kafka, the error counts only for a listener
     /// without `sasl.jaas.config`.
-    pub text: Result<String, FileError>,
+    pub text: Result<String, ConfigFileError>,
     /// Java's system properties (`-DNAME=VALUE`), which the file may contain as `${NAME}`.
     pub properties: BTreeMap<String, String>,
 }

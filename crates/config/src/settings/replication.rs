@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use record::{BrokerId, PartitionIndex};
 
-use crate::error::InvalidValue;
+use crate::error::InvalidConfigValue;
 
 /// The name of the configuration key for the rate at which leaders on a broker send to throttled replicas.
 pub(crate) const LEADER_RATE: &str = "leader.replication.throttled.rate";
@@ -131,7 +131,7 @@ impl ThrottledReplicas {
     }
 
     /// Parses a valid list of replicas: `*` for all, or `partition:broker` entries.
-    pub(crate) fn parse(value: &str) -> Result<ThrottledReplicas, InvalidValue> {
+    pub(crate) fn parse(value: &str) -> Result<ThrottledReplicas, InvalidConfigValue> {
         let replica = |entry: &str| {
             let (partition, broker) = entry.split_once(':')?;
             Some((PartitionIndex(partition.trim().parse().ok()?), BrokerId(broker.trim().parse().ok()?)))
@@ -144,7 +144,7 @@ impl ThrottledReplicas {
                 let listed: Option<Vec<_>> = entries.map(replica).collect();
                 listed
                     .map(ThrottledReplicas::Listed)
-                    .ok_or_else(|| InvalidValue::new("Expected partition:broker entries"))
+                    .ok_or_else(|| InvalidConfigValue::new("Expected partition:broker entries"))
             }
         }
     }
@@ -152,11 +152,11 @@ impl ThrottledReplicas {
 
 /// Parses the name of the Java class that chooses the replica from which a consumer reads. Returns `true` for the one
 /// that prefers the consumer's rack. Without a class, consumers read from the leader.
-pub(crate) fn selector(class: &str) -> Result<bool, InvalidValue> {
+pub(crate) fn selector(class: &str) -> Result<bool, InvalidConfigValue> {
     match class.trim() {
         "" => Ok(false),
         "org.apache.kafka.common.replica.RackAwareReplicaSelector" => Ok(true),
-        _ => Err(InvalidValue::new(
+        _ => Err(InvalidConfigValue::new(
             "Ottla loads no Java classes. It has org.apache.kafka.common.replica.RackAwareReplicaSelector",
         )),
     }
@@ -164,19 +164,19 @@ pub(crate) fn selector(class: &str) -> Result<bool, InvalidValue> {
 
 /// Parses a number of milliseconds. Returns at least one millisecond: a shorter wait, which Kafka accepts, would make a
 /// follower fetch without a pause.
-pub(crate) fn wait(value: &str) -> Result<Duration, InvalidValue> {
+pub(crate) fn wait(value: &str) -> Result<Duration, InvalidConfigValue> {
     let millis: i64 = crate::definition::value_parsers::number(value)?;
     Ok(Duration::from_millis(millis.max(1).unsigned_abs()))
 }
 
 /// Parses a number of bytes. A negative one, which Kafka accepts, means 0.
-pub(crate) fn bytes(value: &str) -> Result<u32, InvalidValue> {
+pub(crate) fn bytes(value: &str) -> Result<u32, InvalidConfigValue> {
     let bytes: i64 = crate::definition::value_parsers::number(value)?;
     Ok(u32::try_from(bytes.max(0)).unwrap_or(u32::MAX))
 }
 
 /// Parses a number of seconds, at least one.
-pub(crate) fn seconds(value: &str) -> Result<Duration, InvalidValue> {
+pub(crate) fn seconds(value: &str) -> Result<Duration, InvalidConfigValue> {
     let seconds: i64 = crate::definition::value_parsers::number(value)?;
     Ok(Duration::from_secs(seconds.max(1).unsigned_abs()))
 }

@@ -14,7 +14,7 @@ use std::path::{Component, Path, PathBuf};
 
 use regex::Regex;
 
-use crate::error::InvalidValue;
+use crate::error::InvalidConfigValue;
 use crate::file_format::properties;
 use crate::settings::listener_addresses::entries;
 use crate::sources::StartupConfigSources;
@@ -53,7 +53,7 @@ impl<'s> ConfigProviders<'s> {
     ///
     /// # Errors
     /// A placeholder can't be filled. The text names the cause, and no provided value.
-    pub fn fill(&self, value: &str) -> Result<ResolvedConfigValue, InvalidValue> {
+    pub fn fill(&self, value: &str) -> Result<ResolvedConfigValue, InvalidConfigValue> {
         let (mut filled, mut rest) = (ResolvedConfigValue { value: String::new(), provided: Vec::new() }, value);
         while let Some((before, after)) = rest.split_once("${") {
             let Some((inside, after)) = after.split_once('}') else { break };
@@ -73,9 +73,9 @@ impl<'s> ConfigProviders<'s> {
         Ok(filled)
     }
 
-    fn look_up(&self, provider: &str, path: &str, name: &str) -> Result<String, InvalidValue> {
+    fn look_up(&self, provider: &str, path: &str, name: &str) -> Result<String, InvalidConfigValue> {
         if !self.declared.get(KEY).is_some_and(|names| entries(names).any(|other| other == provider)) {
-            return Err(InvalidValue::new(format!(
+            return Err(InvalidConfigValue::new(format!(
                 "the value has a placeholder ${{{provider}:...}}, but {KEY} lacks `{provider}`: add it there"
             )));
         }
@@ -84,60 +84,63 @@ impl<'s> ConfigProviders<'s> {
             (Some("EnvVarConfigProvider"), _) | (None, "env") => self.variable(provider, path, name),
             (Some("FileConfigProvider"), _) | (None, "file") => self.in_file(provider, path, name),
             (Some("DirectoryConfigProvider"), _) | (None, "dir") => self.in_directory(provider, path, name),
-            _ => Err(InvalidValue::new(format!(
+            _ => Err(InvalidConfigValue::new(format!(
                 "Ottla loads no Java classes: set {KEY}.{provider}.class to {PACKAGE}EnvVarConfigProvider, \
                  FileConfigProvider or DirectoryConfigProvider"
             ))),
         };
-        found.map_err(|reason| InvalidValue::new(format!("the config provider `{provider}`: {reason}")))
+        found.map_err(|reason| InvalidConfigValue::new(format!("the config provider `{provider}`: {reason}")))
     }
 
-    fn variable(&self, provider: &str, path: &str, name: &str) -> Result<String, InvalidValue> {
+    fn variable(&self, provider: &str, path: &str, name: &str) -> Result<String, InvalidConfigValue> {
         if !path.is_empty() {
-            return Err(InvalidValue::new(format!(
+            return Err(InvalidConfigValue::new(format!(
                 "variables have no path and no default: write ${{{provider}:NAME}}"
             )));
         }
         if let Some(pattern) = self.setting(provider, "param.allowlist.pattern") {
             // Java's `matches` compares the whole name.
             let allowed = Regex::new(&format!("^(?:{pattern})$"));
-            if !allowed.map_err(|_| InvalidValue::new("allowlist.pattern is no regular expression"))?.is_match(name) {
-                return Err(InvalidValue::new(format!("allowlist.pattern doesn't allow the variable {name}")));
+            if !allowed
+                .map_err(|_| InvalidConfigValue::new("allowlist.pattern is no regular expression"))?
+                .is_match(name)
+            {
+                return Err(InvalidConfigValue::new(format!("allowlist.pattern doesn't allow the variable {name}")));
             }
         }
         let found = self.sources.environment.iter().find(|(other, _)| other == name);
         found
             .map(|(_, value)| value.clone())
-            .ok_or_else(|| InvalidValue::new(format!("the variable {name} is not set, or not UTF-8")))
+            .ok_or_else(|| InvalidConfigValue::new(format!("the variable {name} is not set, or not UTF-8")))
     }
 
-    fn in_file(&self, provider: &str, path: &str, key: &str) -> Result<String, InvalidValue> {
+    fn in_file(&self, provider: &str, path: &str, key: &str) -> Result<String, InvalidConfigValue> {
         self.check_path(provider, path)?;
-        let text = self.sources.files.text(path).map_err(InvalidValue::new)?;
-        let pairs = properties::parse(path, &text).map_err(InvalidValue::new)?;
+        let text = self.sources.files.text(path).map_err(InvalidConfigValue::new)?;
+        let pairs = properties::parse(path, &text).map_err(InvalidConfigValue::new)?;
         // The last value of a repeated key counts.
         let found = pairs.into_iter().rev().find(|(other, _)| other == key);
-        found.map(|(_, value)| value).ok_or_else(|| InvalidValue::new(format!("{path} has no key {key}")))
+        found.map(|(_, value)| value).ok_or_else(|| InvalidConfigValue::new(format!("{path} has no key {key}")))
     }
 
-    fn in_directory(&self, provider: &str, path: &str, name: &str) -> Result<String, InvalidValue> {
+    fn in_directory(&self, provider: &str, path: &str, name: &str) -> Result<String, InvalidConfigValue> {
         self.check_path(provider, path)?;
         // Only the directory was checked against `allowed.paths`, so the name must not leave it.
         match name.contains('/') {
-            true => Err(InvalidValue::new(format!("{name} is not the name of a file in {path}"))),
-            false => self.sources.files.value(&format!("{path}/{name}")).map_err(InvalidValue::new),
+            true => Err(InvalidConfigValue::new(format!("{name} is not the name of a file in {path}"))),
+            false => self.sources.files.value(&format!("{path}/{name}")).map_err(InvalidConfigValue::new),
         }
     }
 
     /// Refuses a path outside of the provider's `allowed.paths` (KIP-993).
-    fn check_path(&self, provider: &str, path: &str) -> Result<(), InvalidValue> {
+    fn check_path(&self, provider: &str, path: &str) -> Result<(), InvalidConfigValue> {
         if path.is_empty() {
-            return Err(InvalidValue::new(format!("the path is missing: write ${{{provider}:PATH:NAME}}")));
+            return Err(InvalidConfigValue::new(format!("the path is missing: write ${{{provider}:PATH:NAME}}")));
         }
         match self.setting(provider, "param.allowed.paths").filter(|allowed| !allowed.is_empty()) {
             // Without normalizing, `..` would lead out of an allowed directory.
             Some(allowed) if !entries(allowed).any(|allowed| normalized(path).starts_with(normalized(allowed))) => {
-                Err(InvalidValue::new(format!("allowed.paths doesn't allow {path}")))
+                Err(InvalidConfigValue::new(format!("allowed.paths doesn't allow {path}")))
             }
             _ => Ok(()),
         }

@@ -13,7 +13,7 @@ use crate::file_format::properties;
 use crate::keys;
 use crate::listeners::tls::CLIENT_AUTH;
 use crate::settings::Config;
-use crate::settings::authorization::Authorization;
+use crate::settings::authorization::AuthorizerMode;
 use crate::settings::listener_addresses::RawListenerSettings;
 use crate::sources::StartupConfigSources;
 
@@ -81,7 +81,7 @@ pub fn check_unread(sources: &StartupConfigSources, config: &Config) -> Result<O
         own.is_encrypted && !own.has_sasl && config.listener_value(&own.name, CLIENT_AUTH) != Some("required")
     });
     let lacking = known.iter().find(|(_, key, value)| match key.as_str() {
-        "authorizer.class.name" => !value.is_empty() && matches!(config.authorization, Authorization::Unset),
+        "authorizer.class.name" => !value.is_empty() && matches!(config.authorization, AuthorizerMode::Unset),
         "listeners" | "advertised.listeners" | "listener.security.protocol.map" => lacks_protocol,
         key => key.ends_with(CLIENT_AUTH) && *value == "required" && takes_strangers,
     });

@@ -1,22 +1,22 @@
-//! [`FileReader`]: access to the files that settings name, such as those with passwords.
+//! [`ConfigFileReader`]: access to the files that settings name, such as those with passwords.
 
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
-use crate::error::FileError;
+use crate::error::ConfigFileError;
 use crate::file_format::text_encoding;
 
 type ReadFileFn = dyn Fn(&Path) -> io::Result<Vec<u8>> + Send + Sync;
 
 /// The files that settings may name. With the default, no file exists.
 #[derive(Clone, Default)]
-pub struct FileReader(Option<Arc<ReadFileFn>>);
+pub struct ConfigFileReader(Option<Arc<ReadFileFn>>);
 
-impl FileReader {
+impl ConfigFileReader {
     /// Returns the files whose content `read` returns.
-    pub fn new(read: impl Fn(&Path) -> io::Result<Vec<u8>> + Send + Sync + 'static) -> FileReader {
-        FileReader(Some(Arc::new(read)))
+    pub fn new(read: impl Fn(&Path) -> io::Result<Vec<u8>> + Send + Sync + 'static) -> ConfigFileReader {
+        ConfigFileReader(Some(Arc::new(read)))
     }
 
     /// Returns whether there is a file at `path`. One that can't be read counts, so that its error is reported.
@@ -27,15 +27,15 @@ impl FileReader {
     }
 
     /// Returns the text of a file.
-    pub(crate) fn text(&self, path: &str) -> Result<String, FileError> {
-        let bytes = self.read(path).map_err(|error| FileError(format!("cannot read {path}: {error}")))?;
+    pub(crate) fn text(&self, path: &str) -> Result<String, ConfigFileError> {
+        let bytes = self.read(path).map_err(|error| ConfigFileError(format!("cannot read {path}: {error}")))?;
         let text = text_encoding::decode(&bytes)
-            .map_err(|error| FileError(format!("{path}:{}: {}", error.line, error.reason)))?;
+            .map_err(|error| ConfigFileError(format!("{path}:{}: {}", error.line, error.reason)))?;
         Ok(text.into_owned())
     }
 
     /// Returns the text of a file with a single value, without the line break at its end.
-    pub(crate) fn value(&self, path: &str) -> Result<String, FileError> {
+    pub(crate) fn value(&self, path: &str) -> Result<String, ConfigFileError> {
         Ok(self.text(path)?.trim_end_matches(['\r', '\n']).to_owned())
     }
 

@@ -4,16 +4,16 @@
 use std::time::Duration;
 
 use metadata::decide::ReplaceSuspectedBrokers;
-use metadata::{Intent, LogEnd, Reply};
+use metadata::{LogEnd, MetadataOp, Reply};
 use quorum::{RaftMessage, RaftMessageError};
 use record::BrokerId;
 use record::planted::{self, Bug};
 
-use super::{Controller, ControllerEffects, Now, TICK, check_epoch};
+use super::{Controller, ControllerEffects, CurrentTime, TICK, check_epoch};
 use crate::failure_detection::broker_sessions::BrokerTransition;
 use crate::failure_detection::probe;
 use crate::failure_detection::probe::{ProbeResult, ProbeTarget};
-use crate::request::{Answer, Request, RequestError};
+use crate::request::{ControllerResponse, Request, RequestError};
 
 impl Controller {
     /// Returns the time on the monotonic clock at which the owner must call [`Controller::pass_time`] and then let the
@@ -28,7 +28,7 @@ impl Controller {
     ///
     /// A call that comes late shows a stall of this controller, in which it couldn't hear other nodes. The stall counts
     /// as one tick, and not against sessions.
-    pub fn pass_time(&mut self, now: Now) -> bool {
+    pub fn pass_time(&mut self, now: CurrentTime) -> bool {
         let Some(late) = now.monotonic.checked_sub(self.next_tick) else { return false };
         if late > TICK {
             self.sessions.discount(late, now.monotonic);
@@ -41,7 +41,7 @@ impl Controller {
     }
 
     /// Passes a message from another controller to the quorum. [`Controller::work`] must follow.
-    pub fn receive(&mut self, message: RaftMessage, now: Now) -> Result<(), RaftMessageError> {
+    pub fn receive(&mut self, message: RaftMessage, now: CurrentTime) -> Result<(), RaftMessageError> {
         let sender = message.from().node;
         self.detector.heard(sender, now.monotonic);
         if let Some((_, heard_at)) = self.former.as_mut().filter(|(node, _)| *node == sender)
@@ -62,7 +62,7 @@ impl Controller {
     }
 
     /// Takes the result of a probe of `node`. [`Controller::work`] must follow, unless the node has answered.
-    pub fn probed(&mut self, node: BrokerId, probe: ProbeResult, now: Now) {
+    pub fn probed(&mut self, node: BrokerId, probe: ProbeResult, now: CurrentTime) {
         self.detector.probed(node, probe, &self.quorum.image(), now.monotonic);
         // A refusal counts only from a node that has answered before.
         if probe == ProbeResult::Refused && self.detector.refuses(node) {
@@ -71,13 +71,13 @@ impl Controller {
     }
 
     /// Tells the upkeep which brokers are in service.
-    pub(super) fn watch_brokers(&mut self, now: Now) {
+    pub(super) fn watch_brokers(&mut self, now: CurrentTime) {
         let image = self.quorum.image();
         self.upkeep.observe(&image, &self.detector.suspects(&image), now.monotonic);
     }
 
     /// Renews the sessions of all brokers whose heartbeats have arrived, and answers those that need no decision.
-    pub(super) fn take_signs_of_life(&mut self, effects: &mut ControllerEffects, now: Now) {
+    pub(super) fn take_signs_of_life(&mut self, effects: &mut ControllerEffects, now: CurrentTime) {
         while let Some((ticket, request)) = self.waiting.signs_of_life.pop_front() {
             match self.answer_at_once(&request, now).transpose() {
                 Some(answer) => effects.answers.push((ticket, answer)),
@@ -88,7 +88,11 @@ impl Controller {
 
     /// Returns the answer to a heartbeat or to the report that precedes it; `None` if the request changes the cluster
     /// metadata.
-    fn answer_at_once(&mut self, request: &Request, now: Now) -> Result<Option<Answer>, RequestError> {
+    fn answer_at_once(
+        &mut self,
+        request: &Request,
+        now: CurrentTime,
+    ) -> Result<Option<ControllerResponse>, RequestError> {
         let image = self.quorum.image();
         match request {
             Request::Heartbeat(heartbeat) => {
@@ -98,12 +102,12 @@ impl Controller {
                 self.detector.heard(heartbeat.broker, now.monotonic);
                 // The session is renewed even if the heartbeat must wait for a decision.
                 let is_routine = self.sessions.beat(&image, heartbeat, now.monotonic) == BrokerTransition::None;
-                Ok(is_routine.then(|| Answer::Heartbeat(self.sessions.reply(&image, heartbeat))))
+                Ok(is_routine.then(|| ControllerResponse::Heartbeat(self.sessions.reply(&image, heartbeat))))
             }
             Request::Change(report) => match metadata::decide(&image, &self.replicas, report) {
                 Ok(decision) if !decision.records.is_empty() => Ok(None),
                 // The heartbeat that follows gets the same refusal.
-                decided => Ok(Some(Answer::Change(decided?.reply))),
+                decided => Ok(Some(ControllerResponse::Change(decided?.reply))),
             },
             _ => Ok(None),
         }
@@ -111,7 +115,7 @@ impl Controller {
 
     /// Lets other replicas take over from suspects, also in partitions that were created after the suspicion arose.
     /// Returns the end of the log with that change; `None` if nothing changes.
-    pub(super) fn replace_suspects(&mut self, now: Now) -> Option<LogEnd> {
+    pub(super) fn replace_suspects(&mut self, now: CurrentTime) -> Option<LogEnd> {
         let image = self.quorum.image();
         let present = (self.detector.suspects(&image), image.end());
         // The decision visits all partitions, so it runs only if the suspects or the metadata have changed.
@@ -122,7 +126,7 @@ impl Controller {
         }
         let suspects = self.replaced.0.clone();
         // After a failure, such as a full disk, the end of the session takes care of the partitions.
-        let changed = self.change(&Intent::ReplaceSuspectedBrokers(ReplaceSuspectedBrokers { suspects }), now);
+        let changed = self.change(&MetadataOp::ReplaceSuspectedBrokers(ReplaceSuspectedBrokers { suspects }), now);
         let Ok((Reply::ReplaceSuspectedBrokers(partitions), Some(end))) = changed else { return None };
         // The change itself is no reason to look again.
         self.replaced.1 = end;

@@ -25,12 +25,12 @@ const FAST_ELECTION_MAX: Duration = Duration::from_millis(1500);
 pub(crate) struct ControllerFailover {
     /// The number of ticks by which the present election timeout has grown.
     prolonged: u32,
-    election: Option<FastElection>,
+    election: Option<FastControllerElection>,
 }
 
 /// The search for the successor of a dead leader.
 #[derive(Debug)]
-struct FastElection {
+struct FastControllerElection {
     dead: BrokerId,
     /// The epoch in which the dead node led.
     led_in: LeaderEpoch,
@@ -70,8 +70,15 @@ impl ControllerFailover {
             tracing::info!(node = node.0, "the active controller refuses connections; electing another one");
             let (epoch, own_turn, round) = (quorum.epoch(), TURN * rank as u32, TURN * left.len() as u32);
             let (campaigns_at, ends_at) = (now + FIRST_PAUSE + own_turn, now + FAST_ELECTION_MAX);
-            self.election =
-                Some(FastElection { dead: node, led_in: epoch, epoch, own_turn, round, campaigns_at, ends_at });
+            self.election = Some(FastControllerElection {
+                dead: node,
+                led_in: epoch,
+                epoch,
+                own_turn,
+                round,
+                campaigns_at,
+                ends_at,
+            });
         }
     }
 

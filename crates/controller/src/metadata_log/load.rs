@@ -8,7 +8,7 @@ use host::{Disk, OpenMode};
 use record::{Batch, Offset, batches};
 
 use super::file_names::{DIR, checkpoint_path, parse_checkpoint, parse_segment, segment_path};
-use super::segments::{CheckpointFile, RetainedSegments, Segment, voters_in};
+use super::segments::{CheckpointFile, MetadataLogSegment, RetainedSegments, voters_in};
 
 /// Reads the newest checkpoint and all segments that follow each other up to the end of the log. Cuts off a damaged
 /// end, and ignores a damaged checkpoint.
@@ -51,7 +51,7 @@ fn read_segment(disk: &Disk, dir: &Path, base: Offset, retained: &mut RetainedSe
     let path = segment_path(dir, base);
     let bytes = disk.read(&path)?;
     let file = disk.open(&path, OpenMode::ReadWrite)?;
-    retained.segments.push(Segment::empty(base, Arc::new(file)));
+    retained.segments.push(MetadataLogSegment::empty(base, Arc::new(file)));
     for batch in batches(&bytes) {
         match batch {
             // The log isn't synced with each batch. What follows the first invalid one is written again from the

@@ -34,7 +34,7 @@ pub enum FetchPositionCheck {
 }
 
 #[derive(Debug)]
-pub(super) struct Segment {
+pub(super) struct MetadataLogSegment {
     pub(super) base: Offset,
     pub(super) file: Arc<File>,
     pub(super) len: u64,
@@ -50,25 +50,25 @@ struct MetadataLogBatch {
 
 /// The start of an epoch in the log.
 #[derive(Debug, Clone, Copy)]
-struct EpochStart {
+struct LeaderEpochStart {
     epoch: LeaderEpoch,
     start: Offset,
 }
 
 #[derive(Debug, Default)]
 pub(super) struct RetainedSegments {
-    pub(super) segments: Vec<Segment>,
+    pub(super) segments: Vec<MetadataLogSegment>,
     pub(super) checkpoint: Option<CheckpointFile>,
     /// The members of the quorum that the log names last, with the offset after their record.
     voters: Option<(Offset, Vec<Voter>)>,
     /// The epochs of the log, each with its first offset. The first one may have begun earlier, in records that are
     /// gone.
-    epochs: Vec<EpochStart>,
+    epochs: Vec<LeaderEpochStart>,
 }
 
-impl Segment {
-    pub(super) fn empty(base: Offset, file: Arc<File>) -> Segment {
-        Segment { base, file, len: 0, batches: Vec::new() }
+impl MetadataLogSegment {
+    pub(super) fn empty(base: Offset, file: Arc<File>) -> MetadataLogSegment {
+        MetadataLogSegment { base, file, len: 0, batches: Vec::new() }
     }
 
     fn end(&self) -> Offset {
@@ -81,7 +81,8 @@ impl RetainedSegments {
     /// Apache Kafka.
     pub(super) fn end(&self) -> LogEnd {
         let checkpoint = self.checkpoint.as_ref().map(|checkpoint| checkpoint.end);
-        let offset = self.segments.last().map(Segment::end).or(checkpoint.map(|end| end.offset)).unwrap_or_default();
+        let offset =
+            self.segments.last().map(MetadataLogSegment::end).or(checkpoint.map(|end| end.offset)).unwrap_or_default();
         let epoch = self.epochs.last().map(|last| last.epoch).or(checkpoint.map(|end| end.epoch));
         LogEnd { offset, epoch: epoch.unwrap_or(LeaderEpoch(0)) }
     }
@@ -113,7 +114,7 @@ impl RetainedSegments {
         segment.len += header.total_len() as u64;
         let epoch = header.partition_leader_epoch;
         if self.epochs.last().is_none_or(|last| last.epoch < epoch) {
-            self.epochs.push(EpochStart { epoch, start: header.base_offset });
+            self.epochs.push(LeaderEpochStart { epoch, start: header.base_offset });
         }
     }
 
@@ -135,17 +136,20 @@ impl RetainedSegments {
             None if continues => self.start(),
             _ => end.offset,
         };
-        let (kept, gone) = self.segments.drain(..).partition(|segment: &Segment| segment.base >= keep_from);
+        let (kept, gone) = self.segments.drain(..).partition(|segment: &MetadataLogSegment| segment.base >= keep_from);
         self.segments = kept;
         if !continues {
             // Records are missing before the checkpoint, so the ends of the old epochs are unknown.
             self.epochs.clear();
         }
         if self.epochs.last().is_none_or(|last| last.epoch < end.epoch) {
-            self.epochs.push(EpochStart { epoch: end.epoch, start: end.offset });
+            self.epochs.push(LeaderEpochStart { epoch: end.epoch, start: end.offset });
         }
         let checkpoints = previous.map(|previous| checkpoint_name(previous.end));
-        checkpoints.into_iter().chain(gone.iter().map(|segment: &Segment| segment_name(segment.base))).collect()
+        checkpoints
+            .into_iter()
+            .chain(gone.iter().map(|segment: &MetadataLogSegment| segment_name(segment.base)))
+            .collect()
     }
 
     /// Sets the newest checkpoint after a start, when the segments are read. Drops them if they end before the
@@ -157,7 +161,7 @@ impl RetainedSegments {
         }
         // Without records before the checkpoint, only its name says in which epoch the log began.
         if self.epochs.first().is_none_or(|first| first.start >= end.offset && first.epoch > end.epoch) {
-            self.epochs.insert(0, EpochStart { epoch: end.epoch, start: end.offset });
+            self.epochs.insert(0, LeaderEpochStart { epoch: end.epoch, start: end.offset });
         }
         self.checkpoint = Some(checkpoint);
     }

@@ -22,7 +22,7 @@ const CATCHING_UP: Duration = Duration::from_secs(3);
 
 /// The recent failures of all brokers.
 #[derive(Debug, Default)]
-pub(crate) struct LeaderFailback {
+pub(crate) struct PreferredLeaderFailback {
     brokers: BTreeMap<BrokerId, BrokerFailureHistory>,
     counts_from: Option<Duration>,
 }
@@ -39,7 +39,7 @@ struct BrokerFailureHistory {
     is_owed: bool,
 }
 
-impl LeaderFailback {
+impl PreferredLeaderFailback {
     pub(crate) fn observe(&mut self, image: &Image, suspects: &[BrokerId], now: Duration) {
         let counts = now >= *self.counts_from.get_or_insert(now + CATCHING_UP);
         self.brokers.retain(|id, _| image.broker(*id).is_some());

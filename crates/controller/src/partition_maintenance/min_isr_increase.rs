@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use metadata::decide::{AlterConfigs, ConfigChange, ConfigOperation, ConfigRules, ResourceConfigChanges};
-use metadata::{ConfigResource, Image, Intent, Refusal};
+use metadata::{ConfigResource, Image, MetadataOp, Refusal};
 
 const MIN_IN_SYNC: &str = "min.insync.replicas";
 const SAFE_REPLICAS: usize = 3;
 
 /// Returns the change of the config of `topic`, whose partitions are about to be raised to `factor` replicas. Returns
 /// `None` if they won't reach three now, if they have three already, or if somebody has chosen a value.
-pub(super) fn before_raise(image: &Image, topic: &Arc<str>, factor: usize) -> Option<Intent> {
+pub(super) fn before_raise(image: &Image, topic: &Arc<str>, factor: usize) -> Option<MetadataOp> {
     let (known, for_all) = (image.topic(topic)?, image.default_broker_configs());
     let takers = image.brokers().filter(|broker| broker.is_active() && broker.takes_partitions()).count();
     let grows = factor.min(takers) >= SAFE_REPLICAS
@@ -25,16 +25,16 @@ pub(super) fn before_raise(image: &Image, topic: &Arc<str>, factor: usize) -> Op
             ConfigChange { key: MIN_IN_SYNC.to_owned(), operation: ConfigOperation::Set, value: Some("2".to_owned()) };
         let changes =
             ResourceConfigChanges { resource: ConfigResource::Topic(Arc::clone(topic)), changes: vec![change] };
-        let rules = Arc::new(NoConfigChecks);
-        Intent::AlterConfigs(AlterConfigs { resources: vec![changes], replace: false, validate_only: false, rules })
+        let rules = Arc::new(AcceptAllConfigRules);
+        MetadataOp::AlterConfigs(AlterConfigs { resources: vec![changes], replace: false, validate_only: false, rules })
     })
 }
 
 /// The rules for a change that the controller has made itself.
 #[derive(Debug)]
-struct NoConfigChecks;
+struct AcceptAllConfigRules;
 
-impl ConfigRules for NoConfigChecks {
+impl ConfigRules for AcceptAllConfigRules {
     fn check(&self, _: &ConfigResource, _: &BTreeMap<&str, &str>) -> Result<(), Refusal> {
         Ok(())
     }

@@ -11,7 +11,7 @@ use super::*;
 #[derive(Default)]
 struct Cluster {
     nodes: BTreeMap<i32, Controller>,
-    now: Now,
+    now: CurrentTime,
     directories: u8,
 }
 
@@ -26,9 +26,9 @@ impl Cluster {
             ids += 100;
             Uuid([ids; 16])
         };
-        let options = quorum::Options { start, ..quorum::Options::new(BrokerId(node), Vec::new()) };
+        let options = quorum::QuorumOptions { start, ..quorum::QuorumOptions::new(BrokerId(node), Vec::new()) };
         let quorum = Quorum::open(&disk, &Path::new(DATA).join("cluster-metadata"), &options, new_id).unwrap();
-        let options = Options { session_timeout: Duration::from_secs(9), ..Options::default() };
+        let options = ControllerSettings { session_timeout: Duration::from_secs(9), ..ControllerSettings::default() };
         let controller = Controller::open(&disk, Path::new(DATA), quorum, BrokerId(node), &options, self.now).unwrap();
         self.nodes.insert(node, controller);
     }
@@ -38,17 +38,17 @@ impl Cluster {
         self.start(node, QuorumBootstrapMode::Join);
         let member = self.nodes[&node].quorum().member();
         let answer = self.ask(Request::Members(MembershipChange::AddLearner(member)));
-        assert_eq!(answer, Ok(Answer::Members));
+        assert_eq!(answer, Ok(ControllerResponse::Members));
         self.run_for(50);
     }
 
     /// Sends a request to the active controller, and returns its answer.
-    fn ask(&mut self, request: Request) -> Result<Answer, RequestError> {
+    fn ask(&mut self, request: Request) -> Result<ControllerResponse, RequestError> {
         let active = self.active();
-        self.nodes.get_mut(&active).unwrap().request(RequestTicket(1), request);
+        self.nodes.get_mut(&active).unwrap().request(ControllerRequestId(1), request);
         for _ in 0..100 {
             let answers = self.turn();
-            if let Some((_, answer)) = answers.into_iter().find(|(ticket, _)| *ticket == RequestTicket(1)) {
+            if let Some((_, answer)) = answers.into_iter().find(|(ticket, _)| *ticket == ControllerRequestId(1)) {
                 return answer;
             }
         }
@@ -60,7 +60,7 @@ impl Cluster {
     }
 
     /// Lets every controller work, delivers their messages, and advances the time by a tick.
-    fn turn(&mut self) -> Vec<(RequestTicket, Result<Answer, RequestError>)> {
+    fn turn(&mut self) -> Vec<(ControllerRequestId, Result<ControllerResponse, RequestError>)> {
         self.now.monotonic += Duration::from_millis(100);
         let (mut answers, mut messages) = (Vec::new(), Vec::new());
         for node in self.nodes.values_mut() {
@@ -144,11 +144,14 @@ fn a_voter_removed_by_hand_stays_without_a_vote() {
     let member = cluster.nodes[&removed].quorum().member();
     let mut follower = member.clone();
     follower.kraft_versions.max_supported_version = 0;
-    assert_eq!(cluster.ask(Request::Members(MembershipChange::Remove(MemberId::from(&member)))), Ok(Answer::Members));
-    assert_eq!(cluster.ask(Request::Members(MembershipChange::AddLearner(follower))), Ok(Answer::Members));
+    assert_eq!(
+        cluster.ask(Request::Members(MembershipChange::Remove(MemberId::from(&member)))),
+        Ok(ControllerResponse::Members)
+    );
+    assert_eq!(cluster.ask(Request::Members(MembershipChange::AddLearner(follower))), Ok(ControllerResponse::Members));
     cluster.run_for(50);
     assert_eq!(cluster.voters().len(), 2);
-    assert_eq!(cluster.ask(Request::Members(MembershipChange::AddVoter(member))), Ok(Answer::Members));
+    assert_eq!(cluster.ask(Request::Members(MembershipChange::AddVoter(member))), Ok(ControllerResponse::Members));
     assert_eq!(cluster.voters(), [1, 2, 3]);
 }
 
@@ -160,10 +163,10 @@ fn the_broker_beside_a_dead_controller_is_fenced_when_its_session_ends() {
     let dead = cluster.active();
     let cluster_id = cluster.nodes[&dead].quorum().image().cluster_id();
     let registration = registration(dead, cluster_id, (Uuid([8; 16]), Uuid([9; 16])));
-    let registered = cluster.ask(Request::Change(Intent::RegisterBroker(registration)));
-    let Ok(Answer::Change(Reply::RegisterBroker(epoch))) = registered else { panic!("{registered:?}") };
+    let registered = cluster.ask(Request::Change(MetadataOp::RegisterBroker(registration)));
+    let Ok(ControllerResponse::Change(Reply::RegisterBroker(epoch))) = registered else { panic!("{registered:?}") };
     let unfencing = metadata::decide::UnfenceBroker { id: BrokerId(dead), epoch: epoch.0 };
-    cluster.ask(Request::Change(Intent::UnfenceBroker(unfencing))).unwrap();
+    cluster.ask(Request::Change(MetadataOp::UnfenceBroker(unfencing))).unwrap();
     cluster.run_for(5);
 
     cluster.nodes.remove(&dead);
@@ -202,6 +205,6 @@ fn a_voter_that_the_majority_needs_keeps_its_vote() {
     let refused =
         cluster.ask(Request::Members(MembershipChange::Demote(cluster.nodes[&2].quorum().member()))).unwrap_err();
     assert!(refused.to_string().contains("first start or remove node 3"), "{refused}");
-    assert_eq!(cluster.ask(Request::Members(MembershipChange::Demote(stopped))), Ok(Answer::Members));
+    assert_eq!(cluster.ask(Request::Members(MembershipChange::Demote(stopped))), Ok(ControllerResponse::Members));
     assert_eq!(cluster.voters(), [1, 2]);
 }

@@ -16,14 +16,14 @@ const WAIT_MAX: Duration = Duration::from_secs(2);
 
 /// A signal from the consumer groups to a stopping node, which waits until their members have left.
 #[derive(Default)]
-pub struct MemberDepartures {
+pub struct MembersLeftSignal {
     is_awaited: AtomicBool,
     /// The number of changes to consumer groups since the node began to wait for their members to leave.
     changes: Mutex<u64>,
     changed: Condvar,
 }
 
-impl MemberDepartures {
+impl MembersLeftSignal {
     /// Tells a node that is stopping that members may have left their groups; does nothing on other nodes. The caller
     /// holds the lock of the shard.
     pub fn groups_changed(&self) {

@@ -6,8 +6,8 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use config::TopicConfig;
 use coordinator::transactions::ProducerIdentity;
-use coordinator::{ClientIdentity, CommittedPartition, Response};
-use host::sim::{DiskOperationKind, Fault, InjectedFailure};
+use coordinator::{ClientIdentity, PartitionCommittedOffset, Response};
+use host::sim::{DiskFault, DiskOperationKind, InjectedDiskFailure};
 use host::{Clock, Disk, Pool, SimClock, SimDisk};
 use partitions::partition::testing::{THIS, assignment, fetched, follow, lead_alone, lead_elsewhere, led_alone};
 use partitions::partition::{FlushQueue, Partition, TopicSettings};
@@ -106,7 +106,7 @@ fn commit(shard: &Arc<HostedShard>, offset: i64) -> Result<CoordinatorStepResult
 
 fn committed(shard: &Arc<HostedShard>) -> Result<i64, ErrorCode> {
     let fetched = shard.run(Uuid::ZERO, |state, step| state.offset_fetch(step, "g", None, Some(&[("t", 0)]), true))?;
-    let fetched: Vec<CommittedPartition> = fetched.value?;
+    let fetched: Vec<PartitionCommittedOffset> = fetched.value?;
     Ok(fetched[0].offset)
 }
 
@@ -194,7 +194,7 @@ fn an_offset_for_an_ended_transaction_is_refused() {
 fn a_commit_that_the_log_refuses_is_dropped_and_the_shard_is_loaded_again() {
     let fixture = ShardFixture::new();
     commit(&fixture.shard, 5).unwrap();
-    fixture.sim.inject(Fault::next(DiskOperationKind::Write, InjectedFailure::NoSpace));
+    fixture.sim.inject(DiskFault::next(DiskOperationKind::Write, InjectedDiskFailure::NoSpace));
     assert_eq!(commit(&fixture.shard, 6).err(), Some(ErrorCode::COORDINATOR_NOT_AVAILABLE));
     assert_eq!(committed(&fixture.shard), Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS));
     fixture.pass(Duration::from_secs(1));
@@ -205,7 +205,7 @@ fn a_commit_that_the_log_refuses_is_dropped_and_the_shard_is_loaded_again() {
 fn check_writable_reports_a_full_disk() {
     let fixture = ShardFixture::new();
     assert_eq!(fixture.shard.check_writable(), Ok(()));
-    fixture.sim.inject(Fault::next(DiskOperationKind::Write, InjectedFailure::NoSpace));
+    fixture.sim.inject(DiskFault::next(DiskOperationKind::Write, InjectedDiskFailure::NoSpace));
     assert!(commit(&fixture.shard, 6).is_err());
     assert_eq!(fixture.shard.check_writable(), Err(ErrorCode::COORDINATOR_NOT_AVAILABLE));
 }
@@ -233,7 +233,7 @@ fn the_response_to_a_closed_connection_is_dropped() {
 fn requests_that_wait_fail_when_the_state_is_dropped_or_the_shard_unloaded() {
     let fixture = ShardFixture::new();
     let waiting = join(&fixture.shard, 1).unwrap();
-    fixture.sim.inject(Fault::next(DiskOperationKind::Write, InjectedFailure::NoSpace));
+    fixture.sim.inject(DiskFault::next(DiskOperationKind::Write, InjectedDiskFailure::NoSpace));
     assert!(commit_to_other(&fixture.shard).is_err());
     assert_eq!(response_error(&waiting), Some(Err(ErrorCode::NOT_COORDINATOR)));
     fixture.pass(Duration::from_secs(1));
@@ -269,7 +269,7 @@ fn a_response_waits_until_the_records_that_it_depends_on_are_durable() {
 fn offsets_that_the_disk_failed_to_sync_are_never_returned() {
     let fixture = ShardFixture::of(TopicConfig { flush_messages: 1, ..TopicConfig::default() }, Pool::inline());
     commit(&fixture.shard, 5).unwrap();
-    fixture.sim.inject(Fault::next(DiskOperationKind::Sync, InjectedFailure::Io));
+    fixture.sim.inject(DiskFault::next(DiskOperationKind::Sync, InjectedDiskFailure::Io));
     assert_eq!(commit(&fixture.shard, 6).err(), Some(ErrorCode::NOT_COORDINATOR));
     // The record is in the log, so the shard loads it, but it stays undurable.
     fixture.pass(Duration::from_secs(1));
@@ -294,7 +294,7 @@ fn offsets_that_were_loaded_are_returned_only_when_they_are_durable() {
 fn on_a_failed_disk_check_writable_fails_and_no_group_gets_a_generation() {
     let fixture = ShardFixture::new();
     let waiting = join(&fixture.shard, 1).unwrap();
-    fixture.sim.inject(Fault::next(DiskOperationKind::Write, InjectedFailure::Io));
+    fixture.sim.inject(DiskFault::next(DiskOperationKind::Write, InjectedDiskFailure::Io));
     assert!(commit_to_other(&fixture.shard).is_err());
     assert_eq!(response_error(&waiting), Some(Err(ErrorCode::NOT_COORDINATOR)));
     assert_eq!(fixture.shard.check_writable(), Err(ErrorCode::NOT_COORDINATOR));
@@ -310,7 +310,7 @@ fn on_a_failed_disk_check_writable_fails_and_no_group_gets_a_generation() {
 fn offsets_of_topics_deleted_while_the_disk_is_full_are_removed_later() {
     let fixture = ShardFixture::new();
     commit(&fixture.shard, 5).unwrap();
-    fixture.sim.inject(Fault::next(DiskOperationKind::Write, InjectedFailure::NoSpace));
+    fixture.sim.inject(DiskFault::next(DiskOperationKind::Write, InjectedDiskFailure::NoSpace));
     assert!(commit(&fixture.shard, 6).is_err());
     fixture.pass(Duration::from_secs(1));
     assert!(fixture.shard.check_writable().is_err());
@@ -325,7 +325,7 @@ fn offsets_of_topics_deleted_while_the_disk_is_full_are_removed_later() {
 fn a_shard_that_keeps_failing_is_loaded_less_and_less_often() {
     let fixture = ShardFixture::of(TopicConfig { flush_messages: 1, ..TopicConfig::default() }, Pool::inline());
     commit(&fixture.shard, 5).unwrap();
-    fixture.sim.inject(Fault::next(DiskOperationKind::Sync, InjectedFailure::Io));
+    fixture.sim.inject(DiskFault::next(DiskOperationKind::Sync, InjectedDiskFailure::Io));
     assert!(commit(&fixture.shard, 6).is_err());
     let loads = || fixture.shard.loads();
     let before = loads();
@@ -461,7 +461,7 @@ fn after_a_panic_in_a_step_the_shard_is_loaded_again() {
 fn offsets_of_topics_deleted_before_a_load_are_removed_after_it() {
     let fixture = ShardFixture::new();
     commit(&fixture.shard, 5).unwrap();
-    fixture.sim.inject(Fault::next(DiskOperationKind::Write, InjectedFailure::NoSpace));
+    fixture.sim.inject(DiskFault::next(DiskOperationKind::Write, InjectedDiskFailure::NoSpace));
     assert!(commit(&fixture.shard, 6).is_err());
     fixture.shard.topics_deleted(&[("t".into(), Uuid([9; 16]))]);
     fixture.pass(Duration::from_secs(1));

@@ -6,14 +6,14 @@ use coordinator::StoredRecord;
 use coordinator::records::EncodedRecord;
 use coordinator::transactions::ProducerIdentity;
 use partitions::error_codes::sequence_failure;
-use partitions::partition::{AckPoint, Partition, PartitionAppendError};
+use partitions::partition::{AckCondition, Partition, PartitionAppendError};
 use record::{Batch, BatchBuilder, Compression, InvalidBatch, ProduceRules, ProducedBatch, Timestamp};
 use storage::{AppendError, AppendOutcome, AppendOutcomes, SequenceError};
 use wire::ErrorCode;
 
 /// The reason why the records of a step are not in the log of its shard.
 #[derive(Debug, thiserror::Error)]
-pub enum StepAppendError {
+pub enum CoordinatorAppendError {
     /// A record is too large for a segment file.
     #[error("a record cannot be written: {0}")]
     Invalid(#[from] InvalidBatch),
@@ -25,17 +25,17 @@ pub enum StepAppendError {
     Rejected(#[from] SequenceError),
 }
 
-impl StepAppendError {
+impl CoordinatorAppendError {
     /// Returns the error code for the client whose request wrote the records. Apache Kafka's coordinators translate
     /// errors of their log in the same way.
     pub fn code(&self) -> ErrorCode {
         match self {
-            StepAppendError::Invalid(_) => ErrorCode::UNKNOWN_SERVER_ERROR,
-            StepAppendError::Partition(PartitionAppendError::Log(AppendError::StorageFull)) => {
+            CoordinatorAppendError::Invalid(_) => ErrorCode::UNKNOWN_SERVER_ERROR,
+            CoordinatorAppendError::Partition(PartitionAppendError::Log(AppendError::StorageFull)) => {
                 ErrorCode::COORDINATOR_NOT_AVAILABLE
             }
-            StepAppendError::Partition(_) => ErrorCode::NOT_COORDINATOR,
-            StepAppendError::Rejected(error) => sequence_failure(error).code,
+            CoordinatorAppendError::Partition(_) => ErrorCode::NOT_COORDINATOR,
+            CoordinatorAppendError::Rejected(error) => sequence_failure(error).code,
         }
     }
 }
@@ -49,7 +49,7 @@ pub fn append(
     codec: Compression,
     transaction: Option<ProducerIdentity>,
     now: Timestamp,
-) -> Result<AckPoint, StepAppendError> {
+) -> Result<AckCondition, CoordinatorAppendError> {
     let rules = partition.rules(now);
     let new_batch = || {
         let mut batch = BatchBuilder::new(codec);

@@ -5,7 +5,7 @@ use std::task::{Context, Poll};
 
 use coordinator::Response;
 use net::wake::Wake;
-use partitions::partition::AckPoint;
+use partitions::partition::AckCondition;
 use wire::ErrorCode;
 
 /// The records of a shard that must be committed before a response that depends on them may be sent.
@@ -15,7 +15,7 @@ pub struct ShardCommitPoint {
     /// log again since, the records count as lost.
     pub load: u64,
     /// The state that the shard's partition must reach.
-    pub reached_at: AckPoint,
+    pub reached_at: AckCondition,
 }
 
 /// The response to a waiting request, with the records that it depends on; `None` when they are committed already. An
@@ -24,16 +24,16 @@ pub type SlotResult<A = Response> = Result<(A, Option<ShardCommitPoint>), ErrorC
 
 /// The slot that hands a response from the step that produces it to the connection that waits for it. The connection
 /// may be closed by then.
-pub struct ResponseSlot<A = Response>(Mutex<SlotState<A>>);
+pub struct ResponseSlot<A = Response>(Mutex<ResponseSlotState<A>>);
 
-struct SlotState<A> {
+struct ResponseSlotState<A> {
     result: Option<SlotResult<A>>,
     wake: Option<Wake>,
 }
 
 impl<A> Default for ResponseSlot<A> {
     fn default() -> ResponseSlot<A> {
-        ResponseSlot(Mutex::new(SlotState { result: None, wake: None }))
+        ResponseSlot(Mutex::new(ResponseSlotState { result: None, wake: None }))
     }
 }
 
@@ -67,7 +67,7 @@ impl<A> ResponseSlot<A> {
         }
     }
 
-    fn lock(&self) -> MutexGuard<'_, SlotState<A>> {
+    fn lock(&self) -> MutexGuard<'_, ResponseSlotState<A>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

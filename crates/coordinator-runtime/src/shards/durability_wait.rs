@@ -54,19 +54,19 @@ impl PendingCommit {
 
     /// Waits until the records are committed, or until `deadline`. The errors are those of [`PendingCommit::wait`].
     pub async fn wait_until(self, deadline: Instant) -> Result<(), ErrorCode> {
-        let committed = CommitFuture { commit: &self, waiter: AckWaiter::default() };
+        let committed = ShardCommitFuture { commit: &self, waiter: AckWaiter::default() };
         tokio::time::timeout_at(deadline, committed).await.unwrap_or(Err(ErrorCode::COORDINATOR_NOT_AVAILABLE))
     }
 }
 
 /// The future behind [`PendingCommit::wait`]: ready when the records of the shard are committed, or with an error for
 /// the client when they are lost.
-struct CommitFuture<'c> {
+struct ShardCommitFuture<'c> {
     commit: &'c PendingCommit,
     waiter: AckWaiter,
 }
 
-impl Future for CommitFuture<'_> {
+impl Future for ShardCommitFuture<'_> {
     type Output = Result<(), ErrorCode>;
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
@@ -82,13 +82,13 @@ impl Future for CommitFuture<'_> {
     }
 }
 
-impl CommitFuture<'_> {
+impl ShardCommitFuture<'_> {
     fn withdraw(&mut self) {
         self.commit.shard.partition().withdraw(std::mem::take(&mut self.waiter));
     }
 }
 
-impl Drop for CommitFuture<'_> {
+impl Drop for ShardCommitFuture<'_> {
     fn drop(&mut self) {
         self.withdraw();
     }

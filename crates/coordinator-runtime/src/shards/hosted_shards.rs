@@ -15,36 +15,36 @@ use super::shard::{HostedShard, ShardContext};
 pub struct HostedShards<S: CoordinatorStateMachine = Shard> {
     context: Arc<ShardContext<S>>,
     /// The shards of the present topic; `None` while the topic does not exist.
-    hosted: ArcSwapOption<TopicShards<S>>,
+    hosted: ArcSwapOption<InternalTopicShards<S>>,
     /// `true` once the node is stopping: from then on no shard is opened. Locked while shards are opened and unloaded.
     is_stopped: Mutex<bool>,
 }
 
 /// The shards of a topic, one for each partition. They are replaced when the topic is created again, with another id.
-struct TopicShards<S: CoordinatorStateMachine> {
+struct InternalTopicShards<S: CoordinatorStateMachine> {
     topic: Uuid,
     /// The shards by partition; `None` where this node is not the leader or the log is not open. The length is the
     /// number of partitions when the topic was first seen. Partitions that are added later are used after the next
     /// start, as in Apache Kafka: until then each group or transactional id keeps its partition.
-    shards: Vec<Option<ShardWithTenure<S>>>,
+    shards: Vec<Option<ShardWithLeaderTenure<S>>>,
 }
 
 /// A shard, with the tenure in which this node leads its partition.
-struct ShardWithTenure<S: CoordinatorStateMachine> {
+struct ShardWithLeaderTenure<S: CoordinatorStateMachine> {
     shard: Arc<HostedShard<S>>,
     tenure: LeadershipTenure,
 }
 
-impl<S: CoordinatorStateMachine> ShardWithTenure<S> {
+impl<S: CoordinatorStateMachine> ShardWithLeaderTenure<S> {
     /// Returns this shard if it can go on with the state in memory; `None` if it must be loaded again, because the log
     /// was replaced, or another broker may have changed it meanwhile.
-    fn continued(&self, partition: &Arc<Partition>) -> Option<ShardWithTenure<S>> {
+    fn continued(&self, partition: &Arc<Partition>) -> Option<ShardWithLeaderTenure<S>> {
         let is_same = partition.tenure() == self.tenure && Arc::ptr_eq(self.shard.partition(), partition);
-        is_same.then(|| ShardWithTenure { shard: Arc::clone(&self.shard), tenure: self.tenure })
+        is_same.then(|| ShardWithLeaderTenure { shard: Arc::clone(&self.shard), tenure: self.tenure })
     }
 }
 
-impl<S: CoordinatorStateMachine> TopicShards<S> {
+impl<S: CoordinatorStateMachine> InternalTopicShards<S> {
     fn partition_of(&self, key: &str) -> PartitionIndex {
         PartitionIndex(shard_of(key, i32::try_from(self.shards.len()).unwrap_or(i32::MAX)))
     }
@@ -116,16 +116,16 @@ impl<S: CoordinatorStateMachine> HostedShards<S> {
         let kept = |(index, partition): (usize, &Option<&Arc<Partition>>)| {
             same?.shards[index].as_ref()?.continued((*partition)?)
         };
-        let kept: Vec<Option<ShardWithTenure<S>>> = led.iter().enumerate().map(kept).collect();
+        let kept: Vec<Option<ShardWithLeaderTenure<S>>> = led.iter().enumerate().map(kept).collect();
         // Unloaded before another shard loads the same log, so that the load misses no record.
         let is_kept = |shard: &&Arc<HostedShard<S>>| kept.iter().flatten().any(|kept| Arc::ptr_eq(&kept.shard, shard));
         before.iter().flat_map(|hosted| hosted.all()).filter(|shard| !is_kept(shard)).for_each(|shard| shard.unload());
-        let open = |partition: &Arc<Partition>| ShardWithTenure {
+        let open = |partition: &Arc<Partition>| ShardWithLeaderTenure {
             tenure: partition.tenure(),
             shard: HostedShard::open(Arc::clone(partition), Arc::clone(&self.context)),
         };
         let shards = kept.into_iter().zip(led).map(|(kept, partition)| kept.or_else(|| partition.map(open))).collect();
-        self.hosted.store(topic.map(|topic| Arc::new(TopicShards { topic: topic.id, shards })));
+        self.hosted.store(topic.map(|topic| Arc::new(InternalTopicShards { topic: topic.id, shards })));
     }
 
     /// Takes all shards out of service for good, because the node is stopping.

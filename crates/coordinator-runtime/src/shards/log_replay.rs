@@ -50,7 +50,7 @@ pub enum ShardLoadError {
 }
 
 /// A part of a shard's log.
-pub enum ReplayedEntry<'r> {
+pub enum ReplayedShardLogEntry<'r> {
     /// A record that has a key.
     Record {
         /// The key of the record.
@@ -77,7 +77,7 @@ pub enum ReplayedEntry<'r> {
 pub fn read_all(
     partition: &Partition,
     is_wanted: impl Fn() -> bool,
-    mut take: impl FnMut(ReplayedEntry<'_>),
+    mut take: impl FnMut(ReplayedShardLogEntry<'_>),
 ) -> Result<(), ShardLoadError> {
     let reader = partition.reader();
     // Up to the log end, not the high watermark: a new leader keeps all of its records, and they will be committed.
@@ -103,7 +103,7 @@ fn take_batches(
     bytes: &[u8],
     mut at: Offset,
     scratch: &mut Vec<u8>,
-    take: &mut impl FnMut(ReplayedEntry<'_>),
+    take: &mut impl FnMut(ReplayedShardLogEntry<'_>),
 ) -> Result<Offset, ShardLoadError> {
     let from = at;
     for batch in record::batches(bytes) {
@@ -116,7 +116,7 @@ fn take_batches(
         let next = Offset(header.base_offset.0.saturating_add(i64::from(header.last_offset_delta)).saturating_add(1));
         let producer = header.producer_id;
         if let Some(marker) = TransactionMarker::read(&batch) {
-            take(ReplayedEntry::End { producer, result: marker.result });
+            take(ReplayedShardLogEntry::End { producer, result: marker.result });
         } else if !header.attributes.is_control() {
             let producer = header.attributes.is_transactional().then_some(producer);
             let failed = |error| ShardLoadError::Record { at, error };
@@ -124,7 +124,7 @@ fn take_batches(
                 let record = record.map_err(failed)?;
                 // A read returns whole batches, so the first one may have records below the log start offset.
                 if let (Some(key), true) = (record.key, record.offset >= from) {
-                    take(ReplayedEntry::Record { key, record: &record, producer });
+                    take(ReplayedShardLogEntry::Record { key, record: &record, producer });
                 }
             }
         }

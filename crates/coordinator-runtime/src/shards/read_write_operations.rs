@@ -5,7 +5,7 @@ use std::future::poll_fn;
 use std::sync::Arc;
 
 use coordinator::transactions::ProducerIdentity;
-use coordinator::{CoordinatorStateMachine, CoordinatorStep, RequestTicket, Response, Shard, StateMachineStep};
+use coordinator::{CoordinatorStateMachine, CoordinatorStep, JoinOrSyncRequestId, Response, Shard, StateMachineStep};
 use record::Uuid;
 use wire::ErrorCode;
 
@@ -55,7 +55,7 @@ impl HostedShard {
     pub fn run_deferred(
         self: &Arc<Self>,
         fresh_id: Uuid,
-        work: impl FnOnce(&mut Shard, &mut CoordinatorStep<'_>, RequestTicket),
+        work: impl FnOnce(&mut Shard, &mut CoordinatorStep<'_>, JoinOrSyncRequestId),
     ) -> Result<PendingResponse, ErrorCode> {
         let (ticket, slot) = self.deferred_step(fresh_id, work)?;
         Ok(PendingResponse { shard: Arc::clone(self), ticket, slot })
@@ -96,7 +96,7 @@ impl<T> CoordinatorStepResult<T> {
 /// value, as a closed connection does, withdraws the request.
 pub struct PendingResponse {
     shard: Arc<HostedShard>,
-    ticket: RequestTicket,
+    ticket: JoinOrSyncRequestId,
     slot: Arc<ResponseSlot>,
 }
 

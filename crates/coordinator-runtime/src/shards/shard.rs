@@ -13,21 +13,21 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use coordinator::transactions::ProducerIdentity;
 use coordinator::{
-    CoordinatorStateMachine, CoordinatorStep, Now, RequestTicket, Shard, StateMachineStep, StoredRecord as _,
+    CoordinatorStateMachine, CoordinatorStep, JoinOrSyncRequestId, Now, Shard, StateMachineStep, StoredRecord as _,
 };
 use host::{Clock, Pool};
 use partitions::error_codes::{end_transaction_failure, sequence_failure};
-use partitions::partition::{AckPoint, Partition};
+use partitions::partition::{AckCondition, Partition};
 use partitions::view::View;
 use record::{Compression, PartitionIndex, Timestamp, TopicId, Uuid};
 use storage::TransactionEnd;
 use wire::ErrorCode;
 
-use super::append::{self, StepAppendError};
+use super::append::{self, CoordinatorAppendError};
 use super::deferred_response::{ResponseSlot, ShardCommitPoint};
 use super::durability_wait::ShardCommitStatus;
-use super::log_replay::{self, ReplayedEntry, ShardLoadError};
-use super::timers::Timers;
+use super::log_replay::{self, ReplayedShardLogEntry, ShardLoadError};
+use super::timers::ShardTimers;
 
 /// The time after which a shard is loaded again when a load or a write has failed, or a step has panicked. Each further
 /// failure doubles the time, up to [`RELOAD_DELAY_MAX`]; a successful write resets it.
@@ -46,7 +46,7 @@ pub struct ShardContext<S: CoordinatorStateMachine> {
     /// for its own thread.
     pub pool: Weak<Pool>,
     /// The timers of all shards, such as those for the sessions of group members.
-    pub timers: Arc<Timers<HostedShard<S>>>,
+    pub timers: Arc<ShardTimers<HostedShard<S>>>,
     /// The part of the node that is told of each change.
     pub observer: Box<dyn ShardObserver<S>>,
     /// The settings of the coordinator that apply now, including changes at run time.
@@ -113,9 +113,9 @@ enum ShardState<S: CoordinatorStateMachine> {
 struct ActiveShard<S: CoordinatorStateMachine> {
     shard: S,
     /// The requests whose response a later step produces. JoinGroup waits during a rebalance, for example.
-    waiting: HashMap<RequestTicket, SharedSlot<S>>,
+    waiting: HashMap<JoinOrSyncRequestId, SharedSlot<S>>,
     /// The state that the shard's partition must reach before a response that depends on the present state may be sent.
-    committed_at: AckPoint,
+    committed_at: AckCondition,
 }
 
 impl<S: CoordinatorStateMachine> HostedShard<S> {
@@ -195,10 +195,10 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
     pub(super) fn deferred_step(
         &self,
         fresh_id: Uuid,
-        work: impl FnOnce(&mut S, &mut StateMachineStep<'_, S>, RequestTicket),
-    ) -> Result<(RequestTicket, SharedSlot<S>), ErrorCode> {
+        work: impl FnOnce(&mut S, &mut StateMachineStep<'_, S>, JoinOrSyncRequestId),
+    ) -> Result<(JoinOrSyncRequestId, SharedSlot<S>), ErrorCode> {
         let mut inner = self.lock();
-        let ticket = RequestTicket(inner.next_ticket);
+        let ticket = JoinOrSyncRequestId(inner.next_ticket);
         inner.next_ticket += 1;
         let slot = SharedSlot::<S>::default();
         // Inserted before the step, which may produce the response at once.
@@ -285,7 +285,7 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
     ///
     /// # Errors
     /// The error code for the coordinator of the transaction.
-    pub fn end_transaction(&self, end: &TransactionEnd) -> Result<AckPoint, ErrorCode> {
+    pub fn end_transaction(&self, end: &TransactionEnd) -> Result<AckCondition, ErrorCode> {
         // Held for the marker and its replay, so that no step comes between them and a load gets the same order.
         let mut inner = self.lock();
         let now = self.now().wall;
@@ -298,7 +298,7 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
 
     /// Removes the slot for the response to the request with this ticket, because the connection no longer waits for
     /// the response.
-    pub(super) fn withdraw(&self, ticket: RequestTicket) {
+    pub(super) fn withdraw(&self, ticket: JoinOrSyncRequestId) {
         if let ShardState::Active(active) = &mut self.lock().state {
             active.waiting.remove(&ticket);
         }
@@ -407,7 +407,7 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
         let ShardState::Failed = inner.state else { return };
         inner.state = ShardState::Loading;
         inner.load += 1;
-        let load = ShardLoad { shard: Arc::clone(self), number: inner.load };
+        let load = ShardLoadInProgress { shard: Arc::clone(self), number: inner.load };
         // The load takes the lock itself, and may run on this thread.
         drop(inner);
         // An empty log is loaded on this thread, in no time. So the request that had the topic created finds its
@@ -432,7 +432,7 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
         let mut skipped = 0_u64;
         let is_wanted = || self.is_loading(load);
         log_replay::read_all(&self.partition, is_wanted, |read| match read {
-            ReplayedEntry::Record { key, record, producer } => match S::Record::decode(key, record.value) {
+            ReplayedShardLogEntry::Record { key, record, producer } => match S::Record::decode(key, record.value) {
                 Ok(Some(decoded)) => match producer {
                     // The records of a transaction take effect only with its commit marker.
                     Some(producer) => shard.replay_pending(producer, &decoded),
@@ -452,7 +452,7 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
                     skipped += 1;
                 }
             },
-            ReplayedEntry::End { producer, result } => shard.replay_end(producer, result),
+            ReplayedShardLogEntry::End { producer, result } => shard.replay_end(producer, result),
         })?;
         Ok(shard)
     }
@@ -499,7 +499,7 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
 
     /// Drops the state, because `error` kept its latest changes out of the log. Returns the error code for the client
     /// whose request caused the error.
-    fn drop_state(&self, inner: &mut LockedShard<S>, error: &StepAppendError) -> ErrorCode {
+    fn drop_state(&self, inner: &mut LockedShard<S>, error: &CoordinatorAppendError) -> ErrorCode {
         if self.partition.is_served() {
             tracing::error!(
                 log = self.partition.reader().log_name(),
@@ -591,7 +591,7 @@ impl<S: CoordinatorStateMachine> LockedShard<S> {
         }
     }
 
-    fn appended(&mut self, committed_at: AckPoint) {
+    fn appended(&mut self, committed_at: AckCondition) {
         self.reload_delay = RELOAD_DELAY;
         if let ShardState::Active(active) = &mut self.state {
             // Earlier records are committed by then, too.
@@ -631,19 +631,19 @@ impl<S: CoordinatorStateMachine> ShardCommitStatus for HostedShard<S> {
 
 /// A load of a shard that is under way. When it ends with a panic, the shard counts as failed and is loaded again
 /// later.
-struct ShardLoad<S: CoordinatorStateMachine> {
+struct ShardLoadInProgress<S: CoordinatorStateMachine> {
     shard: Arc<HostedShard<S>>,
     number: u64,
 }
 
-impl<S: CoordinatorStateMachine> ShardLoad<S> {
+impl<S: CoordinatorStateMachine> ShardLoadInProgress<S> {
     fn run(self) {
         let shard = self.shard.replay(self.number);
         self.shard.finish_load(self.number, shard);
     }
 }
 
-impl<S: CoordinatorStateMachine> Drop for ShardLoad<S> {
+impl<S: CoordinatorStateMachine> Drop for ShardLoadInProgress<S> {
     fn drop(&mut self) {
         let mut inner = self.shard.lock();
         // `finish_load` always leaves this state, so the load has not got there.

@@ -10,11 +10,11 @@ use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use host::Clock;
-use metrics::{Metrics, ThreadEndGuard};
+use metrics::{Metrics, ThreadExitFlagGuard};
 
 /// The timers of many owners of type `T`, such as the shards of `__consumer_offsets`. Each owner is registered under an
 /// id.
-pub struct Timers<T> {
+pub struct ShardTimers<T> {
     state: Mutex<TimerQueue<T>>,
     changed: Condvar,
 }
@@ -27,14 +27,14 @@ struct TimerQueue<T> {
     is_stopped: bool,
 }
 
-impl<T> Default for Timers<T> {
-    fn default() -> Timers<T> {
+impl<T> Default for ShardTimers<T> {
+    fn default() -> ShardTimers<T> {
         let state = TimerQueue { due: BTreeSet::new(), owners: HashMap::new(), next_id: 0, is_stopped: false };
-        Timers { state: Mutex::new(state), changed: Condvar::new() }
+        ShardTimers { state: Mutex::new(state), changed: Condvar::new() }
     }
 }
 
-impl<T> Timers<T> {
+impl<T> ShardTimers<T> {
     /// Registers an owner of timers and returns its id, with which the owner sets timers.
     pub fn register(&self, owner: &Weak<T>) -> u64 {
         let mut state = self.lock();
@@ -101,7 +101,7 @@ impl<T> Timers<T> {
 
 /// The running thread that waits for timers and calls a function with the owner of each that expires.
 pub struct TimersThread<T> {
-    timers: Arc<Timers<T>>,
+    timers: Arc<ShardTimers<T>>,
     thread: JoinHandle<()>,
 }
 
@@ -110,8 +110,12 @@ impl<T: Send + Sync + 'static> TimersThread<T> {
     ///
     /// # Errors
     /// The operating system refuses another thread.
-    pub fn start(timers: &Arc<Timers<T>>, metrics: &Arc<Metrics>, expired: fn(&Arc<T>)) -> io::Result<TimersThread<T>> {
-        let guard = ThreadEndGuard { metrics: Arc::clone(metrics), flag: |metrics| &metrics.coordinators_ended };
+    pub fn start(
+        timers: &Arc<ShardTimers<T>>,
+        metrics: &Arc<Metrics>,
+        expired: fn(&Arc<T>),
+    ) -> io::Result<TimersThread<T>> {
+        let guard = ThreadExitFlagGuard { metrics: Arc::clone(metrics), flag: |metrics| &metrics.coordinators_ended };
         let (waited_for, clock) = (Arc::clone(timers), metrics.clock.clone());
         let thread = thread::Builder::new().name("coordinators".to_owned()).spawn(move || {
             let _guard = guard;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use partitions::error_codes::{append_failure, end_transaction_failure};
-use partitions::partition::{AckPoint, Partition};
+use partitions::partition::{AckCondition, Partition};
 use partitions::view::View;
 use record::{PartitionIndex, Timestamp};
 use storage::TransactionEnd;
@@ -14,7 +14,7 @@ use crate::groups::{GroupCoordinators, OFFSETS_TOPIC};
 /// A marker that was written, but that other replicas may still lack.
 pub struct WrittenTxnMarker {
     partition: Arc<Partition>,
-    point: AckPoint,
+    point: AckCondition,
 }
 
 /// Writes the marker that ends a producer's transaction to one partition. The markers of `__consumer_offsets` go

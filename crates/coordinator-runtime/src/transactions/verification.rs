@@ -10,7 +10,7 @@ use std::sync::Arc;
 use coordinator::transactions::{ProducerIdentity, Transaction, TransactionPartitions, TransactionalProducerIdentity};
 use partitions::partition::Partition;
 use record::{BrokerId, Uuid};
-use storage::VerificationGuard;
+use storage::TxnVerificationGuard;
 use tokio::time::{Instant, sleep};
 use wire::ErrorCode;
 use wire::messages::add_partitions_to_txn::{
@@ -39,7 +39,7 @@ pub struct PartitionToVerify {
     /// The partition, which this node leads.
     pub partition: Arc<Partition>,
     /// The guard of the verification that the partition has begun.
-    pub verification_guard: VerificationGuard,
+    pub verification_guard: TxnVerificationGuard,
 }
 
 /// The coordinator's answer for each partition, in order. After `Ok` the producer may write.

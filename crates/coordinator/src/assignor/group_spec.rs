@@ -11,7 +11,7 @@ pub(crate) const NO_OWNER: u32 = u32::MAX;
 #[derive(Clone, Debug)]
 pub(crate) struct GroupSpec<'a> {
     /// The members of the group with their subscriptions, sorted by member id.
-    pub members: Vec<Subscriber<'a>>,
+    pub members: Vec<AssignorMember<'a>>,
     /// The number of partitions of each topic. Every topic has a subscriber.
     pub partitions: Vec<u32>,
     /// The member that currently owns each partition, as an index in `members`, or [`NO_OWNER`].
@@ -20,7 +20,7 @@ pub(crate) struct GroupSpec<'a> {
 
 /// A member of the group with the topics that it subscribes to.
 #[derive(Clone, Debug)]
-pub(crate) struct Subscriber<'a> {
+pub(crate) struct AssignorMember<'a> {
     /// The `group.instance.id` in the configuration of a static member; `None` for a dynamic member.
     pub instance_id: Option<&'a str>,
     /// The numbers of the subscribed topics in ascending order. Members with equal subscriptions share the array.

@@ -14,8 +14,8 @@ impl Random {
     }
 }
 
-fn subscriber(topics: &[u32]) -> Subscriber<'static> {
-    Subscriber { instance_id: None, topics: topics.into() }
+fn subscriber(topics: &[u32]) -> AssignorMember<'static> {
+    AssignorMember { instance_id: None, topics: topics.into() }
 }
 
 fn spec(partitions: &[u32], members: &[&[u32]]) -> GroupSpec<'static> {

@@ -17,7 +17,7 @@ const EFFORT_MAX: usize = 1_000;
 
 /// Returns for each partition the index in `spec.members` of the member that is to own it.
 pub(super) fn assign(spec: &GroupSpec<'_>) -> Vec<u32> {
-    let mut balance = HeterogeneousBalancer::of(spec);
+    let mut balance = UniformHeterogeneousAssignor::of(spec);
     let mut order: Vec<usize> = (0..spec.partitions.len()).collect();
     // Topics with few subscribers have the least choice, so they are placed first.
     order.sort_by_key(|topic| balance.subscribers[*topic].len());
@@ -28,7 +28,7 @@ pub(super) fn assign(spec: &GroupSpec<'_>) -> Vec<u32> {
     balance.owners
 }
 
-struct HeterogeneousBalancer {
+struct UniformHeterogeneousAssignor {
     owners: Vec<u32>,
     /// The number of partitions that each member owns, by the member's index.
     loads: Vec<usize>,
@@ -37,11 +37,11 @@ struct HeterogeneousBalancer {
     counts: Vec<usize>,
 }
 
-impl HeterogeneousBalancer {
+impl UniformHeterogeneousAssignor {
     /// Starts the balancing from the current owners of the partitions. A partition whose owner is no longer subscribed
     /// to the topic loses its owner.
-    fn of(spec: &GroupSpec<'_>) -> HeterogeneousBalancer {
-        let mut balance = HeterogeneousBalancer {
+    fn of(spec: &GroupSpec<'_>) -> UniformHeterogeneousAssignor {
+        let mut balance = UniformHeterogeneousAssignor {
             owners: spec.owners.clone(),
             loads: vec![0; spec.members.len()],
             subscribers: spec.subscribers(),

@@ -10,7 +10,7 @@ use crate::group_history::GroupHistories;
 use crate::groups::classic_group::{ClassicGroup, GroupState};
 use crate::runtime::timers::{GroupTimer, Timers};
 use crate::shard::Group;
-use crate::{CoordinatorStep, GroupEvent, JoinResponse, RequestTicket, Response, Settings, Shard, SyncResponse};
+use crate::{CoordinatorStep, GroupEvent, JoinOrSyncRequestId, JoinResponse, Response, Settings, Shard, SyncResponse};
 
 /// A classic group together with the clock, the timers and everything else that a request or timer may read or change.
 pub(super) struct ClassicGroupContext<'a, 's> {
@@ -77,11 +77,11 @@ impl ClassicGroupContext<'_, '_> {
         self.history.note(self.name, self.step.now.wall, event);
     }
 
-    pub(super) fn refuse_join(&mut self, ticket: RequestTicket, member_id: &str, error: ErrorCode) {
+    pub(super) fn refuse_join(&mut self, ticket: JoinOrSyncRequestId, member_id: &str, error: ErrorCode) {
         self.step.respond(ticket, Response::Join(JoinResponse::refused(member_id, error)));
     }
 
-    pub(super) fn refuse_sync(&mut self, ticket: RequestTicket, error: ErrorCode) {
+    pub(super) fn refuse_sync(&mut self, ticket: JoinOrSyncRequestId, error: ErrorCode) {
         self.step.respond(ticket, Response::Sync(SyncResponse::refused(error)));
     }
 }

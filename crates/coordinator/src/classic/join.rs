@@ -11,7 +11,9 @@ use super::rebalance::NEW_MEMBER_JOIN_TIMEOUT;
 use crate::groups::classic_group::{GroupState, head_bytes};
 use crate::groups::classic_members::{ClassicGroupMember, MEMBER_BYTES, SupportedProtocol};
 use crate::runtime::timers::GroupTimer;
-use crate::{ClientIdentity, DepartureReason, GroupEvent, JoinResponse, RebalanceCause, RequestTicket, Response};
+use crate::{
+    ClientIdentity, GroupEvent, JoinOrSyncRequestId, JoinResponse, MemberDepartureReason, RebalanceCause, Response,
+};
 
 /// The first version of JoinGroup in which a dynamic member first receives its id and must then join with it (KIP-394).
 const MEMBER_ID_REQUIRED_SINCE: i16 = 4;
@@ -26,7 +28,7 @@ const ID_SUFFIX_BYTES: usize = 37;
 /// A JoinGroup request with its version, the client that sent it, and the ticket that identifies it until the response.
 #[derive(Clone, Copy)]
 pub(super) struct JoinGroupAttempt<'a> {
-    pub(super) ticket: RequestTicket,
+    pub(super) ticket: JoinOrSyncRequestId,
     pub(super) client: ClientIdentity<'a>,
     pub(super) version: i16,
     pub(super) request: &'a JoinGroupRequest<'a>,
@@ -101,7 +103,7 @@ impl ClassicGroupContext<'_, '_> {
 
     fn refuse_full_group(&mut self, attempt: JoinGroupAttempt<'_>) {
         let member_id = attempt.request.member_id;
-        self.remove(member_id, DepartureReason::Removed("the group is full".into()));
+        self.remove(member_id, MemberDepartureReason::Removed("the group is full".into()));
         self.forget_pending(member_id);
         // The empty id makes the client forget the one that it had (KIP-389).
         self.refuse_join(attempt.ticket, "", ErrorCode::GROUP_MAX_SIZE_REACHED);
@@ -238,7 +240,7 @@ impl ClassicGroupContext<'_, '_> {
             self.refuse_sync(ticket, ErrorCode::FENCED_INSTANCE_ID);
         }
         self.timers.cancel(&GroupTimer::Session(Arc::clone(self.name), Arc::clone(&before)));
-        self.note(GroupEvent::Left { member: Arc::clone(&before), cause: DepartureReason::Replaced });
+        self.note(GroupEvent::Left { member: Arc::clone(&before), cause: MemberDepartureReason::Replaced });
         self.group.members.rename(slot, Arc::clone(id));
         self.group.members.clear_is_new(slot);
         if self.group.is_led_by(&before) {

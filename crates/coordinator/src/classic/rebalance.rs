@@ -9,7 +9,7 @@ use super::group_mutation_context::ClassicGroupContext;
 use crate::groups::classic_group::{GroupState, InitialRebalanceDelay};
 use crate::groups::classic_members::ClassicGroupMember;
 use crate::runtime::timers::GroupTimer;
-use crate::{DepartureReason, GroupEvent, JoinResponse, RebalanceCause, Response};
+use crate::{GroupEvent, JoinResponse, MemberDepartureReason, RebalanceCause, Response};
 
 /// The maximum time that the JoinGroup of a new member is parked. A client that does not yet know its member id cannot
 /// send heartbeats; after this time it has to join again.
@@ -126,7 +126,7 @@ impl ClassicGroupContext<'_, '_> {
             self.group.members.iter().filter(absent).map(|member| Arc::clone(&member.id)).collect();
         for id in gone {
             let timeout = self.group.members.find(&id).map(ClassicGroupMember::rebalance_timeout).unwrap_or_default();
-            self.remove(&id, DepartureReason::RebalanceTimeout(timeout));
+            self.remove(&id, MemberDepartureReason::RebalanceTimeout(timeout));
         }
     }
 
@@ -197,7 +197,7 @@ impl ClassicGroupContext<'_, '_> {
 
     /// Removes a member from the group. Its parked requests get UNKNOWN_MEMBER_ID, after which a running client
     /// rejoins.
-    pub(super) fn remove(&mut self, id: &str, cause: DepartureReason) {
+    pub(super) fn remove(&mut self, id: &str, cause: MemberDepartureReason) {
         let Some(slot) = self.group.members.slot(id) else { return };
         let member = self.group.members.remove(slot);
         if let Some(ticket) = member.joining {

@@ -8,7 +8,7 @@ use wire::{ErrorCode, Text};
 use super::group_mutation_context::ClassicGroupContext;
 use super::rebalance::NEW_MEMBER_JOIN_TIMEOUT;
 use crate::groups::classic_group::GroupState;
-use crate::{DepartureReason, LeaveGroupMemberResult, RebalanceCause};
+use crate::{LeaveGroupMemberResult, MemberDepartureReason, RebalanceCause};
 
 /// A member to remove from its group, as a LeaveGroup request names it.
 #[derive(Clone, Copy, Debug)]
@@ -96,7 +96,11 @@ impl ClassicGroupContext<'_, '_> {
         let reason = leaving.reason.into();
         self.remove(
             &id,
-            if by_name.is_some() { DepartureReason::Removed(reason) } else { DepartureReason::Left(reason) },
+            if by_name.is_some() {
+                MemberDepartureReason::Removed(reason)
+            } else {
+                MemberDepartureReason::Left(reason)
+            },
         );
         Ok(id)
     }
@@ -110,7 +114,7 @@ impl ClassicGroupContext<'_, '_> {
             return;
         }
         let timeout = if member.is_new { NEW_MEMBER_JOIN_TIMEOUT } else { member.session_timeout() };
-        self.remove(id, DepartureReason::SessionTimeout(timeout));
+        self.remove(id, MemberDepartureReason::SessionTimeout(timeout));
         match self.group.state {
             GroupState::Stable | GroupState::CompletingRebalance => {
                 self.prepare_rebalance(RebalanceCause::Left(Arc::clone(id)))

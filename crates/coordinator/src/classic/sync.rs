@@ -9,12 +9,12 @@ use wire::messages::sync_group::SyncGroupRequest;
 use super::group_mutation_context::ClassicGroupContext;
 use crate::groups::classic_group::GroupState;
 use crate::runtime::timers::GroupTimer;
-use crate::{DepartureReason, GroupEvent, RebalanceCause, RequestTicket, Response, SyncResponse};
+use crate::{GroupEvent, JoinOrSyncRequestId, MemberDepartureReason, RebalanceCause, Response, SyncResponse};
 
 impl ClassicGroupContext<'_, '_> {
     /// Responds to a SyncGroup request of a member with its assignment. The leader's request contains the assignments,
     /// which complete the generation; the requests of the other members are parked until then.
-    pub(super) fn sync(&mut self, ticket: RequestTicket, request: &SyncGroupRequest<'_>) {
+    pub(super) fn sync(&mut self, ticket: JoinOrSyncRequestId, request: &SyncGroupRequest<'_>) {
         let slot = match self.validate_sync(request) {
             Ok(slot) => slot,
             Err(error) => return self.refuse_sync(ticket, error),
@@ -97,7 +97,7 @@ impl ClassicGroupContext<'_, '_> {
         self.prepare_rebalance(RebalanceCause::AssignmentLost);
     }
 
-    fn respond_to_sync(&mut self, slot: usize, ticket: RequestTicket) {
+    fn respond_to_sync(&mut self, slot: usize, ticket: JoinOrSyncRequestId) {
         let response = SyncResponse {
             error: ErrorCode::NONE,
             protocol_type: self.group.protocol_type.clone(),
@@ -117,7 +117,7 @@ impl ClassicGroupContext<'_, '_> {
         let silent: Vec<Arc<str>> = silent.map(|member| Arc::clone(&member.id)).collect();
         let Some(first) = silent.first().map(Arc::clone) else { return };
         let timeout = self.group.members.rebalance_timeout();
-        silent.iter().for_each(|id| self.remove(id, DepartureReason::SyncTimeout(timeout)));
+        silent.iter().for_each(|id| self.remove(id, MemberDepartureReason::SyncTimeout(timeout)));
         self.prepare_rebalance(RebalanceCause::Left(first));
     }
 

@@ -14,18 +14,18 @@ use wire::messages::sync_group::SyncGroupRequest;
 use wire::{ErrorCode, Text};
 
 use super::group_mutation_context::ConsumerGroupContext;
-use super::heartbeat::{RequestedMember, UpdatedMember};
+use super::heartbeat::{RequestingMember, UpdatedMember};
 use super::protocol_migration::{encode_assignment, partitions_by_id};
 use crate::classic::SINGLE_LEAVE_UNTIL;
 use crate::consumer_protocol::{PROTOCOL_TYPE, Subscription};
-use crate::group_history::{DepartureReason, RebalanceCause};
+use crate::group_history::{MemberDepartureReason, RebalanceCause};
 use crate::groups::consumer_group::ConsumerGroup;
 use crate::groups::consumer_member::{ConsumerGroupMember, MemberState};
 use crate::records::{ClassicMemberMetadata, ConsumerGroupMemberMetadata, Partitions};
 use crate::runtime::timers::GroupTimer;
 use crate::{
-    ClientIdentity, CoordinatorStep, JoinResponse, LeaveGroupMemberResult, LeaveResponse, MigrationPolicy,
-    RequestTicket, Response, Shard, SyncResponse,
+    ClientIdentity, CoordinatorStep, JoinOrSyncRequestId, JoinResponse, LeaveGroupMemberResult, LeaveResponse,
+    MigrationPolicy, Response, Shard, SyncResponse,
 };
 
 /// The first version of JoinGroup in which a dynamic member must already have its member id when it joins (KIP-394).
@@ -36,7 +36,7 @@ impl Shard {
     pub(crate) fn join_consumer_group(
         &mut self,
         step: &mut CoordinatorStep<'_>,
-        ticket: RequestTicket,
+        ticket: JoinOrSyncRequestId,
         client: ClientIdentity<'_>,
         version: i16,
         request: &JoinGroupRequest<'_>,
@@ -74,7 +74,7 @@ impl Shard {
     pub(crate) fn sync_consumer_group(
         &mut self,
         step: &mut CoordinatorStep<'_>,
-        ticket: RequestTicket,
+        ticket: JoinOrSyncRequestId,
         request: &SyncGroupRequest<'_>,
     ) {
         let Some(mut context) = self.consumer_context(step, request.group_id) else { return };
@@ -129,8 +129,12 @@ impl Shard {
 
 /// Returns the reason why a member that LeaveGroup names is gone, for the history. Only operators name a member by its
 /// instance id alone, with an empty `id`.
-fn departure(id: &str, reason: Text<'_>) -> DepartureReason {
-    if id.is_empty() { DepartureReason::Removed(reason.into()) } else { DepartureReason::Left(reason.into()) }
+fn departure(id: &str, reason: Text<'_>) -> MemberDepartureReason {
+    if id.is_empty() {
+        MemberDepartureReason::Removed(reason.into())
+    } else {
+        MemberDepartureReason::Left(reason.into())
+    }
 }
 
 /// The successful result of a JoinGroup request in a consumer group.
@@ -168,12 +172,12 @@ impl ConsumerGroupContext<'_, '_> {
         }
         let requested = match request.group_instance_id.filter(|_| !is_unknown) {
             Some(instance) => {
-                self.group.static_member_with_id(instance, id).map(|(id, _)| RequestedMember::Existing(Arc::clone(id)))
+                self.group.static_member_with_id(instance, id).map(|(id, _)| RequestingMember::Existing(Arc::clone(id)))
             }
             None => self.find_joining_member(id, request.group_instance_id, true),
         };
         let requested = requested.map_err(|error| refused(error.code()))?;
-        let replaced = matches!(requested, RequestedMember::Replaces(..));
+        let replaced = matches!(requested, RequestingMember::Replaces(..));
         let response = self.join_as(requested, client, request).map_err(refused)?;
         Ok(ClassicJoinResult { response, replaced })
     }
@@ -187,7 +191,7 @@ impl ConsumerGroupContext<'_, '_> {
 
     fn join_as(
         &mut self,
-        requested: RequestedMember,
+        requested: RequestingMember,
         client: ClientIdentity<'_>,
         request: &JoinGroupRequest<'_>,
     ) -> Result<JoinResponse, ErrorCode> {
@@ -225,7 +229,7 @@ impl ConsumerGroupContext<'_, '_> {
 
     fn new_classic_metadata(
         &self,
-        requested: &RequestedMember,
+        requested: &RequestingMember,
         client: ClientIdentity<'_>,
         request: &JoinGroupRequest<'_>,
         subscription: &Subscription<'_>,

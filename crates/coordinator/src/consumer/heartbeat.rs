@@ -13,7 +13,7 @@ use super::group_mutation_context::ConsumerGroupContext;
 use super::heartbeat_response::ConsumerHeartbeatResponse;
 use super::validate::{check, check_epoch};
 use super::{re2_syntax, reconcile};
-use crate::group_history::{DepartureReason, GroupEvent, RebalanceCause};
+use crate::group_history::{GroupEvent, MemberDepartureReason, RebalanceCause};
 use crate::groups::consumer_group::{ConsumerGroup, ReconciliationProgress};
 use crate::groups::consumer_group_error::ConsumerGroupError;
 use crate::groups::consumer_member::{
@@ -34,7 +34,7 @@ pub(super) struct UpdatedMember {
 }
 
 /// The member that sent a request, either in the group already or about to join.
-pub(super) enum RequestedMember {
+pub(super) enum RequestingMember {
     /// A member of the group, by its id.
     Existing(Arc<str>),
     /// A client that is not yet in the group, with the id of its new member.
@@ -113,7 +113,7 @@ impl ConsumerGroupContext<'_, '_> {
             && (request.subscribed_topic_names.is_some() || request.subscribed_topic_regex.is_some())
             && request.topic_partitions.is_some();
         let updated = match requested {
-            RequestedMember::Existing(id) if !is_changed(&self.group.members[&id], client, request) => {
+            RequestingMember::Existing(id) if !is_changed(&self.group.members[&id], client, request) => {
                 UpdatedMember { id, is_new: false, subscription_changed: false }
             }
             requested => self.update(requested, client, request)?,
@@ -197,7 +197,7 @@ impl ConsumerGroupContext<'_, '_> {
     }
 
     /// Returns the member that sent the heartbeat, after checks of its member epoch and of `group.consumer.max.size`.
-    fn find_member(&self, request: &ConsumerGroupHeartbeatRequest<'_>) -> Result<RequestedMember, ConsumerGroupError> {
+    fn find_member(&self, request: &ConsumerGroupHeartbeatRequest<'_>) -> Result<RequestingMember, ConsumerGroupError> {
         let (id, epoch) = (request.member_id, request.member_epoch);
         let reported = request.topic_partitions.as_ref();
         if epoch == JOIN_GROUP_MEMBER_EPOCH {
@@ -210,7 +210,7 @@ impl ConsumerGroupContext<'_, '_> {
             Some(instance) => self.group.static_member_with_id(instance, id)?,
         };
         check_epoch(member, epoch, reported)?;
-        Ok(RequestedMember::Existing(Arc::clone(key)))
+        Ok(RequestingMember::Existing(Arc::clone(key)))
     }
 
     pub(super) fn check_room(&self, id: &str) -> Result<(), ConsumerGroupError> {
@@ -231,20 +231,20 @@ impl ConsumerGroupContext<'_, '_> {
         id: &str,
         instance: Option<&str>,
         classic: bool,
-    ) -> Result<RequestedMember, ConsumerGroupError> {
+    ) -> Result<RequestingMember, ConsumerGroupError> {
         let fresh = || if id.is_empty() { self.step.fresh_id.to_string().into() } else { Arc::from(id) };
         match instance.map(|instance| (instance, self.group.static_member(instance))) {
             None | Some((_, None)) => Ok(match self.group.members.get_key_value(id) {
-                Some((key, _)) => RequestedMember::Existing(Arc::clone(key)),
-                None => RequestedMember::New(fresh()),
+                Some((key, _)) => RequestingMember::Existing(Arc::clone(key)),
+                None => RequestingMember::New(fresh()),
             }),
-            Some((_, Some((owner, _)))) if **owner == *id => Ok(RequestedMember::Existing(Arc::clone(owner))),
+            Some((_, Some((owner, _)))) if **owner == *id => Ok(RequestingMember::Existing(Arc::clone(owner))),
             // With the consumer protocol the owner must have left first (KIP-848). With the classic one it is fenced
             // (KIP-345).
             Some((_, Some((owner, member))))
                 if classic || member.classic().is_some() || member.epoch == LEAVE_GROUP_STATIC_MEMBER_EPOCH =>
             {
-                Ok(RequestedMember::Replaces(Arc::clone(owner), fresh()))
+                Ok(RequestingMember::Replaces(Arc::clone(owner), fresh()))
             }
             Some((instance, Some((owner, _)))) => {
                 let (member, instance, owner) = (fresh().as_ref().into(), instance.into(), Arc::clone(owner));
@@ -256,7 +256,7 @@ impl ConsumerGroupContext<'_, '_> {
     /// Stores the member's subscription and settings from its heartbeat.
     fn update(
         &mut self,
-        requested: RequestedMember,
+        requested: RequestingMember,
         client: ClientIdentity<'_>,
         request: &ConsumerGroupHeartbeatRequest<'_>,
     ) -> Result<UpdatedMember, ConsumerGroupError> {
@@ -269,7 +269,7 @@ impl ConsumerGroupContext<'_, '_> {
         }
         // Before the first record: the records of a refused request would be written all the same.
         self.check_bytes(&requested, &metadata)?;
-        if let RequestedMember::Existing(id) = &requested
+        if let RequestingMember::Existing(id) = &requested
             && self.group.members[id].classic().is_some()
         {
             // The member has switched to the consumer protocol.
@@ -282,10 +282,11 @@ impl ConsumerGroupContext<'_, '_> {
     /// Checks that the member's metadata fits in one record of `__consumer_offsets`.
     pub(super) fn check_bytes(
         &self,
-        requested: &RequestedMember,
+        requested: &RequestingMember,
         metadata: &ConsumerGroupMemberMetadata,
     ) -> Result<(), ConsumerGroupError> {
-        let (RequestedMember::Existing(id) | RequestedMember::New(id) | RequestedMember::Replaces(_, id)) = requested;
+        let (RequestingMember::Existing(id) | RequestingMember::New(id) | RequestingMember::Replaces(_, id)) =
+            requested;
         let (group, member) = (Arc::clone(&self.group.id), Arc::clone(id));
         let record = Record::ConsumerGroupMemberMetadata { group, member, value: Some(metadata.clone()) };
         let max = self.settings.record_bytes_max;
@@ -293,11 +294,11 @@ impl ConsumerGroupContext<'_, '_> {
     }
 
     /// Returns the metadata that the member had before the request; empty metadata for a new member.
-    pub(super) fn previous_metadata(&self, requested: &RequestedMember) -> &ConsumerGroupMemberMetadata {
+    pub(super) fn previous_metadata(&self, requested: &RequestingMember) -> &ConsumerGroupMemberMetadata {
         static NOTHING: std::sync::LazyLock<ConsumerGroupMember> = std::sync::LazyLock::new(ConsumerGroupMember::new);
         match requested {
-            RequestedMember::Existing(id) | RequestedMember::Replaces(id, _) => &self.group.members[id].metadata,
-            RequestedMember::New(_) => &NOTHING.metadata,
+            RequestingMember::Existing(id) | RequestingMember::Replaces(id, _) => &self.group.members[id].metadata,
+            RequestingMember::New(_) => &NOTHING.metadata,
         }
     }
 
@@ -341,7 +342,7 @@ impl ConsumerGroupContext<'_, '_> {
     /// reason for joining.
     pub(super) fn store_member(
         &mut self,
-        requested: RequestedMember,
+        requested: RequestingMember,
         metadata: ConsumerGroupMemberMetadata,
         client: ClientIdentity<'_>,
         reason: &str,
@@ -351,12 +352,12 @@ impl ConsumerGroupContext<'_, '_> {
         let regex_before = before.subscribed_topic_regex.clone().filter(|regex| !regex.is_empty());
         let regex = metadata.subscribed_topic_regex.clone().filter(|regex| !regex.is_empty());
         let (id, is_new, comes, same) = match requested {
-            RequestedMember::Existing(id) => {
+            RequestingMember::Existing(id) => {
                 let same = self.group.members[&id].metadata == metadata;
                 (id, false, false, same)
             }
-            RequestedMember::New(id) => (id, true, true, false),
-            RequestedMember::Replaces(old, id) => {
+            RequestingMember::New(id) => (id, true, true, false),
+            RequestingMember::Replaces(old, id) => {
                 self.replace(&old, &id);
                 let same = self.group.members[&id].metadata == metadata;
                 (id, false, true, same)
@@ -403,7 +404,7 @@ impl ConsumerGroupContext<'_, '_> {
         // takes them.
         self.remove(old);
         self.cancel_timers(old);
-        self.note(GroupEvent::Left { member: Arc::clone(old), cause: DepartureReason::Replaced });
+        self.note(GroupEvent::Left { member: Arc::clone(old), cause: MemberDepartureReason::Replaced });
         // The new process joins with epoch 0, and its reconciliation brings it to the present one.
         (member.epoch, member.previous_epoch) = (0, 0);
         let group = || Arc::clone(&self.group.id);

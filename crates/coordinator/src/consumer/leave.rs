@@ -8,7 +8,7 @@ use wire::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
 
 use super::group_mutation_context::ConsumerGroupContext;
 use super::heartbeat_response::ConsumerHeartbeatResponse;
-use crate::group_history::{DepartureReason, GroupEvent, RebalanceCause};
+use crate::group_history::{GroupEvent, MemberDepartureReason, RebalanceCause};
 use crate::groups::consumer_group::ConsumerGroup;
 use crate::groups::consumer_group_error::ConsumerGroupError;
 use crate::groups::consumer_member::LEAVE_GROUP_STATIC_MEMBER_EPOCH;
@@ -34,7 +34,7 @@ impl Shard {
         };
         let (group, member) = (Arc::clone(&group.id), Arc::clone(member));
         if request.member_epoch != LEAVE_GROUP_STATIC_MEMBER_EPOCH {
-            let gone = [(Arc::clone(&member), DepartureReason::Left("".into()))];
+            let gone = [(Arc::clone(&member), MemberDepartureReason::Left("".into()))];
             self.remove_members(step, &group, &gone);
         } else if let Some(mut context) = self.consumer_context(step, &group) {
             context.leave_temporarily(&member);
@@ -55,7 +55,7 @@ impl Shard {
         &mut self,
         step: &mut CoordinatorStep<'_>,
         group: &Arc<str>,
-        gone: &[(Arc<str>, DepartureReason)],
+        gone: &[(Arc<str>, MemberDepartureReason)],
     ) {
         if self.downgrades_without(step, group, gone) {
             self.leave_to_classic_group(step, group, gone);
@@ -79,7 +79,7 @@ impl ConsumerGroupContext<'_, '_> {
         self.timers.cancel(&GroupTimer::Revocation(Arc::clone(&self.group.id), Arc::clone(id)));
     }
 
-    fn remove_all(&mut self, gone: &[(Arc<str>, DepartureReason)]) {
+    fn remove_all(&mut self, gone: &[(Arc<str>, MemberDepartureReason)]) {
         for (id, cause) in gone {
             let regex = self.group.members.get(id).and_then(|member| member.regex().cloned());
             self.remove(id);

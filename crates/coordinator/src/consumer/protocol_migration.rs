@@ -12,7 +12,7 @@ use record::TopicId;
 
 use super::group_mutation_context::ConsumerGroupContext;
 use crate::consumer_protocol::{Assignment, PROTOCOL_TYPE, Subscription, TopicPartitions};
-use crate::group_history::{DepartureReason, GroupEvent, RebalanceCause};
+use crate::group_history::{GroupEvent, MemberDepartureReason, RebalanceCause};
 use crate::groups::classic_group::ClassicGroup;
 use crate::groups::classic_members::ClassicGroupMember;
 use crate::groups::consumer_group::ConsumerGroup;
@@ -107,7 +107,7 @@ impl Shard {
         &mut self,
         step: &mut CoordinatorStep<'_>,
         name: &Arc<str>,
-        gone: &[(Arc<str>, DepartureReason)],
+        gone: &[(Arc<str>, MemberDepartureReason)],
     ) -> bool {
         let Some(Group::Consumer(group)) = self.groups.get(name) else { return false };
         if group.classic_members == 0 {
@@ -129,7 +129,7 @@ impl Shard {
         &mut self,
         step: &mut CoordinatorStep<'_>,
         name: &Arc<str>,
-        gone: &[(Arc<str>, DepartureReason)],
+        gone: &[(Arc<str>, MemberDepartureReason)],
     ) {
         if let Some(mut context) = self.consumer_context(step, name) {
             for (id, cause) in gone {

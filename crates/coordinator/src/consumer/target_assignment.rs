@@ -8,7 +8,7 @@ use std::time::Duration;
 use metadata::Topic;
 
 use super::group_mutation_context::ConsumerGroupContext;
-use crate::assignor::{Assignor, GroupSpec, NO_OWNER, Subscriber};
+use crate::assignor::{Assignor, AssignorMember, GroupSpec, NO_OWNER};
 use crate::group_history::GroupEvent;
 use crate::groups::consumer_group::{ConsumerGroup, ReconciliationProgress};
 use crate::records::{Partitions, TargetAssignmentMetadata};
@@ -147,7 +147,7 @@ impl<'a> AssignorInput<'a> {
 /// assignor's input.
 type SubscribedTopics<'a> = (&'a [Arc<str>], Option<&'a Arc<str>>, Rc<[u32]>);
 
-fn subscribers<'a>(group: &'a ConsumerGroup, topics: &[&Topic]) -> Vec<Subscriber<'a>> {
+fn subscribers<'a>(group: &'a ConsumerGroup, topics: &[&Topic]) -> Vec<AssignorMember<'a>> {
     let numbers: HashMap<&str, u32> = topics.iter().map(|topic| &*topic.name).zip(0..).collect();
     let mut lists: Vec<SubscribedTopics<'_>> = Vec::new();
     let mut subscribers = Vec::with_capacity(group.members.len());
@@ -165,7 +165,7 @@ fn subscribers<'a>(group: &'a ConsumerGroup, topics: &[&Topic]) -> Vec<Subscribe
             list.into()
         });
         lists.push((names, regex, Rc::clone(&topics)));
-        subscribers.push(Subscriber { instance_id: member.metadata.instance_id.as_deref(), topics });
+        subscribers.push(AssignorMember { instance_id: member.metadata.instance_id.as_deref(), topics });
     }
     subscribers
 }

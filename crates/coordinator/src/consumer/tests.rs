@@ -37,7 +37,7 @@ pub(super) struct Fixture {
     /// The records that the last request or timer of the test wrote to the log.
     pub(super) written: Vec<Record>,
     /// The responses to JoinGroup and SyncGroup requests that the last request or timer of the test produced.
-    pub(super) responses: Vec<(crate::RequestTicket, crate::Response)>,
+    pub(super) responses: Vec<(crate::JoinOrSyncRequestId, crate::Response)>,
     /// The topics that the clients of the next requests may not know.
     pub(super) hidden: Vec<&'static str>,
     steps: u64,

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::group_mutation_context::ConsumerGroupContext;
-use crate::group_history::DepartureReason;
+use crate::group_history::MemberDepartureReason;
 use crate::groups::consumer_member::{ConsumerGroupMember, MemberState};
 use crate::runtime::timers::GroupTimer;
 use crate::shard::Group;
@@ -32,13 +32,13 @@ impl Shard {
             .consumer_context(step, group)
             .and_then(|context| Some(context.session_timeout_of(context.group.members.get(member)?)));
         if let Some(session) = session {
-            self.remove_members(step, group, &[(Arc::clone(member), DepartureReason::SessionTimeout(session))]);
+            self.remove_members(step, group, &[(Arc::clone(member), MemberDepartureReason::SessionTimeout(session))]);
         }
     }
 
     pub(crate) fn revocation_ended(&mut self, step: &mut CoordinatorStep<'_>, group: &Arc<str>, member: &Arc<str>) {
         let waits = |member: &ConsumerGroupMember| member.state == MemberState::UnrevokedPartitions;
-        self.rebalance_timed_out(step, group, member, waits, DepartureReason::RevocationTimeout);
+        self.rebalance_timed_out(step, group, member, waits, MemberDepartureReason::RevocationTimeout);
     }
 
     pub(crate) fn classic_rejoin_ended(&mut self, step: &mut CoordinatorStep<'_>, group: &Arc<str>, member: &Arc<str>) {
@@ -47,7 +47,7 @@ impl Shard {
             group,
             member,
             |member| member.classic().is_some(),
-            DepartureReason::RebalanceTimeout,
+            MemberDepartureReason::RebalanceTimeout,
         );
     }
 
@@ -57,7 +57,7 @@ impl Shard {
             group,
             member,
             |member| member.classic().is_some(),
-            DepartureReason::SyncTimeout,
+            MemberDepartureReason::SyncTimeout,
         );
     }
 
@@ -67,7 +67,7 @@ impl Shard {
         group: &Arc<str>,
         member: &Arc<str>,
         waits: impl Fn(&ConsumerGroupMember) -> bool,
-        departure: impl Fn(Duration) -> DepartureReason,
+        departure: impl Fn(Duration) -> MemberDepartureReason,
     ) {
         let Some(context) = self.consumer_context(step, group) else { return };
         // The member may have left or done its part since the timer was set.

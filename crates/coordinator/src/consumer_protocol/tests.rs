@@ -72,7 +72,7 @@ fn damaged_bytes_cause_no_panic() {
             let _ = Assignment::decode_blob(&bytes);
         }
     }
-    assert_eq!(Subscription::decode_blob(&[0xff, 0xff, 0, 0]), Err(ProtocolError::Version(-1)));
+    assert_eq!(Subscription::decode_blob(&[0xff, 0xff, 0, 0]), Err(ConsumerProtocolError::Version(-1)));
 }
 
 #[test]

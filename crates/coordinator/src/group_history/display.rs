@@ -3,7 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use super::{DepartureReason, GroupEvent, HistoryEntry, RebalanceCause};
+use super::{GroupEvent, GroupHistoryEntry, MemberDepartureReason, RebalanceCause};
 
 /// A duration that is printed in a form for people: `300 ms`, `4.2 s`, `5 min 3 s`.
 struct HumanDuration(Duration);
@@ -34,7 +34,7 @@ impl fmt::Display for JoinOrLeaveReason<'_> {
     }
 }
 
-impl fmt::Display for HistoryEntry {
+impl fmt::Display for GroupHistoryEntry {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", self.event)
     }
@@ -82,32 +82,34 @@ impl fmt::Display for GroupEvent {
     }
 }
 
-impl fmt::Display for DepartureReason {
+impl fmt::Display for MemberDepartureReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            DepartureReason::Left(reason) => write!(f, "left{}", JoinOrLeaveReason(reason)),
-            DepartureReason::Removed(reason) => write!(f, "was removed by an operator{}", JoinOrLeaveReason(reason)),
-            DepartureReason::SessionTimeout(timeout) => {
+            MemberDepartureReason::Left(reason) => write!(f, "left{}", JoinOrLeaveReason(reason)),
+            MemberDepartureReason::Removed(reason) => {
+                write!(f, "was removed by an operator{}", JoinOrLeaveReason(reason))
+            }
+            MemberDepartureReason::SessionTimeout(timeout) => {
                 write!(f, "was removed: no heartbeat came within the session timeout of {}", HumanDuration(*timeout))
             }
-            DepartureReason::RebalanceTimeout(timeout) => {
+            MemberDepartureReason::RebalanceTimeout(timeout) => {
                 write!(
                     f,
                     "was removed: it did not join again within the rebalance timeout of {}",
                     HumanDuration(*timeout)
                 )
             }
-            DepartureReason::RevocationTimeout(timeout) => {
+            MemberDepartureReason::RevocationTimeout(timeout) => {
                 write!(
                     f,
                     "was removed: it did not revoke its partitions within the rebalance timeout of {}",
                     HumanDuration(*timeout)
                 )
             }
-            DepartureReason::SyncTimeout(timeout) => {
+            MemberDepartureReason::SyncTimeout(timeout) => {
                 write!(f, "was removed: it did not sync within the rebalance timeout of {}", HumanDuration(*timeout))
             }
-            DepartureReason::Replaced => f.write_str("was replaced by a member with the same group.instance.id"),
+            MemberDepartureReason::Replaced => f.write_str("was replaced by a member with the same group.instance.id"),
         }
     }
 }
@@ -149,7 +151,7 @@ mod tests {
         }
     }
 
-    fn left(cause: DepartureReason) -> GroupEvent {
+    fn left(cause: MemberDepartureReason) -> GroupEvent {
         GroupEvent::Left { member: member(), cause }
     }
 
@@ -161,26 +163,29 @@ mod tests {
             joined(Some("i"), "fresh start"),
             "Member m-1 (client app at /10.0.0.7, static as i) joined: fresh start.",
         );
-        says(left(DepartureReason::Left("done".into())), "Member m-1 left: done.");
-        says(left(DepartureReason::Left("".into())), "Member m-1 left.");
-        says(left(DepartureReason::Removed("".into())), "Member m-1 was removed by an operator.");
+        says(left(MemberDepartureReason::Left("done".into())), "Member m-1 left: done.");
+        says(left(MemberDepartureReason::Left("".into())), "Member m-1 left.");
+        says(left(MemberDepartureReason::Removed("".into())), "Member m-1 was removed by an operator.");
         says(
-            left(DepartureReason::SessionTimeout(millis(45_000))),
+            left(MemberDepartureReason::SessionTimeout(millis(45_000))),
             "Member m-1 was removed: no heartbeat came within the session timeout of 45 s.",
         );
         says(
-            left(DepartureReason::RebalanceTimeout(millis(300_000))),
+            left(MemberDepartureReason::RebalanceTimeout(millis(300_000))),
             "Member m-1 was removed: it did not join again within the rebalance timeout of 5 min.",
         );
         says(
-            left(DepartureReason::RevocationTimeout(millis(303_000))),
+            left(MemberDepartureReason::RevocationTimeout(millis(303_000))),
             "Member m-1 was removed: it did not revoke its partitions within the rebalance timeout of 5 min 3 s.",
         );
         says(
-            left(DepartureReason::SyncTimeout(millis(1_500))),
+            left(MemberDepartureReason::SyncTimeout(millis(1_500))),
             "Member m-1 was removed: it did not sync within the rebalance timeout of 1.5 s.",
         );
-        says(left(DepartureReason::Replaced), "Member m-1 was replaced by a member with the same group.instance.id.");
+        says(
+            left(MemberDepartureReason::Replaced),
+            "Member m-1 was replaced by a member with the same group.instance.id.",
+        );
         says(
             GroupEvent::Reconciled { epoch: 4, members: 3, reconciling: Duration::from_millis(1_200) },
             "All 3 members have their whole assignment at epoch 4; reconciling took 1.2 s.",
@@ -208,7 +213,7 @@ mod tests {
 
     #[test]
     fn a_reason_cannot_forge_another_line() {
-        let sentence = left(DepartureReason::Left("x\nMember admin left.".into())).to_string();
+        let sentence = left(MemberDepartureReason::Left("x\nMember admin left.".into())).to_string();
         assert_eq!(sentence, r"Member m-1 left: x\nMember admin left.");
     }
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use wire::messages::join_group::JoinGroupRequest;
 
 use crate::records::MemberMetadata;
-use crate::{JoinedMember, RequestTicket};
+use crate::{JoinOrSyncRequestId, JoinedMember};
 
 /// The name of a protocol that a member supports, such as an assignor, and the member's subscription in the format of
 /// that protocol.
@@ -35,8 +35,8 @@ pub(crate) struct ClassicGroupMember {
     pub(crate) is_new: bool,
     /// `true` if the member has not yet requested its assignment of this generation by SyncGroup.
     pub(crate) has_to_sync: bool,
-    pub(crate) joining: Option<RequestTicket>,
-    pub(crate) syncing: Option<RequestTicket>,
+    pub(crate) joining: Option<JoinOrSyncRequestId>,
+    pub(crate) syncing: Option<JoinOrSyncRequestId>,
 }
 
 impl ClassicGroupMember {
@@ -124,7 +124,7 @@ pub(crate) struct ClassicGroupMembers {
     joining: usize,
     to_sync: usize,
     /// For each protocol, the number of members that support it and the size of their subscriptions.
-    support: HashMap<Arc<str>, ProtocolSupport>,
+    support: HashMap<Arc<str>, ProtocolSupportCount>,
     /// The number of bytes that all members take in the group's record, without subscriptions and assignments.
     bytes: usize,
     /// The sum of the sizes of all members' assignments, in bytes.
@@ -133,7 +133,7 @@ pub(crate) struct ClassicGroupMembers {
 
 /// The number of members that support one protocol, and the size of their subscriptions.
 #[derive(Debug, Default)]
-struct ProtocolSupport {
+struct ProtocolSupportCount {
     members: usize,
     /// The sum of the sizes of the members' subscriptions for this protocol, in bytes.
     bytes: usize,
@@ -248,7 +248,11 @@ impl ClassicGroupMembers {
 
     /// Stores the ticket of the parked JoinGroup request of the member at position `slot` of the member list; `None`
     /// when no request is parked any more. Returns the previous ticket.
-    pub(crate) fn set_joining(&mut self, slot: usize, ticket: Option<RequestTicket>) -> Option<RequestTicket> {
+    pub(crate) fn set_joining(
+        &mut self,
+        slot: usize,
+        ticket: Option<JoinOrSyncRequestId>,
+    ) -> Option<JoinOrSyncRequestId> {
         let before = std::mem::replace(&mut self.slots[slot].joining, ticket);
         self.joining += usize::from(ticket.is_some());
         self.joining -= usize::from(before.is_some());
@@ -257,7 +261,11 @@ impl ClassicGroupMembers {
 
     /// Stores the ticket of the parked SyncGroup request of the member at position `slot` of the member list; `None`
     /// when no request is parked any more. Returns the previous ticket.
-    pub(crate) fn set_syncing(&mut self, slot: usize, ticket: Option<RequestTicket>) -> Option<RequestTicket> {
+    pub(crate) fn set_syncing(
+        &mut self,
+        slot: usize,
+        ticket: Option<JoinOrSyncRequestId>,
+    ) -> Option<JoinOrSyncRequestId> {
         std::mem::replace(&mut self.slots[slot].syncing, ticket)
     }
 

@@ -8,7 +8,7 @@ use record::TopicId;
 
 use super::pending_transactional_offsets::PendingTxnOffsets;
 use crate::records::OffsetCommit;
-use crate::runtime::monotonic_timestamps::SteadyClock;
+use crate::runtime::monotonic_timestamps::JumpLimitedWallClock;
 use crate::runtime::operation_input_and_result::Now;
 
 /// The committed offsets of one group, by topic name and partition number.
@@ -21,7 +21,7 @@ pub(crate) struct CommittedOffsets {
     /// The empty string, shared by all committed offsets without a text of the client.
     no_metadata: Arc<str>,
     /// The clock by which offsets expire.
-    clock: SteadyClock,
+    clock: JumpLimitedWallClock,
     /// The group and topic with which the removal of expired offsets continues; `None` between two scans.
     pub(crate) expiry_from: Option<OffsetExpiryCursor>,
     /// The deleted topics whose committed offsets still have to be removed.

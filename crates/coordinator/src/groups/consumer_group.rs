@@ -40,13 +40,13 @@ pub(crate) struct ConsumerGroup {
     /// The protocols, such as assignors, that the members with the classic protocol support, each with the number of
     /// these members.
     pub(crate) protocols: HashMap<Arc<str>, usize>,
-    pub(crate) volatile: VolatileGroupState,
+    pub(crate) volatile: InMemoryGroupState,
 }
 
 /// The state of a consumer group that is only in memory and has no record in `__consumer_offsets`, such as compiled
 /// regular expressions.
 #[derive(Debug, Default)]
-pub(crate) struct VolatileGroupState {
+pub(crate) struct InMemoryGroupState {
     /// `true` if subscribed topics may have changed, so that the next heartbeat compares them with the assignment.
     pub(crate) metadata_stale: bool,
     /// `true` if topics were created or deleted, so that the group's regular expressions may match others.
@@ -99,7 +99,7 @@ impl ConsumerGroup {
             classic_members: 0,
             protocols: HashMap::new(),
             // Topics may have changed since the group's records were written.
-            volatile: VolatileGroupState { metadata_stale: true, regexes_stale: true, ..VolatileGroupState::default() },
+            volatile: InMemoryGroupState { metadata_stale: true, regexes_stale: true, ..InMemoryGroupState::default() },
         }
     }
 

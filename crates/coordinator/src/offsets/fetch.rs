@@ -6,7 +6,7 @@ use metadata::Image;
 use record::TopicId;
 use wire::ErrorCode;
 
-use super::CommittedPartition;
+use super::PartitionCommittedOffset;
 use crate::groups::committed_offsets::GroupOffsets;
 use crate::records::OffsetCommit;
 use crate::{CoordinatorStep, Shard};
@@ -25,7 +25,7 @@ impl Shard {
         member: Option<(&str, i32)>,
         partitions: Option<&[(&str, i32)]>,
         require_stable: bool,
-    ) -> Result<Vec<CommittedPartition>, ErrorCode> {
+    ) -> Result<Vec<PartitionCommittedOffset>, ErrorCode> {
         let found = self.groups.get(group);
         found.map_or(Ok(()), |found| found.validate_offset_fetch(member))?;
         let offsets = found.and_then(|_| self.offsets.of(group));
@@ -36,7 +36,8 @@ impl Shard {
         // The new owner of a partition would otherwise read records again that an open transaction has processed
         // (KIP-447).
         if require_stable && self.offsets.pending.has_group(group) {
-            let is_pending = |one: &&mut CommittedPartition| self.offsets.pending.has(group, &one.topic, one.partition);
+            let is_pending =
+                |one: &&mut PartitionCommittedOffset| self.offsets.pending.has(group, &one.topic, one.partition);
             for unstable in fetched.iter_mut().filter(is_pending) {
                 (unstable.offset, unstable.leader_epoch) = (-1, -1);
                 unstable.metadata = Arc::clone(self.offsets.no_metadata());
@@ -51,7 +52,7 @@ impl Shard {
         image: &Image,
         offsets: Option<&GroupOffsets>,
         partitions: &[(&str, i32)],
-    ) -> Vec<CommittedPartition> {
+    ) -> Vec<PartitionCommittedOffset> {
         let mut names = TopicIdCache::default();
         let fetch = |(topic, partition): &(&str, i32)| {
             let (name, topic_id) = names.of(image, topic);
@@ -65,7 +66,7 @@ impl Shard {
 
     /// Returns all committed offsets of a group whose partitions exist. Earlier versions of Ottla also stored offsets
     /// of other partitions, and Kafka's tools would ask forever for the log end offsets of these.
-    fn fetch_all(&self, image: &Image, offsets: Option<&GroupOffsets>) -> Vec<CommittedPartition> {
+    fn fetch_all(&self, image: &Image, offsets: Option<&GroupOffsets>) -> Vec<PartitionCommittedOffset> {
         let mut fetched = Vec::new();
         for (topic, partitions) in offsets.into_iter().flatten() {
             let found = image.topic(topic);
@@ -83,9 +84,9 @@ impl Shard {
         topic_id: TopicId,
         partition: i32,
         commit: Option<&OffsetCommit>,
-    ) -> CommittedPartition {
+    ) -> PartitionCommittedOffset {
         let metadata = commit.map_or(self.offsets.no_metadata(), |commit| &commit.metadata);
-        CommittedPartition {
+        PartitionCommittedOffset {
             topic: Arc::clone(topic),
             topic_id,
             partition,

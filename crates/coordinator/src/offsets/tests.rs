@@ -108,7 +108,8 @@ impl Fixture {
     pub(crate) fn offsets(&mut self, group: &str) -> Vec<String> {
         let (fetched, records) = self.call(|shard, step| shard.offset_fetch(step, group, None, None, true));
         assert_eq!(records, []);
-        let text = |found: crate::CommittedPartition| format!("{}-{}@{}", found.topic, found.partition, found.offset);
+        let text =
+            |found: crate::PartitionCommittedOffset| format!("{}-{}@{}", found.topic, found.partition, found.offset);
         fetched.unwrap().into_iter().map(text).collect()
     }
 

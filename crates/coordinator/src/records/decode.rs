@@ -7,7 +7,7 @@ use thiserror::Error;
 use wire::{Array, Message, Reader};
 
 use super::schemas::{
-    ClassicMember, ConsumerGroupMetadataValue, CurrentAssignmentValue, GroupAndNameKey, GroupKey, GroupMember,
+    ClassicMember, ConsumerGroupMetadataValue, CurrentAssignmentValue, GroupKey, GroupMember, GroupMemberOrRegexKey,
     GroupMetadataValue, MemberMetadataValue, MemberTargetAssignmentValue, OffsetCommitKey, OffsetCommitValue,
     RegularExpressionValue, TargetAssignmentEpochValue, TopicPartitions,
 };
@@ -54,9 +54,9 @@ impl Record {
         let key = &mut reader;
         Ok(Some(match kind {
             // Kafka has written the same key with both numbers.
-            0 | 1 => offset_commit(key, EncodedValue { kind, bytes: value })?,
+            0 | 1 => offset_commit(key, EncodedOffsetsRecordValue { kind, bytes: value })?,
             2 => {
-                let value = EncodedValue { kind, bytes: value }.read(4, 4, group_metadata)?;
+                let value = EncodedOffsetsRecordValue { kind, bytes: value }.read(4, 4, group_metadata)?;
                 Record::GroupMetadata { group: group(key)?, value }
             }
             3 => {
@@ -66,12 +66,12 @@ impl Record {
                 };
                 Record::ConsumerGroupMetadata {
                     group: group(key)?,
-                    value: EncodedValue { kind, bytes: value }.read(0, 0, read)?,
+                    value: EncodedOffsetsRecordValue { kind, bytes: value }.read(0, 0, read)?,
                 }
             }
             5 => {
                 let (group, member) = group_and(key)?;
-                let value = EncodedValue { kind, bytes: value }.read(0, 0, member_metadata)?;
+                let value = EncodedOffsetsRecordValue { kind, bytes: value }.read(0, 0, member_metadata)?;
                 Record::ConsumerGroupMemberMetadata { group, member, value }
             }
             6 => {
@@ -79,23 +79,23 @@ impl Record {
                     assignment_epoch: value.assignment_epoch,
                     assignment_timestamp: value.assignment_timestamp,
                 };
-                let value = EncodedValue { kind, bytes: value }.read(0, 0, read)?;
+                let value = EncodedOffsetsRecordValue { kind, bytes: value }.read(0, 0, read)?;
                 Record::ConsumerGroupTargetAssignmentMetadata { group: group(key)?, value }
             }
             7 => {
                 let (group, member) = group_and(key)?;
                 let read = |value: MemberTargetAssignmentValue<'_>| partitions(value.topic_partitions);
-                let value = EncodedValue { kind, bytes: value }.read(0, 0, read)?;
+                let value = EncodedOffsetsRecordValue { kind, bytes: value }.read(0, 0, read)?;
                 Record::ConsumerGroupTargetAssignmentMember { group, member, value }
             }
             8 => {
                 let (group, member) = group_and(key)?;
-                let value = EncodedValue { kind, bytes: value }.read(0, 0, current_assignment)?;
+                let value = EncodedOffsetsRecordValue { kind, bytes: value }.read(0, 0, current_assignment)?;
                 Record::ConsumerGroupCurrentMemberAssignment { group, member, value }
             }
             16 => {
                 let (group, regex) = group_and(key)?;
-                let value = EncodedValue { kind, bytes: value }.read(0, 0, regular_expression)?;
+                let value = EncodedOffsetsRecordValue { kind, bytes: value }.read(0, 0, regular_expression)?;
                 Record::ConsumerGroupRegularExpression { group, regex, value }
             }
             _ => return Ok(None),
@@ -104,12 +104,12 @@ impl Record {
 }
 
 /// The encoded value of a record of `__consumer_offsets`, with the number of the record's type.
-struct EncodedValue<'a> {
+struct EncodedOffsetsRecordValue<'a> {
     kind: i16,
     bytes: Option<&'a [u8]>,
 }
 
-impl<'a> EncodedValue<'a> {
+impl<'a> EncodedOffsetsRecordValue<'a> {
     /// Decodes the value of a record of `__consumer_offsets`, and converts it by the function `made`; returns `None`
     /// for a tombstone. The value begins with its version, which must be 0 to `newest`. From the version `flexible` on,
     /// it has the flexible encoding (KIP-482).
@@ -137,10 +137,10 @@ fn group(key: &mut Reader<'_>) -> Result<Arc<str>, DecodeError> {
 }
 
 fn group_and(key: &mut Reader<'_>) -> Result<(Arc<str>, Arc<str>), DecodeError> {
-    GroupAndNameKey::decode(key, 0).map(|key| (key.group.into(), key.name.into())).map_err(DecodeError::Key)
+    GroupMemberOrRegexKey::decode(key, 0).map(|key| (key.group.into(), key.name.into())).map_err(DecodeError::Key)
 }
 
-fn offset_commit(key: &mut Reader<'_>, value: EncodedValue<'_>) -> Result<Record, DecodeError> {
+fn offset_commit(key: &mut Reader<'_>, value: EncodedOffsetsRecordValue<'_>) -> Result<Record, DecodeError> {
     let key = OffsetCommitKey::decode(key, 0).map_err(DecodeError::Key)?;
     let read = |value: OffsetCommitValue<'_>| OffsetCommit {
         offset: value.offset,

@@ -5,9 +5,10 @@ use std::sync::Arc;
 use wire::{Message, Writer};
 
 use super::schemas::{
-    ClassicMember, ClassicProtocol, ConsumerGroupMetadataValue, CurrentAssignmentValue, GroupAndNameKey, GroupKey,
-    GroupMember, GroupMetadataValue, MemberMetadataValue, MemberTargetAssignmentValue, OffsetCommitKey,
-    OffsetCommitValue, OptionalClassicMember, RegularExpressionValue, TargetAssignmentEpochValue, TopicPartitions,
+    ClassicMember, ClassicProtocol, ConsumerGroupMetadataValue, CurrentAssignmentValue, GroupKey, GroupMember,
+    GroupMemberOrRegexKey, GroupMetadataValue, MemberMetadataValue, MemberTargetAssignmentValue,
+    NullableClassicMemberSchema, OffsetCommitKey, OffsetCommitValue, RegularExpressionValue,
+    TargetAssignmentEpochValue, TopicPartitions,
 };
 use super::{
     ConsumerGroupMemberMetadata, GroupMetadata, MemberMetadata, OffsetCommit, PartitionEpochs, Partitions, Record,
@@ -102,8 +103,8 @@ fn record<'a>(kind: i16, key: &impl Message<'a>, value: Option<Vec<u8>>) -> Enco
     EncodedRecord { key: bytes(kind, key, kind, false), value }
 }
 
-fn named<'a>(group: &'a Arc<str>, name: &'a Arc<str>) -> GroupAndNameKey<'a> {
-    GroupAndNameKey { group, name }
+fn named<'a>(group: &'a Arc<str>, name: &'a Arc<str>) -> GroupMemberOrRegexKey<'a> {
+    GroupMemberOrRegexKey { group, name }
 }
 
 fn flexible<'a>(version: i16, message: &impl Message<'a>) -> Vec<u8> {
@@ -179,7 +180,7 @@ fn member_metadata(value: &ConsumerGroupMemberMetadata) -> Vec<u8> {
         subscribed_topic_regex: value.subscribed_topic_regex.as_deref(),
         rebalance_timeout_ms: value.rebalance_timeout_ms,
         server_assignor: value.server_assignor.as_deref(),
-        classic: OptionalClassicMember(classic),
+        classic: NullableClassicMemberSchema(classic),
     };
     flexible(0, &layout)
 }

@@ -23,7 +23,7 @@ pub(super) struct GroupKey<'a> {
 /// The key of a record about a part of a consumer group (record types 5, 7, 8 and 16). `name` is a member id, for type
 /// 16 a regular expression.
 #[derive(Clone, Debug, PartialEq, Message)]
-pub(super) struct GroupAndNameKey<'a> {
+pub(super) struct GroupMemberOrRegexKey<'a> {
     pub group: &'a str,
     pub name: &'a str,
 }
@@ -87,25 +87,25 @@ pub(super) struct MemberMetadataValue<'a> {
     pub rebalance_timeout_ms: i32,
     pub server_assignor: Option<&'a str>,
     #[kafka(tag = 0)]
-    pub classic: OptionalClassicMember<'a>,
+    pub classic: NullableClassicMemberSchema<'a>,
 }
 
 /// The data of a consumer group's member that uses the classic protocol; `None` for the consumer protocol. The record
 /// stores them in a tagged field. If the field is missing, the member uses the classic protocol, with default values.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct OptionalClassicMember<'a>(pub Option<ClassicMember<'a>>);
+pub(super) struct NullableClassicMemberSchema<'a>(pub Option<ClassicMember<'a>>);
 
-impl Default for OptionalClassicMember<'_> {
+impl Default for NullableClassicMemberSchema<'_> {
     fn default() -> Self {
-        OptionalClassicMember(Some(ClassicMember::default()))
+        NullableClassicMemberSchema(Some(ClassicMember::default()))
     }
 }
 
-impl<'a> Field<'a> for OptionalClassicMember<'a> {
+impl<'a> Field<'a> for NullableClassicMemberSchema<'a> {
     fn read(r: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
         match r.unsigned_varint()? {
-            0 => Ok(OptionalClassicMember(None)),
-            _ => ClassicMember::decode(r, version).map(|member| OptionalClassicMember(Some(member))),
+            0 => Ok(NullableClassicMemberSchema(None)),
+            _ => ClassicMember::decode(r, version).map(|member| NullableClassicMemberSchema(Some(member))),
         }
     }
 

@@ -5,9 +5,9 @@ use super::operation_input_and_result::Now;
 /// A wall clock that advances no faster than the monotonic clock since the state was loaded. So a wall clock that jumps
 /// ahead makes nothing expire.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct SteadyClock(Option<Now>);
+pub(crate) struct JumpLimitedWallClock(Option<Now>);
 
-impl SteadyClock {
+impl JumpLimitedWallClock {
     /// Starts the clock at the present time. Until then it is the wall clock.
     pub(crate) fn start(&mut self, now: Now) {
         self.0 = Some(now);

@@ -6,7 +6,7 @@ use metadata::Image;
 use record::{Timestamp, Uuid};
 
 use super::producer_identity::ProducerIdentity;
-use crate::{Record, RequestTicket, Response};
+use crate::{JoinOrSyncRequestId, Record, Response};
 
 /// The current time by the wall clock and by the monotonic clock.
 #[derive(Clone, Copy, Debug)]
@@ -26,7 +26,7 @@ pub struct CoordinatorStep<'s, R = Record, A = Response> {
     /// A random id for a new member. One call to a shard needs at most one.
     pub fresh_id: Uuid,
     records: Vec<R>,
-    responses: Vec<(RequestTicket, A)>,
+    responses: Vec<(JoinOrSyncRequestId, A)>,
     /// The producer in whose transaction the records are written; `None` if they count at once.
     transaction: Option<ProducerIdentity>,
 }
@@ -45,7 +45,7 @@ impl<'s, R, A> CoordinatorStep<'s, R, A> {
 
     /// Adds the response to a request, the present one or a parked one. The caller sends the response when the records
     /// of this call to the shard are committed.
-    pub fn respond(&mut self, ticket: RequestTicket, response: A) {
+    pub fn respond(&mut self, ticket: JoinOrSyncRequestId, response: A) {
         self.responses.push((ticket, response));
     }
 
@@ -61,7 +61,7 @@ impl<'s, R, A> CoordinatorStep<'s, R, A> {
 
     /// Returns the results of the call to the shard: the records to append to the log, in order, and the responses,
     /// each with the ticket of its request.
-    pub fn into_effects(self) -> (Vec<R>, Vec<(RequestTicket, A)>) {
+    pub fn into_effects(self) -> (Vec<R>, Vec<(JoinOrSyncRequestId, A)>) {
         (self.records, self.responses)
     }
 

@@ -7,7 +7,7 @@ use proptest::prelude::*;
 use tempfile::TempDir;
 
 use super::*;
-use crate::sim::{DiskOperationKind, Fault, InjectedFailure};
+use crate::sim::{DiskFault, DiskOperationKind, InjectedDiskFailure};
 
 /// The operating system's filesystem and a simulated one, each with an empty directory.
 struct RealAndSimDisk {
@@ -86,8 +86,8 @@ fn short_and_interrupted_writes_and_reads_are_continued() {
     let sim = SimDisk::new();
     let file = Disk::sim(sim.clone()).open(Path::new("/f"), OpenMode::Create).unwrap();
     for kind in [DiskOperationKind::Write, DiskOperationKind::Read] {
-        sim.inject(Fault::next(kind, InjectedFailure::Short(3)).times(2));
-        sim.inject(Fault::next(kind, InjectedFailure::Interrupted));
+        sim.inject(DiskFault::next(kind, InjectedDiskFailure::Short(3)).times(2));
+        sim.inject(DiskFault::next(kind, InjectedDiskFailure::Interrupted));
     }
     let mut slices = [IoSlice::new(b"ab"), IoSlice::new(b""), IoSlice::new(b"cdefgh")];
     file.write_all_vectored_at(&mut slices, 1).unwrap();

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use rustix::io::Errno;
 
-use super::operations::{FileName, FilesystemChange, Inode, InodeRef, NameInDir};
+use super::operations::{FileName, FilesystemChange, Inode, InodeRef, SimDirEntryName};
 
 /// The directories and files of a simulated filesystem at one moment.
 ///
@@ -26,7 +26,7 @@ impl DirectoryTree {
         self.contents.get(&file).map_or(&[], |content| content)
     }
 
-    pub(super) fn entry(&self, place: &NameInDir) -> Option<InodeRef> {
+    pub(super) fn entry(&self, place: &SimDirEntryName) -> Option<InodeRef> {
         self.dirs.get(&place.dir)?.get(&place.name).copied()
     }
 
@@ -43,13 +43,13 @@ impl DirectoryTree {
 
     /// Returns all files and directories below the directory `dir`, each with its name. The content of a directory
     /// comes before the directory itself.
-    pub(super) fn below(&self, dir: Inode) -> Vec<(NameInDir, Inode)> {
+    pub(super) fn below(&self, dir: Inode) -> Vec<(SimDirEntryName, Inode)> {
         let mut found = Vec::new();
         for (name, entry) in self.entries(dir) {
             if entry.is_dir {
                 found.append(&mut self.below(entry.inode));
             }
-            found.push((NameInDir { dir, name: name.clone() }, entry.inode));
+            found.push((SimDirEntryName { dir, name: name.clone() }, entry.inode));
         }
         found
     }
@@ -71,17 +71,17 @@ impl DirectoryTree {
     }
 
     /// Returns the directory and name of the last part of `path`. The directory must exist.
-    pub(super) fn locate(&self, path: &Path) -> Result<NameInDir, Errno> {
+    pub(super) fn locate(&self, path: &Path) -> Result<SimDirEntryName, Errno> {
         let name = names(path).last().ok_or(Errno::ISDIR)??;
         let parent = self.lookup(path.parent().unwrap_or(Path::new("")))?;
         self.place_in(parent, name)
     }
 
-    fn place_in(&self, parent: InodeRef, name: &str) -> Result<NameInDir, Errno> {
+    fn place_in(&self, parent: InodeRef, name: &str) -> Result<SimDirEntryName, Errno> {
         if !parent.is_dir {
             return Err(Errno::NOTDIR);
         }
-        Ok(NameInDir { dir: parent.inode, name: name.into() })
+        Ok(SimDirEntryName { dir: parent.inode, name: name.into() })
     }
 
     /// Checks a rename and returns the change that it makes, or `None` if both names refer to the same file.
@@ -133,11 +133,11 @@ impl DirectoryTree {
         }
     }
 
-    fn link(&mut self, place: &NameInDir, entry: InodeRef) {
+    fn link(&mut self, place: &SimDirEntryName, entry: InodeRef) {
         self.dirs.entry(place.dir).or_default().insert(place.name.clone(), entry);
     }
 
-    fn unlink(&mut self, place: &NameInDir, inode: Inode) {
+    fn unlink(&mut self, place: &SimDirEntryName, inode: Inode) {
         if self.entry(place).is_some_and(|entry| entry.inode == inode) {
             self.dirs.entry(place.dir).or_default().remove(&place.name);
         }
@@ -145,7 +145,7 @@ impl DirectoryTree {
 
     /// Removes the old name of the renamed file or directory `inode`: `from`, or the name that it still has because a
     /// power failure lost an earlier rename.
-    fn take_name(&mut self, from: &NameInDir, inode: Inode) {
+    fn take_name(&mut self, from: &SimDirEntryName, inode: Inode) {
         if self.entry(from).is_some_and(|entry| entry.inode == inode) {
             self.unlink(from, inode);
         } else {

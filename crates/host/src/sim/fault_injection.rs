@@ -37,7 +37,7 @@ impl DiskOperationKind {
 
 /// The ways in which a call on a simulated disk fails.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum InjectedFailure {
+pub enum InjectedDiskFailure {
     /// `EIO`: nothing was done. Changes that a failed sync should have covered never become durable, though later syncs
     /// succeed.
     Io,
@@ -54,36 +54,38 @@ pub enum InjectedFailure {
 
 /// A planned failure of calls of one kind on a simulated disk: after how many calls it begins, and how many calls fail.
 #[derive(Clone, Copy, Debug)]
-pub struct Fault {
+pub struct DiskFault {
     kind: DiskOperationKind,
-    failure: InjectedFailure,
+    failure: InjectedDiskFailure,
     after: u64,
     times: u64,
 }
 
-impl Fault {
+impl DiskFault {
     /// Returns a fault that makes the next call of this kind fail as `failure` describes.
-    pub fn next(kind: DiskOperationKind, failure: InjectedFailure) -> Fault {
-        let is_error =
-            matches!(failure, InjectedFailure::Io | InjectedFailure::NoSpace | InjectedFailure::NoDescriptors);
+    pub fn next(kind: DiskOperationKind, failure: InjectedDiskFailure) -> DiskFault {
+        let is_error = matches!(
+            failure,
+            InjectedDiskFailure::Io | InjectedDiskFailure::NoSpace | InjectedDiskFailure::NoDescriptors
+        );
         assert!(
             is_error || matches!(kind, DiskOperationKind::Read | DiskOperationKind::Write),
             "{kind:?} is never {failure:?}"
         );
-        assert!(failure != InjectedFailure::Short(0), "a write of nothing is not short");
-        Fault { kind, failure, after: 0, times: 1 }
+        assert!(failure != InjectedDiskFailure::Short(0), "a write of nothing is not short");
+        DiskFault { kind, failure, after: 0, times: 1 }
     }
 
     /// Returns the fault with `calls` successful calls before the first failure.
     #[must_use]
-    pub fn after(self, calls: u64) -> Fault {
-        Fault { after: calls, ..self }
+    pub fn after(self, calls: u64) -> DiskFault {
+        DiskFault { after: calls, ..self }
     }
 
     /// Returns the fault with `calls` failures in a row; `u64::MAX` means that all later calls fail.
     #[must_use]
-    pub fn times(self, calls: u64) -> Fault {
-        Fault { times: calls, ..self }
+    pub fn times(self, calls: u64) -> DiskFault {
+        DiskFault { times: calls, ..self }
     }
 
     /// Counts a call of the fault's kind. Returns whether that call must fail.
@@ -99,14 +101,14 @@ impl Fault {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct PlannedFaults {
-    planned: Vec<Fault>,
+pub(super) struct PlannedDiskFaults {
+    planned: Vec<DiskFault>,
     /// The number of calls of each kind that were made on the simulated disk, failed ones included.
     calls: [u64; DiskOperationKind::COUNT],
 }
 
-impl PlannedFaults {
-    pub(super) fn plan(&mut self, fault: Fault) {
+impl PlannedDiskFaults {
+    pub(super) fn plan(&mut self, fault: DiskFault) {
         self.planned.push(fault);
     }
 
@@ -128,11 +130,11 @@ impl PlannedFaults {
         self.planned.retain(|fault| fault.times > 0);
         match failure {
             None => Ok(usize::MAX),
-            Some(InjectedFailure::Short(bytes)) => Ok(bytes),
-            Some(InjectedFailure::Io) => Err(Errno::IO.into()),
-            Some(InjectedFailure::NoSpace) => Err(Errno::NOSPC.into()),
-            Some(InjectedFailure::NoDescriptors) => Err(Errno::MFILE.into()),
-            Some(InjectedFailure::Interrupted) => Err(Errno::INTR.into()),
+            Some(InjectedDiskFailure::Short(bytes)) => Ok(bytes),
+            Some(InjectedDiskFailure::Io) => Err(Errno::IO.into()),
+            Some(InjectedDiskFailure::NoSpace) => Err(Errno::NOSPC.into()),
+            Some(InjectedDiskFailure::NoDescriptors) => Err(Errno::MFILE.into()),
+            Some(InjectedDiskFailure::Interrupted) => Err(Errno::INTR.into()),
         }
     }
 }

@@ -11,7 +11,7 @@ pub(super) type FileName = Arc<str>;
 
 /// A directory, and the name of one file or directory in it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct NameInDir {
+pub(super) struct SimDirEntryName {
     pub(super) dir: Inode,
     pub(super) name: FileName,
 }
@@ -41,16 +41,16 @@ pub(super) enum DiskOperation {
 #[derive(Clone, Debug)]
 pub(super) enum FilesystemChange {
     Link {
-        place: NameInDir,
+        place: SimDirEntryName,
         entry: InodeRef,
     },
     Unlink {
-        place: NameInDir,
+        place: SimDirEntryName,
         inode: Inode,
     },
     Rename {
-        from: NameInDir,
-        to: NameInDir,
+        from: SimDirEntryName,
+        to: SimDirEntryName,
         entry: InodeRef,
     },
     Write {

@@ -2,7 +2,7 @@
 
 use super::directory_tree::DirectoryTree;
 use super::operations::{DiskOperation, FilesystemChange, Inode};
-use super::surviving_changes::SurvivingChanges;
+use super::surviving_changes::PowerLossOutcome;
 
 /// The guarantees that a simulated disk gives after a power failure, besides keeping synced contents.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -16,7 +16,7 @@ pub enum CrashModel {
 }
 
 #[derive(Clone, Debug)]
-pub(super) struct PageCache {
+pub(super) struct SimPageCache {
     model: CrashModel,
     visible: DirectoryTree,
     durable: DirectoryTree,
@@ -26,11 +26,11 @@ pub(super) struct PageCache {
     boots: u64,
 }
 
-impl PageCache {
-    pub(super) fn new(model: CrashModel) -> PageCache {
+impl SimPageCache {
+    pub(super) fn new(model: CrashModel) -> SimPageCache {
         let Inode(root) = DirectoryTree::ROOT.inode;
         let next_inode = root + 1;
-        PageCache {
+        SimPageCache {
             model,
             visible: DirectoryTree::default(),
             durable: DirectoryTree::default(),
@@ -105,10 +105,10 @@ impl PageCache {
         }
     }
 
-    pub(super) fn power_failure(&self, subset: SurvivingChanges) -> PageCache {
+    pub(super) fn power_failure(&self, subset: PowerLossOutcome) -> SimPageCache {
         let mut tree = self.durable.clone();
         let in_order = self.model == CrashModel::Ext4;
         subset.survivors(&self.pending, in_order).iter().for_each(|change| tree.apply(change));
-        PageCache { visible: tree.clone(), durable: tree, pending: Vec::new(), boots: self.boots + 1, ..*self }
+        SimPageCache { visible: tree.clone(), durable: tree, pending: Vec::new(), boots: self.boots + 1, ..*self }
     }
 }

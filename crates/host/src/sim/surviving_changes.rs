@@ -10,7 +10,7 @@ use crate::Rng;
 ///
 /// With [`super::CrashModel::Ext4`] a lost name change takes all later ones with it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum SurvivingChanges {
+pub enum PowerLossOutcome {
     /// No pending change survives the power failure.
     None,
     /// All pending changes survive the power failure.
@@ -25,22 +25,22 @@ pub enum SurvivingChanges {
     Random(u64),
 }
 
-impl SurvivingChanges {
-    pub(super) fn menu(pending: usize, random: u64) -> impl Iterator<Item = SurvivingChanges> + use<> {
-        let both = [SurvivingChanges::None, SurvivingChanges::All].into_iter();
-        let singles = (0..pending).flat_map(|index| [SurvivingChanges::Only(index), SurvivingChanges::AllBut(index)]);
-        both.chain(singles).chain((0..random).map(SurvivingChanges::Random))
+impl PowerLossOutcome {
+    pub(super) fn menu(pending: usize, random: u64) -> impl Iterator<Item = PowerLossOutcome> + use<> {
+        let both = [PowerLossOutcome::None, PowerLossOutcome::All].into_iter();
+        let singles = (0..pending).flat_map(|index| [PowerLossOutcome::Only(index), PowerLossOutcome::AllBut(index)]);
+        both.chain(singles).chain((0..random).map(PowerLossOutcome::Random))
     }
 
     /// Returns those of the `pending` changes that survive the power failure. If `in_order` is `true`, a lost name
     /// change takes all later name changes with it.
     pub(super) fn survivors(self, pending: &[FilesystemChange], in_order: bool) -> Vec<FilesystemChange> {
-        let rule = SurvivalRule::new(self);
+        let rule = PowerLossSurvivalRule::new(self);
         let mut naming_lost = false;
         let mut survivors = Vec::new();
         for (index, change) in pending.iter().enumerate() {
             let survival = rule.survival_of(index, change);
-            naming_lost |= change.is_naming() && survival == Survival::Lost;
+            naming_lost |= change.is_naming() && survival == PowerLossSurvival::Lost;
             // A journal commits changes of names in order, so nothing behind a lost one survives.
             if !(in_order && change.is_naming() && naming_lost) {
                 rule.keep(change, survival, &mut survivors);
@@ -52,7 +52,7 @@ impl SurvivingChanges {
 
 /// The part of a change that survives a power failure.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Survival {
+enum PowerLossSurvival {
     Lost,
     Whole,
     Cut,
@@ -60,49 +60,51 @@ enum Survival {
     LengthOnly,
 }
 
-struct SurvivalRule {
-    subset: SurvivingChanges,
+struct PowerLossSurvivalRule {
+    subset: PowerLossOutcome,
     rng: Rng,
 }
 
-impl SurvivalRule {
-    fn new(subset: SurvivingChanges) -> SurvivalRule {
-        let seed = if let SurvivingChanges::Random(seed) = subset { seed } else { 0 };
-        SurvivalRule { subset, rng: Rng::seeded(seed) }
+impl PowerLossSurvivalRule {
+    fn new(subset: PowerLossOutcome) -> PowerLossSurvivalRule {
+        let seed = if let PowerLossOutcome::Random(seed) = subset { seed } else { 0 };
+        PowerLossSurvivalRule { subset, rng: Rng::seeded(seed) }
     }
 
-    fn survival_of(&self, index: usize, change: &FilesystemChange) -> Survival {
+    fn survival_of(&self, index: usize, change: &FilesystemChange) -> PowerLossSurvival {
         let whole = match self.subset {
-            SurvivingChanges::None => false,
-            SurvivingChanges::All => true,
-            SurvivingChanges::Only(only) => index == only,
-            SurvivingChanges::AllBut(lost) => index != lost,
-            SurvivingChanges::Random(_) => return self.random_survival(change),
+            PowerLossOutcome::None => false,
+            PowerLossOutcome::All => true,
+            PowerLossOutcome::Only(only) => index == only,
+            PowerLossOutcome::AllBut(lost) => index != lost,
+            PowerLossOutcome::Random(_) => return self.random_survival(change),
         };
-        if whole { Survival::Whole } else { Survival::Lost }
+        if whole { PowerLossSurvival::Whole } else { PowerLossSurvival::Lost }
     }
 
     /// Chooses at random how much of `change` survives. Half of the writes that are not lost survive as a whole.
-    fn random_survival(&self, change: &FilesystemChange) -> Survival {
+    fn random_survival(&self, change: &FilesystemChange) -> PowerLossSurvival {
         let is_write = matches!(change, FilesystemChange::Write { .. });
         match self.rng.below(if is_write { 9 } else { 6 }) {
-            0..3 => Survival::Lost,
-            3..6 => Survival::Whole,
-            6 => Survival::Cut,
-            7 => Survival::Sectors,
-            _ => Survival::LengthOnly,
+            0..3 => PowerLossSurvival::Lost,
+            3..6 => PowerLossSurvival::Whole,
+            6 => PowerLossSurvival::Cut,
+            7 => PowerLossSurvival::Sectors,
+            _ => PowerLossSurvival::LengthOnly,
         }
     }
 
-    fn keep(&self, change: &FilesystemChange, survival: Survival, survivors: &mut Vec<FilesystemChange>) {
+    fn keep(&self, change: &FilesystemChange, survival: PowerLossSurvival, survivors: &mut Vec<FilesystemChange>) {
         match (survival, change) {
-            (Survival::Lost, _) => {}
-            (Survival::Whole, _) => survivors.push(change.clone()),
+            (PowerLossSurvival::Lost, _) => {}
+            (PowerLossSurvival::Whole, _) => survivors.push(change.clone()),
             (_, FilesystemChange::Write { inode, position, bytes }) => {
                 let write = TornWrite { inode: *inode, position: *position, bytes };
                 match survival {
-                    Survival::Cut => survivors.push(write.part(0, self.rng.below(bytes.len() as u64) as usize)),
-                    Survival::Sectors => self.keep_sectors(write, survivors),
+                    PowerLossSurvival::Cut => {
+                        survivors.push(write.part(0, self.rng.below(bytes.len() as u64) as usize))
+                    }
+                    PowerLossSurvival::Sectors => self.keep_sectors(write, survivors),
                     _ => survivors.push(write.grow()),
                 }
             }

@@ -46,7 +46,7 @@ fn a_process_crash_keeps_the_page_cache_and_drops_the_locks() {
     let crashed = sim.fork_after_process_crash();
     assert_eq!(content(crashed.clone(), LOG).as_deref(), Some(b"unsynced".as_slice()));
     Disk::sim(crashed.clone()).lock_dir(Path::new("/")).unwrap();
-    assert_eq!(content(crashed.power_failure(SurvivingChanges::None), LOG), None, "it is still only in the page cache");
+    assert_eq!(content(crashed.power_failure(PowerLossOutcome::None), LOG), None, "it is still only in the page cache");
 }
 
 #[test]
@@ -63,7 +63,7 @@ fn what_is_synced_survives_every_power_failure() {
 fn a_copy_after_a_crash_is_independent_of_the_original() {
     let (sim, disk) = disk(CrashModel::Posix);
     let file = durable_file(&disk, LOG, b"old");
-    let crashed = sim.power_failure(SurvivingChanges::All);
+    let crashed = sim.power_failure(PowerLossOutcome::All);
     file.write_all_at(b"new", 0).unwrap();
     assert_eq!(content(crashed, LOG).as_deref(), Some(b"old".as_slice()));
 }
@@ -132,7 +132,7 @@ fn a_rename_is_whole_or_not_there() {
         assert_eq!(a.xor(b).as_deref(), Some(b"moved".as_slice()));
     }
     disk.sync_dir(Path::new("/")).unwrap();
-    assert_eq!(content(sim.power_failure(SurvivingChanges::None), "/a"), None);
+    assert_eq!(content(sim.power_failure(PowerLossOutcome::None), "/a"), None);
 }
 
 #[test]
@@ -187,7 +187,7 @@ fn syncing_a_directory_does_not_sync_its_name_in_the_parent() {
         disk.create_dir_all(Path::new("/a/b")).unwrap();
         disk.sync_dir(Path::new("/a/b")).unwrap();
         disk.sync_dir(Path::new("/a")).unwrap();
-        let gone = !Disk::sim(sim.power_failure(SurvivingChanges::None)).exists(Path::new("/a")).unwrap();
+        let gone = !Disk::sim(sim.power_failure(PowerLossOutcome::None)).exists(Path::new("/a")).unwrap();
         assert_eq!(gone, may_be_gone, "{model:?}");
     }
 }
@@ -200,7 +200,7 @@ fn after_a_failed_sync_the_data_is_read_but_never_durable() {
     let (sim, disk) = disk(CrashModel::Posix);
     let file = durable_file(&disk, LOG, b"old");
     file.write_all_at(b"new", 0).unwrap();
-    sim.inject(Fault::next(DiskOperationKind::Sync, InjectedFailure::Io));
+    sim.inject(DiskFault::next(DiskOperationKind::Sync, InjectedDiskFailure::Io));
     assert_eq!(file.sync_data().unwrap_err().raw_os_error(), Some(libc::EIO));
     file.sync_data().unwrap();
     assert_eq!(content(sim.clone(), LOG).as_deref(), Some(b"new".as_slice()));
@@ -211,7 +211,7 @@ fn after_a_failed_sync_the_data_is_read_but_never_durable() {
 fn a_fault_makes_exactly_the_planned_calls_fail() {
     let (sim, disk) = disk(CrashModel::Posix);
     let file = create(&disk, LOG);
-    sim.inject(Fault::next(DiskOperationKind::Write, InjectedFailure::NoSpace).after(1).times(2));
+    sim.inject(DiskFault::next(DiskOperationKind::Write, InjectedDiskFailure::NoSpace).after(1).times(2));
     let verdicts = [(); 4].map(|()| file.write_all_at(b"x", 0).map_err(|error| error.kind()));
     assert_eq!(verdicts, [Ok(()), Err(io::ErrorKind::StorageFull), Err(io::ErrorKind::StorageFull), Ok(())]);
 }
@@ -235,7 +235,7 @@ fn every_kind_of_call_can_fail_without_any_effect() {
     for (kind, call) in calls {
         let (sim, disk) = disk(CrashModel::Posix);
         let file = durable_file(&disk, LOG, b"x");
-        sim.inject(Fault::next(kind, InjectedFailure::Io));
+        sim.inject(DiskFault::next(kind, InjectedDiskFailure::Io));
         let failed = call(&disk, &file).map_err(|error| error.raw_os_error());
         assert_eq!(failed, Err(Some(libc::EIO)), "{kind:?}");
         let names: Vec<_> = disk.read_dir(Path::new("/")).unwrap().into_iter().map(|entry| entry.name).collect();
@@ -280,7 +280,7 @@ fn a_seed_decides_a_power_failure() {
     let (sim, disk) = disk(CrashModel::Posix);
     let file = durable_file(&disk, LOG, b"");
     (0..32_u8).for_each(|byte| file.write_all_at(&[byte; 700], u64::from(byte) * 700).unwrap());
-    let cut = |seed| content(sim.power_failure(SurvivingChanges::Random(seed)), LOG);
+    let cut = |seed| content(sim.power_failure(PowerLossOutcome::Random(seed)), LOG);
     assert_eq!(cut(1), cut(1));
     assert_ne!(cut(1), cut(2));
 }
@@ -315,7 +315,7 @@ fn a_failed_sync_of_the_filesystem_loses_all_pending_changes() {
         disk.create_dir_all(Path::new("/dir")).unwrap();
         create(&disk, "/dir/f").write_all_at(b"abc", 0).unwrap();
         if fails {
-            sim.inject(Fault::next(DiskOperationKind::SyncFilesystem, InjectedFailure::Io));
+            sim.inject(DiskFault::next(DiskOperationKind::SyncFilesystem, InjectedDiskFailure::Io));
         }
         assert_eq!(disk.open_filesystem(Path::new("/dir")).unwrap().sync().is_err(), fails);
         disk.open_filesystem(Path::new("/")).unwrap().sync().unwrap();
@@ -331,7 +331,7 @@ fn only_a_power_failure_changes_the_identity_of_the_page_cache() {
     let before = disk.cache_identity(Path::new("/")).unwrap();
     assert_eq!(identity(sim.fork_after_process_crash()), before);
     assert_eq!(identity(sim.state_after(0)), before);
-    assert_ne!(identity(sim.power_failure(SurvivingChanges::All)), before);
+    assert_ne!(identity(sim.power_failure(PowerLossOutcome::All)), before);
 }
 
 #[test]

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::fmt;
 use std::sync::Arc;
 
-use super::decision::Decision;
+use super::decision::ControllerDecision;
 use super::leadership::eligible_leaders;
 use super::leadership::partition_change::MIN_IN_SYNC;
 use crate::records::ConfigRecord;
@@ -113,14 +113,17 @@ pub trait ConfigRules: fmt::Debug + Send + Sync {
 
 /// The result of changing the configs of one resource.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ConfigAlteration {
+pub struct ConfigAlterationResult {
     /// The resource whose configs the request changes.
     pub resource: ConfigResource,
     /// Success, or the reason why none of the resource's configs was changed.
     pub result: Result<(), Refusal>,
 }
 
-pub(super) fn decide(image: &Image, intent: &AlterConfigs) -> Result<Decision<Vec<ConfigAlteration>>, Refusal> {
+pub(super) fn decide(
+    image: &Image,
+    intent: &AlterConfigs,
+) -> Result<ControllerDecision<Vec<ConfigAlterationResult>>, Refusal> {
     let mut occurrences = HashMap::new();
     for ResourceConfigChanges { resource, .. } in &intent.resources {
         *occurrences.entry(resource).or_insert(0) += 1;
@@ -134,7 +137,7 @@ pub(super) fn decide(image: &Image, intent: &AlterConfigs) -> Result<Decision<Ve
             _ => Err(Refusal::InvalidRequest("Each resource must appear at most once.".into())),
         };
         let result = decided.map(|changed| records.extend(changed));
-        reply.push(ConfigAlteration { resource: wanted.resource.clone(), result });
+        reply.push(ConfigAlterationResult { resource: wanted.resource.clone(), result });
     }
     if records.len() > MAX_CONFIGS_PER_BATCH {
         let text = format!(
@@ -149,7 +152,7 @@ pub(super) fn decide(image: &Image, intent: &AlterConfigs) -> Result<Decision<Ve
     if intent.validate_only {
         records.clear();
     }
-    Ok(Decision { records, reply })
+    Ok(ControllerDecision { records, reply })
 }
 
 /// Returns the records in `changed`, which change the configs of one resource. Refuses them if they would create more

@@ -35,7 +35,7 @@ impl Cluster {
             let registered = cluster.registration(id, true);
             cluster.commit(&registered);
             let epoch = cluster.epoch(id);
-            cluster.commit(&Intent::UnfenceBroker(UnfenceBroker { id: BrokerId(id), epoch }));
+            cluster.commit(&MetadataOp::UnfenceBroker(UnfenceBroker { id: BrokerId(id), epoch }));
         }
         assert_eq!(cluster.image.feature(ELR), i16::from(has_elr));
         let texts = ["on 0,1,2 isr 0,1,2 leader 0", "on 1,2 isr 1,2 leader 1", "on 3 isr 3 leader 3"];
@@ -52,14 +52,14 @@ impl Cluster {
         self.image.broker(BrokerId(id)).map_or(-1, |broker| broker.epoch)
     }
 
-    fn registration(&mut self, id: i32, stopped_in_order: bool) -> Intent {
+    fn registration(&mut self, id: i32, stopped_in_order: bool) -> MetadataOp {
         self.processes += 1;
         let range = |name: &str, max_supported_version| FeatureRange {
             name: name.into(),
             min_supported_version: 0,
             max_supported_version,
         };
-        Intent::RegisterBroker(RegisterBroker {
+        MetadataOp::RegisterBroker(RegisterBroker {
             id: BrokerId(id),
             cluster_id: self.image.cluster_id(),
             incarnation: uuid(self.processes),
@@ -75,7 +75,7 @@ impl Cluster {
     }
 
     /// Returns the request that an event stands for.
-    fn intent(&mut self, event: Event) -> Intent {
+    fn intent(&mut self, event: Event) -> MetadataOp {
         let (kind, broker, partition, bits) = event;
         let id = i32::from(broker) % BROKERS;
         let (broker, epoch) = (BrokerId(id), self.epoch(id));
@@ -84,13 +84,13 @@ impl Cluster {
         let (topic, topic_id): (std::sync::Arc<str>, _) = ("t".into(), uuid(50));
         let reassign = |replicas| {
             let partitions = vec![Reassignment { topic: "t".into(), index, replicas }];
-            Intent::ReassignReplicas(ReassignReplicas { partitions, may_change_factor: true })
+            MetadataOp::ReassignReplicas(ReassignReplicas { partitions, may_change_factor: true })
         };
         match kind % 12 {
-            0 => Intent::FenceBroker(FenceBroker { id: broker, epoch }),
-            1 | 2 => Intent::UnfenceBroker(UnfenceBroker { id: broker, epoch }),
+            0 => MetadataOp::FenceBroker(FenceBroker { id: broker, epoch }),
+            1 | 2 => MetadataOp::UnfenceBroker(UnfenceBroker { id: broker, epoch }),
             3 => self.registration(id, bits % 2 == 0),
-            4 => Intent::ShutDownBroker(ShutDownBroker { id: broker, epoch }),
+            4 => MetadataOp::ShutDownBroker(ShutDownBroker { id: broker, epoch }),
             5 | 6 => self.alteration(index, chosen),
             7 => {
                 let mut replicas: Vec<BrokerId> = (0..BROKERS).map(BrokerId).filter(chosen).collect();
@@ -101,30 +101,30 @@ impl Cluster {
             8 => reassign(None),
             9 => {
                 let election_type = if bits % 4 == 0 { ElectionType::Unclean } else { ElectionType::Preferred };
-                Intent::ElectLeaders(ElectLeaders {
+                MetadataOp::ElectLeaders(ElectLeaders {
                     election_type,
-                    partitions: Some(vec![ElectionTarget { topic, index }]),
+                    partitions: Some(vec![PartitionToElect { topic, index }]),
                     logs: ReplicaLogs::new(),
                 })
             }
             10 if bits % 2 == 0 => {
                 let offline = vec![directory(id, bits / 2 % 2)];
-                Intent::ReportLogDirs(ReportLogDirs { broker, broker_epoch: epoch, offline, cordoned: None })
+                MetadataOp::ReportLogDirs(ReportLogDirs { broker, broker_epoch: epoch, offline, cordoned: None })
             }
             10 => {
                 let assignments = vec![DirAssignment { topic_id, index, directory: directory(id, bits / 2 % 2) }];
-                Intent::AssignReplicasToDirs(AssignReplicasToDirs { broker, broker_epoch: epoch, assignments })
+                MetadataOp::AssignReplicasToDirs(AssignReplicasToDirs { broker, broker_epoch: epoch, assignments })
             }
-            _ if bits % 2 == 0 => Intent::RaiseReplication(RaiseReplication { topic, factor: 3, moves_max: 2 }),
+            _ if bits % 2 == 0 => MetadataOp::RaiseReplication(RaiseReplication { topic, factor: 3, moves_max: 2 }),
             _ => {
                 let imbalance = if bits % 4 == 1 { ElectionReason::NoLeader } else { ElectionReason::OtherLeader };
-                Intent::BalanceLeaders(BalanceLeaders { imbalance, elections_max: 2 })
+                MetadataOp::BalanceLeaders(BalanceLeaders { imbalance, elections_max: 2 })
             }
         }
     }
 
     /// Returns the request of a partition's leader for itself and the `chosen` replicas as in-sync ones.
-    fn alteration(&self, index: PartitionIndex, chosen: impl Fn(&BrokerId) -> bool) -> Intent {
+    fn alteration(&self, index: PartitionIndex, chosen: impl Fn(&BrokerId) -> bool) -> MetadataOp {
         let partition = &self.partitions()[index.0 as usize];
         let leader = partition.leader.unwrap_or(BrokerId(0));
         let members = partition.replicas.iter().filter(|id| **id == leader || chosen(id));
@@ -137,14 +137,14 @@ impl Cluster {
             leader_recovery_state: 0,
         };
         let broker_epoch = self.epoch(leader.0);
-        Intent::AlterPartitions(AlterPartitions { broker: leader, broker_epoch, partitions: vec![alteration] })
+        MetadataOp::AlterPartitions(AlterPartitions { broker: leader, broker_epoch, partitions: vec![alteration] })
     }
 
     /// Decides and commits. Before, a broker that crashed loses records, and proposed replicas have caught up.
-    fn commit(&mut self, intent: &Intent) {
+    fn commit(&mut self, intent: &MetadataOp) {
         let Ok(decision) = decide(&self.image, &self.defaults, intent) else { return };
         match intent {
-            Intent::RegisterBroker(registration) if registration.previous_epoch == -1 => {
+            MetadataOp::RegisterBroker(registration) if registration.previous_epoch == -1 => {
                 let partitions = self.image.topic("t").map_or(&[][..], |topic| &topic.partitions);
                 for (partition, complete) in partitions.iter().zip(&mut self.complete) {
                     if partition.replicas.len() > 1 {
@@ -152,7 +152,7 @@ impl Cluster {
                     }
                 }
             }
-            Intent::AlterPartitions(alteration) if !decision.records.is_empty() => {
+            MetadataOp::AlterPartitions(alteration) if !decision.records.is_empty() => {
                 let wanted = &alteration.partitions[0];
                 self.complete[wanted.index.0 as usize].extend(wanted.isr.iter().map(|(id, _)| *id));
             }

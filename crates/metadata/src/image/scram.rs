@@ -13,12 +13,12 @@ pub struct ScramUsers {
     /// The credentials of each user, by Kafka's number for the mechanism.
     users: BTreeMap<Arc<str>, BTreeMap<i8, Arc<UserScramCredentialRecord>>>,
     /// The number of credentials with each look, by Kafka's number for the mechanism.
-    looks: BTreeMap<(i8, ScramCredentialShape), usize>,
+    looks: BTreeMap<(i8, ScramIterationsAndSaltLen), usize>,
 }
 
 /// The facts about a credential that everybody gets who names its user.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct ScramCredentialShape {
+pub struct ScramIterationsAndSaltLen {
     /// The number of times that the password was hashed.
     pub iterations: i32,
     /// The length of the salt in bytes; `None` for a salt like those that Kafka makes: up to 26 letters and digits.
@@ -50,7 +50,7 @@ impl ScramUsers {
     /// Returns the look of one of the credentials for the mechanism with this number; `None` without any. `choice` is a
     /// random number, which chooses each credential equally often. Servers let users who don't exist resemble that one,
     /// so that nobody can find out names.
-    pub fn look(&self, mechanism: i8, choice: u64) -> Option<ScramCredentialShape> {
+    pub fn look(&self, mechanism: i8, choice: u64) -> Option<ScramIterationsAndSaltLen> {
         let looks =
             || self.looks.iter().filter(|((of, _), _)| *of == mechanism).map(|((_, look), count)| (look, *count));
         let total: usize = looks().map(|(_, count)| count).sum();
@@ -72,7 +72,7 @@ impl ScramUsers {
                 let of_user = self.users.entry(Arc::clone(&r.name)).or_default();
                 let replaced = of_user.insert(r.mechanism, Arc::new(r.clone()));
                 self.forget_look(replaced);
-                *self.looks.entry((r.mechanism, ScramCredentialShape::of(r))).or_default() += 1;
+                *self.looks.entry((r.mechanism, ScramIterationsAndSaltLen::of(r))).or_default() += 1;
             }
             Record::RemoveUserScramCredential(r) => {
                 let Some(of_user) = self.users.get_mut(&r.name) else { return };
@@ -94,7 +94,9 @@ impl ScramUsers {
     /// Takes a credential that was removed or replaced out of the numbers of [`ScramUsers::looks`].
     fn forget_look(&mut self, removed: Option<Arc<UserScramCredentialRecord>>) {
         let Some(removed) = removed else { return };
-        if let Entry::Occupied(mut count) = self.looks.entry((removed.mechanism, ScramCredentialShape::of(&removed))) {
+        if let Entry::Occupied(mut count) =
+            self.looks.entry((removed.mechanism, ScramIterationsAndSaltLen::of(&removed)))
+        {
             match count.get() {
                 1 => drop(count.remove()),
                 _ => *count.get_mut() -= 1,
@@ -103,11 +105,11 @@ impl ScramUsers {
     }
 }
 
-impl ScramCredentialShape {
-    fn of(credential: &UserScramCredentialRecord) -> ScramCredentialShape {
+impl ScramIterationsAndSaltLen {
+    fn of(credential: &UserScramCredentialRecord) -> ScramIterationsAndSaltLen {
         let UserScramCredentialRecord { iterations, salt, .. } = credential;
         let is_like_kafkas = (20..=26).contains(&salt.len()) && salt.iter().all(u8::is_ascii_alphanumeric);
-        ScramCredentialShape { iterations: *iterations, salt_len: (!is_like_kafkas).then_some(salt.len()) }
+        ScramIterationsAndSaltLen { iterations: *iterations, salt_len: (!is_like_kafkas).then_some(salt.len()) }
     }
 }
 

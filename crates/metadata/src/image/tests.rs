@@ -228,20 +228,20 @@ fn records_about_nothing_are_refused() {
     };
     let gap = PartitionRecord { topic_id: uuid(51), partition_id: PartitionIndex(3), ..Default::default() };
     let unknown = ConfigRecord { resource_type: 64, resource_name: "x".into(), ..Default::default() };
-    let table: [(Record, ApplyError); 10] = [
-        (UnfenceBrokerRecord { id: BrokerId(9), epoch: 1 }.into(), ApplyError::UnknownBroker(BrokerId(9))),
+    let table: [(Record, RecordApplyError); 10] = [
+        (UnfenceBrokerRecord { id: BrokerId(9), epoch: 1 }.into(), RecordApplyError::UnknownBroker(BrokerId(9))),
         (
             UnfenceBrokerRecord { id: BrokerId(1), epoch: 1 }.into(),
-            ApplyError::BrokerEpoch { id: BrokerId(1), epoch: 1, current: 101 },
+            RecordApplyError::BrokerEpoch { id: BrokerId(1), epoch: 1, current: 101 },
         ),
-        (gap.into(), ApplyError::UnknownPartition(uuid(51), PartitionIndex(3))),
-        (unknown.into(), ApplyError::UnknownResource(64, "x".into())),
-        (RemoveTopicRecord { topic_id: uuid(9) }.into(), ApplyError::UnknownTopicId(uuid(9))),
-        (partition(9, 0), ApplyError::UnknownTopicId(uuid(9))),
-        (partition(51, 2), ApplyError::UnknownPartition(uuid(51), PartitionIndex(2))),
-        (partition(51, -1), ApplyError::UnknownPartition(uuid(51), PartitionIndex(-1))),
-        (TopicRecord { name: "a".into(), topic_id: uuid(60) }.into(), ApplyError::TopicExists("a".into())),
-        (config(ConfigResource::Topic("z".into()), "k", None), ApplyError::UnknownTopic("z".into())),
+        (gap.into(), RecordApplyError::UnknownPartition(uuid(51), PartitionIndex(3))),
+        (unknown.into(), RecordApplyError::UnknownResource(64, "x".into())),
+        (RemoveTopicRecord { topic_id: uuid(9) }.into(), RecordApplyError::UnknownTopicId(uuid(9))),
+        (partition(9, 0), RecordApplyError::UnknownTopicId(uuid(9))),
+        (partition(51, 2), RecordApplyError::UnknownPartition(uuid(51), PartitionIndex(2))),
+        (partition(51, -1), RecordApplyError::UnknownPartition(uuid(51), PartitionIndex(-1))),
+        (TopicRecord { name: "a".into(), topic_id: uuid(60) }.into(), RecordApplyError::TopicExists("a".into())),
+        (config(ConfigResource::Topic("z".into()), "k", None), RecordApplyError::UnknownTopic("z".into())),
     ];
     for (record, error) in table {
         let mut image = full();

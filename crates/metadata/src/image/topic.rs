@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use record::{BrokerId, LeaderEpoch, PartitionIndex, TopicId, Uuid};
 
-use super::{ApplyError, Configs};
+use super::{Configs, RecordApplyError};
 use crate::records::{PartitionChangeRecord, PartitionRecord, TopicRecord};
 use crate::reserved_directory_ids;
 
@@ -56,24 +56,24 @@ impl Topics {
         self.topics.values()
     }
 
-    pub(super) fn insert(&mut self, r: &TopicRecord) -> Result<(), ApplyError> {
+    pub(super) fn insert(&mut self, r: &TopicRecord) -> Result<(), RecordApplyError> {
         if self.ids.contains_key(&r.name) || self.topics.contains_key(&r.topic_id) {
-            return Err(ApplyError::TopicExists(Arc::clone(&r.name)));
+            return Err(RecordApplyError::TopicExists(Arc::clone(&r.name)));
         }
         self.ids.insert(Arc::clone(&r.name), r.topic_id);
         self.topics.insert(r.topic_id, Arc::new(Topic::new(r)));
         Ok(())
     }
 
-    pub(super) fn remove(&mut self, id: TopicId) -> Result<(), ApplyError> {
-        let topic = self.topics.remove(&id).ok_or(ApplyError::UnknownTopicId(id))?;
+    pub(super) fn remove(&mut self, id: TopicId) -> Result<(), RecordApplyError> {
+        let topic = self.topics.remove(&id).ok_or(RecordApplyError::UnknownTopicId(id))?;
         self.ids.remove(&topic.name);
         Ok(())
     }
 
     /// Creates a partition, or replaces its state.
-    pub(super) fn put(&mut self, r: &PartitionRecord) -> Result<(), ApplyError> {
-        let topic = self.topics.get(&r.topic_id).ok_or(ApplyError::UnknownTopicId(r.topic_id))?;
+    pub(super) fn put(&mut self, r: &PartitionRecord) -> Result<(), RecordApplyError> {
+        let topic = self.topics.get(&r.topic_id).ok_or(RecordApplyError::UnknownTopicId(r.topic_id))?;
         // The first partition of a topic shares its lists with the topic before. Many topics have only one partition.
         let neighbour = match topic.partitions.is_empty() {
             true => self.ids.range::<str, _>((Bound::Unbounded, Bound::Excluded(&*topic.name))).next_back(),
@@ -83,8 +83,8 @@ impl Topics {
         self.topic_mut(r.topic_id)?.put(r, neighbour.as_ref().map_or(&[], |topic| &topic.partitions))
     }
 
-    pub(super) fn topic_mut(&mut self, id: TopicId) -> Result<&mut Topic, ApplyError> {
-        self.topics.get_mut(&id).map(Arc::make_mut).ok_or(ApplyError::UnknownTopicId(id))
+    pub(super) fn topic_mut(&mut self, id: TopicId) -> Result<&mut Topic, RecordApplyError> {
+        self.topics.get_mut(&id).map(Arc::make_mut).ok_or(RecordApplyError::UnknownTopicId(id))
     }
 
     /// Removes the eligible leader replicas of all topics. Topics without any stay shared with other images.
@@ -98,8 +98,8 @@ impl Topics {
         self.topics.values_mut().filter(|topic| has_elr(topic)).for_each(|topic| Arc::make_mut(topic).clear_elr());
     }
 
-    pub(super) fn named_mut(&mut self, name: &Arc<str>) -> Result<&mut Topic, ApplyError> {
-        let id = *self.ids.get(name).ok_or_else(|| ApplyError::UnknownTopic(Arc::clone(name)))?;
+    pub(super) fn named_mut(&mut self, name: &Arc<str>) -> Result<&mut Topic, RecordApplyError> {
+        let id = *self.ids.get(name).ok_or_else(|| RecordApplyError::UnknownTopic(Arc::clone(name)))?;
         self.topic_mut(id)
     }
 }
@@ -133,10 +133,10 @@ impl Topic {
     }
 
     /// Creates a partition, or replaces its state. The first one may share its lists with `others`.
-    fn put(&mut self, r: &PartitionRecord, others: &[Partition]) -> Result<(), ApplyError> {
+    fn put(&mut self, r: &PartitionRecord, others: &[Partition]) -> Result<(), RecordApplyError> {
         // The number of a partition is its place in the list, so a new one must follow the last.
         let at = usize::try_from(r.partition_id.0).ok().filter(|at| *at <= self.partitions.len());
-        let at = at.ok_or(ApplyError::UnknownPartition(self.id, r.partition_id))?;
+        let at = at.ok_or(RecordApplyError::UnknownPartition(self.id, r.partition_id))?;
         let before = if at == 0 { others } else { &self.partitions[..at] };
         let partition = Partition::new(r, &before[before.len().saturating_sub(SHARERS)..]);
         match self.partitions.get_mut(at) {
@@ -146,8 +146,8 @@ impl Topic {
         Ok(())
     }
 
-    pub(super) fn change(&mut self, r: &PartitionChangeRecord) -> Result<(), ApplyError> {
-        let unknown = ApplyError::UnknownPartition(self.id, r.partition_id);
+    pub(super) fn change(&mut self, r: &PartitionChangeRecord) -> Result<(), RecordApplyError> {
+        let unknown = RecordApplyError::UnknownPartition(self.id, r.partition_id);
         let at = usize::try_from(r.partition_id.0).map_err(|_| unknown.clone())?;
         self.partitions.get_mut(at).ok_or(unknown)?.assign(r);
         Ok(())
@@ -181,12 +181,12 @@ pub struct Partition {
     /// The number of the partition's current state, which rises with each change of leader or replicas.
     pub partition_epoch: i32,
     /// The fields that few partitions have; `None` if all of them are empty.
-    rare: Option<Box<RarePartitionFields>>,
+    rare: Option<Box<ReassignmentAndElrState>>,
 }
 
 /// The state of a partition during a reassignment or after a failure.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-struct RarePartitionFields {
+struct ReassignmentAndElrState {
     removing_replicas: Vec<BrokerId>,
     adding_replicas: Vec<BrokerId>,
     elr: Vec<BrokerId>,
@@ -262,7 +262,7 @@ impl Partition {
             rare: None,
         };
         partition.with_rare(|rare| {
-            *rare = RarePartitionFields {
+            *rare = ReassignmentAndElrState {
                 removing_replicas: r.removing_replicas.clone(),
                 adding_replicas: r.adding_replicas.clone(),
                 elr: r.eligible_leader_replicas.clone().unwrap_or_default(),
@@ -302,10 +302,10 @@ impl Partition {
     }
 
     /// Changes the fields that few partitions have, and frees their memory if they are empty afterwards.
-    fn with_rare(&mut self, change: impl FnOnce(&mut RarePartitionFields)) {
+    fn with_rare(&mut self, change: impl FnOnce(&mut ReassignmentAndElrState)) {
         let mut rare = self.rare.take().map(|rare| *rare).unwrap_or_default();
         change(&mut rare);
-        self.rare = (rare != RarePartitionFields::default()).then(|| Box::new(rare));
+        self.rare = (rare != ReassignmentAndElrState::default()).then(|| Box::new(rare));
     }
 }
 

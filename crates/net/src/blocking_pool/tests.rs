@@ -61,7 +61,7 @@ fn work_that_panics_closes_its_connection_and_the_thread_goes_on() {
     let pool = pool(1);
     let write = |(), _: &mut Outbox| unreachable!("there is no result");
     let response = pool.respond(|| panic!("on purpose"), write);
-    assert!(matches!(block_on(response), LateResponse::Close(_)));
+    assert!(matches!(block_on(response), DeferredResponse::Close(_)));
     assert_eq!(block_on(pool.run(|| 1)), Ok(1), "the place is free again");
 }
 
@@ -106,5 +106,5 @@ fn a_stop_runs_what_is_queued_and_fails_what_comes_later() {
     assert_eq!(block_on(pool.run(|| ())), Err(BlockingWorkFailed));
     let mut response = pool.respond(|| (), |(), _| ());
     let polled = response.as_mut().poll(&mut Context::from_waker(Waker::noop()));
-    assert!(matches!(polled, Poll::Ready(LateResponse::Close(_))));
+    assert!(matches!(polled, Poll::Ready(DeferredResponse::Close(_))));
 }

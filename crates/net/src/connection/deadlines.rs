@@ -10,7 +10,7 @@ use std::time::Duration;
 use tokio::sync::Notify;
 
 use crate::Config;
-use crate::memory::budget::{MemoryBudget, MemoryUse};
+use crate::memory::budget::{MemoryBudget, MemoryPurpose};
 use crate::memory::slow_peers::{PeerThroughput, SlowPeerReport, too_slow};
 
 /// The least time between two sweeps. Otherwise the time is a quarter of the shortest deadline, and at most
@@ -206,7 +206,7 @@ impl ConnectionRegistry {
         loop {
             let now = ticks.tick().await;
             self.tick.set(self.tick.get().wrapping_add(1));
-            let shortages = [MemoryUse::SmallFrames, MemoryUse::LargeFrames, MemoryUse::Responses]
+            let shortages = [MemoryPurpose::SmallFrames, MemoryPurpose::LargeFrames, MemoryPurpose::Responses]
                 .map(|purpose| budget.share(purpose).shortage(now));
             self.monitors.borrow_mut().retain(|monitor| monitor.strong_count() > 0);
             self.for_each(|monitor| {

@@ -8,12 +8,12 @@ use crate::connection::deadlines::{ConnectionRegistry, WarningRateLimit};
 use crate::lanes::SideLoops;
 use crate::memory::buffer_pool::BufferPool;
 use crate::socket::tls_buffers::TlsBuffers;
-use crate::{Config, LoopStats};
+use crate::{Config, EventLoopStats};
 
 /// The state that the connections of one event loop share.
-pub(crate) struct LoopContext {
+pub(crate) struct EventLoopContext {
     pub config: Arc<Config>,
-    pub stats: Arc<LoopStats>,
+    pub stats: Arc<EventLoopStats>,
     pub buffers: Rc<BufferPool>,
     pub tls_buffers: Rc<TlsBuffers>,
     pub registry: ConnectionRegistry,

@@ -3,12 +3,12 @@
 use std::io::{self, ErrorKind};
 use std::task::{Context, Poll};
 
-use crate::loop_stats::LoopStats;
+use crate::loop_stats::EventLoopStats;
 use crate::outbox::page_cache_probe::PageCacheProbe;
-use crate::outbox::{Outbox, OutboxPart};
+use crate::outbox::{Outbox, ResponseQueuePart};
 use crate::socket::plain_stream::SendResult;
 use crate::socket::stream::Stream;
-use crate::socket::{SendStep, Socket};
+use crate::socket::{NextSendAction, Socket};
 
 /// The number of bytes that one connection may send before the other tasks of its event loop run; sending them takes
 /// about half a millisecond.
@@ -20,7 +20,7 @@ pub(crate) fn poll_send_outbox(
     socket: &mut Socket,
     outbox: &mut Outbox,
     page_cache: &PageCacheProbe,
-    stats: &LoopStats,
+    stats: &EventLoopStats,
     cx: &mut Context<'_>,
     on_sent: impl Fn(usize),
 ) -> Poll<io::Result<()>> {
@@ -29,7 +29,7 @@ pub(crate) fn poll_send_outbox(
     socket.poll_send(cx, |stream| {
         let before = stats.bytes_out.value();
         if before - start > BYTES_PER_POLL {
-            return Ok(SendStep::Yield);
+            return Ok(NextSendAction::Yield);
         }
         let step = send_segment(stream, outbox, page_cache, stats)?;
         on_sent((stats.bytes_out.value() - before) as usize);
@@ -42,14 +42,14 @@ fn send_segment(
     stream: &mut Stream,
     outbox: &mut Outbox,
     page_cache: &PageCacheProbe,
-    stats: &LoopStats,
-) -> io::Result<SendStep> {
+    stats: &EventLoopStats,
+) -> io::Result<NextSendAction> {
     // Asked even if encoded bytes come first, because the answer decides whether they wait for the body.
     let needs_disk = outbox.needs_disk_read(page_cache);
     match outbox.segment() {
         // An encrypted stream may hold the rest of the last write.
-        None => stream.flush().map(|()| SendStep::Done),
-        Some(OutboxPart::Bytes { bytes, is_before_file }) => {
+        None => stream.flush().map(|()| NextSendAction::Done),
+        Some(ResponseQueuePart::Bytes { bytes, is_before_file }) => {
             // The head of a response may share a packet with the body that follows, unless the body must wait for the
             // disk.
             let sent = stream.send(bytes, is_before_file && !needs_disk)?;
@@ -59,8 +59,8 @@ fn send_segment(
             Ok(next_step(&sent))
         }
         // `sendfile` would block the event loop. The caller has the range read on another thread.
-        Some(OutboxPart::File(_)) if needs_disk => Ok(SendStep::Done),
-        Some(OutboxPart::File(slice)) => {
+        Some(ResponseQueuePart::File(_)) if needs_disk => Ok(NextSendAction::Done),
+        Some(ResponseQueuePart::File(slice)) => {
             let sent = stream.send_file(slice, outbox.cached_len())?;
             // The size of the response has left already, so the connection can only be closed.
             if sent.len == 0 {
@@ -79,6 +79,6 @@ fn send_segment(
     }
 }
 
-fn next_step(sent: &SendResult) -> SendStep {
-    if sent.is_full { SendStep::SocketFull } else { SendStep::Continue }
+fn next_step(sent: &SendResult) -> NextSendAction {
+    if sent.is_full { NextSendAction::SocketFull } else { NextSendAction::Continue }
 }

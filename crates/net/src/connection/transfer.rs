@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use crate::Lane;
 use crate::admission::connection_counts::ConnectionPermit;
-use crate::connection::loop_context::LoopContext;
+use crate::connection::loop_context::EventLoopContext;
 use crate::lanes::Seat;
-use crate::loop_inbox::LoopInbox;
+use crate::loop_inbox::EventLoopInbox;
 use crate::memory::receive_buffer::DetachedReceiveBuffer;
 use crate::socket::transfer::DetachedSocket;
 
@@ -27,7 +27,7 @@ pub(crate) struct MovingConnection<T> {
 pub(crate) struct Placement {
     lane: Lane,
     /// The inbox of the common loop on which the connection began and to which it returns; `None` until it moves.
-    home: Option<Arc<LoopInbox>>,
+    home: Option<Arc<EventLoopInbox>>,
     /// The connection's seat on a side loop; `None` on a common loop.
     _seat: Option<Seat>,
 }
@@ -40,8 +40,8 @@ impl Placement {
 
 impl<T: Send + 'static> MovingConnection<T> {
     /// Hands the connection from the event loop of this thread, which has `context`, to one of `lane`.
-    pub fn send_to(mut self, lane: Lane, context: &LoopContext) {
-        let home = self.placement.home.take().or_else(LoopInbox::current).expect("this thread is an event loop");
+    pub fn send_to(mut self, lane: Lane, context: &EventLoopContext) {
+        let home = self.placement.home.take().or_else(EventLoopInbox::current).expect("this thread is an event loop");
         let seat = match (lane != Lane::COMMON).then(|| context.side_loops.seat_in(lane)) {
             Some(Err(error)) => {
                 if !context.registry.is_draining() && context.warning_limit.allow(context.registry.tick()) {

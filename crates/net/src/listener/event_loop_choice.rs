@@ -10,7 +10,7 @@ use tokio::runtime::RuntimeMetrics;
 use tokio::time::Instant;
 
 use crate::admission::connection_counts::AcceptedConnection;
-use crate::loop_inbox::LoopInbox;
+use crate::loop_inbox::EventLoopInbox;
 
 /// The load above which an event loop gets no further connection while another one is below it.
 const FULL_LOAD: f64 = 0.7;
@@ -23,13 +23,13 @@ const SAMPLE_PERIOD_MIN: Duration = Duration::from_millis(100);
 /// The event loops with their loads, by which one is chosen for each new connection.
 #[derive(Debug)]
 pub(crate) struct EventLoopBalancer {
-    loops: Vec<LoopLoad>,
+    loops: Vec<EventLoopLoad>,
     sampled_at: Instant,
 }
 
 #[derive(Debug)]
-struct LoopLoad {
-    inbox: Arc<LoopInbox>,
+struct EventLoopLoad {
+    inbox: Arc<EventLoopInbox>,
     metrics: RuntimeMetrics,
     /// The total time that the event loop had worked when its load was last measured.
     busy: Duration,
@@ -39,8 +39,8 @@ struct LoopLoad {
 }
 
 impl EventLoopBalancer {
-    pub fn new(loops: impl IntoIterator<Item = (Arc<LoopInbox>, RuntimeMetrics)>) -> EventLoopBalancer {
-        let idle = |(inbox, metrics)| LoopLoad { inbox, metrics, busy: Duration::ZERO, load: 0.0 };
+    pub fn new(loops: impl IntoIterator<Item = (Arc<EventLoopInbox>, RuntimeMetrics)>) -> EventLoopBalancer {
+        let idle = |(inbox, metrics)| EventLoopLoad { inbox, metrics, busy: Duration::ZERO, load: 0.0 };
         EventLoopBalancer { loops: loops.into_iter().map(idle).collect(), sampled_at: Instant::now() }
     }
 

@@ -17,42 +17,42 @@ use crate::wake::Wake;
 
 /// One share of the memory that the connections of all event loops may hold together.
 #[derive(Debug)]
-pub(crate) struct BudgetShare {
+pub(crate) struct MemoryShare {
     /// The number of bytes left in the share; negative when more is charged than the share has.
     free: AtomicI64,
     next_age: AtomicU64,
     /// `true` while request frames wait for memory from the share, or one of them may exceed the share until it is
     /// complete.
     is_short: AtomicBool,
-    queue: Mutex<FrameWaitQueue>,
+    queue: Mutex<FrameMemoryWaitQueue>,
 }
 
 /// The age of a request frame: a number that grows with each frame that needs memory, so the smaller is the older.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct FrameAge(u64);
+pub(crate) struct FrameArrivalOrder(u64);
 
 #[derive(Debug, Default)]
-struct FrameWaitQueue {
-    waiting: BTreeMap<FrameAge, WaitingFrame>,
+struct FrameMemoryWaitQueue {
+    waiting: BTreeMap<FrameArrivalOrder, FrameAwaitingMemory>,
     /// The request frame that may exceed the share of the memory budget until it is complete; `None` if there is none.
-    overdraft: Option<FrameAge>,
-    /// The shortage that the last call of [`BudgetShare::shortage`] found, and the time at which it was first found.
+    overdraft: Option<FrameArrivalOrder>,
+    /// The shortage that the last call of [`MemoryShare::shortage`] found, and the time at which it was first found.
     shortage: Option<(Shortage, Instant)>,
 }
 
 #[derive(Debug)]
-struct WaitingFrame {
+struct FrameAwaitingMemory {
     bytes: usize,
     wake: Option<Wake>,
 }
 
 /// A shortage of memory: the oldest waiting request frame and the bytes that it needs, or `None` when no frame waits
 /// but more is charged than the share of the memory budget has.
-type Shortage = Option<(FrameAge, usize)>;
+type Shortage = Option<(FrameArrivalOrder, usize)>;
 
-impl BudgetShare {
-    pub fn new(bytes: u64) -> BudgetShare {
-        BudgetShare {
+impl MemoryShare {
+    pub fn new(bytes: u64) -> MemoryShare {
+        MemoryShare {
             free: AtomicI64::new(i64::try_from(bytes).unwrap_or(i64::MAX)),
             next_age: AtomicU64::new(0),
             is_short: AtomicBool::new(false),
@@ -61,8 +61,8 @@ impl BudgetShare {
     }
 
     /// Returns the age of a request frame that begins to need memory now.
-    pub fn next_age(&self) -> FrameAge {
-        FrameAge(self.next_age.fetch_add(1, Ordering::Relaxed))
+    pub fn next_age(&self) -> FrameArrivalOrder {
+        FrameArrivalOrder(self.next_age.fetch_add(1, Ordering::Relaxed))
     }
 
     /// Returns whether request frames wait for memory from this share, or one of them may exceed the share until it is
@@ -121,8 +121,8 @@ impl BudgetShare {
     }
 
     /// Reserves `bytes` for the frame of this age, or queues the frame until enough are left or it may exceed the
-    /// share. The caller must call [`BudgetShare::finish`] when the frame is complete or given up.
-    pub fn poll_reserve(&self, age: FrameAge, bytes: usize, cx: &Context<'_>) -> Poll<()> {
+    /// share. The caller must call [`MemoryShare::finish`] when the frame is complete or given up.
+    pub fn poll_reserve(&self, age: FrameArrivalOrder, bytes: usize, cx: &Context<'_>) -> Poll<()> {
         if self.try_reserve(bytes) {
             return Poll::Ready(());
         }
@@ -130,7 +130,7 @@ impl BudgetShare {
         // The flag is set before the second attempt. So a release in between either is seen by that attempt or wakes
         // the queue.
         self.is_short.store(true, Ordering::SeqCst);
-        queue.waiting.insert(age, WaitingFrame { bytes, wake: Some(Wake::of(cx)) });
+        queue.waiting.insert(age, FrameAwaitingMemory { bytes, wake: Some(Wake::of(cx)) });
         let is_oldest = queue.waiting.first_key_value().is_some_and(|(&first, _)| first == age);
         // Only one frame has the overdraft, and keeps it until it is complete.
         let may_exceed = queue.overdraft.map_or(is_oldest, |holder| holder == age);
@@ -150,7 +150,7 @@ impl BudgetShare {
 
     /// Removes the request frame of this age from the queue for memory, and ends its right to exceed the share, because
     /// the frame is complete or given up.
-    pub fn finish(&self, age: FrameAge) {
+    pub fn finish(&self, age: FrameArrivalOrder) {
         // The flag is set while any frame is queued or has the overdraft, so this frame has nothing to give up.
         if !self.is_short() {
             return;
@@ -164,7 +164,7 @@ impl BudgetShare {
 
     /// Removes a request frame from the queue for memory, and wakes the oldest frame left, which tries again to reserve
     /// memory.
-    fn unqueue(&self, queue: &mut FrameWaitQueue, age: FrameAge) {
+    fn unqueue(&self, queue: &mut FrameMemoryWaitQueue, age: FrameArrivalOrder) {
         queue.waiting.remove(&age);
         // One release may be enough for several frames, so each frame that leaves the queue wakes the next.
         queue.wake_oldest();
@@ -177,12 +177,12 @@ impl BudgetShare {
         self.free.fetch_update(Ordering::SeqCst, Ordering::SeqCst, take).is_ok()
     }
 
-    fn queue(&self) -> MutexGuard<'_, FrameWaitQueue> {
+    fn queue(&self) -> MutexGuard<'_, FrameMemoryWaitQueue> {
         self.queue.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl FrameWaitQueue {
+impl FrameMemoryWaitQueue {
     /// Wakes the oldest request frame that waits for memory, unless that was done already. If the frame still has to
     /// wait, it queues again with a new waker.
     fn wake_oldest(&mut self) {

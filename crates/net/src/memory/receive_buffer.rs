@@ -9,8 +9,8 @@ use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 
 use crate::frames::{BadFrameSize, PREFIX_LEN, frame_len, split};
-use crate::memory::budget::{MemoryBudget, MemoryUse};
-use crate::memory::budget_share::FrameAge;
+use crate::memory::budget::{MemoryBudget, MemoryPurpose};
+use crate::memory::budget_share::FrameArrivalOrder;
 use crate::memory::buffer_pool::BufferPool;
 
 /// The size up to which a receive buffer grows without waiting for the memory budget, in bytes. So large requests never
@@ -33,17 +33,17 @@ pub(crate) struct ReceiveBuffer {
     /// The memory of the buffer, initialised over its whole length. The unhandled bytes are `start..end`.
     bytes: Vec<u8>,
     /// The share of the memory budget that the buffer is charged to.
-    charged_to: MemoryUse,
+    charged_to: MemoryPurpose,
     start: usize,
     end: usize,
     /// The share of the memory budget from which the frame at the front reserved memory, and the frame's age there.
     /// `None` until the frame first does so.
-    reservation: Option<(MemoryUse, FrameAge)>,
+    reservation: Option<(MemoryPurpose, FrameArrivalOrder)>,
 }
 
 impl ReceiveBuffer {
     pub fn new(buffers: Rc<BufferPool>, max_frame_bytes: u32) -> ReceiveBuffer {
-        let (bytes, charged_to) = (Vec::new(), MemoryUse::SmallFrames);
+        let (bytes, charged_to) = (Vec::new(), MemoryPurpose::SmallFrames);
         ReceiveBuffer { buffers, max_frame_bytes, bytes, charged_to, start: 0, end: 0, reservation: None }
     }
 
@@ -61,7 +61,7 @@ impl ReceiveBuffer {
 
     /// Returns the number of bytes of memory that the buffer holds, and the share of the memory budget that they are
     /// charged to.
-    pub fn charged(&self) -> (MemoryUse, usize) {
+    pub fn charged(&self) -> (MemoryPurpose, usize) {
         (self.charged_to, self.bytes.len())
     }
 
@@ -93,7 +93,7 @@ impl ReceiveBuffer {
 
     /// Returns the age of the frame at the front in the budget's share for `purpose`. The frame before it may have used
     /// another share.
-    fn age_in(&mut self, purpose: MemoryUse) -> FrameAge {
+    fn age_in(&mut self, purpose: MemoryPurpose) -> FrameArrivalOrder {
         match self.reservation {
             Some((reserved_from, age)) if reserved_from == purpose => age,
             _ => {
@@ -178,7 +178,7 @@ impl ReceiveBuffer {
 
     /// Replaces the buffer by one for `need` bytes that have arrived. The new one has the full `capacity` only if that
     /// is small or the budget has enough left.
-    fn grow_without_waiting(&mut self, need: usize, capacity: usize, purpose: MemoryUse) {
+    fn grow_without_waiting(&mut self, need: usize, capacity: usize, purpose: MemoryPurpose) {
         if capacity > NO_WAIT_BYTES_MAX && self.buffers.budget.share(purpose).try_reserve(capacity) {
             self.replace(capacity.max(need), capacity, purpose);
         } else {
@@ -188,7 +188,7 @@ impl ReceiveBuffer {
 
     /// Moves the unhandled bytes to the front of a buffer of at least `len` bytes, of which `reserved` are charged
     /// already.
-    fn replace(&mut self, len: usize, reserved: usize, purpose: MemoryUse) {
+    fn replace(&mut self, len: usize, reserved: usize, purpose: MemoryPurpose) {
         let new = self.buffers.take(len);
         // A spare buffer may be larger than `len`. All of it is charged, because `give_back` releases all of it.
         self.buffers.budget.share(purpose).charge(new.len() - reserved);
@@ -221,10 +221,10 @@ pub(crate) struct DetachedReceiveBuffer {
     budget: Arc<MemoryBudget>,
     max_frame_bytes: u32,
     bytes: Vec<u8>,
-    charged_to: MemoryUse,
+    charged_to: MemoryPurpose,
     start: usize,
     end: usize,
-    reservation: Option<(MemoryUse, FrameAge)>,
+    reservation: Option<(MemoryPurpose, FrameArrivalOrder)>,
 }
 
 impl ReceiveBuffer {

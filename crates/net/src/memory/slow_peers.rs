@@ -10,7 +10,7 @@ use std::cell::Cell;
 use std::fmt;
 use std::time::Duration;
 
-use crate::memory::budget::MemoryUse;
+use crate::memory::budget::MemoryPurpose;
 
 /// The throughput that a peer with held memory must reach to stay connected, in bytes per second for each second that
 /// others have waited for memory.
@@ -26,31 +26,31 @@ pub(crate) struct PeerThroughput {
     /// The values of `total_bytes` at the last two checks of the connection, the latest first, from which the
     /// throughput is computed.
     samples: Cell<[u64; 2]>,
-    held: Cell<HeldMemory>,
+    held: Cell<MemoryHeldForPeer>,
 }
 
 /// The memory held for a peer while the broker waits for it to send or to read.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct HeldMemory {
-    /// The number of bytes held for the peer, for each [`MemoryUse`].
+pub(crate) struct MemoryHeldForPeer {
+    /// The number of bytes held for the peer, for each [`MemoryPurpose`].
     pub bytes: [usize; 3],
     /// The value of [`PeerThroughput::total_bytes`] when the broker began to hold the memory. Only later bytes count
     /// for the peer's throughput.
     pub since: u64,
 }
 
-impl HeldMemory {
+impl MemoryHeldForPeer {
     /// Creates the record of `bytes` held for a partial request. `since` is the value of
     /// [`PeerThroughput::total_bytes`] when the broker began to hold them.
-    pub fn new((purpose, bytes): (MemoryUse, usize), since: u64) -> HeldMemory {
-        let mut held = HeldMemory { since, ..HeldMemory::default() };
+    pub fn new((purpose, bytes): (MemoryPurpose, usize), since: u64) -> MemoryHeldForPeer {
+        let mut held = MemoryHeldForPeer { since, ..MemoryHeldForPeer::default() };
         held.bytes[purpose as usize] = bytes;
         held
     }
 
     /// Adds `bytes` of responses, which the peer does not take, to the memory that is held for it.
-    pub fn with_responses(mut self, bytes: usize) -> HeldMemory {
-        self.bytes[MemoryUse::Responses as usize] = bytes;
+    pub fn with_responses(mut self, bytes: usize) -> MemoryHeldForPeer {
+        self.bytes[MemoryPurpose::Responses as usize] = bytes;
         self
     }
 }
@@ -84,11 +84,11 @@ impl PeerThroughput {
         self.total_bytes.get()
     }
 
-    pub fn set_held(&self, held: HeldMemory) {
+    pub fn set_held(&self, held: MemoryHeldForPeer) {
         self.held.set(held);
     }
 
-    pub fn held(&self) -> HeldMemory {
+    pub fn held(&self) -> MemoryHeldForPeer {
         self.held.get()
     }
 
@@ -104,8 +104,12 @@ impl PeerThroughput {
 }
 
 /// Returns the figures for the log if a peer with this throughput must be closed; `None` if it may stay. `shortages`
-/// has for each [`MemoryUse`] the time for which others have waited for memory.
-pub(crate) fn too_slow(held: HeldMemory, bytes_per_second: u64, shortages: [Duration; 3]) -> Option<SlowPeerReport> {
+/// has for each [`MemoryPurpose`] the time for which others have waited for memory.
+pub(crate) fn too_slow(
+    held: MemoryHeldForPeer,
+    bytes_per_second: u64,
+    shortages: [Duration; 3],
+) -> Option<SlowPeerReport> {
     held.bytes.into_iter().zip(shortages).find_map(|(held_bytes, shortage)| {
         let least = u128::from(THROUGHPUT_RISE) * shortage.as_millis() / 1000;
         let is_slow = held_bytes >= HELD_BYTES_MIN && u128::from(bytes_per_second) < least;
@@ -121,27 +125,28 @@ mod tests {
 
     #[test]
     fn the_least_throughput_rises_with_the_shortage() {
-        let held = HeldMemory::new((MemoryUse::SmallFrames, 200_000), 1);
+        let held = MemoryHeldForPeer::new((MemoryPurpose::SmallFrames, 200_000), 1);
         let is_closed =
             |speed, seconds| too_slow(held, speed, [seconds * SECOND, Duration::ZERO, Duration::ZERO]).is_some();
         assert!(!is_closed(0, 0), "no shortage");
         assert!(is_closed(0, 1) && is_closed(1000, 1));
         assert!(!is_closed(64_000, 7) && is_closed(64_000, 8));
-        let little = HeldMemory::new((MemoryUse::SmallFrames, 512), 1);
+        let little = MemoryHeldForPeer::new((MemoryPurpose::SmallFrames, 512), 1);
         assert!(too_slow(little, 0, [9 * SECOND; 3]).is_none());
     }
 
     #[test]
     fn only_a_shortage_of_memory_that_the_peer_holds_closes_it() {
-        let is_closed = |held, short: MemoryUse| {
+        let is_closed = |held, short: MemoryPurpose| {
             let mut shortages = [Duration::ZERO; 3];
             shortages[short as usize] = SECOND;
             too_slow(held, 0, shortages).is_some()
         };
         let closed_by = |held| {
-            [MemoryUse::SmallFrames, MemoryUse::LargeFrames, MemoryUse::Responses].map(|short| is_closed(held, short))
+            [MemoryPurpose::SmallFrames, MemoryPurpose::LargeFrames, MemoryPurpose::Responses]
+                .map(|short| is_closed(held, short))
         };
-        let frame = HeldMemory::new((MemoryUse::LargeFrames, 5000), 1);
+        let frame = MemoryHeldForPeer::new((MemoryPurpose::LargeFrames, 5000), 1);
         assert_eq!(closed_by(frame), [false, true, false]);
         assert_eq!(closed_by(frame.with_responses(5000)), [false, true, true]);
     }
@@ -150,7 +155,7 @@ mod tests {
     fn the_throughput_is_measured_over_two_sweeps() {
         let throughput = PeerThroughput::default();
         throughput.add(1000);
-        throughput.set_held(HeldMemory::new((MemoryUse::SmallFrames, 5000), throughput.total_bytes() + 1));
+        throughput.set_held(MemoryHeldForPeer::new((MemoryPurpose::SmallFrames, 5000), throughput.total_bytes() + 1));
         throughput.add(5000);
         assert_eq!((throughput.sample(SECOND), throughput.sample(SECOND)), (None, None));
         assert_eq!(throughput.sample(SECOND), Some(0));

@@ -20,12 +20,12 @@ fn drain(outbox: &mut Outbox) -> Vec<u8> {
     loop {
         match outbox.segment() {
             None => return all,
-            Some(OutboxPart::Bytes { bytes, .. }) => {
+            Some(ResponseQueuePart::Bytes { bytes, .. }) => {
                 let n = bytes.len();
                 all.extend(bytes);
                 outbox.advance_bytes(n);
             }
-            Some(OutboxPart::File(slice)) => {
+            Some(ResponseQueuePart::File(slice)) => {
                 let len = slice.len.min(10_000);
                 let mut bytes = vec![0; len as usize];
                 slice.file.read_exact_at(&mut bytes, slice.position).unwrap();

@@ -77,12 +77,12 @@ struct Reauthentication {
 struct OutgoingRequest {
     frame: Vec<u8>,
     correlation_id: i32,
-    completion: CallCompletion,
+    completion: RequestCompletionEvent,
 }
 
 /// The event that completes a call: the response, or for Produce with `acks=0`, which has no response, the end of the
 /// write.
-enum CallCompletion {
+enum RequestCompletionEvent {
     Response(oneshot::Sender<Result<Vec<u8>, CallError>>),
     Written(oneshot::Sender<()>),
 }
@@ -337,7 +337,7 @@ impl Connection {
         let version = self.version_of::<Q>(ceiling)?;
         let (correlation_id, frame) = self.encode(version, request);
         let (answer, answered) = oneshot::channel();
-        let sent = OutgoingRequest { frame, correlation_id, completion: CallCompletion::Response(answer) };
+        let sent = OutgoingRequest { frame, correlation_id, completion: RequestCompletionEvent::Response(answer) };
         let (api, begun, after) = (Q::API_KEY, Instant::now(), self.request_timeout + extra_time);
         match timeout(after, self.requests.send(WriterCommand::Send(sent))).await {
             Ok(Ok(())) => Ok(PendingResponse { connection: Arc::clone(self), answered, api, version, begun, after }),
@@ -360,7 +360,7 @@ impl Connection {
         let version = self.version_of::<Q>(ceiling)?;
         let (correlation_id, frame) = self.encode(version, request);
         let (written, done) = oneshot::channel();
-        let sent = OutgoingRequest { frame, correlation_id, completion: CallCompletion::Written(written) };
+        let sent = OutgoingRequest { frame, correlation_id, completion: RequestCompletionEvent::Written(written) };
         self.exchange(Q::API_KEY, sent, done, Duration::ZERO).await
     }
 
@@ -440,7 +440,7 @@ impl Connection {
         extra_time: Duration,
     ) -> Result<ResponseFrame, CallError> {
         let (answer, answered) = oneshot::channel();
-        let sent = OutgoingRequest { frame, correlation_id, completion: CallCompletion::Response(answer) };
+        let sent = OutgoingRequest { frame, correlation_id, completion: RequestCompletionEvent::Response(answer) };
         let frame = self.exchange(api, sent, answered, extra_time).await?.map_err(|error| self.failed_with(error))?;
         Ok(ResponseFrame { frame: frame.into(), api, version, address: self.address.clone() })
     }
@@ -517,14 +517,14 @@ async fn write_requests(
             return;
         }
         let written = match completion {
-            CallCompletion::Response(answer) => {
+            RequestCompletionEvent::Response(answer) => {
                 // Before the write, so that the reader knows of the request when its response comes.
                 if awaiting.send(AwaitedResponse { correlation_id, answer }).await.is_err() {
                     return;
                 }
                 None
             }
-            CallCompletion::Written(written) => Some(written),
+            RequestCompletionEvent::Written(written) => Some(written),
         };
         // An encrypted stream may keep the last bytes until it is flushed.
         if write.write_all(&frame).await.is_err() || write.flush().await.is_err() {

@@ -64,7 +64,7 @@ impl Link {
     /// # Errors
     /// [`LinkOptions::requests_max`] requests wait already; no connection can be opened; or an attempt to open one
     /// failed a moment ago, and the pause before the next one has not passed.
-    pub async fn connection(&self) -> Result<LinkedConnection<'_>, LinkError> {
+    pub async fn connection(&self) -> Result<BorrowedLinkConnection<'_>, LinkError> {
         // Refused instead of queued: requests to a node that hangs must not pile up.
         let permit = self.requests.try_acquire().map_err(|_| LinkError::Full { max: self.requests_max })?;
         let mut status = self.status.subscribe();
@@ -73,7 +73,7 @@ impl Link {
             // In each round: a connection that ended while this request waited leaves the link unused.
             self.status.send_if_modified(SharedLinkStatus::request_connection);
             if let Some(connection) = status.borrow_and_update().connection(known_failure.as_ref()) {
-                return Ok(LinkedConnection { connection: connection?, _permit: permit });
+                return Ok(BorrowedLinkConnection { connection: connection?, _permit: permit });
             }
             status.changed().await.expect("the sender lives as long as this borrow");
         }
@@ -165,12 +165,12 @@ pub enum LinkState {
 
 /// The open connection of a link, lent for one request. It counts towards [`LinkOptions::requests_max`] until it is
 /// dropped.
-pub struct LinkedConnection<'l> {
+pub struct BorrowedLinkConnection<'l> {
     connection: Arc<Connection>,
     _permit: SemaphorePermit<'l>,
 }
 
-impl std::ops::Deref for LinkedConnection<'_> {
+impl std::ops::Deref for BorrowedLinkConnection<'_> {
     type Target = Arc<Connection>;
 
     fn deref(&self) -> &Arc<Connection> {

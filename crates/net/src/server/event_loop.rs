@@ -14,13 +14,13 @@ use tokio::task::{AbortHandle, spawn_local};
 use crate::connection;
 use crate::connection::cold_reads::PageCachePrefetchPool;
 use crate::connection::deadlines::{ConnectionRegistry, WarningRateLimit};
-use crate::connection::loop_context::LoopContext;
-use crate::lanes::{LoopHandle, SideLoops};
-use crate::loop_inbox::{InboxMessages, LoopInbox, ShutdownMode};
+use crate::connection::loop_context::EventLoopContext;
+use crate::lanes::{EventLoopHandle, SideLoops};
+use crate::loop_inbox::{EventLoopInbox, EventLoopMessages, ShutdownMode};
 use crate::memory::budget::MemoryBudget;
 use crate::memory::buffer_pool::BufferPool;
-use crate::timer::SpareTimers;
-use crate::{Config, LoopStats, Service};
+use crate::timer::TimerReuseGuard;
+use crate::{Config, EventLoopStats, Service};
 
 /// The parts of a server that all its event loops share.
 pub(crate) struct SharedByLoops<S> {
@@ -35,12 +35,12 @@ pub(crate) fn spawn<S: Service>(
     name: String,
     shared: &SharedByLoops<S>,
     side_loops: &Arc<SideLoops>,
-) -> io::Result<LoopHandle> {
+) -> io::Result<EventLoopHandle> {
     let (config, budget) = (Arc::clone(&shared.config), Arc::clone(&shared.budget));
     let (cold_reads, service) = (Arc::clone(&shared.cold_reads), Arc::clone(&shared.service));
     let side_loops = Arc::clone(side_loops);
-    let inbox = Arc::new(LoopInbox::default());
-    let stats = Arc::new(LoopStats::default());
+    let inbox = Arc::new(EventLoopInbox::default());
+    let stats = Arc::new(EventLoopStats::default());
     let (started, starting) = mpsc::sync_channel(1);
     let thread = thread::Builder::new().name(name).spawn({
         let (inbox, stats) = (Arc::clone(&inbox), Arc::clone(&stats));
@@ -48,7 +48,7 @@ pub(crate) fn spawn<S: Service>(
             Ok(runtime) => {
                 // The starting thread waits for this one message, so the send succeeds.
                 let _ = started.send(Ok(runtime.handle().metrics()));
-                let context = Rc::new(LoopContext {
+                let context = Rc::new(EventLoopContext {
                     registry: ConnectionRegistry::new(&config),
                     buffers: Rc::new(BufferPool::new(budget)),
                     tls_buffers: Rc::default(),
@@ -61,7 +61,7 @@ pub(crate) fn spawn<S: Service>(
                 // Before any task runs, so that each `Wake` made on this thread finds the inbox.
                 inbox.install();
                 host::keep_last_writes();
-                let _spare_timers = SpareTimers::keep();
+                let _spare_timers = TimerReuseGuard::keep();
                 let _close_at_end = InboxCloseGuard(Arc::clone(&inbox));
                 runtime.block_on(EventLoop { context, inbox, service, acceptors: Vec::new() }.run());
             }
@@ -72,11 +72,11 @@ pub(crate) fn spawn<S: Service>(
     })?;
     let metrics =
         starting.recv().map_err(|_| io::Error::other("the thread of an event loop ended as it started"))??;
-    Ok(LoopHandle { inbox, metrics, stats, thread })
+    Ok(EventLoopHandle { inbox, metrics, stats, thread })
 }
 
 /// Closes the inbox of an event loop when dropped, so also after a panic.
-struct InboxCloseGuard(Arc<LoopInbox>);
+struct InboxCloseGuard(Arc<EventLoopInbox>);
 
 impl Drop for InboxCloseGuard {
     fn drop(&mut self) {
@@ -92,8 +92,8 @@ fn runtime() -> io::Result<LocalRuntime> {
 }
 
 struct EventLoop<S> {
-    context: Rc<LoopContext>,
-    inbox: Arc<LoopInbox>,
+    context: Rc<EventLoopContext>,
+    inbox: Arc<EventLoopInbox>,
     service: Arc<S>,
     /// The tasks that accept connections. Only event loop 0 has any, because it accepts for all.
     acceptors: Vec<AbortHandle>,
@@ -120,7 +120,7 @@ impl<S: Service> EventLoop<S> {
     /// Handles messages from other threads until one of them asks for a shutdown.
     async fn handle_messages(&mut self) -> ShutdownMode {
         // Swapped with the queue of the inbox, so the lock is held for no work and the vectors are used again.
-        let mut messages = InboxMessages::default();
+        let mut messages = EventLoopMessages::default();
         loop {
             poll_fn(|cx| self.inbox.poll_take(cx, &mut messages)).await;
             let stats = &self.context.stats;
@@ -151,6 +151,6 @@ impl<S: Service> EventLoop<S> {
     }
 }
 
-async fn sweep(context: Rc<LoopContext>) {
+async fn sweep(context: Rc<EventLoopContext>) {
     context.registry.sweep_forever(&context.buffers.budget).await;
 }

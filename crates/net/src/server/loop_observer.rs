@@ -7,45 +7,45 @@ use std::time::Duration;
 use tokio::runtime::RuntimeMetrics;
 use tokio::sync::oneshot;
 
-use crate::LoopStats;
-use crate::lanes::{LoopHandle, SideLoops};
-use crate::loop_inbox::LoopInbox;
+use crate::EventLoopStats;
+use crate::lanes::{EventLoopHandle, SideLoops};
+use crate::loop_inbox::EventLoopInbox;
 
 /// The observers of all event loops of a server. The default observes none.
 #[derive(Debug, Default)]
 pub struct LoopObservers {
-    pub(crate) common: Vec<LoopObserver>,
+    pub(crate) common: Vec<EventLoopObserver>,
     pub(crate) side_loops: Arc<SideLoops>,
 }
 
 impl LoopObservers {
     /// Returns the observers of the event loops of the common lane, which must always respond.
-    pub fn common(&self) -> &[LoopObserver] {
+    pub fn common(&self) -> &[EventLoopObserver] {
         &self.common
     }
 
     /// Returns the observers of the event loops that other lanes have so far, the oldest first.
-    pub fn side(&self) -> Vec<LoopObserver> {
-        self.side_loops.map(LoopObserver::of)
+    pub fn side(&self) -> Vec<EventLoopObserver> {
+        self.side_loops.map(EventLoopObserver::of)
     }
 }
 
 /// An observer of one event loop, for other threads. It may outlive the event loop.
 #[derive(Clone, Debug)]
-pub struct LoopObserver {
-    inbox: Arc<LoopInbox>,
+pub struct EventLoopObserver {
+    inbox: Arc<EventLoopInbox>,
     metrics: RuntimeMetrics,
-    stats: Arc<LoopStats>,
+    stats: Arc<EventLoopStats>,
 }
 
-impl LoopObserver {
-    pub(crate) fn of(handle: &LoopHandle) -> LoopObserver {
-        let LoopHandle { inbox, metrics, stats, .. } = handle;
-        LoopObserver { inbox: Arc::clone(inbox), metrics: metrics.clone(), stats: Arc::clone(stats) }
+impl EventLoopObserver {
+    pub(crate) fn of(handle: &EventLoopHandle) -> EventLoopObserver {
+        let EventLoopHandle { inbox, metrics, stats, .. } = handle;
+        EventLoopObserver { inbox: Arc::clone(inbox), metrics: metrics.clone(), stats: Arc::clone(stats) }
     }
 
     /// Returns the counters of the event loop.
-    pub fn stats(&self) -> &LoopStats {
+    pub fn stats(&self) -> &EventLoopStats {
         &self.stats
     }
 

@@ -16,7 +16,7 @@ const FAILURES_MAX: u8 = 4;
 /// The outcome of the latest early reads of one connection, by which the next ones are decided. An early read is one
 /// that does not wait for an event of the kernel.
 #[derive(Debug, Default)]
-pub(crate) struct ReadPredictor {
+pub(crate) struct SpeculativeReadPredictor {
     /// The number of reads that wait for an event of the kernel until a read without waiting is tried again.
     reads_to_skip: u8,
     /// The number of reads without waiting for an event that may still find nothing before the connection waits for
@@ -24,7 +24,7 @@ pub(crate) struct ReadPredictor {
     failures_left: u8,
 }
 
-impl ReadPredictor {
+impl SpeculativeReadPredictor {
     /// Returns whether to read from the connection at once instead of waiting for an event. Must be called once after
     /// each read.
     pub fn should_read_early(&mut self) -> bool {
@@ -53,7 +53,7 @@ mod tests {
     /// Returns the indexes of those of `reads` reads after which the predictor tries to read without waiting for an
     /// event. `finds_bytes` gives the outcome of each attempt.
     fn early_reads(reads: usize, finds_bytes: impl Fn(usize) -> bool) -> Vec<usize> {
-        let mut predictor = ReadPredictor::default();
+        let mut predictor = SpeculativeReadPredictor::default();
         let mut is_early = |read: &usize| {
             let is_early = predictor.should_read_early();
             if is_early {

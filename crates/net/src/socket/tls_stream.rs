@@ -211,7 +211,7 @@ impl TlsStream {
         if std::mem::take(&mut self.is_new) && incoming[0] != HANDSHAKE_RECORD {
             return Err(TlsError::NotTls);
         }
-        let mut target = PlaintextSink { first, second, decrypted: &mut self.decrypted, len: 0 };
+        let mut target = TlsPlaintextSink { first, second, decrypted: &mut self.decrypted, len: 0 };
         let incoming = &mut incoming[..kept + received.len];
         let mut replies = Vec::new();
         let processed = process(&mut self.tls, incoming, &mut replies, &mut target);
@@ -263,7 +263,7 @@ struct TlsReadResult {
 }
 
 /// The memory that takes decrypted bytes, in the order in which it is filled.
-struct PlaintextSink<'a> {
+struct TlsPlaintextSink<'a> {
     first: &'a mut [u8],
     second: &'a mut [u8],
     decrypted: &'a mut ByteQueue,
@@ -271,7 +271,7 @@ struct PlaintextSink<'a> {
     len: usize,
 }
 
-impl PlaintextSink<'_> {
+impl TlsPlaintextSink<'_> {
     fn write(&mut self, mut bytes: &[u8]) {
         for part in [&mut self.first, &mut self.second] {
             let len = bytes.len().min(part.len());
@@ -298,7 +298,7 @@ fn process(
     tls: &mut UnbufferedServerConnection,
     incoming: &mut [u8],
     replies: &mut Vec<u8>,
-    target: &mut PlaintextSink<'_>,
+    target: &mut TlsPlaintextSink<'_>,
 ) -> Result<TlsDecryptResult, rustls::Error> {
     let (mut len, mut is_closed_by_peer, mut failure) = (0, false, None);
     loop {

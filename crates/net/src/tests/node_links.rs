@@ -38,9 +38,9 @@ struct TestNode {
 impl Service for TestNode {
     type Session = ();
 
-    fn connect(&self, _: Peer) {}
+    fn connect(&self, _: ConnectedClient) {}
 
-    fn turn(&self, (): &mut (), frames: &mut Frames<'_>, outbox: &mut Outbox) -> TurnResult {
+    fn turn(&self, (): &mut (), frames: &mut Frames<'_>, outbox: &mut Outbox) -> RequestHandlingResult {
         while let Some(frame) = frames.next() {
             let (header, body) = wire::decode_request_header(frame).unwrap();
             if header.api_key == ApiKey::API_VERSIONS.0 {
@@ -60,15 +60,15 @@ impl Service for TestNode {
             let response = MetadataResponse { cluster_id: Some(self.cluster), ..MetadataResponse::default() };
             let response = encode(&header, &response);
             match &*command.map(|command| command.to_str().into_owned()).unwrap_or_default() {
-                "late" => return TurnResult::Parked(Box::pin(self.gate.wait(response))),
-                "silent" => return TurnResult::Parked(Box::pin(std::future::pending())),
-                "close" => return TurnResult::Close("the request wants it".into()),
+                "late" => return RequestHandlingResult::Parked(Box::pin(self.gate.wait(response))),
+                "silent" => return RequestHandlingResult::Parked(Box::pin(std::future::pending())),
+                "close" => return RequestHandlingResult::Close("the request wants it".into()),
                 "huge" => declare(outbox, 1 << 30, &response),
                 "partial" => declare(outbox, 64 << 10, &response),
                 _ => echo(outbox, &response),
             }
         }
-        TurnResult::Done
+        RequestHandlingResult::Done
     }
 }
 

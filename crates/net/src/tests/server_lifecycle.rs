@@ -6,8 +6,8 @@ use std::net::TcpListener;
 use super::*;
 use crate::admission::connection_counts::{AcceptedConnection, ConnectionCounter};
 use crate::connection::cold_reads::PageCachePrefetchPool;
-use crate::lanes::LoopHandle;
-use crate::loop_inbox::{InboxMessages, LoopInbox, ShutdownMode};
+use crate::lanes::EventLoopHandle;
+use crate::loop_inbox::{EventLoopInbox, EventLoopMessages, ShutdownMode};
 use crate::memory::budget::MemoryBudget;
 use crate::server::event_loop::{self, SharedByLoops};
 
@@ -102,7 +102,7 @@ fn tasks_of_the_same_event_loop_are_woken_without_the_inbox() {
 
 /// Two event loops without listeners, for tests. The test chooses the event loop of each connection.
 struct TwoEventLoops {
-    loops: Vec<LoopHandle>,
+    loops: Vec<EventLoopHandle>,
     gate: Arc<ResponseGate>,
     listener: TcpListener,
     connections: Arc<ConnectionCounter>,
@@ -154,8 +154,8 @@ fn messages_of_one_batch_wake_the_event_loop_once() {
     let woken = Arc::new(Count(AtomicUsize::new(0)));
     let waker = Arc::clone(&woken).into();
     let cx = Context::from_waker(&waker);
-    let inbox = LoopInbox::default();
-    let mut messages = InboxMessages::default();
+    let inbox = EventLoopInbox::default();
+    let mut messages = EventLoopMessages::default();
     assert!(inbox.poll_take(&cx, &mut messages).is_pending());
     for batch in 1..=3 {
         for _ in 0..10 {
@@ -183,7 +183,7 @@ fn an_event_loop_replies_to_pings_until_it_has_ended() {
     let fixture = TestServer::new(Config::default());
     let observers = fixture.server.observers().common().to_vec();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
-    let ping = |observer: &crate::LoopObserver| {
+    let ping = |observer: &crate::EventLoopObserver| {
         let pong = observer.ping();
         runtime.block_on(async { tokio::time::timeout(PATIENCE, pong).await }).expect("a reply")
     };

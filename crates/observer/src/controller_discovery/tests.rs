@@ -3,8 +3,8 @@ use crate::testing::address;
 
 const LATER: Duration = Duration::from_secs(1);
 
-fn leader(id: i32, epoch: i32, port: Option<u16>) -> ReportedLeader {
-    ReportedLeader { id: BrokerId(id), epoch: LeaderEpoch(epoch), address: port.map(address) }
+fn leader(id: i32, epoch: i32, port: Option<u16>) -> ReportedActiveController {
+    ReportedActiveController { id: BrokerId(id), epoch: LeaderEpoch(epoch), address: port.map(address) }
 }
 
 #[test]

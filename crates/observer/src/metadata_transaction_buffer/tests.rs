@@ -21,7 +21,7 @@ fn abort() -> Record {
 
 /// Pushes batches one by one. Returns the records that took effect after each one.
 fn stage(batches: &[&[Record]]) -> Result<Vec<Vec<Record>>, FatalFetchError> {
-    let (mut staged, mut next, mut taken) = (TransactionBuffer::default(), Offset(0), Offset(0));
+    let (mut staged, mut next, mut taken) = (UnappliedMetadataRecords::default(), Offset(0), Offset(0));
     let mut effects = Vec::new();
     for records in batches {
         let batch = Batch { base_offset: next, epoch: LeaderEpoch(3), timestamp_ms: 9, records: records.to_vec() };

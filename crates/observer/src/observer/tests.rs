@@ -5,7 +5,7 @@ use proptest::prelude::*;
 use record::LeaderEpoch;
 
 use super::*;
-use crate::ReportedLeader;
+use crate::ReportedActiveController;
 use crate::error_codes::INCONSISTENT_CLUSTER_ID;
 use crate::testing::{CLUSTER, FakeQuorum};
 
@@ -137,9 +137,9 @@ fn an_unknown_record_ends_the_node() {
 #[test]
 fn another_cluster_s_controller_is_left() {
     let mut observer = FakeQuorum::observer();
-    let answer = FetchResult::Fetch(ObserverFetchResponse {
+    let answer = MetadataFetchResult::Fetch(ObserverFetchResponse {
         error_code: INCONSISTENT_CLUSTER_ID,
-        leader: ReportedLeader { id: BrokerId::NONE, epoch: LeaderEpoch::NONE, address: None },
+        leader: ReportedActiveController { id: BrokerId::NONE, epoch: LeaderEpoch::NONE, address: None },
         high_watermark: UNKNOWN,
         diverging_epoch: None,
         snapshot_id: None,
@@ -257,7 +257,7 @@ proptest! {
                     quorum.max_bytes = max_bytes;
                     quorum.exchange(&mut observer, now).unwrap()
                 }
-                Event::Lose => observer.receive(&FetchResult::Nothing, now).unwrap(),
+                Event::Lose => observer.receive(&MetadataFetchResult::Nothing, now).unwrap(),
                 _ => continue,
             };
             if let Some(image) = progress.image {

@@ -20,7 +20,7 @@ use super::partition_read::{
 };
 use super::requester::FetchRequester;
 use super::session_partitions::NewSessionPartition;
-use crate::partition::{ChangedPartitions, Partition, PartitionChange, WaiterId};
+use crate::partition::{ChangedPartitions, OffsetWaiterId, Partition, PartitionChangeKind};
 use crate::view::{HostedTopic, View};
 
 /// The number of partitions that a connection keeps although its last fetch didn't name most of them. Clients leave
@@ -31,13 +31,13 @@ const KEPT_ANYWAY: usize = 1024;
 #[derive(Default)]
 pub struct FullFetchPartitions {
     /// The topics of the present fetch, in the order of the request.
-    topics: Vec<NamedTopic>,
+    topics: Vec<FullFetchTopic>,
     /// The partitions of the present fetch, in the order of the request. An index in here is a *place*.
-    named: Vec<NamedPartition>,
+    named: Vec<FullFetchPartition>,
     /// The places that the next read attempt has to read: all whose partition is not idle.
     unsettled: Vec<u32>,
     /// The partitions that this fetch and earlier ones have named. An index in here is a *number*.
-    watched: Vec<WatchedPartition>,
+    watched: Vec<WatchedFetchPartition>,
     /// The numbers of the partitions by their addresses, which the weak references in `watched` keep unique.
     numbers: HashMap<usize, u32>,
     changes: Arc<ChangedPartitions>,
@@ -45,7 +45,7 @@ pub struct FullFetchPartitions {
     read_committed: bool,
 }
 
-struct NamedTopic {
+struct FullFetchTopic {
     topic: FetchedTopic,
     /// The topic as it was when the request arrived; `None` if it didn't exist.
     hosted: Option<Arc<HostedTopic>>,
@@ -53,7 +53,7 @@ struct NamedTopic {
     len: usize,
 }
 
-struct NamedPartition {
+struct FullFetchPartition {
     /// The index of the partition's topic in [`FullFetchPartitions::topics`].
     topic: u32,
     index: PartitionIndex,
@@ -61,14 +61,14 @@ struct NamedPartition {
     number: Result<u32, Box<(ErrorCode, PartitionFetchRequest)>>,
 }
 
-struct WatchedPartition {
+struct WatchedFetchPartition {
     /// Weak, so that an idle connection doesn't keep the log of a deleted topic.
     partition: Weak<Partition>,
     request: PartitionFetchRequest,
     /// The result of `request`, if it has nothing for the client and the partition has not changed since.
     idle: Option<IdleRead>,
     /// The registration that reports the partition's next change. An idle partition always has one.
-    registration: Option<WaiterId>,
+    registration: Option<OffsetWaiterId>,
     /// The place of the partition in the last fetch that has named it.
     place: u32,
     /// The position of the next record, if a read has reached the end of the partition. It saves a lookup.
@@ -86,7 +86,7 @@ pub struct FullFetchRead {
 }
 
 /// The result for one partition of a fetch: that of the latest read attempt, or an earlier one that still holds.
-enum PartitionResult<'r> {
+enum PartitionFetchResult<'r> {
     Read(&'r PartitionRead),
     Idle(&'r IdleRead),
 }
@@ -124,9 +124,9 @@ impl FullFetchPartitions {
             if !number.as_ref().is_ok_and(|&number| self.watched[number as usize].idle.is_some()) {
                 self.unsettled.push(place);
             }
-            self.named.push(NamedPartition { topic: self.topics.len() as u32, index: request.index, number });
+            self.named.push(FullFetchPartition { topic: self.topics.len() as u32, index: request.index, number });
         }
-        self.topics.push(NamedTopic { topic: fetched, hosted: hosted.cloned(), len: topic.partitions.len() });
+        self.topics.push(FullFetchTopic { topic: fetched, hosted: hosted.cloned(), len: topic.partitions.len() });
     }
 
     /// Notes that the fetch has `request` for `partition` at `place`. Returns the number of the partition.
@@ -147,7 +147,7 @@ impl FullFetchPartitions {
         self.numbers.entry(address.addr()).or_insert(number);
         let partition = Arc::downgrade(partition);
         let (idle, registration, next_position) = Default::default();
-        self.watched.push(WatchedPartition {
+        self.watched.push(WatchedFetchPartition {
             partition,
             request,
             idle,
@@ -163,7 +163,7 @@ impl FullFetchPartitions {
     fn take_changes(&mut self) {
         self.changes.take(|number, change| {
             let watched = &mut self.watched[number as usize];
-            if change == PartitionChange::Any {
+            if change == PartitionChangeKind::Any {
                 watched.registration = None;
             }
             if watched.idle.take().is_some() && is_named(&self.named, watched, number) {
@@ -228,8 +228,8 @@ impl FullFetchPartitions {
     /// attempt.
     pub fn responses<'r>(&'r self, result: &'r FullFetchRead) -> impl Iterator<Item = PartitionData<'static>> {
         self.results(result).map(|(named, read)| match read {
-            PartitionResult::Read(read) => read.response(named.index, self.read_committed),
-            PartitionResult::Idle(idle) => idle.response(named.index, self.read_committed),
+            PartitionFetchResult::Read(read) => read.response(named.index, self.read_committed),
+            PartitionFetchResult::Idle(idle) => idle.response(named.index, self.read_committed),
         })
     }
 
@@ -250,8 +250,8 @@ impl FullFetchPartitions {
                 Err(refused) => (refused.1, Err(refused.0)),
             };
             let read = match read {
-                PartitionResult::Read(read) => read.clone(),
-                PartitionResult::Idle(idle) => (*idle).into(),
+                PartitionFetchResult::Read(read) => read.clone(),
+                PartitionFetchResult::Idle(idle) => (*idle).into(),
             };
             NewSessionPartition { topic: topic.topic.clone(), request, partition, read }
         })
@@ -261,12 +261,17 @@ impl FullFetchPartitions {
     fn results<'r>(
         &'r self,
         result: &'r FullFetchRead,
-    ) -> impl Iterator<Item = (&'r NamedPartition, PartitionResult<'r>)> + Clone {
+    ) -> impl Iterator<Item = (&'r FullFetchPartition, PartitionFetchResult<'r>)> + Clone {
         let mut parts = result.parts.iter().peekable();
         (0..).zip(&self.named).map(move |(place, named)| {
             let idle = || named.number.as_ref().ok().and_then(|&number| self.watched[number as usize].idle.as_ref());
-            let read = parts.next_if(|(read_at, _)| *read_at == place).map(|(_, read)| PartitionResult::Read(read));
-            (named, read.or_else(|| idle().map(PartitionResult::Idle)).expect("an attempt reads all that are not idle"))
+            let read =
+                parts.next_if(|(read_at, _)| *read_at == place).map(|(_, read)| PartitionFetchResult::Read(read));
+            (
+                named,
+                read.or_else(|| idle().map(PartitionFetchResult::Idle))
+                    .expect("an attempt reads all that are not idle"),
+            )
         })
     }
 
@@ -284,11 +289,11 @@ impl FullFetchPartitions {
 }
 
 /// Returns whether the present fetch, which names the partitions `named`, has `watched`, the one with this `number`.
-fn is_named(named: &[NamedPartition], watched: &WatchedPartition, number: u32) -> bool {
+fn is_named(named: &[FullFetchPartition], watched: &WatchedFetchPartition, number: u32) -> bool {
     named.get(watched.place as usize).is_some_and(|named| named.number.as_ref().is_ok_and(|named| *named == number))
 }
 
-impl NamedTopic {
+impl FullFetchTopic {
     /// Returns a partition that the request was allowed to read when it arrived.
     fn partition(&self, index: PartitionIndex) -> &Arc<Partition> {
         let partition = self.hosted.as_ref().and_then(|hosted| hosted.open_partition(index));
@@ -296,7 +301,7 @@ impl NamedTopic {
     }
 }
 
-impl WatchedPartition {
+impl WatchedFetchPartition {
     fn name_again(&mut self, request: PartitionFetchRequest, place: u32) {
         self.place = place;
         if request != self.request {
@@ -329,7 +334,7 @@ impl WatchedPartition {
     }
 }
 
-impl Drop for WatchedPartition {
+impl Drop for WatchedFetchPartition {
     fn drop(&mut self) {
         if let Some((partition, registration)) = self.partition.upgrade().zip(self.registration) {
             partition.waiters(self.request.end).into_iter().for_each(|waiters| waiters.withdraw(registration));

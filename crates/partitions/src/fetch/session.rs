@@ -45,7 +45,7 @@ pub struct BorrowedSessionPartitions<'s> {
 
 /// The epoch and the size of a fetch session after a request has changed its partitions.
 #[derive(Debug, PartialEq, Eq)]
-pub struct UpdatedSession {
+pub struct UpdatedFetchSession {
     /// The session epoch that the next request of the fetch session must have. It identifies the present request within
     /// the session.
     pub next_epoch: i32,
@@ -96,7 +96,7 @@ impl FetchSession {
         epoch: i32,
         version: i16,
         update: impl FnOnce(&mut SessionPartitions),
-    ) -> Result<Option<UpdatedSession>, ErrorCode> {
+    ) -> Result<Option<UpdatedFetchSession>, ErrorCode> {
         let mut state = self.lock();
         // Checked before any change, so that a rejected request leaves the session as it was.
         check(state.next_epoch, self.uses_topic_ids, epoch, version)?;
@@ -107,7 +107,7 @@ impl FetchSession {
             return Ok(None);
         }
         state.next_epoch = epoch_after(state.next_epoch);
-        Ok(Some(UpdatedSession { next_epoch: state.next_epoch, size }))
+        Ok(Some(UpdatedFetchSession { next_epoch: state.next_epoch, size }))
     }
 
     /// Calls `work` with the partitions of the session, and returns its result. `next_epoch` identifies the request:

@@ -52,7 +52,7 @@ struct FetchSessionTable<S> {
     bytes_max: usize,
     session_bytes_max: usize,
     bytes: usize,
-    entries: HashMap<i32, CachedSession<S>>,
+    entries: HashMap<i32, CachedFetchSession<S>>,
     /// The time of the latest use, in milliseconds since 1970, and the id of every fetch session. The session that is
     /// unused for longest comes first.
     by_use: BTreeSet<(i64, i32)>,
@@ -61,7 +61,7 @@ struct FetchSessionTable<S> {
     by_size: BTreeSet<(usize, i32)>,
 }
 
-struct CachedSession<S> {
+struct CachedFetchSession<S> {
     session: S,
     created_ms: i64,
     used_ms: i64,
@@ -235,7 +235,7 @@ impl<S> FetchSessionTable<S> {
     fn insert(&mut self, id: i32, session: S, now_ms: i64, size: FetchSessionSize) {
         self.bytes += size.bytes;
         self.by_use.insert((now_ms, id));
-        self.entries.insert(id, CachedSession { session, created_ms: now_ms, used_ms: now_ms, size });
+        self.entries.insert(id, CachedFetchSession { session, created_ms: now_ms, used_ms: now_ms, size });
     }
 
     /// Records a use of a fetch session and its new size. Returns the sessions that were evicted for it, or the session

@@ -25,7 +25,7 @@ use super::partition_read::{
     FetchReadTotals, FetchedTopic, PartitionFetchRequest, PartitionRead, ReadAttemptOptions, TopicNameOrId,
 };
 use super::requester::{FetchRequester, is_from_follower};
-use crate::partition::{ChangedPartitions, Partition, PartitionChange, ReadUpperBound, WaiterId};
+use crate::partition::{ChangedPartitions, OffsetWaiterId, Partition, PartitionChangeKind, ReadUpperBound};
 use crate::view::View;
 
 /// A partition of the fetch request that opens a session. The session keeps the partition, so that later requests need
@@ -84,7 +84,7 @@ struct SessionPartition {
     /// end of the partition. It saves a lookup in the offset index. With `None`, the next read makes that lookup.
     next_position: Option<LogPosition>,
     /// The registration that reports the partition's next change to the session; `None` when there is none.
-    registration: Option<WaiterId>,
+    registration: Option<OffsetWaiterId>,
     is_queued: bool,
     /// `true` until a read attempt has succeeded for the client's latest request for the partition.
     is_first: bool,
@@ -268,7 +268,7 @@ impl SessionPartitions {
     fn enqueue_changed(&mut self) {
         self.changes.take(|number, change| {
             let Some(changed) = &mut self.by_number[number as usize] else { return };
-            if change == PartitionChange::Any {
+            if change == PartitionChangeKind::Any {
                 changed.registration = None;
             }
             enqueue(&mut self.queue, number, changed);

@@ -8,9 +8,9 @@ use std::time::Duration;
 use host::Clock;
 use metrics::Metrics;
 use record::Uuid;
-use storage::{LastShutdown, Log, LogConfig, NewLog, OpenError, OpenProgress};
+use storage::{LastShutdown, Log, LogConfig, LogLoadProgress, NewLog, OpenError};
 
-use crate::log_dirs::{ListedLogs, LogDirs, LogLocation, in_parallel};
+use crate::log_dirs::{LogDirs, LogLocation, LogsFoundAtStartup, in_parallel};
 
 /// A log that a partition needs, to be opened or created.
 pub struct LogToOpen {
@@ -63,7 +63,7 @@ pub struct LogOpener {
 /// The logs to open and to create in one log directory. Each log comes with its index in the list of all logs that are
 /// to be opened or created.
 #[derive(Default)]
-struct DirOpenPlan {
+struct LogDirOpenPlan {
     existing: Vec<(usize, (String, Arc<LogConfig>))>,
     new: Vec<(usize, NewLog)>,
 }
@@ -75,7 +75,12 @@ impl LogOpener {
     /// committed and before the log was created. Returns the results in the order of `needed`. `log_counts` has the
     /// number of open logs in each log directory, by which the directories of new logs are chosen. `listed` has the
     /// logs that the start has found already, so that they need no search.
-    pub fn open_all(&self, needed: Vec<LogToOpen>, log_counts: Vec<usize>, listed: &ListedLogs) -> Vec<OpenedLog> {
+    pub fn open_all(
+        &self,
+        needed: Vec<LogToOpen>,
+        log_counts: Vec<usize>,
+        listed: &LogsFoundAtStartup,
+    ) -> Vec<OpenedLog> {
         let mut results: Vec<Option<OpenedLog>> = needed.iter().map(|_| None).collect();
         let work = self.assign_dirs(needed, log_counts, listed, &mut results);
         let progress = LogLoadingProgress::new(&self.clock, work.iter().map(|work| work.existing.len()).sum());
@@ -99,10 +104,10 @@ impl LogOpener {
         &self,
         needed: Vec<LogToOpen>,
         mut log_counts: Vec<usize>,
-        listed: &ListedLogs,
+        listed: &LogsFoundAtStartup,
         results: &mut [Option<OpenedLog>],
-    ) -> Vec<DirOpenPlan> {
-        let mut work: Vec<DirOpenPlan> = log_counts.iter().map(|_| DirOpenPlan::default()).collect();
+    ) -> Vec<LogDirOpenPlan> {
+        let mut work: Vec<LogDirOpenPlan> = log_counts.iter().map(|_| LogDirOpenPlan::default()).collect();
         let mut not_found = Vec::new();
         for (index, needed) in needed.into_iter().enumerate() {
             let LogToOpen { name, topic_id, config, is_new } = needed;
@@ -139,11 +144,16 @@ impl LogOpener {
 
     /// Opens and creates the logs of one log directory. Returns each result with the log's index in the list of all
     /// needed logs.
-    fn open_in_dir(&self, dir: usize, work: DirOpenPlan, opening: &LogLoadingProgress<'_>) -> Vec<(usize, OpenedLog)> {
+    fn open_in_dir(
+        &self,
+        dir: usize,
+        work: LogDirOpenPlan,
+        opening: &LogLoadingProgress<'_>,
+    ) -> Vec<(usize, OpenedLog)> {
         let stop = self.stops[dir];
         let dir = &self.dirs.all()[dir];
         let (indexes, existing): (Vec<usize>, Vec<_>) = work.existing.into_iter().unzip();
-        let progress = |_: OpenProgress| {
+        let progress = |_: LogLoadProgress| {
             let (progress, is_message_due) = opening.add_one();
             self.metrics.note_recovery(progress);
             if is_message_due {
@@ -173,10 +183,10 @@ impl LogLoadingProgress<'_> {
     }
 
     /// Counts one more open log. Returns the progress, and whether a log message about it is due.
-    fn add_one(&self) -> (OpenProgress, bool) {
+    fn add_one(&self) -> (LogLoadProgress, bool) {
         let logs_done = self.done.fetch_add(1, Ordering::Relaxed) + 1;
         let mut interval = self.interval.lock().unwrap_or_else(PoisonError::into_inner);
-        (OpenProgress { logs_done, logs: self.logs }, interval.is_over(self.clock.monotonic()))
+        (LogLoadProgress { logs_done, logs: self.logs }, interval.is_over(self.clock.monotonic()))
     }
 }
 

@@ -6,19 +6,19 @@ use tokio::sync::watch;
 
 /// A flag that is set once the logs of the node are open. They stay open until the node stops.
 #[derive(Debug)]
-pub struct LogsOpenFlag {
+pub struct LogsLoadedFlag {
     /// A copy of `opened` that is cheap to read for each request.
     is_open: AtomicBool,
     opened: watch::Sender<bool>,
 }
 
-impl Default for LogsOpenFlag {
-    fn default() -> LogsOpenFlag {
-        LogsOpenFlag { is_open: AtomicBool::new(false), opened: watch::Sender::new(false) }
+impl Default for LogsLoadedFlag {
+    fn default() -> LogsLoadedFlag {
+        LogsLoadedFlag { is_open: AtomicBool::new(false), opened: watch::Sender::new(false) }
     }
 }
 
-impl LogsOpenFlag {
+impl LogsLoadedFlag {
     /// Returns whether the logs are open.
     pub fn is_open(&self) -> bool {
         self.is_open.load(Ordering::Acquire)

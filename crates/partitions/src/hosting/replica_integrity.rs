@@ -14,7 +14,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use metadata::Image;
 use metadata::decide::ReplicaLogs;
 use record::{BrokerId, Offset, PartitionIndex, TopicId};
-use storage::{LastShutdown, LogDir, ReplicaDurabilityNote, SyncedTopics};
+use storage::{FlushEveryMessageTopics, LastShutdown, LogDir, ReplicaDurabilityMarker};
 
 use crate::view::View;
 
@@ -22,9 +22,9 @@ type PartitionKey = (TopicId, PartitionIndex);
 
 /// The doubtful replicas of this broker. Clones share them.
 #[derive(Clone, Debug, Default)]
-pub struct DoubtfulReplicas(Arc<Mutex<BTreeSet<PartitionKey>>>);
+pub struct PossiblyIncompleteReplicas(Arc<Mutex<BTreeSet<PartitionKey>>>);
 
-impl DoubtfulReplicas {
+impl PossiblyIncompleteReplicas {
     /// Describes the logs that `broker` has in `view` of the partitions without a leader. Returns none while the broker
     /// is fenced.
     pub fn leaderless_logs(&self, view: &View, broker: BrokerId) -> ReplicaLogs {
@@ -52,33 +52,43 @@ impl DoubtfulReplicas {
 }
 
 /// The keeper of a broker's doubtful replicas, and of the notes about them in its log directories.
-pub struct ReplicaIntegrity {
+pub struct ReplicaDataLossTracker {
     broker: BrokerId,
-    dirs: Vec<PreviousDirState>,
-    doubts: DoubtfulReplicas,
+    dirs: Vec<PreviousLogDirState>,
+    doubts: PossiblyIncompleteReplicas,
     /// The note that all directories have; `None` while they have none, or different ones.
-    noted: Option<ReplicaDurabilityNote>,
+    noted: Option<ReplicaDurabilityMarker>,
     /// The offset up to which each log must reach when it is opened, for the replicas that partitions rely on.
     expected: HashMap<PartitionKey, (String, Offset)>,
 }
 
 /// A log directory as the last process left it.
-struct PreviousDirState {
+struct PreviousLogDirState {
     dir: Arc<LogDir>,
     stop: LastShutdown,
-    note: Option<ReplicaDurabilityNote>,
+    note: Option<ReplicaDurabilityMarker>,
 }
 
-impl ReplicaIntegrity {
+impl ReplicaDataLossTracker {
     /// Reads the notes in the log directories of `broker`, each of which comes with the way in which the last process
     /// stopped.
-    pub fn read(broker: BrokerId, dirs: impl IntoIterator<Item = (Arc<LogDir>, LastShutdown)>) -> ReplicaIntegrity {
-        let read = |(dir, stop): (Arc<LogDir>, LastShutdown)| PreviousDirState { note: dir.replicas_note(), dir, stop };
-        let dirs: Vec<PreviousDirState> = dirs.into_iter().map(read).collect();
+    pub fn read(
+        broker: BrokerId,
+        dirs: impl IntoIterator<Item = (Arc<LogDir>, LastShutdown)>,
+    ) -> ReplicaDataLossTracker {
+        let read =
+            |(dir, stop): (Arc<LogDir>, LastShutdown)| PreviousLogDirState { note: dir.replicas_note(), dir, stop };
+        let dirs: Vec<PreviousLogDirState> = dirs.into_iter().map(read).collect();
         let noted = dirs.first().and_then(|first| first.note.clone());
         // Notes that differ, after a crash between two of them or with a new directory, prove no epoch.
         let noted = noted.filter(|note| dirs.iter().all(|other| other.note.as_ref() == Some(note)));
-        ReplicaIntegrity { broker, dirs, doubts: DoubtfulReplicas::default(), noted, expected: HashMap::new() }
+        ReplicaDataLossTracker {
+            broker,
+            dirs,
+            doubts: PossiblyIncompleteReplicas::default(),
+            noted,
+            expected: HashMap::new(),
+        }
     }
 
     /// Returns the epoch that all log directories have noted, for the broker's registration; -1 if there is none.
@@ -87,7 +97,7 @@ impl ReplicaIntegrity {
     }
 
     /// Returns a handle to the doubtful replicas.
-    pub fn doubts(&self) -> DoubtfulReplicas {
+    pub fn doubts(&self) -> PossiblyIncompleteReplicas {
         self.doubts.clone()
     }
 
@@ -132,16 +142,16 @@ impl ReplicaIntegrity {
 
     /// Notes that topics outside of `synced` may get records that are not on disk. Must be called before their settings
     /// change.
-    pub fn before_settings(&mut self, synced: &SyncedTopics) {
+    pub fn before_settings(&mut self, synced: &FlushEveryMessageTopics) {
         if let Some(noted) = &self.noted {
             // The intersection: a topic that becomes synced counts only once its log has been flushed.
-            self.store(ReplicaDurabilityNote { synced: noted.synced.intersection(synced), ..noted.clone() });
+            self.store(ReplicaDurabilityMarker { synced: noted.synced.intersection(synced), ..noted.clone() });
         }
     }
 
     /// Forgets the doubts that no partition of `image` depends on any more, and renews the notes. `synced` are the
     /// topics whose logs are on disk up to their high watermarks.
-    pub fn update(&mut self, image: &Image, synced: SyncedTopics) {
+    pub fn update(&mut self, image: &Image, synced: FlushEveryMessageTopics) {
         let is_relied_on = |(topic, index): &PartitionKey| {
             let partition = image.topic_by_id(*topic).and_then(|topic| topic.partition(*index));
             partition.is_some_and(|partition| self.is_relied_on(partition))
@@ -157,20 +167,20 @@ impl ReplicaIntegrity {
         partition.replicas.len() > 1 && partition.had_all_records(self.broker) && !is_in_sync
     }
 
-    fn noted_synced(&self) -> SyncedTopics {
+    fn noted_synced(&self) -> FlushEveryMessageTopics {
         self.noted.as_ref().map(|note| note.synced.clone()).unwrap_or_default()
     }
 
-    fn note(&mut self, image: &Image, synced: SyncedTopics) {
+    fn note(&mut self, image: &Image, synced: FlushEveryMessageTopics) {
         // A single broker has nobody to compare its logs with, and saves the syncs.
         let has_others = image.brokers().nth(1).is_some();
         if let Some(own) = image.broker(self.broker).filter(|_| has_others) {
             let doubtful = self.doubts.lock().clone();
-            self.store(ReplicaDurabilityNote { broker_epoch: own.epoch, synced, doubtful });
+            self.store(ReplicaDurabilityMarker { broker_epoch: own.epoch, synced, doubtful });
         }
     }
 
-    fn store(&mut self, note: ReplicaDurabilityNote) {
+    fn store(&mut self, note: ReplicaDurabilityMarker) {
         if self.noted.as_ref() != Some(&note) {
             self.dirs.iter().for_each(|last| last.dir.store_replicas_note(&note));
             self.noted = Some(note);
@@ -178,7 +188,7 @@ impl ReplicaIntegrity {
     }
 }
 
-impl PreviousDirState {
+impl PreviousLogDirState {
     /// Returns whether the directory has all records of a partition that it had when the replica was in sync.
     fn has_kept(&self, key @ (topic, _): PartitionKey) -> bool {
         match (self.stop, &self.note) {

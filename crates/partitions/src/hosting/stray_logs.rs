@@ -16,7 +16,7 @@ use std::path::PathBuf;
 use metadata::decide::has_outlived_a_quorum;
 use metadata::{Image, Topic};
 use record::{BrokerId, PartitionIndex, Uuid};
-use storage::{LeftoverDir, LeftoverKind, LogDir};
+use storage::{LeftoverPartitionDir, LeftoverPartitionDirKind, LogDir};
 
 use crate::log_dirs::LogDirs;
 
@@ -31,7 +31,7 @@ pub struct KnownTopics<'i> {
 
 /// The relation of a log on disk to the cluster metadata, which decides whether the log is used, deleted or kept aside.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum LogOwnership {
+pub enum LogMetadataMatch {
     /// The log belongs to a partition of which this node has a replica, so it is used.
     Partition,
     /// The log belongs to a partition that has moved to other brokers, so it is deleted.
@@ -46,7 +46,7 @@ pub enum LogOwnership {
 /// The action that a start takes for a directory that is no log in service: a deleted log, an unfinished copy, or a
 /// stray.
 #[derive(Debug, PartialEq, Eq)]
-enum LeftoverAction {
+enum LeftoverLogDirAction {
     Remove,
     /// Rename the directory to this name of a log, because it holds the only log of a partition that exists.
     Restore(String),
@@ -81,41 +81,43 @@ impl KnownTopics<'_> {
 
     /// Returns the owner of the log `name`: a partition of this node or of others, a deleted topic, or none. `topic` is
     /// the topic id in the log's files.
-    pub fn owner(&self, name: &str, topic: Uuid) -> LogOwnership {
-        let Some((topic_name, index)) = name.rsplit_once('-') else { return LogOwnership::Unknown };
+    pub fn owner(&self, name: &str, topic: Uuid) -> LogMetadataMatch {
+        let Some((topic_name, index)) = name.rsplit_once('-') else { return LogMetadataMatch::Unknown };
         match self.image.topic_by_id(topic) {
             Some(known) if *known.name == *topic_name => self.owner_of_partition(known, index),
-            None if self.deleted.contains(&topic) => LogOwnership::DeletedTopic,
-            _ => LogOwnership::Unknown,
+            None if self.deleted.contains(&topic) => LogMetadataMatch::DeletedTopic,
+            _ => LogMetadataMatch::Unknown,
         }
     }
 
     /// Returns whether this node has a replica of the partition whose log is called `name`.
     pub fn hosts(&self, name: &str) -> bool {
         let Some((topic, index)) = name.rsplit_once('-') else { return false };
-        self.image.topic(topic).is_some_and(|topic| self.owner_of_partition(topic, index) == LogOwnership::Partition)
+        self.image
+            .topic(topic)
+            .is_some_and(|topic| self.owner_of_partition(topic, index) == LogMetadataMatch::Partition)
     }
 
     /// Returns the owner of the renamed log `leftover`, and the name that the log had before. The metadata gives the
     /// topic's name, because the name of the directory may be truncated.
-    fn owner_of_leftover(&self, leftover: &LeftoverDir, topic: Uuid) -> (LogOwnership, String) {
+    fn owner_of_leftover(&self, leftover: &LeftoverPartitionDir, topic: Uuid) -> (LogMetadataMatch, String) {
         let name = leftover.log_name();
         match (self.image.topic_by_id(topic), name.rsplit_once('-')) {
             (Some(known), Some((_, index))) => {
                 (self.owner_of_partition(known, index), format!("{}-{index}", known.name))
             }
-            _ if self.deleted.contains(&topic) => (LogOwnership::DeletedTopic, name.to_owned()),
-            _ => (LogOwnership::Unknown, name.to_owned()),
+            _ if self.deleted.contains(&topic) => (LogMetadataMatch::DeletedTopic, name.to_owned()),
+            _ => (LogMetadataMatch::Unknown, name.to_owned()),
         }
     }
 
-    fn owner_of_partition(&self, topic: &Topic, index: &str) -> LogOwnership {
+    fn owner_of_partition(&self, topic: &Topic, index: &str) -> LogMetadataMatch {
         match index.parse().ok().and_then(|index| topic.partition(PartitionIndex(index))) {
-            Some(partition) if partition.replicas.contains(&self.broker) => LogOwnership::Partition,
+            Some(partition) if partition.replicas.contains(&self.broker) => LogMetadataMatch::Partition,
             // The decision that moved the partition to this node may be lost.
-            Some(partition) if has_outlived_a_quorum(partition) => LogOwnership::Unknown,
-            Some(partition) if !partition.replicas.is_empty() => LogOwnership::OtherBrokers,
-            _ => LogOwnership::Unknown,
+            Some(partition) if has_outlived_a_quorum(partition) => LogMetadataMatch::Unknown,
+            Some(partition) if !partition.replicas.is_empty() => LogMetadataMatch::OtherBrokers,
+            _ => LogMetadataMatch::Unknown,
         }
     }
 }
@@ -125,7 +127,7 @@ impl KnownTopics<'_> {
 pub fn handle_leftovers(
     dirs: &LogDirs,
     known: &KnownTopics<'_>,
-    mut leftovers: Vec<(usize, LeftoverDir)>,
+    mut leftovers: Vec<(usize, LeftoverPartitionDir)>,
 ) -> (Vec<PathBuf>, usize) {
     // Complete logs come before unfinished copies, so a partition gets the complete one back.
     leftovers.sort_unstable_by_key(|(_, leftover)| leftover.kind);
@@ -133,9 +135,9 @@ pub fn handle_leftovers(
     for (index, leftover) in leftovers {
         let dir = &dirs.all()[index];
         match handle_one(dirs, dir, known, leftover) {
-            Ok(LeftoverResult::Remove(path)) => removed.push(path),
-            Ok(LeftoverResult::Stray(stray)) => strays.push((index, stray)),
-            Ok(LeftoverResult::Done) => {}
+            Ok(LeftoverLogDirResult::Remove(path)) => removed.push(path),
+            Ok(LeftoverLogDirResult::Stray(stray)) => strays.push((index, stray)),
+            Ok(LeftoverLogDirResult::Done) => {}
             Err(error) => {
                 let dir = dir.path().display();
                 tracing::error!(
@@ -152,10 +154,10 @@ pub fn handle_leftovers(
 }
 
 /// The result of handling a renamed log at the start: to be removed, a stray that is kept, or nothing more to do.
-enum LeftoverResult {
+enum LeftoverLogDirResult {
     /// The caller must remove this path from the disk.
     Remove(PathBuf),
-    Stray(LeftoverDir),
+    Stray(LeftoverPartitionDir),
     Done,
 }
 
@@ -163,29 +165,31 @@ fn handle_one(
     dirs: &LogDirs,
     dir: &LogDir,
     known: &KnownTopics<'_>,
-    leftover: LeftoverDir,
-) -> io::Result<LeftoverResult> {
+    leftover: LeftoverPartitionDir,
+) -> io::Result<LeftoverLogDirResult> {
     match action_for(dirs, dir, known, &leftover)? {
-        LeftoverAction::Remove => {
+        LeftoverLogDirAction::Remove => {
             // Renamed first, because the trash removes a directory only if its name ends in -delete.
             let deleted = match leftover.kind {
-                LeftoverKind::Deleted => leftover,
-                LeftoverKind::Stray | LeftoverKind::Future => dir.change_kind(&leftover, LeftoverKind::Deleted)?,
+                LeftoverPartitionDirKind::Deleted => leftover,
+                LeftoverPartitionDirKind::Stray | LeftoverPartitionDirKind::Future => {
+                    dir.change_kind(&leftover, LeftoverPartitionDirKind::Deleted)?
+                }
             };
-            Ok(LeftoverResult::Remove(dir.path().join(deleted.name)))
+            Ok(LeftoverLogDirResult::Remove(dir.path().join(deleted.name)))
         }
-        LeftoverAction::Restore(log) => {
+        LeftoverLogDirAction::Restore(log) => {
             tracing::warn!(
                 log,
                 from = leftover.name,
                 "restoring the only log of a partition, which was found under another name"
             );
             dir.restore(&leftover, &log)?;
-            Ok(LeftoverResult::Done)
+            Ok(LeftoverLogDirResult::Done)
         }
-        LeftoverAction::Keep => Ok(match leftover.kind {
-            LeftoverKind::Stray => LeftoverResult::Stray(leftover),
-            LeftoverKind::Deleted | LeftoverKind::Future => LeftoverResult::Done,
+        LeftoverLogDirAction::Keep => Ok(match leftover.kind {
+            LeftoverPartitionDirKind::Stray => LeftoverLogDirResult::Stray(leftover),
+            LeftoverPartitionDirKind::Deleted | LeftoverPartitionDirKind::Future => LeftoverLogDirResult::Done,
         }),
     }
 }
@@ -194,27 +198,27 @@ fn action_for(
     dirs: &LogDirs,
     dir: &LogDir,
     known: &KnownTopics<'_>,
-    leftover: &LeftoverDir,
-) -> io::Result<LeftoverAction> {
-    let Some(topic) = dir.leftover_topic_id(leftover)? else { return Ok(LeftoverAction::Keep) };
+    leftover: &LeftoverPartitionDir,
+) -> io::Result<LeftoverLogDirAction> {
+    let Some(topic) = dir.leftover_topic_id(leftover)? else { return Ok(LeftoverLogDirAction::Keep) };
     let (owner, log) = known.owner_of_leftover(leftover, topic);
-    let is_stray = leftover.kind == LeftoverKind::Stray;
+    let is_stray = leftover.kind == LeftoverPartitionDirKind::Stray;
     Ok(match owner {
-        LogOwnership::DeletedTopic => LeftoverAction::Remove,
+        LogMetadataMatch::DeletedTopic => LeftoverLogDirAction::Remove,
         // The leftover comes from a move: the old log, or an unfinished copy.
-        LogOwnership::Partition if dirs.have(&log)? && !is_stray => LeftoverAction::Remove,
+        LogMetadataMatch::Partition if dirs.have(&log)? && !is_stray => LeftoverLogDirAction::Remove,
         // A restored log could hide a newer one in a directory that is missing or has failed.
-        LogOwnership::Partition if dirs.have(&log)? || dirs.may_hide_logs() => LeftoverAction::Keep,
-        LogOwnership::Partition => LeftoverAction::Restore(log),
-        LogOwnership::OtherBrokers if !is_stray => LeftoverAction::Remove,
+        LogMetadataMatch::Partition if dirs.have(&log)? || dirs.may_hide_logs() => LeftoverLogDirAction::Keep,
+        LogMetadataMatch::Partition => LeftoverLogDirAction::Restore(log),
+        LogMetadataMatch::OtherBrokers if !is_stray => LeftoverLogDirAction::Remove,
         // A name that ends in -delete says that an earlier state of the metadata recorded the deletion.
-        LogOwnership::Unknown if leftover.kind == LeftoverKind::Deleted => LeftoverAction::Remove,
-        LogOwnership::OtherBrokers | LogOwnership::Unknown => LeftoverAction::Keep,
+        LogMetadataMatch::Unknown if leftover.kind == LeftoverPartitionDirKind::Deleted => LeftoverLogDirAction::Remove,
+        LogMetadataMatch::OtherBrokers | LogMetadataMatch::Unknown => LeftoverLogDirAction::Keep,
     })
 }
 
 /// Logs a warning about stray logs, one line for each topic in each log directory.
-fn warn_of_strays(dirs: &LogDirs, strays: &[(usize, LeftoverDir)]) {
+fn warn_of_strays(dirs: &LogDirs, strays: &[(usize, LeftoverPartitionDir)]) {
     let mut topics: BTreeMap<(usize, &str), (usize, u64)> = BTreeMap::new();
     for (index, stray) in strays {
         let (logs, bytes) = topics.entry((*index, stray.topic())).or_default();

@@ -1,6 +1,6 @@
 use std::path::{Path, PathBuf};
 
-use host::sim::{DiskOperationKind, Fault, InjectedFailure};
+use host::sim::{DiskFault, DiskOperationKind, InjectedDiskFailure};
 use host::{Clock, Disk, SimClock, SimDisk};
 use metadata::records::{ConfigRecord, ConfigResource, PartitionRecord, RegisterBrokerRecord, TopicRecord};
 use metadata::{LogEnd, Record};
@@ -165,8 +165,8 @@ fn a_partition_that_could_not_be_opened_is_opened_later_beside_the_others() {
     compare(&mut hosting, &image(3, &[]));
     // Without the list of logs, six opens read the checkpoints and one the topic id of a log. The next one is for a
     // single log.
-    hosting.listed = ListedLogs::default();
-    sim.inject(Fault::next(DiskOperationKind::Open, InjectedFailure::Io).after(7));
+    hosting.listed = LogsFoundAtStartup::default();
+    sim.inject(DiskFault::next(DiskOperationKind::Open, InjectedDiskFailure::Io).after(7));
     let view = publish(&mut hosting, &View::default(), image(3, &[]));
     assert_eq!(open_partitions(&view), 2);
     let before = Arc::clone(partition(&view, 0));

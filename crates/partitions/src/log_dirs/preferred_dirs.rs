@@ -8,20 +8,20 @@ const CHOICES_MAX: usize = 10_000;
 
 /// The log directories that clients chose for logs that do not exist yet, by the names of the logs.
 #[derive(Debug, Default)]
-pub struct PreferredDirs {
-    choices: HashMap<Arc<str>, PreferredDir>,
+pub struct PreferredLogDirs {
+    choices: HashMap<Arc<str>, PreferredLogDir>,
     /// The names by the numbers of their choices, so that the oldest comes first.
     names: BTreeMap<u64, Arc<str>>,
     next_number: u64,
 }
 
 #[derive(Debug)]
-struct PreferredDir {
+struct PreferredLogDir {
     dir: usize,
     number: u64,
 }
 
-impl PreferredDirs {
+impl PreferredLogDirs {
     /// Stores a client's choice: the log `name` is to be created in the log directory with the index `dir`. It replaces
     /// an earlier choice.
     pub(super) fn add(&mut self, name: String, dir: usize) {
@@ -34,13 +34,13 @@ impl PreferredDirs {
         let (name, number) = (Arc::<str>::from(name), self.next_number);
         self.next_number += 1;
         self.names.insert(number, Arc::clone(&name));
-        self.choices.insert(name, PreferredDir { dir, number });
+        self.choices.insert(name, PreferredLogDir { dir, number });
     }
 
     /// Removes the client's choice for the log `name`, and returns the index of the chosen log directory; `None`
     /// without a choice.
     pub(super) fn take(&mut self, name: &str) -> Option<usize> {
-        let PreferredDir { dir, number } = self.choices.remove(name)?;
+        let PreferredLogDir { dir, number } = self.choices.remove(name)?;
         self.names.remove(&number);
         Some(dir)
     }
@@ -52,7 +52,7 @@ mod tests {
 
     #[test]
     fn the_latest_choices_are_kept_and_each_counts_once() {
-        let mut preferred = PreferredDirs::default();
+        let mut preferred = PreferredLogDirs::default();
         (0..CHOICES_MAX).for_each(|index| preferred.add(format!("t-{index}"), 1));
         preferred.add("t-0".to_owned(), 2);
         (0..10).for_each(|index| preferred.add(format!("u-{index}"), 3));

@@ -1,6 +1,6 @@
 use std::path::Path;
 
-use host::sim::{DiskOperationKind, Fault, InjectedFailure};
+use host::sim::{DiskFault, DiskOperationKind, InjectedDiskFailure};
 use host::{Disk, SimDisk};
 use record::{BatchBuilder, Compression, LeaderEpoch, Offset, ProduceRules, Timestamp};
 use storage::{AppendError, AppendOutcomes, LastShutdown, Log, LogConfig};
@@ -52,7 +52,7 @@ fn cut_move(from: &Arc<LogDir>, to: &Arc<LogDir>) {
 
 /// Makes a log directory fail with an I/O error.
 fn fail(sim: &SimDisk, dir: &Arc<LogDir>) {
-    sim.inject(Fault::next(DiskOperationKind::CreateDir, InjectedFailure::Io));
+    sim.inject(DiskFault::next(DiskOperationKind::CreateDir, InjectedDiskFailure::Io));
     Log::create(dir, "fails-0", OTHER, LogConfig::default()).unwrap_err();
     assert!(dir.failed());
 }
@@ -126,13 +126,13 @@ fn a_directory_that_cannot_be_listed_opens_no_logs() {
     let sim = SimDisk::new();
     let dirs = three(&sim);
     cut_move(&dirs.all()[0], &dirs.all()[1]);
-    sim.inject(Fault::next(DiskOperationKind::Read, InjectedFailure::NoDescriptors));
+    sim.inject(DiskFault::next(DiskOperationKind::Read, InjectedDiskFailure::NoDescriptors));
     dirs.resolve_duplicates().unwrap_err();
     assert!(!dirs.all()[0].failed(), "the disk is in order");
-    sim.inject(Fault::next(DiskOperationKind::Read, InjectedFailure::Io));
+    sim.inject(DiskFault::next(DiskOperationKind::Read, InjectedDiskFailure::Io));
     assert!(dirs.resolve_duplicates().unwrap().is_empty());
     assert!(dirs.all()[0].failed());
-    assert_eq!(dirs.find("t-0", TOPIC, &ListedLogs::default()).unwrap(), LogLocation::Found(1));
+    assert_eq!(dirs.find("t-0", TOPIC, &LogsFoundAtStartup::default()).unwrap(), LogLocation::Found(1));
 }
 
 #[test]
@@ -154,7 +154,7 @@ fn a_log_that_was_served_while_the_newer_one_was_missing_is_not_removed() {
         let mut log = Log::open(&a, "t-0", LogConfig::default(), LastShutdown::Clean).unwrap();
         append(&mut log).unwrap();
         log.close().unwrap();
-        let cut = sim.power_failure(host::sim::SurvivingChanges::None);
+        let cut = sim.power_failure(host::sim::PowerLossOutcome::None);
         let both = LogDirs::new(vec![dir_on(&cut, "/a"), dir_on(&cut, "/b")], Some(0), false);
         let error = both.resolve_duplicates().unwrap_err().to_string();
         assert!(error.contains("the partition t-0 lies in both /a and /b"), "{error}");
@@ -174,7 +174,7 @@ fn after_an_interrupted_move_the_complete_copy_is_used() {
     let dirs = three(&SimDisk::new());
     cut_move(&dirs.all()[0], &dirs.all()[1]);
     assert_eq!(dirs.resolve_duplicates().unwrap().len(), 1);
-    assert_eq!(dirs.find("t-0", TOPIC, &ListedLogs::default()).unwrap(), LogLocation::Found(1));
+    assert_eq!(dirs.find("t-0", TOPIC, &LogsFoundAtStartup::default()).unwrap(), LogLocation::Found(1));
     drop(Log::open(&dirs.all()[1], "t-0", LogConfig::default(), LastShutdown::Clean).unwrap());
     assert!(!dirs.may_be_older() && !dirs.all()[1].was_moved_here("t-0").unwrap());
 }
@@ -201,12 +201,12 @@ fn a_log_is_found_and_one_of_another_topic_with_its_name_is_renamed() {
     let dirs = three(&SimDisk::new());
     drop(Log::create(&dirs.all()[2], "t-0", TOPIC, LogConfig::default()).unwrap());
     drop(Log::create(&dirs.all()[1], "t-0", OTHER, LogConfig::default()).unwrap());
-    assert_eq!(dirs.find("t-1", TOPIC, &ListedLogs::default()).unwrap(), LogLocation::NotFound);
+    assert_eq!(dirs.find("t-1", TOPIC, &LogsFoundAtStartup::default()).unwrap(), LogLocation::NotFound);
     let twice = dirs.resolve_duplicates().unwrap_err().to_string();
     assert!(twice.contains("the partition t-0 lies in both /b and /c"), "{twice}");
-    assert_eq!(dirs.find("t-0", TOPIC, &ListedLogs::default()).unwrap(), LogLocation::Found(2));
+    assert_eq!(dirs.find("t-0", TOPIC, &LogsFoundAtStartup::default()).unwrap(), LogLocation::Found(2));
     let left = dirs.all()[1].contents().unwrap().leftovers;
-    assert_eq!(left.iter().map(|leftover| leftover.kind).collect::<Vec<_>>(), [LeftoverKind::Stray]);
+    assert_eq!(left.iter().map(|leftover| leftover.kind).collect::<Vec<_>>(), [LeftoverPartitionDirKind::Stray]);
     assert!(dirs.resolve_duplicates().unwrap().is_empty());
 }
 
@@ -219,7 +219,7 @@ fn a_log_without_a_topic_id_is_found_by_its_name() {
     for file in ["partition.metadata", "partition.metadata.copy"] {
         disk.remove_file(&Path::new("/b/t-0").join(file)).unwrap();
     }
-    assert_eq!(dirs.find("t-0", TOPIC, &ListedLogs::default()).unwrap(), LogLocation::FoundWithoutId(1));
+    assert_eq!(dirs.find("t-0", TOPIC, &LogsFoundAtStartup::default()).unwrap(), LogLocation::FoundWithoutId(1));
 }
 
 #[test]
@@ -227,10 +227,10 @@ fn an_unreadable_directory_does_not_hide_the_logs_of_others() {
     let sim = SimDisk::new();
     let dirs = three(&sim);
     drop(Log::create(&dirs.all()[2], "t-0", TOPIC, LogConfig::default()).unwrap());
-    sim.inject(Fault::next(DiskOperationKind::Open, InjectedFailure::Io));
-    assert_eq!(dirs.find("t-0", TOPIC, &ListedLogs::default()).unwrap(), LogLocation::Found(2));
-    sim.inject(Fault::next(DiskOperationKind::Open, InjectedFailure::Io));
-    dirs.find("t-1", TOPIC, &ListedLogs::default()).unwrap_err();
+    sim.inject(DiskFault::next(DiskOperationKind::Open, InjectedDiskFailure::Io));
+    assert_eq!(dirs.find("t-0", TOPIC, &LogsFoundAtStartup::default()).unwrap(), LogLocation::Found(2));
+    sim.inject(DiskFault::next(DiskOperationKind::Open, InjectedDiskFailure::Io));
+    dirs.find("t-1", TOPIC, &LogsFoundAtStartup::default()).unwrap_err();
 }
 
 #[test]

@@ -15,7 +15,7 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use config::{CleanerConfig, effective_settings};
 use host::{Clock, Rng};
-use metrics::{Metrics, ThreadEndGuard};
+use metrics::{Metrics, ThreadExitFlagGuard};
 use record::{BrokerId, Timestamp};
 use storage::{CompactionError, CompactionMemory, CompactionOptions, CompactionOutcome, DirtyLogRange};
 
@@ -93,7 +93,7 @@ impl Cleaner {
             let (cleaner, index) = (Arc::clone(self), threads.len());
             threads.push(thread::Builder::new().name(format!("cleaner-{index}")).spawn(move || {
                 let metrics = Arc::clone(&cleaner.metrics);
-                let _guard = ThreadEndGuard { metrics, flag: |metrics| &metrics.cleaner_ended };
+                let _guard = ThreadExitFlagGuard { metrics, flag: |metrics| &metrics.cleaner_ended };
                 cleaner.run(index);
             })?);
         }

@@ -18,7 +18,7 @@ use std::thread::{self, JoinHandle};
 use arc_swap::ArcSwap;
 use config::LogTaskIntervals;
 use host::Clock;
-use metrics::{Metrics, ThreadEndGuard};
+use metrics::{Metrics, ThreadExitFlagGuard};
 use record::Timestamp;
 use storage::LogDir;
 
@@ -69,7 +69,8 @@ impl PeriodicTasksThread {
     ) -> io::Result<PeriodicTasksThread> {
         let schedule = TaskSchedule::new(intervals, tasks.clock.monotonic());
         let thread = thread::Builder::new().name("tasks".to_owned()).spawn(move || {
-            let _guard = ThreadEndGuard { metrics: Arc::clone(&tasks.metrics), flag: |metrics| &metrics.tasks_ended };
+            let _guard =
+                ThreadExitFlagGuard { metrics: Arc::clone(&tasks.metrics), flag: |metrics| &metrics.tasks_ended };
             tasks.run(schedule, &received);
         })?;
         Ok(PeriodicTasksThread { signals, thread })

@@ -25,17 +25,17 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use config::{CleanerConfig, effective_settings};
 use host::{Clock, Rng};
-use metrics::{Metrics, ThreadEndGuard};
+use metrics::{Metrics, ThreadExitFlagGuard};
 use record::{BrokerId, Offset, Timestamp};
-use storage::{CompactionMemory, LogDir, LostRecords, RepairError, RepairOptions};
+use storage::{CompactionMemory, LogDir, LostRecords, SegmentRepairError, SegmentRepairOptions};
 
 use super::stop_signal::StopSignal;
 use crate::broker_connections::BrokerConnectOptions;
 use crate::partition::Partition;
 use crate::replication_throttle::Throttle;
 use crate::view::View;
-use failed_repairs::{FailedRepairs, SegmentKey};
-use remote_replicas::RemoteReplicas;
+use failed_repairs::{FailedSegmentRepairs, SegmentKey};
+use remote_replicas::RepairReplicas;
 use schedule::ScrubWindow;
 
 /// The running thread of the scrubber.
@@ -96,7 +96,7 @@ impl ScrubberThread {
         let running = Arc::clone(&scrubber);
         let thread = thread::Builder::new().name("scrubber".to_owned()).spawn(move || {
             let metrics = Arc::clone(&running.metrics);
-            let _guard = ThreadEndGuard { metrics, flag: |metrics| &metrics.scrubber_ended };
+            let _guard = ThreadExitFlagGuard { metrics, flag: |metrics| &metrics.scrubber_ended };
             running.run();
         })?;
         Ok(ScrubberThread { scrubber, thread })
@@ -114,7 +114,7 @@ impl ScrubberThread {
 impl Scrubber {
     fn run(&self) {
         let mut checked_until = self.resume();
-        let mut failures = FailedRepairs::default();
+        let mut failures = FailedSegmentRepairs::default();
         self.repairs.set_rate(REPAIR_RATE);
         loop {
             let interval =
@@ -153,7 +153,12 @@ impl Scrubber {
 
     /// Checks the segments that have become due since `checked_until`, the earliest first. Returns the time up to which
     /// all were checked.
-    fn check_due(&self, checked_until: Timestamp, interval: Duration, failures: &mut FailedRepairs) -> Timestamp {
+    fn check_due(
+        &self,
+        checked_until: Timestamp,
+        interval: Duration,
+        failures: &mut FailedSegmentRepairs,
+    ) -> Timestamp {
         let now = Timestamp(self.clock.now_ms());
         let window = ScrubWindow::new(checked_until, now, interval);
         let (mut due, mut bytes) = (Vec::new(), 0);
@@ -194,7 +199,7 @@ impl Scrubber {
     ///
     /// # Errors
     /// The node stops.
-    fn check(&self, partition: &Partition, base_offset: Offset, failures: &mut FailedRepairs) -> io::Result<()> {
+    fn check(&self, partition: &Partition, base_offset: Offset, failures: &mut FailedSegmentRepairs) -> io::Result<()> {
         let Some(scrub) = partition.scrub() else { return Ok(()) };
         match scrub.check(base_offset, &|bytes| self.pace(bytes, &self.checks)) {
             Ok(None) => {}
@@ -229,7 +234,7 @@ impl Scrubber {
     }
 
     /// Tries again to repair segments that are known to be damaged, unless no other broker could help.
-    fn repair_known(&self, failures: &mut FailedRepairs, interval: Duration) {
+    fn repair_known(&self, failures: &mut FailedSegmentRepairs, interval: Duration) {
         let mut known = Vec::new();
         for partition in self.partitions().into_iter().filter(|partition| partition.reader().damaged_segments() > 0) {
             let damaged = partition.reader().sealed_segments().into_iter().filter(|segment| segment.is_damaged);
@@ -245,7 +250,7 @@ impl Scrubber {
     }
 
     /// Repairs a segment, and logs the result unless it is that of the last attempt.
-    fn repair(&self, partition: &Partition, base_offset: Offset, failures: &mut FailedRepairs) {
+    fn repair(&self, partition: &Partition, base_offset: Offset, failures: &mut FailedSegmentRepairs) {
         // A compaction of the same log would write files of the same names.
         if !partition.cleaning().claim_for_repair() {
             return;
@@ -264,10 +269,10 @@ impl Scrubber {
             Err(error) => {
                 let reason = error.to_string();
                 let is_news = failures.note(key, &reason, self.clock.monotonic());
-                if is_news && matches!(error, RepairError::MoreDamage { .. }) {
+                if is_news && matches!(error, SegmentRepairError::MoreDamage { .. }) {
                     partition.cleaning().suspect();
                 }
-                if is_news && !matches!(error, RepairError::GivenUp) && reason != NO_REPLICA {
+                if is_news && !matches!(error, SegmentRepairError::GivenUp) && reason != NO_REPLICA {
                     tracing::error!(
                         log,
                         %base_offset,
@@ -280,9 +285,9 @@ impl Scrubber {
     }
 
     /// Repairs a segment with the records of the first broker that has them all. Returns the path of the damaged file.
-    fn repair_from_others(&self, partition: &Partition, base_offset: Offset) -> Result<PathBuf, RepairError> {
-        let scrub = partition.scrub().ok_or(RepairError::GivenUp)?;
-        let replicas = RemoteReplicas::new(&self.route, &self.stop)?;
+    fn repair_from_others(&self, partition: &Partition, base_offset: Offset) -> Result<PathBuf, SegmentRepairError> {
+        let scrub = partition.scrub().ok_or(SegmentRepairError::GivenUp)?;
+        let replicas = RepairReplicas::new(&self.route, &self.stop)?;
         let partition_key = (partition.topic_id(), partition.index());
         let settings = effective_settings::cleaner_settings(&self.cleaner, self.published.load().image(), self.broker);
         let mut secret = [0; 16];
@@ -292,7 +297,7 @@ impl Scrubber {
             load_factor: settings.load_factor,
             buffer_bytes: BUFFER_BYTES,
         };
-        let run = RepairOptions {
+        let run = SegmentRepairOptions {
             replica: &|_| Err(io::Error::other(NO_REPLICA)),
             stable: partition.last_stable().offset,
             is_compacted: partition.cleanup().compacts,
@@ -308,14 +313,14 @@ impl Scrubber {
                 let records = replicas.read(broker, partition_key, from)?;
                 self.pace(records.batches.len() as u64, &self.repairs).map(|()| records)
             };
-            match scrub.repair(base_offset, &RepairOptions { replica: &replica, ..run }) {
+            match scrub.repair(base_offset, &SegmentRepairOptions { replica: &replica, ..run }) {
                 // Only this replica can't help, so the next one is tried.
-                Err(RepairError::Replica(reason)) => refused = Some(format!("broker {broker}: {reason}")),
+                Err(SegmentRepairError::Replica(reason)) => refused = Some(format!("broker {broker}: {reason}")),
                 repaired => return repaired,
             }
         }
         // Without another replica, the page cache may still have what the disk has lost.
-        refused.map_or_else(|| scrub.repair(base_offset, &run), |reason| Err(RepairError::Replica(reason)))
+        refused.map_or_else(|| scrub.repair(base_offset, &run), |reason| Err(SegmentRepairError::Replica(reason)))
     }
 
     /// Returns the other brokers that have the partition in sync, its leader first.

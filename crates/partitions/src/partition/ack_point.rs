@@ -7,7 +7,7 @@ use super::leadership::LeadershipTenure;
 /// The state that a partition must reach before records are acknowledged, or before a client learns of a change that
 /// depends on them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct AckPoint {
+pub struct AckCondition {
     /// The offset below which the log of this node must be durable (`flush.messages`).
     pub durable: Offset,
     /// The offset that the high watermark must reach; `None` if other replicas don't matter.
@@ -16,9 +16,9 @@ pub struct AckPoint {
     pub tenure: LeadershipTenure,
 }
 
-impl AckPoint {
+impl AckCondition {
     /// Returns the state for an acknowledgement by the leader alone (`acks=1`).
-    pub fn of_leader(self) -> AckPoint {
-        AckPoint { committed: None, ..self }
+    pub fn of_leader(self) -> AckCondition {
+        AckCondition { committed: None, ..self }
     }
 }

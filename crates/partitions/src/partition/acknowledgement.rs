@@ -7,21 +7,21 @@ use net::wake::Wake;
 use record::Offset;
 
 use super::Partition;
-use super::ack_point::AckPoint;
+use super::ack_point::AckCondition;
 use super::errors::PartitionAppendError;
-use super::offset_waiters::WaiterId;
+use super::offset_waiters::OffsetWaiterId;
 
-/// The registrations of one request that waits until a partition reaches an [`AckPoint`].
+/// The registrations of one request that waits until a partition reaches an [`AckCondition`].
 #[derive(Debug, Default)]
 pub struct AckWaiter {
-    for_flush: Option<WaiterId>,
-    for_high_watermark: Option<WaiterId>,
+    for_flush: Option<OffsetWaiterId>,
+    for_high_watermark: Option<OffsetWaiterId>,
 }
 
 impl Partition {
     /// Returns `Ok` when the partition has reached `point`, an error when it never will, and `None` while neither is
     /// known.
-    pub fn acknowledgement(&self, point: &AckPoint) -> Option<Result<(), PartitionAppendError>> {
+    pub fn acknowledgement(&self, point: &AckCondition) -> Option<Result<(), PartitionAppendError>> {
         let is_durable = self.reader.durable_end().offset >= point.durable;
         if is_durable && point.committed.is_none() {
             return Some(Ok(()));
@@ -48,7 +48,7 @@ impl Partition {
 
     /// Registers the task of `cx`, which is woken when the partition may have reached `point`. The caller must call
     /// [`Partition::acknowledgement`] after this, because the partition may have got there before.
-    pub fn wake_at(&self, point: &AckPoint, cx: &Context<'_>) -> AckWaiter {
+    pub fn wake_at(&self, point: &AckCondition, cx: &Context<'_>) -> AckWaiter {
         // A waiter is woken when the end passes its offset, hence the offset of the last record.
         let last = |end: Offset| Offset(end.0 - 1);
         let lacks_flush = self.reader.durable_end().offset < point.durable;

@@ -8,11 +8,11 @@ use net::wake::Wake;
 
 /// The partitions of one client that have changed, with the waiting fetch that the next change wakes.
 #[derive(Default)]
-pub struct ChangedPartitions(Mutex<CollectedChanges>);
+pub struct ChangedPartitions(Mutex<CollectedPartitionChanges>);
 
 /// The kind of change that a partition reports to a client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum PartitionChange {
+pub enum PartitionChangeKind {
     /// New records, another leader, or another log start offset. It ends the client's registration.
     Any,
     /// A higher high watermark, reported to a follower. The registration for new records goes on.
@@ -20,10 +20,10 @@ pub enum PartitionChange {
 }
 
 #[derive(Default)]
-struct CollectedChanges {
+struct CollectedPartitionChanges {
     /// The changed partitions, by the numbers that the client gave to them. The length is bounded: a registration ends
     /// with the next append, and until then the high watermark can only rise to the end of the log.
-    changed: Vec<(u32, PartitionChange)>,
+    changed: Vec<(u32, PartitionChangeKind)>,
     wake: Option<Wake>,
     /// `true` while the waiting fetch has new offsets already, and so responds in a moment without a wake-up.
     responds_soon: bool,
@@ -32,7 +32,7 @@ struct CollectedChanges {
 impl ChangedPartitions {
     /// Adds the partition that the client knows as `number` to the changed ones, and wakes the fetch that waits for
     /// such a change.
-    pub fn add(&self, number: u32, change: PartitionChange) {
+    pub fn add(&self, number: u32, change: PartitionChangeKind) {
         let mut state = self.lock();
         state.changed.push((number, change));
         let wake = if state.is_news(change) { state.wake.take() } else { None };
@@ -61,18 +61,18 @@ impl ChangedPartitions {
 
     /// Removes the collected changes, and calls `note` with each and the number of its partition. `note` runs under a
     /// lock that partitions take while they hold their waiters, so it must not register or withdraw anything.
-    pub fn take(&self, mut note: impl FnMut(u32, PartitionChange)) {
+    pub fn take(&self, mut note: impl FnMut(u32, PartitionChangeKind)) {
         self.lock().changed.drain(..).for_each(|(number, change)| note(number, change));
     }
 
-    fn lock(&self) -> MutexGuard<'_, CollectedChanges> {
+    fn lock(&self) -> MutexGuard<'_, CollectedPartitionChanges> {
         // No statement under this lock can panic half-way through a change.
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl CollectedChanges {
-    fn is_news(&self, change: PartitionChange) -> bool {
-        change == PartitionChange::Any || !self.responds_soon
+impl CollectedPartitionChanges {
+    fn is_news(&self, change: PartitionChangeKind) -> bool {
+        change == PartitionChangeKind::Any || !self.responds_soon
     }
 }

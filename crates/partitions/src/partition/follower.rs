@@ -21,9 +21,9 @@ use storage::{AppendAsFollowerError, AppendError, Log};
 use super::Partition;
 use super::errors::PartitionAppendError;
 use super::leadership::Leadership;
-use super::offset_waiters::WaiterId;
+use super::offset_waiters::OffsetWaiterId;
 use super::replication::FollowerState;
-pub use truncated_records::RemovedFiles;
+pub use truncated_records::RemovedSegmentFiles;
 
 /// The position at which a follower continues to copy its leader's log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -58,7 +58,7 @@ pub struct Truncation {
     /// `true` if committed records were removed: the leader was elected without them.
     pub lost_committed: bool,
     /// The files that have left the log.
-    pub removed: RemovedFiles,
+    pub removed: RemovedSegmentFiles,
 }
 
 /// The reason why a follower doesn't apply a response of its leader.
@@ -147,7 +147,7 @@ impl Partition {
         records: &[u8],
         leader: LeaderOffsets,
         now: Timestamp,
-    ) -> Result<RemovedFiles, FollowerAppendError> {
+    ) -> Result<RemovedSegmentFiles, FollowerAppendError> {
         // Checksums are checked before the lock of the log is taken.
         let batches = ReplicatedBatches::check(records)?;
         match batches.last() {
@@ -253,8 +253,8 @@ impl Partition {
                 OutOfRangeAction::TruncateTo(to) => {
                     truncated_records::truncate(log, copy, to, self.high_watermark().offset)?
                 }
-                OutOfRangeAction::RestartAt(at) => RemovedFiles::deleted(log.truncate_fully_and_start_at(at)?),
-                OutOfRangeAction::Nothing => RemovedFiles::default(),
+                OutOfRangeAction::RestartAt(at) => RemovedSegmentFiles::deleted(log.truncate_fully_and_start_at(at)?),
+                OutOfRangeAction::Nothing => RemovedSegmentFiles::default(),
             })
         })
     }
@@ -271,10 +271,10 @@ impl Partition {
         }
         let truncated = self.truncate_copy(assignment.leader_epoch, |log, copy, _| {
             if log.damage().is_empty() {
-                return Ok(RemovedFiles::default());
+                return Ok(RemovedSegmentFiles::default());
             }
             copy.may_have_previous = true;
-            Ok(RemovedFiles::deleted(log.truncate_damage()?))
+            Ok(RemovedSegmentFiles::deleted(log.truncate_damage()?))
         });
         match truncated {
             Ok(Truncation { from, to, removed, .. }) => {
@@ -342,7 +342,7 @@ impl Partition {
     fn truncate_copy(
         &self,
         epoch: LeaderEpoch,
-        work: impl FnOnce(&mut Log, &mut FollowerState, Offset) -> Result<RemovedFiles, FollowerAppendError>,
+        work: impl FnOnce(&mut Log, &mut FollowerState, Offset) -> Result<RemovedSegmentFiles, FollowerAppendError>,
     ) -> Result<Truncation, FollowerAppendError> {
         // Loaded first, because the high watermark goes back with the end of the log.
         let committed = self.high_watermark().offset;
@@ -383,7 +383,7 @@ impl Partition {
 /// A future that completes when all copies are on disk where an acknowledgement guarantees that, or never will be.
 struct FollowerFlushFuture<'p> {
     partition: &'p Partition,
-    waiter: Option<WaiterId>,
+    waiter: Option<OffsetWaiterId>,
 }
 
 impl Future for FollowerFlushFuture<'_> {

@@ -1,7 +1,7 @@
 //! Describes the log of a replica for the election of a leader.
 
 use metadata::Broker;
-use metadata::decide::{EpochRange, ReplicaLog};
+use metadata::decide::{LeaderEpochOffsetRange, ReplicaLog};
 
 use super::Partition;
 
@@ -17,7 +17,7 @@ impl Partition {
             end: self.reader.end().offset,
             high_watermark: self.high_watermark().offset,
             epochs: (log.epoch_starts().rev().take(ReplicaLog::EPOCHS_MAX))
-                .map(|(epoch, start)| EpochRange { epoch, start })
+                .map(|(epoch, start)| LeaderEpochOffsetRange { epoch, start })
                 .collect(),
             is_intact,
             is_damaged: !log.damage().is_empty(),

@@ -45,7 +45,7 @@ const STATES: [LogState; 4] = [LogState::InUse, LogState::Broken, LogState::Move
 
 /// The result of taking a partition out of service: its log, or the reason why there is none.
 #[expect(clippy::large_enum_variant, reason = "nearly always the large one, so a box would only cost")]
-pub enum RetiredLog {
+pub enum OutOfServiceLog {
     /// The log of the partition, which the caller owns from now on.
     Log(Log),
     /// An earlier call has taken the log away from the partition, so the caller gets none.
@@ -91,7 +91,7 @@ impl LogLock {
 
     /// Takes the partition's log out of service for good, and returns the log if the partition still has it. `next` is
     /// the reason: [`LogState::Retired`], or [`LogState::Moved`] to other brokers.
-    pub fn retire(&self, next: LogState) -> RetiredLog {
+    pub fn retire(&self, next: LogState) -> OutOfServiceLog {
         let mut log = self.lock();
         // Taken and marked under one lock, so that whoever finds no log also finds the reason.
         let (before, taken) = (self.state(), log.take());
@@ -99,9 +99,9 @@ impl LogLock {
             self.set(next);
         }
         match taken {
-            Some(log) => RetiredLog::Log(log),
-            None if before == LogState::Broken => RetiredLog::Broken,
-            None => RetiredLog::Already,
+            Some(log) => OutOfServiceLog::Log(log),
+            None if before == LogState::Broken => OutOfServiceLog::Broken,
+            None => OutOfServiceLog::Already,
         }
     }
 

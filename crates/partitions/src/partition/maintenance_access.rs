@@ -1,7 +1,7 @@
 //! Gives the log cleaner and the scrubber what they need of a partition.
 
 use record::Timestamp;
-use storage::{Compaction, CompactionSettings, DirtyLogRange, ReadError, Scrub};
+use storage::{Compaction, CompactionSettings, DirtyLogRange, LogScrub, ReadError};
 
 use super::Partition;
 use super::cleaner_state::CleanerState;
@@ -47,7 +47,7 @@ impl Partition {
     }
 
     /// Returns the log for checks and repairs of its old segments; `None` if the partition is out of service.
-    pub fn scrub(&self) -> Option<Scrub> {
+    pub fn scrub(&self) -> Option<LogScrub> {
         self.log.with(|log| log.scrub()).ok()
     }
 }

@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use net::wake::Wake;
 use record::Offset;
 
-use super::changed_partitions::{ChangedPartitions, PartitionChange};
+use super::changed_partitions::{ChangedPartitions, PartitionChangeKind};
 
 /// The number of waiters for which a partition may keep room without having any.
 const ROOM_KEPT: usize = 32;
@@ -19,40 +19,40 @@ const ROOM_KEPT: usize = 32;
 #[derive(Default)]
 pub struct Waiters {
     wake_at: LowestWakeOffset,
-    registered: Mutex<RegisteredWaiters>,
+    registered: Mutex<RegisteredOffsetWaiters>,
 }
 
 /// The lowest offset that the end of the log must pass to wake a waiter; `i64::MAX` without waiters.
 struct LowestWakeOffset(AtomicI64);
 
 #[derive(Default)]
-struct RegisteredWaiters {
+struct RegisteredOffsetWaiters {
     next_id: u64,
     /// The waiters in the order of their ids, withdrawn ones among them.
-    waiters: Vec<Waiter>,
+    waiters: Vec<OffsetWaiter>,
     /// The number of withdrawn waiters, which are at most half of all.
     withdrawn: usize,
 }
 
 /// A waiting request or fetching client that is woken once, when the end of the log passes `beyond`.
-struct Waiter {
-    id: WaiterId,
+struct OffsetWaiter {
+    id: OffsetWaiterId,
     beyond: Offset,
     /// `None` once the waiter is withdrawn.
-    target: Option<WakeTarget>,
+    target: Option<OffsetWaiterTarget>,
 }
 
 /// The request or fetching client that a waiter wakes.
-enum WakeTarget {
+enum OffsetWaiterTarget {
     /// A parked request, which `Wake` wakes.
     Request(Wake),
     /// The changed partitions of a fetching client, and the number by which the client knows this partition.
     Client(Arc<ChangedPartitions>, u32),
 }
 
-impl RegisteredWaiters {
+impl RegisteredOffsetWaiters {
     /// Keeps the waiters for which `stays` returns `true`. It must return `false` for the withdrawn ones.
-    fn retain(&mut self, stays: impl FnMut(&mut Waiter) -> bool) {
+    fn retain(&mut self, stays: impl FnMut(&mut OffsetWaiter) -> bool) {
         self.waiters.retain_mut(stays);
         self.withdrawn = 0;
         // A crowd that has left must not keep its memory in the partition.
@@ -62,18 +62,18 @@ impl RegisteredWaiters {
     }
 }
 
-impl WakeTarget {
+impl OffsetWaiterTarget {
     fn wake(self) {
         match self {
-            WakeTarget::Request(wake) => wake.wake(),
-            WakeTarget::Client(changes, number) => changes.add(number, PartitionChange::Any),
+            OffsetWaiterTarget::Request(wake) => wake.wake(),
+            OffsetWaiterTarget::Client(changes, number) => changes.add(number, PartitionChangeKind::Any),
         }
     }
 }
 
 /// The id of one waiter among those of its partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct WaiterId(u64);
+pub struct OffsetWaiterId(u64);
 
 impl Default for LowestWakeOffset {
     fn default() -> Self {
@@ -85,22 +85,22 @@ impl Waiters {
     /// Registers a request that `wake` wakes once, when the end of the log that these waiters watch, its high watermark
     /// or its durable end, passes `beyond`. The caller must read that end again after this, because it may have risen
     /// before.
-    pub fn register(&self, beyond: Offset, wake: Wake) -> WaiterId {
-        self.add(beyond, WakeTarget::Request(wake))
+    pub fn register(&self, beyond: Offset, wake: Wake) -> OffsetWaiterId {
+        self.add(beyond, OffsetWaiterTarget::Request(wake))
     }
 
     /// Registers a fetching client: the partition's `number` is added to `changes` once, when the end of the log that
     /// these waiters watch passes `beyond`. The caller must read that end again after this, because it may have risen
     /// before.
-    pub fn register_client(&self, beyond: Offset, changes: &Arc<ChangedPartitions>, number: u32) -> WaiterId {
-        self.add(beyond, WakeTarget::Client(Arc::clone(changes), number))
+    pub fn register_client(&self, beyond: Offset, changes: &Arc<ChangedPartitions>, number: u32) -> OffsetWaiterId {
+        self.add(beyond, OffsetWaiterTarget::Client(Arc::clone(changes), number))
     }
 
-    fn add(&self, beyond: Offset, target: WakeTarget) -> WaiterId {
+    fn add(&self, beyond: Offset, target: OffsetWaiterTarget) -> OffsetWaiterId {
         let mut registered = self.lock();
-        let id = WaiterId(registered.next_id);
+        let id = OffsetWaiterId(registered.next_id);
         registered.next_id += 1;
-        registered.waiters.push(Waiter { id, beyond, target: Some(target) });
+        registered.waiters.push(OffsetWaiter { id, beyond, target: Some(target) });
         // Under the lock, so that `wake_where` can't overwrite it with a value that lacks this waiter.
         self.wake_at.0.fetch_min(beyond.0, Ordering::Relaxed);
         // Pairs with the fence in `notify`: either the caller then reads the new end, or `notify` reads this offset.
@@ -110,7 +110,7 @@ impl Waiters {
 
     /// Removes a waiter, so that its request or client is not woken any more. Does nothing if it was woken
     /// already.
-    pub fn withdraw(&self, id: WaiterId) {
+    pub fn withdraw(&self, id: OffsetWaiterId) {
         let mut registered = self.lock();
         let Ok(at) = registered.waiters.binary_search_by_key(&id, |waiter| waiter.id) else { return };
         // `wake_at` may stay lower than necessary. The next append then takes the lock in vain, and corrects it.
@@ -141,8 +141,8 @@ impl Waiters {
     /// Tells the fetching clients, which are followers, of a higher high watermark. They go on waiting for records.
     pub fn notify_high_watermark(&self) {
         for waiter in &self.lock().waiters {
-            if let Some(WakeTarget::Client(changes, number)) = &waiter.target {
-                changes.add(*number, PartitionChange::HighWatermark);
+            if let Some(OffsetWaiterTarget::Client(changes, number)) = &waiter.target {
+                changes.add(*number, PartitionChangeKind::HighWatermark);
             }
         }
     }
@@ -152,14 +152,14 @@ impl Waiters {
         let mut registered = self.lock();
         let mut lowest = i64::MAX;
         registered.retain(|waiter| {
-            waiter.target.take_if(|_| is_due(waiter.beyond)).into_iter().for_each(WakeTarget::wake);
+            waiter.target.take_if(|_| is_due(waiter.beyond)).into_iter().for_each(OffsetWaiterTarget::wake);
             lowest = if waiter.target.is_some() { lowest.min(waiter.beyond.0) } else { lowest };
             waiter.target.is_some()
         });
         self.wake_at.0.store(lowest, Ordering::Relaxed);
     }
 
-    fn lock(&self) -> MutexGuard<'_, RegisteredWaiters> {
+    fn lock(&self) -> MutexGuard<'_, RegisteredOffsetWaiters> {
         // A panic under this lock leaves the waiters in order.
         self.registered.lock().unwrap_or_else(PoisonError::into_inner)
     }

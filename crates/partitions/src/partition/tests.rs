@@ -3,7 +3,7 @@ use std::sync::atomic::AtomicUsize;
 use std::sync::mpsc;
 use std::task::Context;
 
-use host::sim::{DiskOperationKind, Fault, InjectedFailure};
+use host::sim::{DiskFault, DiskOperationKind, InjectedDiskFailure};
 use host::{Disk, Pool, SimDisk};
 use metrics::Metrics;
 use net::wake::Wake;
@@ -48,7 +48,7 @@ fn flush_messages(flush_messages: i64) -> TopicConfig {
 
 /// Appends one batch of `records` records to the partition. Returns the state that the partition must reach before the
 /// acknowledgement.
-fn append(partition: &Arc<Partition>, records: usize) -> AckPoint {
+fn append(partition: &Arc<Partition>, records: usize) -> AckCondition {
     let mut builder = BatchBuilder::new(Compression::None);
     (0..records).for_each(|_| _ = builder.append(NOW, None, Some(b"value"), &[]));
     let bytes = builder.build();
@@ -87,7 +87,7 @@ fn register(waiters: &Waiters, beyond: Offset, waker: &Arc<TestWaker>) {
     waiters.register(beyond, Wake::of(&Context::from_waker(&waker)));
 }
 
-fn is_safe(partition: &Partition, point: AckPoint) -> Option<bool> {
+fn is_safe(partition: &Partition, point: AckCondition) -> Option<bool> {
     partition.acknowledgement(&point).map(|reached| reached.is_ok())
 }
 
@@ -97,7 +97,7 @@ fn without_flush_messages_an_acknowledgement_waits_for_no_sync() {
     let partition = partition(&sim, TopicConfig::default(), Pool::inline());
     // The first batch of an epoch syncs the epochs' checkpoint.
     append(&partition, 1);
-    sim.inject(Fault::next(DiskOperationKind::Sync, InjectedFailure::Io));
+    sim.inject(DiskFault::next(DiskOperationKind::Sync, InjectedDiskFailure::Io));
     let until = append(&partition, 2);
     assert_eq!(is_safe(&partition, until), Some(true));
     assert_eq!(partition.high_watermark().offset, Offset(3));
@@ -123,7 +123,7 @@ fn one_flush_serves_all_appends_that_came_before_it() {
     let sim = SimDisk::new();
     let mut partition = held_partition(&sim, flush_messages(1));
     let (waker, woken) = test_waker();
-    let untils: Vec<AckPoint> = (0..10).map(|_| append(&partition, 1)).collect();
+    let untils: Vec<AckCondition> = (0..10).map(|_| append(&partition, 1)).collect();
     register(&partition.flush_waiters, Offset(9), &waker);
     let before = sim.op_count();
     partition.held = None;
@@ -158,7 +158,7 @@ fn records_that_the_disk_fails_to_sync_are_never_acknowledged_nor_read() {
     let sim = SimDisk::new();
     let partition = partition(&sim, flush_messages(1), Pool::inline());
     let first = append(&partition, 1);
-    sim.inject(Fault::next(DiskOperationKind::Sync, InjectedFailure::Io));
+    sim.inject(DiskFault::next(DiskOperationKind::Sync, InjectedDiskFailure::Io));
     let second = append(&partition, 1);
     assert_eq!(is_safe(&partition, first), Some(true));
     assert_eq!(is_safe(&partition, second), Some(false));
@@ -187,7 +187,7 @@ fn a_log_whose_append_panicked_cannot_be_moved() {
     });
     assert!(append.join().is_err());
     assert!(partition.retire_to_move().is_none() && !partition.is_retired());
-    assert!(matches!(partition.retire(), RetiredLog::Broken), "a stop learns that the log is not closed");
+    assert!(matches!(partition.retire(), OutOfServiceLog::Broken), "a stop learns that the log is not closed");
 }
 
 #[test]
@@ -196,7 +196,7 @@ fn a_moved_partition_gives_its_log_away_once_and_stays_moved() {
     assert!(!partition.is_retired());
     assert!(partition.retire_to_move().is_some() && partition.is_retired());
     assert!(partition.retire_to_move().is_none());
-    assert!(matches!(partition.retire(), RetiredLog::Already));
+    assert!(matches!(partition.retire(), OutOfServiceLog::Already));
     assert!(matches!(partition.retired_error(), PartitionAppendError::Moved));
 }
 

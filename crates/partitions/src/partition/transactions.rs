@@ -6,10 +6,10 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use record::{ProducerEpoch, ProducerId, Timestamp};
-use storage::{LogPosition, SequenceError, TransactionEnd, VerificationGuard};
+use storage::{LogPosition, SequenceError, TransactionEnd, TxnVerificationGuard};
 
 use super::Partition;
-use super::ack_point::AckPoint;
+use super::ack_point::AckCondition;
 use super::acknowledgement::AckWaiter;
 use super::errors::{MarkerAppendError, PartitionAppendError};
 use super::leadership::Leadership;
@@ -24,7 +24,7 @@ impl Partition {
         self: &Arc<Self>,
         end: &TransactionEnd,
         now: Timestamp,
-    ) -> Result<AckPoint, MarkerAppendError> {
+    ) -> Result<AckCondition, MarkerAppendError> {
         let tenure = self.log.with(|log| {
             // Loaded under the lock of the log, so that no marker gets an epoch that has ended.
             let Leadership { epoch, is_here } = self.leadership.load();
@@ -52,13 +52,13 @@ impl Partition {
         epoch: ProducerEpoch,
         first_sequence: i32,
         now: Timestamp,
-    ) -> Result<Option<VerificationGuard>, SequenceError> {
+    ) -> Result<Option<TxnVerificationGuard>, SequenceError> {
         self.log.with(|log| log.begin_verification(producer, epoch, first_sequence, now)).unwrap_or(Ok(None))
     }
 
     /// Lets a producer begin a transaction, because its coordinator knows that this partition belongs to the
     /// transaction.
-    pub fn complete_verification(&self, producer: ProducerId, guard: VerificationGuard) {
+    pub fn complete_verification(&self, producer: ProducerId, guard: TxnVerificationGuard) {
         // Without a log there is nothing to write to.
         let _ = self.log.with(|log| log.confirm_verification(producer, guard));
     }
@@ -79,19 +79,19 @@ impl Partition {
     }
 
     /// Waits until the partition has reached `point`, or never will.
-    pub fn reached(self: &Arc<Self>, point: AckPoint) -> AckPointFuture {
-        AckPointFuture { partition: Arc::clone(self), point, waiter: AckWaiter::default() }
+    pub fn reached(self: &Arc<Self>, point: AckCondition) -> AckConditionFuture {
+        AckConditionFuture { partition: Arc::clone(self), point, waiter: AckWaiter::default() }
     }
 }
 
-/// A future that is ready when a partition has reached an [`AckPoint`], or never will.
-pub struct AckPointFuture {
+/// A future that is ready when a partition has reached an [`AckCondition`], or never will.
+pub struct AckConditionFuture {
     partition: Arc<Partition>,
-    point: AckPoint,
+    point: AckCondition,
     waiter: AckWaiter,
 }
 
-impl Future for AckPointFuture {
+impl Future for AckConditionFuture {
     type Output = Result<(), PartitionAppendError>;
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
@@ -103,13 +103,13 @@ impl Future for AckPointFuture {
     }
 }
 
-impl AckPointFuture {
+impl AckConditionFuture {
     fn withdraw(&mut self) {
         self.partition.withdraw(std::mem::take(&mut self.waiter));
     }
 }
 
-impl Drop for AckPointFuture {
+impl Drop for AckConditionFuture {
     fn drop(&mut self) {
         self.withdraw();
     }

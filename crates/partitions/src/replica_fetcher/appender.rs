@@ -15,7 +15,7 @@ use super::fetch_outcome::{FetchOutcome, LeaderResponse};
 use super::followed_partition::FollowedPartition;
 use crate::log_dirs::Trash;
 use crate::partition::{
-    FollowerAppendError, FollowerFetchPosition, LeaderOffsets, Partition, RemovedFiles, Truncation,
+    FollowerAppendError, FollowerFetchPosition, LeaderOffsets, Partition, RemovedSegmentFiles, Truncation,
 };
 use crate::replication_throttle::ReplicationThrottles;
 
@@ -130,8 +130,8 @@ impl FollowerAppender {
     }
 
     /// Counts what has left the log of `partition`, and has the files removed that are not kept.
-    fn discard(&self, partition: &Partition, removed: RemovedFiles) {
-        let RemovedFiles { files, quarantined, is_copied_anew } = removed;
+    fn discard(&self, partition: &Partition, removed: RemovedSegmentFiles) {
+        let RemovedSegmentFiles { files, quarantined, is_copied_anew } = removed;
         if quarantined.is_some() {
             self.counters().quarantined();
         }

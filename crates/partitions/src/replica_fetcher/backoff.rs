@@ -26,7 +26,7 @@ pub struct Backoff {
 
 /// The back-off after one failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct BackoffDecision {
+pub struct FetchBackoffDecision {
     /// The time until the next attempt.
     pub pause: Duration,
     /// `true` if the failure belongs into the log.
@@ -49,7 +49,7 @@ impl Backoff {
     }
 
     /// Notes a failure at `now`. `backoff` is `replica.fetch.backoff.ms`.
-    pub fn note(&mut self, cause: FetchFailureSource, now: Duration, backoff: Duration) -> BackoffDecision {
+    pub fn note(&mut self, cause: FetchFailureSource, now: Duration, backoff: Duration) -> FetchBackoffDecision {
         let (first, longest, patience) = match cause {
             // Normal just after an election, so the first pause is short and the report waits.
             FetchFailureSource::Leader => (FIRST_PAUSE.min(backoff), backoff, PATIENCE),
@@ -64,7 +64,7 @@ impl Backoff {
         if is_reported {
             self.reported_at = Some(now);
         }
-        BackoffDecision { pause: doubled.min(longest), is_reported }
+        FetchBackoffDecision { pause: doubled.min(longest), is_reported }
     }
 
     /// Returns whether operators have heard of the failures, so that they must hear of their end, too.

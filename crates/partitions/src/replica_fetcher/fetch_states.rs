@@ -81,7 +81,7 @@ pub enum NextFetcherStep {
 }
 
 /// The state of a partition just before a fetch.
-enum FetchReadiness {
+enum PartitionFetchReadiness {
     /// The partition continues at this position, with the high watermark that the leader gets to know.
     Ready(FollowerFetchPosition, Offset),
     Rests(Duration),
@@ -196,14 +196,14 @@ impl FetchStates {
         for key in changed.drain(..) {
             let Some(copied) = self.partitions.get_mut(&key) else { continue };
             match readiness(&copied.followed, self.session, appender, now) {
-                FetchReadiness::Ready(from, _) if copied.known == Some(from) => {}
-                FetchReadiness::Ready(from, high_watermark) => {
+                PartitionFetchReadiness::Ready(from, _) if copied.known == Some(from) => {}
+                PartitionFetchReadiness::Ready(from, high_watermark) => {
                     self.known += usize::from(copied.known.replace(from).is_none());
                     self.leaving.remove(&key);
                     named.push((key, from, high_watermark));
                 }
-                FetchReadiness::Rests(until) => self.rest(key, until),
-                FetchReadiness::Gone => self.remove(&key),
+                PartitionFetchReadiness::Rests(until) => self.rest(key, until),
+                PartitionFetchReadiness::Gone => self.remove(&key),
             }
         }
         // Empty now, and its memory is used again.
@@ -277,28 +277,31 @@ fn readiness(
     session: FollowerFetchSession,
     appender: &FollowerAppender,
     now: Duration,
-) -> FetchReadiness {
-    let Some(partition) = followed.partition() else { return FetchReadiness::Gone };
+) -> PartitionFetchReadiness {
+    let Some(partition) = followed.partition() else { return PartitionFetchReadiness::Gone };
     let Some(from) = partition.fetch_from().filter(|from| from.epoch == followed.epoch) else {
-        return FetchReadiness::Gone;
+        return PartitionFetchReadiness::Gone;
     };
     if partition.dir().failed() {
-        return FetchReadiness::Rests(now + FAILED_DIR_PAUSE);
+        return PartitionFetchReadiness::Rests(now + FAILED_DIR_PAUSE);
     }
     // A fetch acknowledges all records before its offset, so it waits until they are on disk where that is
     // promised.
     if !partition.flush_copies() {
-        return FetchReadiness::Rests(now + SYNC_PAUSE);
+        return PartitionFetchReadiness::Rests(now + SYNC_PAUSE);
     }
     // A follower that has all records isn't throttled, or it would fall out of sync.
     let may_be_throttled = partition.traffic().lag() != Some(0) && partition.is_throttled_follower(appender.this);
     if let Some(pause) = appender.throttles.follower.pause(now).filter(|_| may_be_throttled) {
-        return FetchReadiness::Rests(now + pause);
+        return PartitionFetchReadiness::Rests(now + pause);
     }
     // The leader responds at once if it has a higher high watermark. Without a session it would do so again and
     // again, because a follower that lacks records can't take over the leader's.
     let is_in_session = session != FollowerFetchSession::NONE;
-    FetchReadiness::Ready(from, if is_in_session { partition.high_watermark().offset } else { Offset(i64::MAX) })
+    PartitionFetchReadiness::Ready(
+        from,
+        if is_in_session { partition.high_watermark().offset } else { Offset(i64::MAX) },
+    )
 }
 
 impl PartitionFetchState {

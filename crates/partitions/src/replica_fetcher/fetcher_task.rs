@@ -21,7 +21,7 @@ use tokio::time::{sleep, timeout};
 use super::appender::FollowerAppender;
 use super::fetch_loop::{FetchLoop, LeaderFetchMetadata};
 use super::fetch_states::{FetchStates, NextFetch, NextFetcherStep};
-use super::partition_inbox::PartitionInbox;
+use super::partition_inbox::FetcherPartitionInbox;
 use super::session::FollowerFetchSession;
 use crate::view::View;
 
@@ -41,7 +41,7 @@ pub struct FetcherContext {
 pub struct FetcherTask {
     context: Arc<FetcherContext>,
     leader: BrokerId,
-    inbox: Arc<PartitionInbox>,
+    inbox: Arc<FetcherPartitionInbox>,
     main: FetchLoop,
     added: FetchLoop,
 }
@@ -57,7 +57,7 @@ impl FetcherTask {
     pub fn new(
         context: Arc<FetcherContext>,
         leader: BrokerId,
-        inbox: Arc<PartitionInbox>,
+        inbox: Arc<FetcherPartitionInbox>,
         runtime: &Handle,
     ) -> FetcherTask {
         let fetch_loop = |session| {
@@ -110,7 +110,7 @@ async fn fetch_added_partitions(
     fetch_loop: &mut FetchLoop,
     of: &FetcherContext,
     leader: BrokerId,
-    inbox: &PartitionInbox,
+    inbox: &FetcherPartitionInbox,
 ) -> Infallible {
     let appender = &of.appender;
     inbox.filled().await;
@@ -129,7 +129,7 @@ async fn fetch_added_partitions(
 }
 
 /// Waits until `inbox` has partitions, at most until a time on the monotonic clock.
-async fn wait(inbox: &PartitionInbox, until: Duration, appender: &FollowerAppender) {
+async fn wait(inbox: &FetcherPartitionInbox, until: Duration, appender: &FollowerAppender) {
     let _ = timeout(until.saturating_sub(appender.clock().monotonic()), inbox.filled()).await;
 }
 

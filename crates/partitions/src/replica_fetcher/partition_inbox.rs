@@ -10,18 +10,18 @@ use super::followed_partition::{FollowedPartition, PartitionKey};
 /// The new partitions for the task that copies from one leader. Each partition is in it at most once, which bounds its
 /// size.
 #[derive(Default)]
-pub struct PartitionInbox {
-    state: Mutex<PartitionInboxState>,
+pub struct FetcherPartitionInbox {
+    state: Mutex<FetcherPartitionInboxState>,
     added: Notify,
 }
 
 #[derive(Default)]
-struct PartitionInboxState {
+struct FetcherPartitionInboxState {
     partitions: BTreeMap<PartitionKey, FollowedPartition>,
     is_closed: bool,
 }
 
-impl PartitionInbox {
+impl FetcherPartitionInbox {
     /// Adds a partition, or replaces it by one of a later leader epoch. Gives it back if the task has ended.
     pub fn add(&self, followed: FollowedPartition) -> Result<(), FollowedPartition> {
         let mut state = self.lock();
@@ -55,7 +55,7 @@ impl PartitionInbox {
         state.is_closed
     }
 
-    fn lock(&self) -> MutexGuard<'_, PartitionInboxState> {
+    fn lock(&self) -> MutexGuard<'_, FetcherPartitionInboxState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -16,7 +16,7 @@ use super::appender::FollowerAppender;
 use super::fetcher_task::FetcherContext;
 use crate::log_dirs::Trash;
 use crate::partition::testing::{THIS, assignment, follow, lead_alone, without_role};
-use crate::partition::{FlushQueue, IsrChangeQueue, Partition, RetiredLog, TopicSettings};
+use crate::partition::{FlushQueue, IsrChangeQueue, OutOfServiceLog, Partition, TopicSettings};
 
 /// The time of all appends in tests.
 pub const NOW: Timestamp = Timestamp(1_000_000);
@@ -66,7 +66,7 @@ impl TestReplica {
     pub fn restarted(self, sim: &SimDisk, stop: LastShutdown, epoch: i32) -> TestReplica {
         if stop == LastShutdown::Clean {
             self.note_high_watermark();
-            let RetiredLog::Log(log) = self.retire() else { panic!("the replica is in service") };
+            let OutOfServiceLog::Log(log) = self.retire() else { panic!("the replica is in service") };
             log.close().expect("the disk works");
             self.dir().write_checkpoints().expect("the disk works");
         }

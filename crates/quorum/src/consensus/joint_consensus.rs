@@ -5,29 +5,29 @@
 //! a majority of the old voters and one of the new voters.
 
 use super::raft_node::Quorum;
-use crate::error::ChangeError;
+use crate::error::MembershipChangeError;
 use crate::membership::change;
 use crate::membership::member::MemberId;
 
 impl Quorum {
     /// Proposes to give votes to the learners in `promoted`, and to make learners of the voters in `demoted`. Only the
     /// leader can do this, and it can't demote itself.
-    pub fn exchange(&mut self, promoted: &[MemberId], demoted: &[MemberId]) -> Result<(), ChangeError> {
+    pub fn exchange(&mut self, promoted: &[MemberId], demoted: &[MemberId]) -> Result<(), MembershipChangeError> {
         self.check_ready_for_change()?;
         let applied = self.applied();
         if let Some(unknown) = promoted.iter().chain(demoted).find(|id| applied.members.find(**id).is_none()) {
-            return Err(ChangeError::UnknownMember(*unknown));
+            return Err(MembershipChangeError::UnknownMember(*unknown));
         }
         // The engine panics if it leads without being a voter.
         if demoted.contains(&MemberId::from(&*self.member)) {
-            return Err(ChangeError::LeaderLeaves(self.member.node));
+            return Err(MembershipChangeError::LeaderLeaves(self.member.node));
         }
         // Kafka's tools could not tell two voters with one node id apart.
         if let Some(voter) = applied.voters().find(|voter| promoted.iter().any(|new| new.node == voter.node)) {
-            return Err(ChangeError::NodeVotes(MemberId::from(&**voter)));
+            return Err(MembershipChangeError::NodeVotes(MemberId::from(&**voter)));
         }
         let change = change::enter_joint(promoted, demoted);
-        self.engine.propose_conf_change(Vec::new(), change).map_err(ChangeError::Engine)
+        self.engine.propose_conf_change(Vec::new(), change).map_err(MembershipChangeError::Engine)
     }
 
     /// Returns whether a change of the members is proposed and not yet complete.
@@ -35,10 +35,10 @@ impl Quorum {
         self.engine.raft.has_pending_conf() || self.is_joint()
     }
 
-    pub(crate) fn check_ready_for_change(&self) -> Result<(), ChangeError> {
+    pub(crate) fn check_ready_for_change(&self) -> Result<(), MembershipChangeError> {
         match (self.is_leader(), self.is_changing_members()) {
-            (false, _) => Err(ChangeError::NotLeader),
-            (true, true) => Err(ChangeError::InProgress),
+            (false, _) => Err(MembershipChangeError::NotLeader),
+            (true, true) => Err(MembershipChangeError::InProgress),
             (true, false) => Ok(()),
         }
     }

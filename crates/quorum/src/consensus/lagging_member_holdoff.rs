@@ -10,16 +10,16 @@ const WAIT_TICKS: u32 = 100;
 
 /// The latest entry that another node has applied.
 #[derive(Debug, Default)]
-pub(crate) struct LaggingMemberHoldoff {
+pub(crate) struct LaggingMemberElectionHold {
     index: u64,
     ticks_left: u32,
 }
 
-impl LaggingMemberHoldoff {
+impl LaggingMemberElectionHold {
     /// Takes note that another node has applied the entry at `index`. Only a later entry begins the wait again.
     pub(crate) fn note(&mut self, index: u64) {
         if index > self.index {
-            *self = LaggingMemberHoldoff { index, ticks_left: WAIT_TICKS };
+            *self = LaggingMemberElectionHold { index, ticks_left: WAIT_TICKS };
         }
     }
 

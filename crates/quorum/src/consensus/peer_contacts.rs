@@ -16,7 +16,7 @@ pub(crate) const SILENCE_TICKS: u64 = 20;
 
 /// The signs of life of the other members.
 #[derive(Debug, Default)]
-pub(crate) struct PeerContacts {
+pub(crate) struct LastPeerContactTimes {
     /// The number of ticks since the start.
     now: u64,
     /// The tick since which this node would have heard the others. A follower hears only its leader.
@@ -35,7 +35,7 @@ pub(crate) struct PeerContacts {
     answered: BTreeSet<MemberId>,
 }
 
-impl PeerContacts {
+impl LastPeerContactTimes {
     pub(crate) fn tick(&mut self) {
         self.now += 1;
     }

@@ -12,16 +12,16 @@ use raft::eraftpb::{self, Entry, EntryType, HardState, MessageType};
 use raft::{RawNode, Ready, SnapshotStatus, StateRole};
 use record::{BrokerId, LeaderEpoch, Offset, Uuid};
 
-use super::lagging_member_holdoff::LaggingMemberHoldoff;
+use super::lagging_member_holdoff::LaggingMemberElectionHold;
 use super::lost_entry_catch_up;
-use super::peer_contacts::PeerContacts;
-use crate::error::{ChangeError, ProposeError, QuorumError, RaftMessageError, is_full};
+use super::peer_contacts::LastPeerContactTimes;
+use crate::error::{MembershipChangeError, ProposeError, QuorumError, RaftMessageError, is_full};
 use crate::membership::change;
 use crate::membership::change::MembershipChange;
 use crate::membership::member::MemberId;
 use crate::membership::quorum_status::{MemberSyncState, QuorumReplica, QuorumStatus};
 use crate::message::RaftMessage;
-use crate::storage::journal::{Journal, JournalUpdate};
+use crate::storage::journal::{RaftJournal, RaftJournalUpdate};
 use crate::storage::raft_log::RaftLogStore;
 use crate::storage::raft_snapshot_file;
 use crate::storage::raft_snapshot_file::{AppliedRaftState, RaftLogPosition, epoch};
@@ -33,7 +33,7 @@ pub struct Quorum {
     /// Identity of the node in the quorum, with the endpoints at which others reach the node since its start.
     pub(crate) member: Arc<Voter>,
     pub(crate) engine: RawNode<RaftLogStore>,
-    pub(crate) journal: Journal,
+    pub(crate) journal: RaftJournal,
     /// The length in bytes above which the journal should be shortened.
     pub(crate) compact_after_bytes: u64,
     /// The place in the Raft log of the batch that was proposed last.
@@ -48,10 +48,10 @@ pub struct Quorum {
     pub(crate) failed: bool,
     /// The node ids of the voters that the operator has named.
     pub(crate) named_voters: Vec<BrokerId>,
-    pub(crate) contacts: PeerContacts,
+    pub(crate) contacts: LastPeerContactTimes,
     /// The index of a change of the voters that other members have committed; 0 if none is known.
     pub(crate) committed_elsewhere: u64,
-    pub(crate) awaited: LaggingMemberHoldoff,
+    pub(crate) awaited: LaggingMemberElectionHold,
     /// `true` if this member was the leader after the last turn.
     pub(crate) has_led: bool,
     /// `true` once a leader has sent a message to the present address of this process.
@@ -238,7 +238,7 @@ impl Quorum {
     }
 
     /// Proposes to change the members of the quorum. Only the leader can do this.
-    pub fn change(&mut self, change: &MembershipChange) -> Result<(), ChangeError> {
+    pub fn change(&mut self, change: &MembershipChange) -> Result<(), MembershipChangeError> {
         // One change at a time keeps a voter in common between any two majorities.
         self.check_ready_for_change()?;
         let member = change.member();
@@ -249,26 +249,26 @@ impl Quorum {
             (MembershipChange::Remove(_) | MembershipChange::Demote(_) | MembershipChange::Update(_), _)
                 if !is_known =>
             {
-                return Err(ChangeError::UnknownMember(member));
+                return Err(MembershipChangeError::UnknownMember(member));
             }
             // The engine panics if it leads without being a voter.
             (MembershipChange::Remove(_) | MembershipChange::Demote(_), _)
                 if member.number() == self.engine.raft.id =>
             {
-                return Err(ChangeError::LeaderLeaves(member.node));
+                return Err(MembershipChangeError::LeaderLeaves(member.node));
             }
             // A repeated request to join must not cost a vote.
             (MembershipChange::AddLearner(_), Some(voter)) if voter == member => {
-                return Err(ChangeError::NodeVotes(voter));
+                return Err(MembershipChangeError::NodeVotes(voter));
             }
             // Kafka's tools could not tell two voters with one node id apart.
             (MembershipChange::AddVoter(_), Some(voter)) if voter != member => {
-                return Err(ChangeError::NodeVotes(voter));
+                return Err(MembershipChangeError::NodeVotes(voter));
             }
             _ => {}
         }
         let change = change.to_engine(voter == Some(member));
-        self.engine.propose_conf_change(Vec::new(), change).map_err(ChangeError::Engine)
+        self.engine.propose_conf_change(Vec::new(), change).map_err(MembershipChangeError::Engine)
     }
 
     /// Transfers the leadership from this member to the voter with the node id `to`. The transfer fails if the voter
@@ -434,7 +434,7 @@ impl Quorum {
         if ready.must_sync() {
             // With the commit index, a restarted node has the users that it needs to let its leader in.
             let hard_state = Some(self.engine.raft.hard_state());
-            self.journal.append(&JournalUpdate { hard_state, entries: entries.clone() })?;
+            self.journal.append(&RaftJournalUpdate { hard_state, entries: entries.clone() })?;
         }
         // The engine takes everything in the store for durable, so the journal comes first.
         let store = self.engine.mut_store();
@@ -504,7 +504,8 @@ impl Quorum {
     fn restart_journal(&mut self) -> Result<(), QuorumError> {
         let store = self.engine.store();
         // The vote and the unapplied entries stay: other members may count on both.
-        let first = JournalUpdate { hard_state: Some(store.hard_state.clone()), entries: store.unapplied().to_vec() };
+        let first =
+            RaftJournalUpdate { hard_state: Some(store.hard_state.clone()), entries: store.unapplied().to_vec() };
         self.journal.restart(&first)
     }
 
@@ -541,7 +542,7 @@ impl Quorum {
         // may be gone. A start applies old changes again, and must not take the durable index back.
         if self.journal.commit() < entry.index {
             let hard_state = HardState { commit: entry.index, ..self.engine.store().hard_state.clone() };
-            self.journal.append(&JournalUpdate { hard_state: Some(hard_state), entries: Vec::new() })?;
+            self.journal.append(&RaftJournalUpdate { hard_state: Some(hard_state), entries: Vec::new() })?;
         }
         // The engine panics if it leads without being a voter. An earlier leader may have proposed the removal.
         let own = self.engine.raft.id;

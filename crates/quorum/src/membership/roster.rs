@@ -35,7 +35,7 @@ pub struct Roster {
 
 /// The conclusion of a node from the roster of another node of its cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum RosterVerdict {
+pub enum RosterComparisonResult {
     /// Nothing keeps the node from going on. If it is behind, Raft brings it up to date.
     Current,
     /// The node could decide by a list of voters or a log that the cluster has left behind. It must join as a new
@@ -58,20 +58,24 @@ impl Roster {
     }
 
     /// Returns what the node with this roster must conclude from `theirs`.
-    pub fn judge(&self, theirs: &Roster) -> RosterVerdict {
+    pub fn judge(&self, theirs: &Roster) -> RosterComparisonResult {
         if planted::is(Bug::OwnVotersAreTrusted) || planted::is(Bug::CopiesAreTaken) {
-            return RosterVerdict::Current;
+            return RosterComparisonResult::Current;
         }
         // The first directory id is compared, because a recovery gives one of the two another id in the quorum.
         if theirs.own.node == self.own.node && theirs.first_directory == self.first_directory {
-            return if self.is_copy_of(theirs) { RosterVerdict::Copy } else { RosterVerdict::Current };
+            return if self.is_copy_of(theirs) {
+                RosterComparisonResult::Copy
+            } else {
+                RosterComparisonResult::Current
+            };
         }
         let Some(listed) = theirs.member(self.id()) else {
             // A sole voter would elect itself, so it can't wait until the others have a leader.
             let is_replaced = self.votes_alone() && theirs.members().any(|member| member.node == self.own.node);
             let is_forgotten =
                 (theirs.standing.is_active || is_replaced) && !self.has_outlived(theirs) && self.is_left_behind(theirs);
-            return if is_forgotten { RosterVerdict::Forgotten } else { RosterVerdict::Current };
+            return if is_forgotten { RosterComparisonResult::Forgotten } else { RosterComparisonResult::Current };
         };
         // Only an active leader that is ahead of this node knows the addresses that count.
         let is_newer = theirs.standing.is_active && theirs.standing.applied > self.standing.applied;
@@ -79,11 +83,11 @@ impl Roster {
         let is_here = |moved: &Voter| MemberId::from(moved) == self.id() && is_same_place(moved, &self.own);
         let is_moving_here = theirs.standing.moved.iter().any(is_here);
         if self.is_outdated_by(theirs) {
-            RosterVerdict::Outdated
+            RosterComparisonResult::Outdated
         } else if is_newer && self.standing.is_settled && !is_same_place(listed, &self.own) && !is_moving_here {
-            RosterVerdict::Displaced
+            RosterComparisonResult::Displaced
         } else {
-            RosterVerdict::Current
+            RosterComparisonResult::Current
         }
     }
 

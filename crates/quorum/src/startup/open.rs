@@ -16,9 +16,9 @@ use crate::error::{OpenError, QuorumError};
 use crate::membership::member::{MemberId, QuorumMembers};
 use crate::storage::deleted_topic_ids::DeletedTopicIds;
 use crate::storage::journal;
-use crate::storage::journal::{Journal, JournalUpdate};
+use crate::storage::journal::{RaftJournal, RaftJournalUpdate};
 use crate::storage::legacy_format_v1;
-use crate::storage::legacy_format_v1::DowngradeGuard;
+use crate::storage::legacy_format_v1::DowngradeGuardFile;
 use crate::storage::raft_log::RaftLogStore;
 use crate::storage::raft_snapshot_file;
 use crate::storage::raft_snapshot_file::{AppliedRaftState, RaftLogPosition, epoch};
@@ -39,7 +39,7 @@ pub const VOTERS_MAX: usize = 7;
 
 /// The options for opening the cluster metadata with [`Quorum::open`].
 #[derive(Debug, Clone)]
-pub struct Options {
+pub struct QuorumOptions {
     /// The id of the node that opens the directory.
     pub node: BrokerId,
     /// The listeners at which other members of the quorum reach this node.
@@ -52,11 +52,11 @@ pub struct Options {
     pub named_voters: Vec<BrokerId>,
 }
 
-impl Options {
+impl QuorumOptions {
     /// Returns the options of a node that creates a cluster if its directory is empty, and compacts its journal above 8
     /// MiB.
-    pub fn new(node: BrokerId, endpoints: Vec<VoterEndpoint>) -> Options {
-        Options {
+    pub fn new(node: BrokerId, endpoints: Vec<VoterEndpoint>) -> QuorumOptions {
+        QuorumOptions {
             node,
             endpoints,
             start: QuorumBootstrapMode::Bootstrap,
@@ -81,15 +81,20 @@ impl Quorum {
     ///
     /// A sole voter is the leader when this method returns, and has applied every committed batch. The caller must
     /// ensure that no other process opens the directory.
-    pub fn open(disk: &Disk, dir: &Path, options: &Options, new_id: impl FnMut() -> Uuid) -> Result<Quorum, OpenError> {
+    pub fn open(
+        disk: &Disk,
+        dir: &Path,
+        options: &QuorumOptions,
+        new_id: impl FnMut() -> Uuid,
+    ) -> Result<Quorum, OpenError> {
         let files = QuorumFiles::new(disk, dir);
         let (guard, has_state) = (legacy_format_v1::guard(disk, dir)?, files.exists(&files.state)?);
-        let is_guarded = matches!(guard, DowngradeGuard::InPlace);
+        let is_guarded = matches!(guard, DowngradeGuardFile::InPlace);
         match guard {
             // Without the guard the old files count, even if an interrupted conversion has left new ones.
-            DowngradeGuard::Format1(old) => files.convert(*old, options)?,
-            DowngradeGuard::Missing if !has_state => files.create(options, new_id)?,
-            DowngradeGuard::InPlace | DowngradeGuard::Missing => {}
+            DowngradeGuardFile::Format1(old) => files.convert(*old, options)?,
+            DowngradeGuardFile::Missing if !has_state => files.create(options, new_id)?,
+            DowngradeGuardFile::InPlace | DowngradeGuardFile::Missing => {}
         }
         if !is_guarded {
             // Until now the files of an older version are unchanged and can be converted again.
@@ -118,7 +123,7 @@ impl Quorum {
     pub fn continue_log(
         disk: &Disk,
         dir: &Path,
-        options: &Options,
+        options: &QuorumOptions,
         directory: Uuid,
         (image, epoch): (Image, LeaderEpoch),
     ) -> Result<(), OpenError> {
@@ -174,7 +179,7 @@ impl QuorumFiles<'_> {
         self.disk.exists(path).map_err(|source| io_error(path, source))
     }
 
-    fn create(&self, options: &Options, mut new_id: impl FnMut() -> Uuid) -> Result<(), OpenError> {
+    fn create(&self, options: &QuorumOptions, mut new_id: impl FnMut() -> Uuid) -> Result<(), OpenError> {
         // The journal is written before the state. It has no history if that was interrupted.
         for (journal, state) in [
             (&self.journal, &self.state),
@@ -200,7 +205,7 @@ impl QuorumFiles<'_> {
 
     /// Writes the cluster metadata of an older version in the present format. The content of the old files stays as it
     /// is. On a full disk the new files take the space that the old log had reserved.
-    fn convert(&self, old: legacy_format_v1::Format1State, options: &Options) -> Result<(), OpenError> {
+    fn convert(&self, old: legacy_format_v1::LegacyFormatMetadata, options: &QuorumOptions) -> Result<(), OpenError> {
         if old.node != options.node {
             let path = self.dir.to_owned();
             return Err(OpenError::WrongNode { path, given: options.node, found: old.node });
@@ -227,7 +232,7 @@ impl QuorumFiles<'_> {
     ) -> Result<(), QuorumError> {
         let hard_state = Some(raised(hard_state, applied.position));
         // The journal comes first: a start takes the state file as the sign that both exist.
-        journal::write(self.disk, &self.journal, &JournalUpdate { hard_state, entries: Vec::new() })?;
+        journal::write(self.disk, &self.journal, &RaftJournalUpdate { hard_state, entries: Vec::new() })?;
         raft_snapshot_file::write(self.disk, &self.state, member.into(), applied)
     }
 
@@ -243,17 +248,17 @@ impl QuorumFiles<'_> {
         Ok(PersistedRaftState { identity, applied, hard_state, entries })
     }
 
-    fn open(&self, options: &Options) -> Result<Quorum, OpenError> {
+    fn open(&self, options: &QuorumOptions) -> Result<Quorum, OpenError> {
         let PersistedRaftState { identity, applied, hard_state, entries } = self.read()?;
         // A node with the votes of another one could vote twice in one term.
         if identity.node != options.node {
             let path = self.dir.to_owned();
             return Err(OpenError::WrongNode { path, given: options.node, found: identity.node });
         }
-        let first = JournalUpdate { hard_state: Some(hard_state.clone()), entries: entries.clone() };
+        let first = RaftJournalUpdate { hard_state: Some(hard_state.clone()), entries: entries.clone() };
         // Before the engine starts: what was read may lie only in the page cache, and must be durable before it is
         // acknowledged.
-        let journal = Journal::reopen(self.disk, &self.journal, &first)?;
+        let journal = RaftJournal::reopen(self.disk, &self.journal, &first)?;
         let config = engine_config(identity, applied.position);
         let store = RaftLogStore::new(applied, hard_state, entries);
         let engine =
@@ -282,7 +287,7 @@ impl QuorumFiles<'_> {
 
     /// Returns the hard state (term, vote and commit index) from the journal, and the log entries after the state file.
     pub(crate) fn read_journal(&self, state: RaftLogPosition) -> Result<(HardState, Vec<Entry>), OpenError> {
-        let JournalUpdate { hard_state, mut entries } = journal::read(self.disk, &self.journal)?;
+        let RaftJournalUpdate { hard_state, mut entries } = journal::read(self.disk, &self.journal)?;
         let hard_state = hard_state.ok_or_else(|| damaged(&self.journal, "it has no hard state"))?;
         // A crash between the state file and the new journal leaves entries that the state includes.
         entries.retain(|entry| entry.index > state.index);
@@ -302,11 +307,11 @@ fn has_history(disk: &Disk, path: &Path) -> Result<bool, OpenError> {
     if disk.metadata_len(path).map_err(|source| io_error(path, source))? == 0 {
         return Ok(false);
     }
-    let JournalUpdate { hard_state, entries } = journal::read(disk, path)?;
+    let RaftJournalUpdate { hard_state, entries } = journal::read(disk, path)?;
     Ok(!entries.is_empty() || hard_state.is_none_or(|state| state.term > FIRST.term))
 }
 
-pub(crate) fn member(options: &Options, directory: Uuid) -> Voter {
+pub(crate) fn member(options: &QuorumOptions, directory: Uuid) -> Voter {
     let (node, endpoints) = (options.node, options.endpoints.clone());
     Voter { node, directory, endpoints, kraft_versions: KRAFT_VERSIONS }
 }

@@ -9,7 +9,7 @@ use raft::eraftpb::{ConfChangeType, ConfChangeV2, ConfState, EntryType};
 use record::Uuid;
 
 use super::open;
-use super::open::{Options, QuorumFiles};
+use super::open::{QuorumFiles, QuorumOptions};
 use crate::membership::change;
 use crate::membership::quorum_status::MemberSyncState;
 use crate::membership::roster::Roster;
@@ -35,7 +35,7 @@ impl Roster {
         }
         let voters_since = applied.voters_since;
         Some(Roster {
-            own: open::member(&Options::new(identity.node, endpoints), identity.directory),
+            own: open::member(&QuorumOptions::new(identity.node, endpoints), identity.directory),
             first_directory,
             has_vacated: false,
             voters: applied.voters().map(|voter| Voter::clone(voter)).collect(),

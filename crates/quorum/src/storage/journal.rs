@@ -31,7 +31,7 @@ use crate::codec;
 use crate::error::{OpenError, QuorumError};
 
 /// The open journal file, which makes the votes and log entries of the node durable.
-pub(crate) struct Journal {
+pub(crate) struct RaftJournal {
     disk: Disk,
     path: PathBuf,
     file: File,
@@ -47,15 +47,15 @@ pub(crate) struct Journal {
 /// is full.
 const ROOM_AHEAD_BYTES: u64 = 1 << 20;
 
-impl Journal {
+impl RaftJournal {
     /// Replaces the journal file durably by one that contains only the update `first`.
-    pub(crate) fn rewrite(disk: &Disk, path: &Path, first: &JournalUpdate) -> Result<Journal, QuorumError> {
+    pub(crate) fn rewrite(disk: &Disk, path: &Path, first: &RaftJournalUpdate) -> Result<RaftJournal, QuorumError> {
         // The file is replaced as a whole, so a crash leaves the old or the new journal.
         let len = write(disk, path, first)?;
         let file =
             disk.open(path, OpenMode::ReadWrite).map_err(|source| QuorumError::Io { path: path.to_owned(), source })?;
         let (disk, path, commit) = (disk.clone(), path.to_owned(), first.commit());
-        let mut journal = Journal { disk, path, file, len, allocated: len, next_sequence: 1, commit };
+        let mut journal = RaftJournal { disk, path, file, len, allocated: len, next_sequence: 1, commit };
         // Without reserved space the journal works until the disk is full.
         let _ = journal.allocate(ROOM_AHEAD_BYTES);
         Ok(journal)
@@ -63,11 +63,11 @@ impl Journal {
 
     /// Opens the journal after a start of the node, and writes it anew with the update `first`. Keeps the existing file
     /// if the disk has no space for another one.
-    pub(crate) fn reopen(disk: &Disk, path: &Path, first: &JournalUpdate) -> Result<Journal, QuorumError> {
-        match Journal::rewrite(disk, path, first) {
+    pub(crate) fn reopen(disk: &Disk, path: &Path, first: &RaftJournalUpdate) -> Result<RaftJournal, QuorumError> {
+        match RaftJournal::rewrite(disk, path, first) {
             Err(error) if error.is_storage_full() => {
                 tracing::warn!("the disk is full: the journal of the cluster metadata continues in its reserved space");
-                Journal::write_in_place(disk, path, first.commit())
+                RaftJournal::write_in_place(disk, path, first.commit())
                     .map_err(|source| QuorumError::Io { path: path.to_owned(), source })
             }
             rewritten => rewritten,
@@ -77,7 +77,7 @@ impl Journal {
     /// Writes the existing frames of the journal again at the same positions, because a failed sync may have lost them.
     /// An interrupted write stays at the end: truncating the file would free the reserved space. The next frame
     /// overwrites it.
-    fn write_in_place(disk: &Disk, path: &Path, commit: u64) -> io::Result<Journal> {
+    fn write_in_place(disk: &Disk, path: &Path, commit: u64) -> io::Result<RaftJournal> {
         let bytes = disk.read(path)?;
         // Only whole frames are written again. They keep their bytes, so a crash in between damages nothing.
         let payloads = frame::scan(&bytes).map_err(io::Error::other)?;
@@ -87,7 +87,7 @@ impl Journal {
         file.sync_data()?;
         let (len, next_sequence) = (whole as u64, payloads.len() as u64);
         let (disk, path) = (disk.clone(), path.to_owned());
-        Ok(Journal { disk, path, file, len, allocated: len, next_sequence, commit })
+        Ok(RaftJournal { disk, path, file, len, allocated: len, next_sequence, commit })
     }
 
     /// Reserves disk space for the next `bytes` of the journal, and some extra if the disk has enough.
@@ -118,7 +118,7 @@ impl Journal {
     }
 
     /// Appends an update to the journal and syncs the file. After an error nothing may be appended any more.
-    pub(crate) fn append(&mut self, update: &JournalUpdate) -> Result<(), QuorumError> {
+    pub(crate) fn append(&mut self, update: &RaftJournalUpdate) -> Result<(), QuorumError> {
         let bytes = frame::encode(self.next_sequence, &update.encode());
         // One sync for each frame: a start can then take an invalid frame before a valid one for damage.
         self.file
@@ -133,8 +133,8 @@ impl Journal {
     }
 
     /// Replaces the open journal file durably by one that contains only the update `first`.
-    pub(crate) fn restart(&mut self, first: &JournalUpdate) -> Result<(), QuorumError> {
-        *self = Journal::rewrite(&self.disk, &self.path, first)?;
+    pub(crate) fn restart(&mut self, first: &RaftJournalUpdate) -> Result<(), QuorumError> {
+        *self = RaftJournal::rewrite(&self.disk, &self.path, first)?;
         Ok(())
     }
 
@@ -151,12 +151,12 @@ impl Journal {
 
 /// The new vote, term and log entries of the node that one frame of the journal makes durable.
 #[derive(Debug, Clone, PartialEq, Default)]
-pub(crate) struct JournalUpdate {
+pub(crate) struct RaftJournalUpdate {
     pub(crate) hard_state: Option<HardState>,
     pub(crate) entries: Vec<Entry>,
 }
 
-impl JournalUpdate {
+impl RaftJournalUpdate {
     /// Returns the commit index in the update; 0 if there is none.
     fn commit(&self) -> u64 {
         self.hard_state.as_ref().map_or(0, |state| state.commit)
@@ -169,17 +169,17 @@ impl JournalUpdate {
         w.into_bytes()
     }
 
-    fn decode(bytes: &[u8]) -> Result<JournalUpdate, DecodeError> {
+    fn decode(bytes: &[u8]) -> Result<RaftJournalUpdate, DecodeError> {
         let mut r = Reader::new(bytes);
         let hard_state = r.option(codec::hard_state)?;
         let entries = r.list(codec::entry)?;
         r.finish()?;
-        Ok(JournalUpdate { hard_state, entries })
+        Ok(RaftJournalUpdate { hard_state, entries })
     }
 
     /// Adds a later update to this one. Its hard state and entries replace earlier ones. Returns `false` if entries are
     /// missing in between.
-    fn merge(&mut self, later: JournalUpdate) -> bool {
+    fn merge(&mut self, later: RaftJournalUpdate) -> bool {
         if later.hard_state.is_some() {
             self.hard_state = later.hard_state;
         }
@@ -206,14 +206,14 @@ impl JournalUpdate {
 
 /// Replaces the journal file durably by one that contains only the update `first`, and returns its length in bytes.
 /// Reserves no disk space.
-pub(crate) fn write(disk: &Disk, path: &Path, first: &JournalUpdate) -> Result<u64, QuorumError> {
+pub(crate) fn write(disk: &Disk, path: &Path, first: &RaftJournalUpdate) -> Result<u64, QuorumError> {
     let bytes = frame::encode(0, &first.encode());
     disk.write_atomic(path, &bytes).map_err(|source| QuorumError::Io { path: path.to_owned(), source })?;
     Ok(bytes.len() as u64)
 }
 
 /// Reads the journal file and merges all its updates into one.
-pub(crate) fn read(disk: &Disk, path: &Path) -> Result<JournalUpdate, OpenError> {
+pub(crate) fn read(disk: &Disk, path: &Path) -> Result<RaftJournalUpdate, OpenError> {
     let bytes = disk.read(path).map_err(|source| OpenError::Io { path: path.to_owned(), source })?;
     let damaged = |what: String| OpenError::Damaged { path: path.to_owned(), what };
     let payloads = frame::scan(&bytes).map_err(|e| damaged(e.to_string()))?;
@@ -222,9 +222,9 @@ pub(crate) fn read(disk: &Disk, path: &Path) -> Result<JournalUpdate, OpenError>
     if cut > 0 {
         tracing::warn!("{} ends with {cut} bytes of an interrupted write; they are ignored", path.display());
     }
-    let mut sum = JournalUpdate::default();
+    let mut sum = RaftJournalUpdate::default();
     for payload in payloads {
-        let update = JournalUpdate::decode(payload)
+        let update = RaftJournalUpdate::decode(payload)
             .map_err(|error| OpenError::Decode { path: path.to_owned(), source: error.into() })?;
         if !sum.merge(update) {
             return Err(damaged("entries are missing between two frames".into()));

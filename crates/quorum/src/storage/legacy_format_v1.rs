@@ -21,7 +21,7 @@ use record::{BrokerId, Offset, Uuid};
 
 use super::deleted_topic_ids::DeletedTopicIds;
 use super::journal;
-use super::journal::JournalUpdate;
+use super::journal::RaftJournalUpdate;
 use super::raft_snapshot_file::{RaftLogPosition, epoch};
 use crate::codec;
 use crate::error::{OpenError, QuorumError, SnapshotError};
@@ -40,17 +40,17 @@ const GUARD_STATE: [u8; 5] = [0, 0, 1, 255, 0];
 const GUARD_TEXT: &str = "\nA newer version of Ottla wrote this directory. Upgrade this node first.\n";
 
 /// The content of the file `snapshot` in a directory with cluster metadata.
-pub(crate) enum DowngradeGuard {
+pub(crate) enum DowngradeGuardFile {
     /// The file is the guard, so the directory has the present format.
     InPlace,
     /// The file is missing. The directory is new, or its creation was interrupted.
     Missing,
     /// The file belongs to data format 1, and the directory must be converted.
-    Format1(Box<Format1State>),
+    Format1(Box<LegacyFormatMetadata>),
 }
 
 /// The cluster metadata that was read from files of data format 1.
-pub(crate) struct Format1State {
+pub(crate) struct LegacyFormatMetadata {
     pub(crate) node: BrokerId,
     pub(crate) directory: Uuid,
     /// The position in the Raft log of the last entry that the state includes.
@@ -61,20 +61,20 @@ pub(crate) struct Format1State {
 }
 
 /// Reads the file `snapshot` in `dir`, and the log if both have data format 1.
-pub(crate) fn guard(disk: &Disk, dir: &Path) -> Result<DowngradeGuard, OpenError> {
+pub(crate) fn guard(disk: &Disk, dir: &Path) -> Result<DowngradeGuardFile, OpenError> {
     let (path, log) = (dir.join(SNAPSHOT), dir.join(LOG));
     let exists = |path: &Path| disk.exists(path).map_err(|source| OpenError::Io { path: path.to_owned(), source });
     if !exists(&path)? {
-        return Ok(DowngradeGuard::Missing);
+        return Ok(DowngradeGuardFile::Missing);
     }
     let bytes = disk.read(&path).map_err(|source| OpenError::Io { path: path.clone(), source })?;
     let damaged = |path: &Path, what: &str| OpenError::Damaged { path: path.to_owned(), what: what.to_owned() };
     let body = codec::check(MAGIC, &bytes).ok_or_else(|| damaged(&path, "its checksum is wrong"))?;
-    let snapshot = Format1Snapshot::decode(body)
+    let snapshot = LegacyFormatSnapshot::decode(body)
         .map_err(|error| OpenError::Decode { path: path.clone(), source: error.into() })?;
     // The guard has the magic number and the frame of a real snapshot. Only its content tells them apart.
     if snapshot.state.starts_with(&GUARD_STATE) {
-        return Ok(DowngradeGuard::InPlace);
+        return Ok(DowngradeGuardFile::InPlace);
     }
     if !exists(&log)? {
         return Err(damaged(&log, "it is missing"));
@@ -86,19 +86,19 @@ pub(crate) fn guard(disk: &Disk, dir: &Path) -> Result<DowngradeGuard, OpenError
         return Err(damaged(&log, "entries are missing after the snapshot"));
     }
     let state = snapshot.with(entries).map_err(|source| OpenError::Decode { path: path.clone(), source })?;
-    Ok(DowngradeGuard::Format1(Box::new(state)))
+    Ok(DowngradeGuardFile::Format1(Box::new(state)))
 }
 
 /// The content of the file `snapshot`, whose state is not decoded yet.
-struct Format1Snapshot<'a> {
+struct LegacyFormatSnapshot<'a> {
     node: BrokerId,
     directory: Uuid,
     position: RaftLogPosition,
     state: &'a [u8],
 }
 
-impl Format1Snapshot<'_> {
-    fn decode(body: &[u8]) -> Result<Format1Snapshot<'_>, DecodeError> {
+impl LegacyFormatSnapshot<'_> {
+    fn decode(body: &[u8]) -> Result<LegacyFormatSnapshot<'_>, DecodeError> {
         let mut r = Reader::new(body);
         // The number of the node in the Raft engine, which does not permit 0.
         let node = r.u64()?.checked_sub(1).and_then(|node| i32::try_from(node).ok());
@@ -108,12 +108,12 @@ impl Format1Snapshot<'_> {
         codec::conf_state(&mut r)?; // Always the node alone.
         let state = r.bytes()?;
         r.finish()?;
-        Ok(Format1Snapshot { node, directory, position, state })
+        Ok(LegacyFormatSnapshot { node, directory, position, state })
     }
 
     /// Returns the metadata after all entries of the journal `log`. The node was the only voter, so they are all
     /// committed.
-    fn with(self, log: JournalUpdate) -> Result<Format1State, SnapshotError> {
+    fn with(self, log: RaftJournalUpdate) -> Result<LegacyFormatMetadata, SnapshotError> {
         let mut r = Reader::new(self.state);
         r.list(|r| Ok((r.u64()?, r.uuid()?)))?; // The node and its directory.
         let mut image = legacy_format_v1::Image::restore(r.u64()?, &mut r)?;
@@ -131,7 +131,7 @@ impl Format1Snapshot<'_> {
         let image = image.convert(LogEnd { offset: Offset(offset), epoch: epoch(position.term) })?;
         // The vote names the node by its number in format 1, which no member has any more.
         let hard_state = HardState { vote: raft::INVALID_ID, ..log.hard_state.unwrap_or_default() };
-        Ok(Format1State { node: self.node, directory: self.directory, position, hard_state, image, removed })
+        Ok(LegacyFormatMetadata { node: self.node, directory: self.directory, position, hard_state, image, removed })
     }
 }
 

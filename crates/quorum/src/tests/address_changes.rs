@@ -4,7 +4,7 @@ use metadata::Voter;
 
 use super::simulated_network::{SimulatedNetwork, port};
 use super::*;
-use crate::{MembershipChange, RaftMessageError, Roster, RosterVerdict};
+use crate::{MembershipChange, RaftMessageError, Roster, RosterComparisonResult};
 
 fn roster(quorum: &Quorum) -> Roster {
     Roster::of(&quorum.status(), quorum.member(), quorum.member().directory)
@@ -25,7 +25,7 @@ impl SimulatedNetwork {
             for (from, to) in pairs.iter().flat_map(|&(one, other)| [(one, other), (other, one)]) {
                 let theirs = Roster { has_vacated, ..roster(&self.nodes[&from]) };
                 let theirs = Roster::decode(&theirs.encode()).unwrap();
-                assert_eq!(roster(&self.nodes[&to]).judge(&theirs), RosterVerdict::Current);
+                assert_eq!(roster(&self.nodes[&to]).judge(&theirs), RosterComparisonResult::Current);
                 self.node(to).meet(&theirs);
             }
             self.tick(1);
@@ -48,8 +48,8 @@ fn a_member_moves_when_the_holder_of_its_address_is_silent_and_that_never_return
         network.tick(1);
     }
     assert_eq!(network.nodes[&1].status().standing.moved, [], "the original runs");
-    assert_eq!(roster(&copy).judge(&roster(&network.nodes[&3])), RosterVerdict::Copy);
-    assert_eq!(roster(&network.nodes[&3]).judge(&roster(&copy)), RosterVerdict::Current);
+    assert_eq!(roster(&copy).judge(&roster(&network.nodes[&3])), RosterComparisonResult::Copy);
+    assert_eq!(roster(&network.nodes[&3]).judge(&roster(&copy)), RosterComparisonResult::Current);
 
     original = network.nodes.insert(3, copy).unwrap();
     network.introduce(&[(3, 1)], false, 25);
@@ -60,7 +60,7 @@ fn a_member_moves_when_the_holder_of_its_address_is_silent_and_that_never_return
     assert!(network.nodes[&3].status().standing.is_settled);
 
     network.nodes.remove(&3);
-    assert_eq!(roster(&original).judge(&roster(&network.nodes[&1])), RosterVerdict::Displaced);
+    assert_eq!(roster(&original).judge(&roster(&network.nodes[&1])), RosterComparisonResult::Displaced);
     network.nodes.remove(&1);
     network.tick(60);
     network.node(2).meet(&Roster { has_vacated: true, ..roster(&original) });
@@ -200,5 +200,5 @@ fn a_sole_voter_takes_nothing_from_another_leader() {
     let mut sent = network.node(leader).ready().unwrap().messages;
     sent.retain(|message| message.to().node.0 == 1);
     assert!(matches!(restored.step(sent.remove(0)), Err(RaftMessageError::NoVoter(_))));
-    assert_eq!(roster(&restored).judge(&roster(&network.nodes[&leader])), RosterVerdict::Outdated);
+    assert_eq!(roster(&restored).judge(&roster(&network.nodes[&leader])), RosterComparisonResult::Outdated);
 }

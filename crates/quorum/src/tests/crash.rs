@@ -12,7 +12,7 @@ struct AcknowledgedWrites {
 
 #[test]
 fn what_was_acknowledged_survives_every_crash() {
-    let small = Options { compact_after_bytes: 400, ..options(1, QuorumBootstrapMode::Bootstrap) };
+    let small = QuorumOptions { compact_after_bytes: 400, ..options(1, QuorumBootstrapMode::Bootstrap) };
     let sim = disk();
     sim.forget_history();
     let mut acknowledged = vec![AcknowledgedWrites { level: 0, ops: 0 }];
@@ -37,7 +37,7 @@ fn what_was_acknowledged_survives_every_crash() {
 
 /// Opens the quorum after a crash, commits a record and opens the quorum again. Returns the feature level that the
 /// first opening found, which shows the last surviving record.
-fn recover(disk: &SimDisk, options: &Options) -> i16 {
+fn recover(disk: &SimDisk, options: &QuorumOptions) -> i16 {
     let mut quorum = open_with(disk, options, 100).unwrap();
     let level = level_of(&quorum);
     commit(&mut quorum, 1_000);

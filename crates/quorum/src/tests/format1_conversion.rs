@@ -5,10 +5,10 @@
 //! entries in its log, the other had been compacted before.
 
 use host::OpenMode;
-use host::sim::{DiskOperationKind, Fault, InjectedFailure};
+use host::sim::{DiskFault, DiskOperationKind, InjectedDiskFailure};
 use metadata::Image;
 use metadata::codec::{DecodeError, Reader};
-use metadata::legacy_format_v1::{self, ConvertError};
+use metadata::legacy_format_v1::{self, Format1ConversionError};
 use record::{LeaderEpoch, ProducerId};
 
 use super::*;
@@ -127,7 +127,7 @@ fn a_failed_conversion_leaves_the_old_files() {
     {
         for failing in 0..3 {
             let sim = GOLDEN[0].disk();
-            sim.inject(Fault::next(kind, InjectedFailure::NoSpace).after(failing));
+            sim.inject(DiskFault::next(kind, InjectedDiskFailure::NoSpace).after(failing));
             if open_with(&sim, &options(1, QuorumBootstrapMode::Bootstrap), 100).is_err() {
                 assert!(read(&sim, "snapshot") == GOLDEN[0].snapshot && read(&sim, "log") == GOLDEN[0].log);
             }
@@ -180,7 +180,7 @@ fn refuses(snapshot: &[u8]) -> bool {
     r.finish().unwrap();
     state.list(|r| Ok((r.u64()?, r.uuid()?))).unwrap();
     let restored = legacy_format_v1::Image::restore(state.u64().unwrap(), &mut state);
-    let unknown = ConvertError::Decode(DecodeError::UnknownRecord { kind: 255, version: 0 });
+    let unknown = Format1ConversionError::Decode(DecodeError::UnknownRecord { kind: 255, version: 0 });
     restored.is_err_and(|error| error == unknown)
 }
 

@@ -5,7 +5,7 @@ use record::Offset;
 
 use super::simulated_network::{SimulatedNetwork, port};
 use super::*;
-use crate::{ChangeError, MemberId, MembershipChange, RaftMessageError};
+use crate::{MemberId, MembershipChange, MembershipChangeError, RaftMessageError};
 
 #[test]
 fn all_members_learn_the_endpoints_of_the_others() {
@@ -65,7 +65,7 @@ fn a_node_that_lost_its_directory_returns_as_a_new_member() {
     network.change(&MembershipChange::AddLearner(new.clone()));
     assert_eq!(level_of(&network.nodes[&3]), 2);
     let refused = network.node(1).change(&MembershipChange::AddVoter(new.clone()));
-    assert!(matches!(refused, Err(ChangeError::NodeVotes(member)) if member == lost));
+    assert!(matches!(refused, Err(MembershipChangeError::NodeVotes(member)) if member == lost));
     network.change(&MembershipChange::Remove(lost));
     assert_eq!(network.voters(1), [1, 2]);
     network.change(&MembershipChange::AddVoter(new));
@@ -85,7 +85,7 @@ fn a_new_voter_counts_after_a_restart_of_all() {
     network.nodes.remove(&1);
     for node in [2, 3] {
         network.nodes.remove(&node);
-        let disk = network.disks[&node].power_failure(host::sim::SurvivingChanges::None);
+        let disk = network.disks[&node].power_failure(host::sim::PowerLossOutcome::None);
         network.start(node, QuorumBootstrapMode::Join, disk);
     }
     network.tick(60);
@@ -142,19 +142,25 @@ fn changes_that_make_no_sense_are_refused() {
     let unknown = metadata::Voter { directory: stranger.directory, ..second.clone() };
     let refuse = |network: &mut SimulatedNetwork, change| network.node(1).change(&change).unwrap_err();
     assert!(
-        matches!(refuse(&mut network, MembershipChange::Remove(stranger)), ChangeError::UnknownMember(id) if id == stranger)
+        matches!(refuse(&mut network, MembershipChange::Remove(stranger)), MembershipChangeError::UnknownMember(id) if id == stranger)
     );
     assert!(
-        matches!(refuse(&mut network, MembershipChange::Update(unknown)), ChangeError::UnknownMember(id) if id == stranger)
+        matches!(refuse(&mut network, MembershipChange::Update(unknown)), MembershipChangeError::UnknownMember(id) if id == stranger)
     );
     assert!(matches!(
         refuse(&mut network, MembershipChange::Remove((&leader).into())),
-        ChangeError::LeaderLeaves(BrokerId(1))
+        MembershipChangeError::LeaderLeaves(BrokerId(1))
     ));
-    assert!(matches!(refuse(&mut network, MembershipChange::AddLearner(second.clone())), ChangeError::NodeVotes(_)));
-    assert!(matches!(network.node(2).change(&MembershipChange::Update(second.clone())), Err(ChangeError::NotLeader)));
+    assert!(matches!(
+        refuse(&mut network, MembershipChange::AddLearner(second.clone())),
+        MembershipChangeError::NodeVotes(_)
+    ));
+    assert!(matches!(
+        network.node(2).change(&MembershipChange::Update(second.clone())),
+        Err(MembershipChangeError::NotLeader)
+    ));
     network.node(1).change(&MembershipChange::Update(second.clone())).unwrap();
-    assert!(matches!(refuse(&mut network, MembershipChange::Update(second)), ChangeError::InProgress));
+    assert!(matches!(refuse(&mut network, MembershipChange::Update(second)), MembershipChangeError::InProgress));
     network.settle();
     network.commit(1);
 }

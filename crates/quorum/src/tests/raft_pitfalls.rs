@@ -2,7 +2,7 @@
 
 use super::simulated_network::SimulatedNetwork;
 use super::*;
-use crate::{ChangeError, MembershipChange, ProposeError};
+use crate::{MembershipChange, MembershipChangeError, ProposeError};
 
 #[test]
 fn three_nodes_agree() {
@@ -46,7 +46,7 @@ fn compaction_keeps_what_is_acknowledged_but_not_committed() {
     network.node(2).compact().unwrap();
     assert_eq!(level_of(&network.nodes[&2]), 1);
     network.nodes.remove(&2);
-    let disk = network.disks[&2].power_failure(host::sim::SurvivingChanges::None);
+    let disk = network.disks[&2].power_failure(host::sim::PowerLossOutcome::None);
     network.start(2, QuorumBootstrapMode::Join, disk);
     assert_eq!(network.nodes[&2].engine.raft.raft_log.last_index(), proposed);
     network.cut.clear();
@@ -86,7 +86,7 @@ fn trap_3_a_leader_is_not_removed_before_it_hands_over() {
     let mut network = SimulatedNetwork::of_three();
     let first = network.id(1);
     let refused = network.node(1).change(&MembershipChange::Remove(first));
-    assert!(matches!(refused, Err(ChangeError::LeaderLeaves(BrokerId(1)))));
+    assert!(matches!(refused, Err(MembershipChangeError::LeaderLeaves(BrokerId(1)))));
     network.node(1).transfer_leader(BrokerId(3));
     network.settle();
     assert_eq!(network.leader(), 3);

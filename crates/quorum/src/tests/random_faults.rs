@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use host::Rng;
-use host::sim::SurvivingChanges;
+use host::sim::PowerLossOutcome;
 use metadata::records::TopicRecord;
 use metadata::{Batch, Voter};
 use record::Offset;
@@ -169,7 +169,7 @@ impl Simulation {
 
     /// Cuts the power of a node, which starts again with a random part of what it had not synced.
     fn crash(&mut self, node: i32) {
-        let subset = SurvivingChanges::Random(self.rng.next_u64());
+        let subset = PowerLossOutcome::Random(self.rng.next_u64());
         let disk = self.nodes[&node].disk.power_failure(subset);
         self.start(node, QuorumBootstrapMode::Join, disk);
     }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use host::sim::SurvivingChanges;
+use host::sim::PowerLossOutcome;
 use metadata::Voter;
 use metadata::records::VoterEndpoint;
 use raft::eraftpb::MessageType;
@@ -60,7 +60,7 @@ impl SimulatedNetwork {
         self.starts += 1;
         let port = *self.ports.entry(node).or_insert(9000 + self.starts as u16);
         let endpoints = vec![VoterEndpoint { listener: "CONTROLLER".into(), host: "localhost".into(), port }];
-        let options = Options { endpoints, ..options(node, start) };
+        let options = QuorumOptions { endpoints, ..options(node, start) };
         self.nodes.insert(node, open_with(&disk, &options, 10 * self.starts).unwrap());
         self.disks.insert(node, disk);
     }
@@ -160,7 +160,7 @@ impl SimulatedNetwork {
         if messages.is_empty() || self.voters(node) == [node] {
             return;
         }
-        let cut = self.disks[&node].power_failure(SurvivingChanges::None);
+        let cut = self.disks[&node].power_failure(PowerLossOutcome::None);
         let recovered = open_with(&cut, &options(node, QuorumBootstrapMode::Join), 99).unwrap();
         let raft = &recovered.engine.raft;
         for message in messages.iter().map(|message| &message.inner).filter(|message| !message.reject) {

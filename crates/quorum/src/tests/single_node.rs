@@ -1,8 +1,8 @@
 //! A quorum with a single node commits, compacts and restores the metadata log.
 
-use host::sim::{DiskOperationKind, Fault, InjectedFailure, SurvivingChanges};
+use host::sim::{DiskFault, DiskOperationKind, InjectedDiskFailure, PowerLossOutcome};
 use metadata::records::{BrokerRegistrationChangeRecord, RemoveTopicRecord, TopicRecord};
-use metadata::{ApplyError, Batch};
+use metadata::{Batch, RecordApplyError};
 use record::{LeaderEpoch, Offset};
 
 use super::*;
@@ -49,7 +49,7 @@ fn a_node_that_opens_again_knows_everything() {
 #[test]
 fn the_journal_is_compacted() {
     let sim = disk();
-    let small = Options { compact_after_bytes: 300, ..options(1, QuorumBootstrapMode::Bootstrap) };
+    let small = QuorumOptions { compact_after_bytes: 300, ..options(1, QuorumBootstrapMode::Bootstrap) };
     let mut quorum = open_with(&sim, &small, 100).unwrap();
     for number in 1..50 {
         commit(&mut quorum, number);
@@ -77,7 +77,7 @@ fn a_batch_that_cannot_be_applied_is_not_proposed() {
     let mut quorum = open(&disk());
     let unknown = BrokerRegistrationChangeRecord { broker_id: BrokerId(9), ..Default::default() };
     let refused = quorum.propose(vec![unknown.into()], NOW_MS);
-    assert!(matches!(refused, Err(ProposeError::Apply(ApplyError::UnknownBroker(BrokerId(9))))));
+    assert!(matches!(refused, Err(ProposeError::Apply(RecordApplyError::UnknownBroker(BrokerId(9))))));
     commit(&mut quorum, 1);
 }
 
@@ -143,7 +143,7 @@ fn a_failed_write_or_fsync_stops_the_node() {
         let sim = disk();
         let mut quorum = open(&sim);
         commit(&mut quorum, 1);
-        sim.inject(Fault::next(kind, InjectedFailure::Io));
+        sim.inject(DiskFault::next(kind, InjectedDiskFailure::Io));
         quorum.propose(level(2), NOW_MS).unwrap();
         assert!(matches!(quorum.ready(), Err(QuorumError::Io { .. })));
         assert!(matches!(quorum.ready(), Err(QuorumError::Stopped)));
@@ -157,7 +157,7 @@ fn a_failed_write_or_fsync_stops_the_node() {
         let seen = level_of(&again);
         commit(&mut again, 4);
         drop(again);
-        let recovered = open(&restarted.power_failure(SurvivingChanges::None));
+        let recovered = open(&restarted.power_failure(PowerLossOutcome::None));
         assert!([1, 2].contains(&seen));
         assert_eq!(level_of(&recovered), 4);
     }
@@ -209,7 +209,7 @@ fn a_full_disk_refuses_a_batch_and_takes_it_when_there_is_room() {
             TopicRecord { name: format!("topic-with-a-long-name-{number}").into(), topic_id: id(number) }.into()
         })
         .collect();
-    sim.inject(Fault::next(DiskOperationKind::Allocate, InjectedFailure::NoSpace).times(2));
+    sim.inject(DiskFault::next(DiskOperationKind::Allocate, InjectedDiskFailure::NoSpace).times(2));
     assert!(matches!(quorum.propose(large.clone(), NOW_MS), Err(ProposeError::StorageFull)));
     // Small batches fit in the reserved space.
     commit(&mut quorum, 2);
@@ -233,7 +233,7 @@ fn a_node_opens_on_a_full_disk_and_goes_on_in_its_reserve() {
     }
     sim.set_capacity(1 << 30);
     assert_eq!(level_of(&open(&sim)), 19);
-    assert_eq!(level_of(&open(&sim.power_failure(SurvivingChanges::None))), 19);
+    assert_eq!(level_of(&open(&sim.power_failure(PowerLossOutcome::None))), 19);
 }
 
 #[test]
@@ -262,7 +262,7 @@ fn a_compaction_that_finds_no_room_is_no_failure() {
     let mut quorum = open(&sim);
     commit(&mut quorum, 1);
     // The journal is already open, so the state is the next file that is opened.
-    sim.inject(Fault::next(DiskOperationKind::Open, InjectedFailure::NoSpace));
+    sim.inject(DiskFault::next(DiskOperationKind::Open, InjectedDiskFailure::NoSpace));
     quorum.compact().unwrap();
     commit(&mut quorum, 2);
     assert_eq!(level_of(&open(&sim)), 2);

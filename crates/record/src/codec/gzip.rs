@@ -7,7 +7,7 @@ use flate2::write::GzEncoder;
 
 use super::compression::Compression;
 use super::error::CodecError;
-use super::output_buffer::{OutputBuffer, PIECE_LEN};
+use super::output_buffer::{DecompressionBuffer, PIECE_LEN};
 
 pub(super) fn decompress(input: &[u8], allowed: usize, out: &mut Vec<u8>) -> Result<(), CodecError> {
     // One byte more than allowed distinguishes data that is too long from data that just fits.
@@ -28,7 +28,7 @@ impl<'a> GzipDecoder<'a> {
     }
 
     /// Appends the next piece of decompressed data to `output`. Returns `false` at the end of the input.
-    pub(super) fn more(&mut self, output: &mut OutputBuffer<'_>) -> Result<bool, CodecError> {
+    pub(super) fn more(&mut self, output: &mut DecompressionBuffer<'_>) -> Result<bool, CodecError> {
         let left = output.left();
         let read = self.0.read(output.room(PIECE_LEN.min(left + 1))).map_err(corrupt)?;
         if read > left {

@@ -17,7 +17,7 @@ use twox_hash::XxHash32;
 
 use super::compression::Compression;
 use super::error::CodecError;
-use super::output_buffer::OutputBuffer;
+use super::output_buffer::DecompressionBuffer;
 
 const MAGIC: [u8; 4] = 0x184D_2204u32.to_le_bytes();
 /// The flags in the header of the LZ4 frames that are written: version 1 and independent blocks. There are no
@@ -34,7 +34,7 @@ const MAX_RATIO: usize = 255;
 
 pub(super) fn decompress(input: &[u8], allowed: usize, out: &mut Vec<u8>) -> Result<(), CodecError> {
     let mut frames = Lz4Decoder::new(input);
-    let mut output = OutputBuffer { bytes: out, len: 0, allowed };
+    let mut output = DecompressionBuffer { bytes: out, len: 0, allowed };
     while frames.more(&mut output)? {}
     let len = output.len;
     out.truncate(len);
@@ -73,7 +73,7 @@ fn compress_block(block: &[u8], table: &mut CompressTable, out: &mut Vec<u8>) {
 
 /// A decompression of LZ4 frames, block by block.
 pub(super) struct Lz4Decoder<'a> {
-    input: CompressedInput<'a>,
+    input: Lz4Input<'a>,
     /// The LZ4 frame that is being decompressed; `None` between two frames.
     frame: Option<Lz4Frame>,
     is_over: bool,
@@ -81,12 +81,12 @@ pub(super) struct Lz4Decoder<'a> {
 
 impl<'a> Lz4Decoder<'a> {
     pub(super) fn new(input: &'a [u8]) -> Lz4Decoder<'a> {
-        Lz4Decoder { input: CompressedInput(input), frame: None, is_over: false }
+        Lz4Decoder { input: Lz4Input(input), frame: None, is_over: false }
     }
 
     /// Appends the next decompressed block to `output`, or reads the end of a frame. Returns `false` after the last
     /// frame. The output must still contain the last [`WINDOW_LEN`] bytes.
-    pub(super) fn more(&mut self, output: &mut OutputBuffer<'_>) -> Result<bool, CodecError> {
+    pub(super) fn more(&mut self, output: &mut DecompressionBuffer<'_>) -> Result<bool, CodecError> {
         if self.is_over {
             return Ok(false);
         }
@@ -117,7 +117,7 @@ struct Lz4Frame {
 }
 
 impl Lz4Frame {
-    fn read(input: &mut CompressedInput<'_>) -> Result<Lz4Frame, CodecError> {
+    fn read(input: &mut Lz4Input<'_>) -> Result<Lz4Frame, CodecError> {
         if input.chunk()? != MAGIC {
             return Err(corrupt("no frame begins where one should"));
         }
@@ -148,8 +148,8 @@ impl Lz4Frame {
     /// blocks.
     fn decompress_block(
         &mut self,
-        input: &mut CompressedInput<'_>,
-        output: &mut OutputBuffer<'_>,
+        input: &mut Lz4Input<'_>,
+        output: &mut DecompressionBuffer<'_>,
     ) -> Result<bool, CodecError> {
         let size = u32::from_le_bytes(input.chunk()?);
         if size == 0 {
@@ -175,7 +175,7 @@ impl Lz4Frame {
         Ok(true)
     }
 
-    fn check_content(&self, input: &mut CompressedInput<'_>) -> Result<(), CodecError> {
+    fn check_content(&self, input: &mut Lz4Input<'_>) -> Result<(), CodecError> {
         if self.content_size.is_some_and(|size| size != self.len) {
             return Err(corrupt("the content has not the size that the frame says"));
         }
@@ -189,9 +189,9 @@ impl Lz4Frame {
 }
 
 /// The compressed bytes of LZ4 frames that are not read yet.
-struct CompressedInput<'a>(&'a [u8]);
+struct Lz4Input<'a>(&'a [u8]);
 
-impl<'a> CompressedInput<'a> {
+impl<'a> Lz4Input<'a> {
     fn chunk<const N: usize>(&mut self) -> Result<[u8; N], CodecError> {
         let (chunk, rest) = self.0.split_first_chunk().ok_or_else(|| corrupt("the frame is cut off"))?;
         self.0 = rest;
@@ -207,7 +207,7 @@ impl<'a> CompressedInput<'a> {
 
 /// Appends `block`, which its LZ4 frame stores uncompressed, to `output`. Returns an error if the block is longer than
 /// `max_block_len`, the limit in the frame's header.
-fn copy(block: &[u8], max_block_len: usize, output: &mut OutputBuffer<'_>) -> Result<(), CodecError> {
+fn copy(block: &[u8], max_block_len: usize, output: &mut DecompressionBuffer<'_>) -> Result<(), CodecError> {
     if block.len() > max_block_len {
         return Err(corrupt("a block is larger than the frame says"));
     }
@@ -225,7 +225,7 @@ fn decompress_block(
     block: &[u8],
     max_block_len: usize,
     window: usize,
-    output: &mut OutputBuffer<'_>,
+    output: &mut DecompressionBuffer<'_>,
 ) -> Result<(), CodecError> {
     // The frame may claim blocks of 4 MiB. The bytes that are really there bound the memory.
     let block_room = max_block_len.min(block.len().saturating_mul(MAX_RATIO));
@@ -246,7 +246,7 @@ fn decompress_block(
     }
 }
 
-fn too_large(output: &OutputBuffer<'_>) -> CodecError {
+fn too_large(output: &DecompressionBuffer<'_>) -> CodecError {
     CodecError::TooLarge { codec: Compression::Lz4, allowed: output.allowed }
 }
 

@@ -5,7 +5,7 @@ pub(super) const PIECE_LEN: usize = 64 << 10;
 
 /// The buffer that a codec decompresses into. `bytes` may be longer than `len`, so that its memory is zeroed once and
 /// not for each block.
-pub(super) struct OutputBuffer<'a> {
+pub(super) struct DecompressionBuffer<'a> {
     pub(super) bytes: &'a mut Vec<u8>,
     /// The number of decompressed bytes in `bytes`.
     pub(super) len: usize,
@@ -13,7 +13,7 @@ pub(super) struct OutputBuffer<'a> {
     pub(super) allowed: usize,
 }
 
-impl OutputBuffer<'_> {
+impl DecompressionBuffer<'_> {
     /// Returns the number of bytes that may still be decompressed before the limit `allowed` is reached.
     pub(super) fn left(&self) -> usize {
         self.allowed - self.len

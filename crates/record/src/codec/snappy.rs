@@ -9,7 +9,7 @@ use snap::raw::{Decoder, Encoder, decompress_len, max_compress_len};
 
 use super::compression::Compression;
 use super::error::CodecError;
-use super::output_buffer::OutputBuffer;
+use super::output_buffer::DecompressionBuffer;
 
 const XERIAL_MAGIC: [u8; 8] = *b"\x82SNAPPY\0";
 const XERIAL_HEADER_LEN: usize = 16;
@@ -22,7 +22,7 @@ const MAX_RATIO: usize = 22;
 
 pub(super) fn decompress(input: &[u8], allowed: usize, out: &mut Vec<u8>) -> Result<(), CodecError> {
     let mut blocks = SnappyDecoder::new(input);
-    let mut output = OutputBuffer { bytes: out, len: 0, allowed };
+    let mut output = DecompressionBuffer { bytes: out, len: 0, allowed };
     while blocks.more(&mut output)? {}
     let len = output.len;
     out.truncate(len);
@@ -46,7 +46,7 @@ impl<'a> SnappyDecoder<'a> {
     }
 
     /// Decompresses the next block of the input and appends it to `output`. Returns `false` if no block is left.
-    pub(super) fn more(&mut self, output: &mut OutputBuffer<'_>) -> Result<bool, CodecError> {
+    pub(super) fn more(&mut self, output: &mut DecompressionBuffer<'_>) -> Result<bool, CodecError> {
         let block = match self {
             SnappyDecoder::Raw(block) => block.take(),
             SnappyDecoder::Xerial([]) => None,
@@ -69,7 +69,7 @@ fn split_block(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
 
 /// Decompresses the Snappy block `block` and appends the result to `output`. Memory for the length that the block
 /// claims is reserved only if the block can hold so much.
-fn decompress_block(block: &[u8], output: &mut OutputBuffer<'_>) -> Result<(), CodecError> {
+fn decompress_block(block: &[u8], output: &mut DecompressionBuffer<'_>) -> Result<(), CodecError> {
     let claimed = decompress_len(block).map_err(corrupt)?;
     if claimed > block.len().saturating_mul(MAX_RATIO) {
         return Err(corrupt("a block claims more than it can hold"));

@@ -2,7 +2,7 @@
 
 use super::compression::Compression;
 use super::error::CodecError;
-use super::output_buffer::{OutputBuffer, PIECE_LEN};
+use super::output_buffer::{DecompressionBuffer, PIECE_LEN};
 use super::{gzip, lz4, snappy, zstd};
 
 /// The records of a batch, which are decompressed piece by piece.
@@ -71,7 +71,7 @@ impl<'a> Decompressor<'a> {
         self.make_room();
         let before = self.end;
         // The limit counts all pieces together, although the buffer holds only the last ones.
-        let mut output = OutputBuffer { bytes: &mut self.bytes, len: before, allowed: before + self.left };
+        let mut output = DecompressionBuffer { bytes: &mut self.bytes, len: before, allowed: before + self.left };
         let mut is_over = false;
         // An empty block or the end of a frame gives no bytes, and isn't the end of the input.
         while !is_over && output.len == before {
@@ -103,7 +103,7 @@ impl<'a> Decompressor<'a> {
 impl CodecDecoder<'_> {
     /// Appends another piece of decompressed data, which may be empty, to `output`. Returns `false` at the end of the
     /// input.
-    fn more(&mut self, output: &mut OutputBuffer<'_>) -> Result<bool, CodecError> {
+    fn more(&mut self, output: &mut DecompressionBuffer<'_>) -> Result<bool, CodecError> {
         match self {
             CodecDecoder::Plain(input) => {
                 let (piece, rest) = input.split_at(input.len().min(PIECE_LEN));

@@ -10,7 +10,7 @@ use zstd::zstd_safe::compress_bound;
 
 use super::compression::Compression;
 use super::error::CodecError;
-use super::output_buffer::{OutputBuffer, PIECE_LEN};
+use super::output_buffer::{DecompressionBuffer, PIECE_LEN};
 
 /// The largest accepted window of a frame, as a power of two: 128 MiB. The highest levels of zstd write such frames,
 /// and Apache Kafka reads them. Memory grows with the decompressed data, not with the window that a frame claims.
@@ -31,18 +31,18 @@ thread_local! {
 }
 
 pub(super) fn decompress(input: &[u8], allowed: usize, out: &mut Vec<u8>) -> Result<(), CodecError> {
-    decompress_frames(&mut BorrowedDecoder::new()?, input, allowed, out)
+    decompress_frames(&mut BorrowedZstdDecoder::new()?, input, allowed, out)
 }
 
 /// The zstd decoder of this thread, borrowed until this value is dropped.
-struct BorrowedDecoder {
+struct BorrowedZstdDecoder {
     decoder: Option<Decoder<'static>>,
     /// The number of bytes that the decoder has decompressed since it was borrowed.
     len: usize,
 }
 
-impl BorrowedDecoder {
-    fn new() -> Result<BorrowedDecoder, CodecError> {
+impl BorrowedZstdDecoder {
+    fn new() -> Result<BorrowedZstdDecoder, CodecError> {
         let mut decoder = match DECODER.take() {
             Some(decoder) => decoder,
             None => Decoder::new().map_err(corrupt)?,
@@ -50,7 +50,7 @@ impl BorrowedDecoder {
         // An error may have left the decoder within a frame.
         decoder.reinit().map_err(corrupt)?;
         decoder.set_parameter(DParameter::WindowLogMax(ZSTD_WINDOW_LOG_MAX)).map_err(corrupt)?;
-        Ok(BorrowedDecoder { decoder: Some(decoder), len: 0 })
+        Ok(BorrowedZstdDecoder { decoder: Some(decoder), len: 0 })
     }
 
     /// Decompresses a part of `source` to `target`. Returns 0 at the end of a frame, otherwise an estimate of the
@@ -68,7 +68,7 @@ impl BorrowedDecoder {
     }
 }
 
-impl Drop for BorrowedDecoder {
+impl Drop for BorrowedZstdDecoder {
     /// Stores the decoder for the next batch of this thread. A decoder that has decompressed more than 8 MiB is freed
     /// instead, because it may hold much memory.
     fn drop(&mut self) {
@@ -81,7 +81,7 @@ impl Drop for BorrowedDecoder {
 /// Appends the decompressed data of all frames in `input` to `out`, which grows each time the decoder has filled it.
 /// Returns an error if `out` gets longer than `allowed` bytes.
 fn decompress_frames(
-    decoder: &mut BorrowedDecoder,
+    decoder: &mut BorrowedZstdDecoder,
     input: &[u8],
     allowed: usize,
     out: &mut Vec<u8>,
@@ -110,18 +110,18 @@ fn decompress_frames(
 
 /// A decompression of zstd frames in pieces.
 pub(super) struct ZstdDecoder<'a> {
-    decoder: BorrowedDecoder,
+    decoder: BorrowedZstdDecoder,
     source: InBuffer<'a>,
     is_over: bool,
 }
 
 impl<'a> ZstdDecoder<'a> {
     pub(super) fn new(input: &'a [u8]) -> Result<ZstdDecoder<'a>, CodecError> {
-        Ok(ZstdDecoder { decoder: BorrowedDecoder::new()?, source: InBuffer::around(input), is_over: false })
+        Ok(ZstdDecoder { decoder: BorrowedZstdDecoder::new()?, source: InBuffer::around(input), is_over: false })
     }
 
     /// Appends the next piece of decompressed data to `output`. Returns `false` at the end of the input.
-    pub(super) fn more(&mut self, output: &mut OutputBuffer<'_>) -> Result<bool, CodecError> {
+    pub(super) fn more(&mut self, output: &mut DecompressionBuffer<'_>) -> Result<bool, CodecError> {
         if self.is_over {
             return Ok(false);
         }

@@ -8,7 +8,7 @@
 //! [`SameSizePattern::check`] takes about 25 for a record that has the size of the one before: most of its first bytes
 //! are known beforehand. An invalid record is left to the caller, who finds the error.
 
-use super::record_checks::RecordChecks;
+use super::record_checks::RecordValidator;
 use crate::batch::records::Headers;
 use crate::batch::varint::{ByteCursor, unzigzag};
 
@@ -23,7 +23,7 @@ pub(crate) struct UncheckedRecords<'a> {
 /// Checks records up to the end of the batch, which has `count` records, or up to the first one that is invalid or has
 /// a varint of more than two bytes. Returns the records that are not checked yet.
 pub(crate) fn check_fast<'a>(
-    checks: &mut RecordChecks,
+    checks: &mut RecordValidator,
     mut rest: UncheckedRecords<'a>,
     count: i32,
 ) -> UncheckedRecords<'a> {
@@ -42,7 +42,7 @@ pub(crate) fn check_fast<'a>(
 ///
 /// Not inlined, nor is [`check_same_size`]: each of the two loops needs all registers.
 #[inline(never)]
-fn check_common<'a>(checks: &mut RecordChecks, rest: UncheckedRecords<'a>, count: i32) -> UncheckedRecords<'a> {
+fn check_common<'a>(checks: &mut RecordValidator, rest: UncheckedRecords<'a>, count: i32) -> UncheckedRecords<'a> {
     // A local copy, which the compiler can keep in registers.
     let mut sums = *checks;
     let UncheckedRecords { mut index, mut bytes } = rest;
@@ -65,7 +65,7 @@ fn check_common<'a>(checks: &mut RecordChecks, rest: UncheckedRecords<'a>, count
 /// Checks the next record, if its varints have at most two bytes, and those after it that have the same size. Returns
 /// the records that are not checked yet.
 #[inline(never)]
-fn check_same_size<'a>(checks: &mut RecordChecks, rest: UncheckedRecords<'a>, count: i32) -> UncheckedRecords<'a> {
+fn check_same_size<'a>(checks: &mut RecordValidator, rest: UncheckedRecords<'a>, count: i32) -> UncheckedRecords<'a> {
     let UncheckedRecords { index, bytes } = rest;
     if index >= count {
         return rest;
@@ -200,7 +200,7 @@ impl SameSizePattern {
     #[inline(always)]
     fn check<'a>(
         mut self,
-        checks: &mut RecordChecks,
+        checks: &mut RecordValidator,
         rest: UncheckedRecords<'a>,
         count: i32,
         has_key: bool,

@@ -24,7 +24,7 @@ impl CheckedRecordFields {
 
 /// The limits for the records of a produced batch, and the results of the checks so far.
 #[derive(Clone, Copy)]
-pub(crate) struct RecordChecks {
+pub(crate) struct RecordValidator {
     base_timestamp: i64,
     /// The earliest timestamp that a record may have, in milliseconds since the Unix epoch.
     min: i64,
@@ -37,11 +37,11 @@ pub(crate) struct RecordChecks {
     keyless: Option<i32>,
 }
 
-impl RecordChecks {
-    pub(crate) fn new(header: &BatchHeader, rules: &ProduceRules) -> RecordChecks {
+impl RecordValidator {
+    pub(crate) fn new(header: &BatchHeader, rules: &ProduceRules) -> RecordValidator {
         let (min, max) = rules.allowed().into_inner();
         let (base_timestamp, keys_required) = (header.base_timestamp.0, rules.keys_required);
-        RecordChecks { base_timestamp, min, max, largest: i64::MIN, keys_required, keyless: None }
+        RecordValidator { base_timestamp, min, max, largest: i64::MIN, keys_required, keyless: None }
     }
 
     /// Checks the next record of the batch, which must have the offset delta `index`.
@@ -63,7 +63,7 @@ impl RecordChecks {
     }
 
     /// Checks a record whose offset delta is known to be right. Returns `false` and changes nothing if the record may
-    /// be invalid; [`RecordChecks::add`] then finds the error.
+    /// be invalid; [`RecordValidator::add`] then finds the error.
     #[inline(always)]
     pub(crate) fn try_add(&mut self, timestamp_delta: i64, has_key: bool) -> bool {
         let timestamp = self.timestamp(timestamp_delta);

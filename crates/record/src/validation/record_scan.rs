@@ -3,7 +3,7 @@
 use super::fast_path::{UncheckedRecords, check_fast};
 use super::invalid_batch::InvalidBatch;
 use super::produce_rules::ProduceRules;
-use super::record_checks::{CheckedRecordFields, RecordChecks};
+use super::record_checks::{CheckedRecordFields, RecordValidator};
 use crate::batch::header::BatchHeader;
 use crate::batch::malformed_record::MalformedRecord;
 use crate::batch::records::RecordFields;
@@ -13,7 +13,7 @@ use crate::ids::Timestamp;
 
 /// Checks every record of an uncompressed `body` and returns the largest timestamp.
 pub(crate) fn walk(header: &BatchHeader, body: &[u8], rules: &ProduceRules) -> Result<Timestamp, InvalidBatch> {
-    let mut checks = RecordChecks::new(header, rules);
+    let mut checks = RecordValidator::new(header, rules);
     let mut rest = UncheckedRecords { index: 0, bytes: body };
     loop {
         rest = check_fast(&mut checks, rest, header.record_count);
@@ -28,7 +28,10 @@ pub(crate) fn walk(header: &BatchHeader, body: &[u8], rules: &ProduceRules) -> R
 
 /// Checks the next record of a batch and returns the ones after it. Unlike [`check_fast`], it takes records of any
 /// size, and returns the error of an invalid one.
-fn check_next<'a>(checks: &mut RecordChecks, rest: UncheckedRecords<'a>) -> Result<UncheckedRecords<'a>, InvalidBatch> {
+fn check_next<'a>(
+    checks: &mut RecordValidator,
+    rest: UncheckedRecords<'a>,
+) -> Result<UncheckedRecords<'a>, InvalidBatch> {
     let UncheckedRecords { index, bytes } = rest;
     let mut cursor = ByteCursor::new(bytes);
     let fields = RecordFields::read(&mut cursor).map_err(|reason| InvalidBatch::Record { index, reason })?;
@@ -61,7 +64,7 @@ fn walk_stream(
     stream: &mut Decompressor<'_>,
     rules: &ProduceRules,
 ) -> Result<Timestamp, InvalidBatch> {
-    let mut checks = RecordChecks::new(header, rules);
+    let mut checks = RecordValidator::new(header, rules);
     for index in 0..header.record_count {
         checks.add(index, &read_next(stream).map_err(|error| error.at(index))?)?;
     }
@@ -113,7 +116,7 @@ fn read_next(stream: &mut Decompressor<'_>) -> Result<CheckedRecordFields, Recor
         return Ok(checked);
     }
     // The record is invalid, or its end is in a later piece.
-    let mut rest = UnreadRecord { stream, left: usize::MAX };
+    let mut rest = PartlyReadRecord { stream, left: usize::MAX };
     let len = rest.read(|rest| rest.varint())?;
     rest.left = usize::try_from(len).map_err(|_| MalformedRecord::NegativeLength)?;
     rest.read_fields()
@@ -121,13 +124,13 @@ fn read_next(stream: &mut Decompressor<'_>) -> Result<CheckedRecordFields, Recor
 
 /// The unread part of a record that spans several decompressed pieces. Keys, values and headers are skipped, so none of
 /// them has to fit into memory.
-struct UnreadRecord<'s, 'a> {
+struct PartlyReadRecord<'s, 'a> {
     stream: &'s mut Decompressor<'a>,
     /// The number of bytes of the record that are not read yet.
     left: usize,
 }
 
-impl UnreadRecord<'_, '_> {
+impl PartlyReadRecord<'_, '_> {
     fn read_fields(&mut self) -> Result<CheckedRecordFields, RecordStreamError> {
         self.read(|rest| rest.byte())?;
         let (timestamp_delta, offset_delta) = (self.read(|rest| rest.varlong())?, self.read(|rest| rest.varint())?);

@@ -17,7 +17,7 @@ mod safety_rules;
 mod simulation;
 
 use safety_rules::SafetyRule;
-use simulation::{Simulation, Violation};
+use simulation::{ReplicationSimulation, SafetyViolation};
 
 /// All rules, each with a seed that is known to notice when it is broken.
 const RULES: [(SafetyRule, u64); 16] = [
@@ -43,8 +43,8 @@ const RULES: [(SafetyRule, u64); 16] = [
 const SEARCHED: u64 = 100_000;
 
 /// Runs the partition of one seed. Returns the number of committed records, or the violation.
-fn run(seed: u64, broken: Option<SafetyRule>) -> Result<usize, Violation> {
-    let mut world = Simulation::new(seed, broken);
+fn run(seed: u64, broken: Option<SafetyRule>) -> Result<usize, SafetyViolation> {
+    let mut world = ReplicationSimulation::new(seed, broken);
     for _ in 0..1000 {
         world.step()?;
     }

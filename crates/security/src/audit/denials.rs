@@ -1,15 +1,15 @@
-//! [`RequestDenials`]: the operations that one request could not use, so that the audit log gets few lines for it.
+//! [`RequestAclDenials`]: the operations that one request could not use, so that the audit log gets few lines for it.
 
 use std::sync::{Mutex, PoisonError};
 
-use access::{Decision, Operation, Resource, ResourceType};
+use access::{AuthorizationDecision, Operation, Resource, ResourceType};
 
 /// The largest number of resources that one line of the audit log names.
 const NAMES_MAX: usize = 10;
 
 /// The denials of one request so far.
 #[derive(Debug, Default)]
-pub struct RequestDenials(Mutex<Vec<AuditedAclDecision>>);
+pub struct RequestAclDenials(Mutex<Vec<AuditedAclDecision>>);
 
 /// The decision on an operation, for resources of one type.
 #[derive(Debug, PartialEq, Eq)]
@@ -46,9 +46,9 @@ impl AuditedAclDecision {
     }
 }
 
-impl RequestDenials {
+impl RequestAclDenials {
     /// Adds the denial of `operation` on `resource`.
-    pub fn add(&self, operation: Operation, resource: Resource<'_>, decision: &Decision<'_>) {
+    pub fn add(&self, operation: Operation, resource: Resource<'_>, decision: &AuthorizationDecision<'_>) {
         let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         match all.iter_mut().find(|refused| (refused.operation, refused.kind) == (operation, resource.kind)) {
             Some(refused) => refused.add(resource.name),
@@ -68,12 +68,12 @@ mod tests {
 
     #[test]
     fn many_denials_of_one_operation_become_one_with_the_first_names() {
-        let denials = RequestDenials::default();
+        let denials = RequestAclDenials::default();
         let topics: Vec<String> = (0..1_000).map(|number| format!("t{number}")).collect();
         for name in topics.iter().chain(&topics[..5]) {
-            denials.add(Operation::Describe, Resource::topic(name), &Decision::NotAllowed);
+            denials.add(Operation::Describe, Resource::topic(name), &AuthorizationDecision::NotAllowed);
         }
-        denials.add(Operation::Read, Resource::topic("t1"), &Decision::NotAllowed);
+        denials.add(Operation::Read, Resource::topic("t1"), &AuthorizationDecision::NotAllowed);
         let taken = denials.take();
         let [described, read] = &taken[..] else { panic!("{taken:?}") };
         assert_eq!((&described.names[..], described.unnamed), (&topics[..10], 990));

@@ -19,7 +19,7 @@ use super::error::AuthenticationError;
 use super::jwks::JwksCache;
 use super::login_state::{LoginFailure, LoginSession, LoginState, SaslAnswer, SaslExchange};
 use super::scram_accounts::ScramAccounts;
-use super::settings::{self, MechanismLogin, NodeLogin};
+use super::settings::{self, InterNodeCredentials, NodeSaslLogin};
 
 /// The logins at all listeners of a node.
 #[derive(Debug, Default)]
@@ -56,7 +56,7 @@ pub struct AuthenticationSources<'a> {
     /// The settings of the node.
     pub config: &'a Config,
     /// The login of this node at others, from the command line; `None` without the options.
-    pub login: Option<&'a NodeLogin>,
+    pub login: Option<&'a InterNodeCredentials>,
     /// The source of random numbers.
     pub rng: &'a Rng,
     /// The cluster metadata that the node has stored.
@@ -131,7 +131,7 @@ impl SaslListener {
             return Err(AuthenticationError::NoPlainUsers { listener, lower });
         }
         let mut plain = users.unwrap_or_default();
-        if let Some(MechanismLogin { login, .. }) = &node {
+        if let Some(NodeSaslLogin { login, .. }) = &node {
             plain.add(&login.user, &login.password);
         }
         let is_for_nodes = settings::is_for_nodes(config, name);

@@ -59,7 +59,7 @@ pub struct LoginSession {
 
 /// The next step for a request of a client.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum LoginGateDecision {
+pub enum RequestAuthenticationCheck {
     /// The request is served.
     Serve,
     /// The frame is a message of the mechanism without a header.
@@ -123,30 +123,34 @@ impl LoginState {
         &self,
         api_key: impl FnOnce() -> Option<i16>,
         now: Duration,
-    ) -> Result<LoginGateDecision, CloseReason> {
+    ) -> Result<RequestAuthenticationCheck, CloseReason> {
         let refused = |api: ApiKey, when: &str| Err(format!("the client sent {api} {when}").into());
         match self {
             LoginState::Refused(reason) => return Err(reason.clone().into()),
-            LoginState::Exchanging(exchange) if exchange.is_raw => return Ok(LoginGateDecision::Message),
+            LoginState::Exchanging(exchange) if exchange.is_raw => return Ok(RequestAuthenticationCheck::Message),
             _ => {}
         }
         // The header is decoded again when the request is served, which reports errors.
-        let Some(api) = api_key().map(ApiKey) else { return Ok(LoginGateDecision::Serve) };
+        let Some(api) = api_key().map(ApiKey) else { return Ok(RequestAuthenticationCheck::Serve) };
         match (self, api) {
             // Clients need ApiVersions to choose the version of SaslHandshake (KIP-152).
-            (LoginState::Expected, ApiKey::API_VERSIONS | ApiKey::SASL_HANDSHAKE) => Ok(LoginGateDecision::Serve),
+            (LoginState::Expected, ApiKey::API_VERSIONS | ApiKey::SASL_HANDSHAKE) => {
+                Ok(RequestAuthenticationCheck::Serve)
+            }
             (LoginState::Expected, _) => {
                 refused(api, "before it has logged in (in Kafka's clients: security.protocol=SASL_SSL)")
             }
-            (LoginState::Exchanging(_), ApiKey::SASL_AUTHENTICATE) => Ok(LoginGateDecision::Serve),
+            (LoginState::Exchanging(_), ApiKey::SASL_AUTHENTICATE) => Ok(RequestAuthenticationCheck::Serve),
             // Their handlers respond with the error ILLEGAL_SASL_STATE.
-            (LoginState::Exchanging(_), ApiKey::SASL_HANDSHAKE | ApiKey::API_VERSIONS) => Ok(LoginGateDecision::Serve),
+            (LoginState::Exchanging(_), ApiKey::SASL_HANDSHAKE | ApiKey::API_VERSIONS) => {
+                Ok(RequestAuthenticationCheck::Serve)
+            }
             (LoginState::Exchanging(_), _) => refused(api, "while it logs in"),
             // An expired session ends only at its next request, which may still be a re-authentication (KIP-368).
             (LoginState::LoggedIn(session), _) if session.has_expired(now) && api != ApiKey::SASL_HANDSHAKE => {
                 refused(api, "after its login had expired (connections.max.reauth.ms)")
             }
-            _ => Ok(LoginGateDecision::Serve),
+            _ => Ok(RequestAuthenticationCheck::Serve),
         }
     }
 

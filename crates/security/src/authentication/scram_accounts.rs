@@ -4,12 +4,12 @@ use std::sync::{Mutex, PoisonError};
 
 use host::Rng;
 use metadata::Image;
-use metadata::image::ScramCredentialShape;
+use metadata::image::ScramIterationsAndSaltLen;
 use metadata::records::UserScramCredentialRecord;
 use record::Uuid;
 use sasl::{ScramAccount, ScramCredential, ScramHash, ScramKeys, ScramPublicParameters};
 
-use super::settings::NodeLogin;
+use super::settings::InterNodeCredentials;
 
 /// The users of SCRAM at one listener: those in the cluster metadata, and the one with which nodes log in.
 ///
@@ -17,7 +17,7 @@ use super::settings::NodeLogin;
 /// valid for its user, beside the stored one. So nobody can lock the nodes out either.
 #[derive(Debug)]
 pub struct ScramAccounts {
-    node: Option<NodeLogin>,
+    node: Option<InterNodeCredentials>,
     /// The random secret for the salts of users who don't exist, while the node has no metadata.
     early_secret: [u8; 32],
     /// The latest keys of the node's password for each of [`ScramHash::ALL`], which take long to compute.
@@ -34,7 +34,7 @@ struct HashedPassword {
 
 impl ScramAccounts {
     /// Creates the accounts of a listener at which nodes log in by `node`.
-    pub fn new(node: Option<NodeLogin>, rng: &Rng) -> ScramAccounts {
+    pub fn new(node: Option<InterNodeCredentials>, rng: &Rng) -> ScramAccounts {
         let mut early_secret = [0; 32];
         rng.fill(&mut early_secret);
         ScramAccounts { node, early_secret, node_keys: Default::default() }
@@ -80,7 +80,7 @@ impl ScramAccounts {
     }
 
     /// Returns the keys of the node's password with the salt of `account`.
-    fn keys_of_node(&self, node: &NodeLogin, hash: ScramHash, account: &ScramCredential) -> ScramKeys {
+    fn keys_of_node(&self, node: &InterNodeCredentials, hash: ScramHash, account: &ScramCredential) -> ScramKeys {
         let latest = match hash {
             ScramHash::Sha256 => &self.node_keys[0],
             ScramHash::Sha512 => &self.node_keys[1],
@@ -98,7 +98,7 @@ impl ScramAccounts {
     }
 }
 
-fn look(ScramCredentialShape { iterations, salt_len }: ScramCredentialShape) -> ScramPublicParameters {
+fn look(ScramIterationsAndSaltLen { iterations, salt_len }: ScramIterationsAndSaltLen) -> ScramPublicParameters {
     ScramPublicParameters { iterations: u32::try_from(iterations).unwrap_or(0), salt_len }
 }
 

@@ -18,7 +18,7 @@ const FOR_NODES: [Mechanism; 3] =
 /// The name and the password with which a node logs in at other nodes (`--as`, `--password-file`). The same user can
 /// log in at this node.
 #[derive(Debug, Clone)]
-pub struct NodeLogin {
+pub struct InterNodeCredentials {
     /// The name of the user.
     pub user: String,
     /// The password of the user.
@@ -38,17 +38,17 @@ pub struct ScramUser {
 
 /// The login of a node, with the mechanism that it uses.
 #[derive(Debug, Clone)]
-pub struct MechanismLogin {
+pub struct NodeSaslLogin {
     /// The mechanism by which nodes log in.
     pub mechanism: Mechanism,
     /// The name and the password.
-    pub login: NodeLogin,
+    pub login: InterNodeCredentials,
 }
 
-impl MechanismLogin {
+impl NodeSaslLogin {
     /// Returns the login as connections to other nodes use it.
     pub fn to_sasl(&self) -> Sasl {
-        let NodeLogin { user, password } = &self.login;
+        let InterNodeCredentials { user, password } = &self.login;
         Sasl::with_password(self.mechanism, user.clone(), password.clone())
     }
 }
@@ -62,14 +62,14 @@ pub fn login_to(
     config: &Config,
     name: &str,
     has_sasl: bool,
-    given: Option<&NodeLogin>,
+    given: Option<&InterNodeCredentials>,
     tls: Option<Tls>,
 ) -> Result<ClientSecurity, AuthenticationError> {
     let sasl = match has_sasl {
         true => {
             let login = node_login(config, name, given)?;
             let missing = || AuthenticationError::NoLogin(name.to_ascii_lowercase());
-            Some(login.as_ref().map(MechanismLogin::to_sasl).ok_or_else(missing)?)
+            Some(login.as_ref().map(NodeSaslLogin::to_sasl).ok_or_else(missing)?)
         }
         false => None,
     };
@@ -119,10 +119,10 @@ pub fn plain_users(config: &Config, name: &str) -> Result<Option<PlainUsers>, Au
 }
 
 /// Returns the name and the password in `module`. An empty password, as an unset variable gives, is none.
-fn login_in(module: &LoginModule) -> Option<NodeLogin> {
+fn login_in(module: &LoginModule) -> Option<InterNodeCredentials> {
     let (user, password) =
         module.option("username").zip(module.option("password").filter(|password| !password.is_empty()))?;
-    Some(NodeLogin { user: user.to_owned(), password: Password::new(password.to_owned()) })
+    Some(InterNodeCredentials { user: user.to_owned(), password: Password::new(password.to_owned()) })
 }
 
 /// Returns the login of this node at the listener `name` of others; `None` if it has none. The settings choose the
@@ -130,8 +130,8 @@ fn login_in(module: &LoginModule) -> Option<NodeLogin> {
 pub fn node_login(
     config: &Config,
     name: &str,
-    given: Option<&NodeLogin>,
-) -> Result<Option<MechanismLogin>, AuthenticationError> {
+    given: Option<&InterNodeCredentials>,
+) -> Result<Option<NodeSaslLogin>, AuthenticationError> {
     let candidates = match chosen_mechanism(config, name) {
         Some(chosen) => vec![chosen],
         None => mechanisms(config, name)?,
@@ -142,7 +142,7 @@ pub fn node_login(
             None => login_module(config, name, mechanism)?.as_ref().and_then(login_in),
         };
         if let Some(login) = login {
-            return Ok(Some(MechanismLogin { mechanism, login }));
+            return Ok(Some(NodeSaslLogin { mechanism, login }));
         }
     }
     Ok(None)
@@ -168,8 +168,8 @@ fn chosen_mechanism(config: &Config, name: &str) -> Option<Mechanism> {
 pub fn node_account(
     config: &Config,
     name: &str,
-    given: Option<&NodeLogin>,
-) -> Result<Option<MechanismLogin>, AuthenticationError> {
+    given: Option<&InterNodeCredentials>,
+) -> Result<Option<NodeSaslLogin>, AuthenticationError> {
     if given.is_some() || is_for_nodes(config, name) { node_login(config, name, given) } else { Ok(None) }
 }
 

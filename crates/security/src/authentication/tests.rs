@@ -21,7 +21,7 @@ const PLAIN_USERS: &str = "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA
                            x.PlainLoginModule required user_alice=secret user_bob=other;\n";
 
 /// Opens the logins of a listener with the settings `file`, and with the login `node` from the command line.
-fn open(file: &str, node: Option<&NodeLogin>) -> Result<Authentication, AuthenticationError> {
+fn open(file: &str, node: Option<&InterNodeCredentials>) -> Result<Authentication, AuthenticationError> {
     let file = format!("log.dirs=/data\nlisteners=SASL_PLAINTEXT://127.0.0.1:9092\n{file}");
     let file = Some(("server.properties".to_owned(), file));
     let config = Config::load(&StartupConfigSources { file, ..StartupConfigSources::default() }).unwrap().config;
@@ -34,8 +34,8 @@ fn open(file: &str, node: Option<&NodeLogin>) -> Result<Authentication, Authenti
     })
 }
 
-fn node_login(password: &str) -> NodeLogin {
-    NodeLogin { user: "node".to_owned(), password: Password::new(password) }
+fn node_login(password: &str) -> InterNodeCredentials {
+    InterNodeCredentials { user: "node".to_owned(), password: Password::new(password) }
 }
 
 /// Returns cluster metadata with these users of SCRAM, and their passwords.
@@ -260,7 +260,7 @@ fn before_a_login_only_the_requests_of_logins_are_served() {
     assert!(!visitor.state.is_trusted());
     let mut raw = Visitor::new(&authentication, &image);
     assert!(raw.listener.begin(&mut raw.state, "SCRAM-SHA-256", true));
-    assert_eq!(served(&raw.state, ApiKey::METADATA, now), Some(LoginGateDecision::Message));
+    assert_eq!(served(&raw.state, ApiKey::METADATA, now), Some(RequestAuthenticationCheck::Message));
     let mut visitor = Visitor::new(&authentication, &image);
     assert!(visitor.log_in((SCRAM_256, "alice", "secret"), |_, message| message).1.is_ok());
     check(&visitor.state, [true; 5]);

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use super::certificate_updates::Certificates;
 use super::dynamic_configs::ListenerConfigs;
-use super::node_certificate::PrivateAuthority;
+use super::node_certificate::PrivateCertificateAuthority;
 
 /// The time between two checks whether the files of certificates and keys have changed, by their fingerprints.
 const INTERVAL: Duration = Duration::from_millis(250);
@@ -23,7 +23,7 @@ const RENEWAL_PAUSE: Duration = Duration::from_secs(10);
 
 /// The running thread that replaces the certificates of encrypted listeners.
 #[derive(Debug)]
-pub struct RenewalThread {
+pub struct CertificateRenewalThread {
     stop: SyncSender<()>,
     thread: JoinHandle<()>,
 }
@@ -31,7 +31,7 @@ pub struct RenewalThread {
 /// The state of the thread that replaces the certificates of encrypted listeners.
 struct CertificateRenewal {
     certificates: Arc<Certificates>,
-    authority: Option<PrivateAuthority>,
+    authority: Option<PrivateCertificateAuthority>,
     /// The time on the monotonic clock at which the thread next checks the end of the certificate that the private
     /// authority has signed.
     next_renewal: Duration,
@@ -47,7 +47,7 @@ struct CertificateRenewal {
     stored: ListenerConfigs,
 }
 
-impl RenewalThread {
+impl CertificateRenewalThread {
     /// Starts the thread that replaces the certificates of encrypted listeners. Returns `None` if no listener is
     /// encrypted.
     ///
@@ -55,8 +55,8 @@ impl RenewalThread {
     /// The operating system refuses another thread.
     pub fn start(
         certificates: Arc<Certificates>,
-        authority: Option<PrivateAuthority>,
-    ) -> io::Result<Option<RenewalThread>> {
+        authority: Option<PrivateCertificateAuthority>,
+    ) -> io::Result<Option<CertificateRenewalThread>> {
         if certificates.listeners.is_empty() {
             return Ok(None);
         }
@@ -77,7 +77,7 @@ impl RenewalThread {
                 renewal.run();
             }
         })?;
-        Ok(Some(RenewalThread { stop, thread }))
+        Ok(Some(CertificateRenewalThread { stop, thread }))
     }
 
     /// Ends the thread that replaces certificates.

@@ -11,7 +11,7 @@ use net::outgoing::{ClientSecurity, Tls};
 use record::BrokerId;
 
 use super::dynamic_configs::{ListenerConfigs, is_of_listener};
-use super::listener::{EncryptedListener, Encryption, EncryptionSources};
+use super::listener::{EncryptedListener, Encryption, ListenerTlsSources};
 use super::node_certificate::DIR;
 use super::signing_requests::{CertificateSigner, connect_options};
 use crate::authentication::login_to;
@@ -40,7 +40,7 @@ impl Certificates {
     /// Returns the certificates of the listeners in `encryption`, which were opened from `sources`.
     pub fn new(
         encryption: &Encryption,
-        sources: &EncryptionSources<'_>,
+        sources: &ListenerTlsSources<'_>,
         clock: &Clock,
         image: NewestImage,
     ) -> Certificates {

@@ -12,7 +12,7 @@ pub enum EncryptionError {
         /// The name of the listener that cannot open.
         listener: String,
         /// The reason why the settings or files cannot be used.
-        error: tls::ReplaceError,
+        error: tls::TlsReloadError,
     },
     /// The keystore or truststore that clients have set for the listener at run time cannot be used. The one from the
     /// configuration file is no substitute: it may trust an authority that somebody has removed since.
@@ -24,7 +24,7 @@ pub enum EncryptionError {
         /// The name of the listener that cannot open.
         listener: String,
         /// The reason why the keystore or truststore cannot be used.
-        error: tls::ReplaceError,
+        error: tls::TlsReloadError,
     },
     /// A file with a certificate or key cannot be read.
     #[error("cannot read {path}: {source}")]

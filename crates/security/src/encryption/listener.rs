@@ -9,13 +9,13 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use config::Config;
 use host::Disk;
-use tls::{ClientAuth, ReplaceError, Settings, Warning};
+use tls::{ClientAuth, Settings, TlsConfigWarning, TlsReloadError};
 
 use super::dynamic_configs::ListenerConfigs;
 use super::error::EncryptionError;
-use super::node_certificate::PrivateAuthority;
+use super::node_certificate::PrivateCertificateAuthority;
 use super::settings::{self, CertificateFiles, CertificateSource, ServeCertificateOptions};
-use crate::authentication::NodeLogin;
+use crate::authentication::InterNodeCredentials;
 
 /// The encrypted listeners of a node, with the private certificate authority if they need it.
 #[derive(Debug, Default)]
@@ -24,7 +24,7 @@ pub struct Encryption {
     pub listeners: Vec<Option<Arc<EncryptedListener>>>,
     /// The private certificate authority of `--tls`, which signs the certificate of the listeners; `None` if no
     /// listener needs it.
-    pub authority: Option<PrivateAuthority>,
+    pub authority: Option<PrivateCertificateAuthority>,
     /// The stores with which this node connects to controllers, if it has no listener for them itself. They are
     /// replaced like those of a listener. `None` unless the settings name both a keystore and a truststore.
     pub to_controllers: Option<Arc<EncryptedListener>>,
@@ -56,7 +56,7 @@ struct TlsReloadAttempt {
 
 /// The parts of the node from which the encryption of its listeners is set up.
 #[derive(Clone, Copy)]
-pub struct EncryptionSources<'a> {
+pub struct ListenerTlsSources<'a> {
     /// The disk from which certificates and keys are read.
     pub disk: &'a Disk,
     /// The settings of the node.
@@ -70,12 +70,12 @@ pub struct EncryptionSources<'a> {
     /// The present time in milliseconds since 1970, for the checks whether certificates are valid.
     pub now_ms: i64,
     /// The login of this node at others, from the command line; `None` without the options.
-    pub login: Option<&'a NodeLogin>,
+    pub login: Option<&'a InterNodeCredentials>,
 }
 
 impl Encryption {
     /// Reads or makes the certificates of all encrypted listeners, and logs the settings that clients need.
-    pub fn open(of: &EncryptionSources<'_>) -> Result<Encryption, EncryptionError> {
+    pub fn open(of: &ListenerTlsSources<'_>) -> Result<Encryption, EncryptionError> {
         let mut encryption = Encryption::default();
         for (listener, address) in of.config.listeners.iter().zip(of.addresses) {
             let encrypted = match listener.is_encrypted {
@@ -89,7 +89,7 @@ impl Encryption {
             let settings = of.stored.apply(&settings::configured(of.config, name)?, name);
             let has_truststore = settings.truststore_location.is_some() || settings.truststore_certificates.is_some();
             if settings::has_keystore(&settings) && has_truststore {
-                let (of, nowhere) = (&EncryptionSources { serve: None, ..*of }, SocketAddr::from(([127, 0, 0, 1], 0)));
+                let (of, nowhere) = (&ListenerTlsSources { serve: None, ..*of }, SocketAddr::from(([127, 0, 0, 1], 0)));
                 encryption.to_controllers = Some(Arc::new(encryption.open_one(of, name, nowhere)?));
             }
         }
@@ -98,7 +98,7 @@ impl Encryption {
 
     fn open_one(
         &mut self,
-        of: &EncryptionSources<'_>,
+        of: &ListenerTlsSources<'_>,
         name: &str,
         address: SocketAddr,
     ) -> Result<EncryptedListener, EncryptionError> {
@@ -140,7 +140,7 @@ impl Encryption {
     /// listener needs it.
     fn source(
         &mut self,
-        of: &EncryptionSources<'_>,
+        of: &ListenerTlsSources<'_>,
         name: &str,
         address: SocketAddr,
     ) -> Result<CertificateSource, EncryptionError> {
@@ -164,7 +164,7 @@ impl Encryption {
         let needs_clients = !is_set && !anyone && !has_sasl && !address.ip().is_loopback();
         let authority = match self.authority.take() {
             Some(authority) => authority,
-            None => PrivateAuthority::open(of.disk, of.config, of.addresses, of.now_ms)?,
+            None => PrivateCertificateAuthority::open(of.disk, of.config, of.addresses, of.now_ms)?,
         };
         let settings = authority.complete(settings, needs_clients);
         let certificate = match settings.client_auth {
@@ -187,17 +187,17 @@ impl Encryption {
 /// As in Kafka, the truststore of the listener between brokers must trust each new certificate. At the start a
 /// certificate that is not trusted only gives a warning, because a single node works with it.
 fn open_tls(
-    of: &EncryptionSources<'_>,
+    of: &ListenerTlsSources<'_>,
     name: &str,
     settings: &Settings,
-) -> Result<(tls::Listener, Vec<Warning>), ReplaceError> {
+) -> Result<(tls::Listener, Vec<TlsConfigWarning>), TlsReloadError> {
     let open = |is_own_client| tls::Listener::open(settings.clone(), of.disk.clone(), is_own_client, of.now_ms);
     if !of.config.is_between_brokers(name) {
         return open(false);
     }
     open(true).or_else(|error| {
         let opened = open(false)?;
-        if let ReplaceError::NotTrusted(_) = error {
+        if let TlsReloadError::NotTrusted(_) = error {
             tracing::warn!(listener = name, "{error}");
         }
         Ok(opened)
@@ -212,7 +212,7 @@ impl EncryptedListener {
     }
 
     /// Checks whether the listener could use the certificates that `stored` would give it, and changes nothing.
-    pub fn check(&self, stored: &ListenerConfigs, now_ms: i64) -> Result<(), ReplaceError> {
+    pub fn check(&self, stored: &ListenerConfigs, now_ms: i64) -> Result<(), TlsReloadError> {
         match &self.source {
             CertificateSource::Settings(at_startup) => self.tls.check(&stored.apply(at_startup, &self.name), now_ms),
             CertificateSource::Files(_) | CertificateSource::Authority(_) => Ok(()),
@@ -249,7 +249,7 @@ impl EncryptedListener {
         }
     }
 
-    fn report(&self, replaced: Result<Vec<Warning>, impl fmt::Display>) {
+    fn report(&self, replaced: Result<Vec<TlsConfigWarning>, impl fmt::Display>) {
         match replaced {
             Ok(warnings) => {
                 tracing::info!(listener = self.name, "new connections use the changed certificates: {self}");
@@ -294,6 +294,6 @@ impl fmt::Display for EncryptedListener {
     }
 }
 
-fn warn(name: &str, warnings: &[Warning]) {
+fn warn(name: &str, warnings: &[TlsConfigWarning]) {
     warnings.iter().for_each(|warning| tracing::warn!(listener = name, "{warning}"));
 }

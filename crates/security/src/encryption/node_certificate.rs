@@ -11,7 +11,7 @@ use metadata::Image;
 use tls::{Authority, AuthorityError, ClientAuth, IssuedNodeCertificate, Settings};
 use tokio::runtime::Builder;
 
-use super::signing_requests::{CertificateSigner, SigningError};
+use super::signing_requests::{CertificateSigner, CertificateSigningError};
 use crate::host_names;
 
 /// The name of the directory, within the first data directory, that holds the private certificate authority.
@@ -20,8 +20,8 @@ pub const DIR: &str = "tls";
 /// The private certificate authority of `--tls`, with the names and addresses for which it signs the certificate of the
 /// listeners.
 #[derive(Debug)]
-pub struct PrivateAuthority {
-    key: AuthorityKeyLocation,
+pub struct PrivateCertificateAuthority {
+    key: CaKeyLocation,
     /// The directory with the certificates.
     dir: PathBuf,
     names: Vec<String>,
@@ -29,14 +29,14 @@ pub struct PrivateAuthority {
 
 /// The place of the authority's private key.
 #[derive(Debug)]
-enum AuthorityKeyLocation {
+enum CaKeyLocation {
     /// The key in this node's directory, with which the node signs its certificate itself.
     Here(Box<Authority>),
     /// The key on another node of the cluster, which has signed this certificate.
     Elsewhere(IssuedNodeCertificate),
 }
 
-impl PrivateAuthority {
+impl PrivateCertificateAuthority {
     /// Opens the private certificate authority, or makes it at the first start. Renews the certificate of the listeners
     /// if that is due and this node has the key.
     pub fn open(
@@ -44,30 +44,35 @@ impl PrivateAuthority {
         config: &Config,
         addresses: &[SocketAddr],
         now_ms: i64,
-    ) -> Result<PrivateAuthority, AuthorityError> {
+    ) -> Result<PrivateCertificateAuthority, AuthorityError> {
         let dir = config.log_dirs[0].join(DIR);
         let names = certificate_names(&config.listeners, addresses);
         let key = match IssuedNodeCertificate::find(disk, &dir)? {
-            Some(own) => AuthorityKeyLocation::Elsewhere(own),
+            Some(own) => CaKeyLocation::Elsewhere(own),
             None => {
                 let authority = Authority::open(disk, &dir, now_ms)?;
                 authority.renew_server(&names, now_ms)?;
-                AuthorityKeyLocation::Here(Box::new(authority))
+                CaKeyLocation::Here(Box::new(authority))
             }
         };
-        Ok(PrivateAuthority { key, dir, names })
+        Ok(PrivateCertificateAuthority { key, dir, names })
     }
 
     /// Renews the certificate of the listeners if it ends soon, or if the names of the listeners have changed. If
     /// another node has the key of the authority, asks the brokers in `image`, and waits for them.
-    pub fn renew(&self, signing: &CertificateSigner, image: &Image, now_ms: i64) -> Result<(), SigningError> {
+    pub fn renew(
+        &self,
+        signing: &CertificateSigner,
+        image: &Image,
+        now_ms: i64,
+    ) -> Result<(), CertificateSigningError> {
         match &self.key {
-            AuthorityKeyLocation::Here(authority) => authority.renew_server(&self.names, now_ms)?,
-            AuthorityKeyLocation::Elsewhere(own) if own.is_current(&self.names, now_ms)? => false,
-            AuthorityKeyLocation::Elsewhere(own) => {
+            CaKeyLocation::Here(authority) => authority.renew_server(&self.names, now_ms)?,
+            CaKeyLocation::Elsewhere(own) if own.is_current(&self.names, now_ms)? => false,
+            CaKeyLocation::Elsewhere(own) => {
                 let request = own.renewal(&self.names)?;
                 let runtime = Builder::new_current_thread().enable_all().build();
-                let runtime = runtime.map_err(|error| SigningError::Unavailable(error.to_string()))?;
+                let runtime = runtime.map_err(|error| CertificateSigningError::Unavailable(error.to_string()))?;
                 let signed = runtime.block_on(signing.ask_others(request.text(), image))?;
                 own.replace(&request, signed.certificate.as_bytes(), signed.authority.as_bytes(), now_ms)?;
                 true
@@ -80,8 +85,8 @@ impl PrivateAuthority {
     /// `needs_clients` says that clients need a certificate, too.
     pub fn complete(&self, settings: Settings, needs_clients: bool) -> Settings {
         let own = match &self.key {
-            AuthorityKeyLocation::Here(authority) => authority.server_settings(),
-            AuthorityKeyLocation::Elsewhere(own) => own.server_settings(),
+            CaKeyLocation::Here(authority) => authority.server_settings(),
+            CaKeyLocation::Elsewhere(own) => own.server_settings(),
         };
         let has_truststore = settings.truststore_location.is_some() || settings.truststore_certificates.is_some();
         Settings {

@@ -30,7 +30,7 @@ pub struct SignedCertificate {
 
 /// The reason why a node gets no certificate.
 #[derive(Debug, thiserror::Error)]
-pub enum SigningError {
+pub enum CertificateSigningError {
     /// The authority refuses the request, or a file cannot be used. The text says what to do.
     #[error("{0}")]
     Refused(String),
@@ -54,14 +54,14 @@ pub struct CertificateSigner {
 }
 
 /// A checked request for the certificate of a node, with the authority that can sign it.
-pub struct PendingCertificate {
+pub struct PendingCertificateRequest {
     authority: Authority,
     request: CheckedCertificateRequest,
     /// The options of connections that trust only the certificate which the request renews; `None` for an invitation.
     to_holder: Option<ConnectOptions>,
 }
 
-impl PendingCertificate {
+impl PendingCertificateRequest {
     /// Returns the certificate that the request renews, and connection options that trust only that certificate.
     /// Returns `None` for a request with an invitation.
     pub fn renewed(&self) -> Option<(&Certificate, &ConnectOptions)> {
@@ -69,7 +69,7 @@ impl PendingCertificate {
     }
 
     /// Signs the certificate. `is_member` says that a node of the cluster has the renewed one.
-    pub fn sign(&self, is_member: bool, now_ms: i64) -> Result<SignedCertificate, SigningError> {
+    pub fn sign(&self, is_member: bool, now_ms: i64) -> Result<SignedCertificate, CertificateSigningError> {
         let signed = self.authority.sign_request(&self.request, is_member, now_ms)?;
         tracing::info!(certificate = %signed, "signed the certificate of a node");
         Ok(SignedCertificate { certificate: signed.to_pem(), authority: self.authority.certificate().to_pem() })
@@ -79,18 +79,22 @@ impl PendingCertificate {
 impl CertificateSigner {
     /// Reads the authority's files and checks a node's request for a certificate.
     /// Returns `None` if this node lacks the authority's key.
-    pub fn check(&self, request: &str, now_ms: i64) -> Result<Option<PendingCertificate>, SigningError> {
+    pub fn check(
+        &self,
+        request: &str,
+        now_ms: i64,
+    ) -> Result<Option<PendingCertificateRequest>, CertificateSigningError> {
         let Some(authority) = Authority::find(&self.disk, &self.dir, now_ms)? else { return Ok(None) };
         let request = authority.check_request(request.as_bytes(), now_ms)?;
         let to_holder = request.renewed().map(|old| to_holder(&authority, old)).transpose()?;
-        Ok(Some(PendingCertificate { authority, request, to_holder }))
+        Ok(Some(PendingCertificateRequest { authority, request, to_holder }))
     }
 
     /// Asks the other brokers in `image`, one after the other, until one of them signs the certificate.
-    pub async fn ask_others(&self, request: &str, image: &Image) -> Result<SignedCertificate, SigningError> {
+    pub async fn ask_others(&self, request: &str, image: &Image) -> Result<SignedCertificate, CertificateSigningError> {
         // Marked, so that nodes without the key don't pass the request around in a circle.
         let request = NodeCertificateRequest { request, is_passed_on: true };
-        let mut failure = SigningError::Unavailable("no other node runs".to_owned());
+        let mut failure = CertificateSigningError::Unavailable("no other node runs".to_owned());
         for broker in image.brokers().filter(|broker| broker.id != self.node && !broker.fenced) {
             let endpoint = broker.endpoint_for_brokers(&self.listener, protocol_of(&self.connect));
             let Some(endpoint) = endpoint else { continue };
@@ -98,7 +102,8 @@ impl CertificateSigner {
             match ask_for_certificate(&address, &self.connect, &request).await {
                 Ok(signed) => return Ok(signed),
                 // The refusal of an authority says more than the silence of other nodes.
-                Err(SigningError::Unavailable(_)) if matches!(failure, SigningError::Refused(_)) => {}
+                Err(CertificateSigningError::Unavailable(_))
+                    if matches!(failure, CertificateSigningError::Refused(_)) => {}
                 Err(error) => failure = error,
             }
         }
@@ -107,14 +112,14 @@ impl CertificateSigner {
 }
 
 /// Returns the options of connections that present the certificate of this node, and trust only `certificate`.
-fn to_holder(authority: &Authority, certificate: &Certificate) -> Result<ConnectOptions, SigningError> {
+fn to_holder(authority: &Authority, certificate: &Certificate) -> Result<ConnectOptions, CertificateSigningError> {
     let own = authority.server_settings().keystore_location;
     let tls = Tls::read(|key| match key {
         "ssl.keystore.location" => Some(own.as_ref()?.to_string_lossy().into_owned()),
         "ssl.truststore.certificates" => Some(certificate.to_pem()),
         _ => None,
     });
-    let tls = tls.map_err(|error| SigningError::Unavailable(error.to_string()))?;
+    let tls = tls.map_err(|error| CertificateSigningError::Unavailable(error.to_string()))?;
     // The node that has asked must get the result in its own time.
     let options = connect_options(ClientSecurity { tls: Some(tls), sasl: None });
     Ok(ConnectOptions { connect_timeout: PATIENCE * 3 / 4, ..options })
@@ -137,8 +142,8 @@ pub async fn ask_for_certificate(
     address: &Address,
     options: &ConnectOptions,
     request: &NodeCertificateRequest<'_>,
-) -> Result<SignedCertificate, SigningError> {
-    let unavailable = |error: CallError| SigningError::Unavailable(error.to_string());
+) -> Result<SignedCertificate, CertificateSigningError> {
+    let unavailable = |error: CallError| CertificateSigningError::Unavailable(error.to_string());
     let connection = Connection::open(address, options).await.map_err(|error| unavailable(error.into()))?;
     let response = connection.call_unlisted(request).await.map_err(unavailable)?;
     let response = response.read::<NodeCertificateResponse<'_>>().map_err(unavailable)?;
@@ -148,13 +153,13 @@ pub async fn ask_for_certificate(
             certificate: response.certificate.to_owned(),
             authority: response.authority.to_owned(),
         }),
-        ErrorCode::BROKER_NOT_AVAILABLE => Err(SigningError::Unavailable(text())),
-        _ => Err(SigningError::Refused(text())),
+        ErrorCode::BROKER_NOT_AVAILABLE => Err(CertificateSigningError::Unavailable(text())),
+        _ => Err(CertificateSigningError::Refused(text())),
     }
 }
 
-impl From<AuthorityError> for SigningError {
-    fn from(error: AuthorityError) -> SigningError {
-        SigningError::Refused(error.to_string())
+impl From<AuthorityError> for CertificateSigningError {
+    fn from(error: AuthorityError) -> CertificateSigningError {
+        CertificateSigningError::Refused(error.to_string())
     }
 }

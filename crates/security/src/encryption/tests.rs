@@ -41,7 +41,7 @@ fn open_with(
             .config;
     let addresses: Vec<_> = addresses.iter().map(|address| address.parse().unwrap()).collect();
     let addresses = &addresses;
-    let sources = EncryptionSources { disk, config: &config, serve, stored, addresses, now_ms: NOW_MS, login: None };
+    let sources = ListenerTlsSources { disk, config: &config, serve, stored, addresses, now_ms: NOW_MS, login: None };
     let encryption = Encryption::open(&sources)?;
     let image = Box::new(|| Arc::new(metadata::Image::default()));
     let certificates = Certificates::new(&encryption, &sources, &Clock::real(), image);

@@ -5,13 +5,13 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use config::{Authorization, Config, STANDARD_AUTHORIZER};
+use config::{AuthorizerMode, Config, STANDARD_AUTHORIZER};
 
 use crate::encryption::EncryptedListener;
 
 /// The protection of a listener.
 #[derive(Debug, Clone, Copy)]
-pub struct ListenerProtection {
+pub struct ListenerSecurityLevel {
     /// `true` if other machines can connect to the listener.
     pub is_on_network: bool,
     /// `true` if clients must use TLS.
@@ -29,19 +29,19 @@ pub struct SecurityWarning {
     pub advice: String,
 }
 
-impl ListenerProtection {
+impl ListenerSecurityLevel {
     /// Returns the protection of each listener of a node, which is bound to `addresses`. `encrypted` has the encryption
     /// of each one.
     pub fn all(
         config: &Config,
         addresses: &[SocketAddr],
         encrypted: &[Option<Arc<EncryptedListener>>],
-    ) -> Vec<ListenerProtection> {
+    ) -> Vec<ListenerSecurityLevel> {
         let listeners = config.listeners.iter().zip(addresses).zip(encrypted);
         let protection = |((listener, address), encrypted): ((&config::Listener, &SocketAddr), &Option<_>)| {
             let needs_certificate =
                 encrypted.as_ref().is_some_and(|tls: &Arc<EncryptedListener>| tls.needs_client_certificate);
-            ListenerProtection {
+            ListenerSecurityLevel {
                 is_on_network: is_on_network(*address),
                 is_encrypted: listener.is_encrypted,
                 knows_users: listener.has_sasl || needs_certificate,
@@ -79,9 +79,12 @@ pub fn is_on_network(address: SocketAddr) -> bool {
 
 /// Returns the danger for a node whose listeners know their users, while no ACLs hold for them; `None` if there is
 /// none, or if the operator wants that.
-pub fn unlimited_users(protections: &[ListenerProtection], authorization: &Authorization) -> Option<SecurityWarning> {
+pub fn unlimited_users(
+    protections: &[ListenerSecurityLevel],
+    authorization: &AuthorizerMode,
+) -> Option<SecurityWarning> {
     let is_open =
-        matches!(authorization, Authorization::Unset) && protections.iter().any(|protection| protection.knows_users);
+        matches!(authorization, AuthorizerMode::Unset) && protections.iter().any(|protection| protection.knows_users);
     is_open.then(|| SecurityWarning {
         danger: "every user may do everything, also what only nodes and administrators need",
         advice: format!("set authorizer.class.name={STANDARD_AUTHORIZER} and super.users"),
@@ -89,7 +92,7 @@ pub fn unlimited_users(protections: &[ListenerProtection], authorization: &Autho
 }
 
 /// Logs a warning for each gap in the protection of a node with these listeners.
-pub fn warn(config: &Config, protections: &[ListenerProtection]) {
+pub fn warn(config: &Config, protections: &[ListenerSecurityLevel]) {
     for (listener, protection) in config.listeners.iter().zip(protections) {
         if let Some(SecurityWarning { danger, advice }) = protection.warning() {
             tracing::warn!(listener = listener.name, "{danger}: {advice}");
@@ -102,7 +105,7 @@ pub fn warn(config: &Config, protections: &[ListenerProtection]) {
 
 #[cfg(test)]
 mod tests {
-    use access::Settings;
+    use access::AuthorizerSettings;
 
     use super::*;
 
@@ -116,7 +119,7 @@ mod tests {
             ("10.0.0.1:9092", false, true, Some("add --tls, or use SASL_SSL")),
             ("10.0.0.1:9092", true, true, None),
         ] {
-            let protection = ListenerProtection {
+            let protection = ListenerSecurityLevel {
                 is_on_network: is_on_network(address.parse().unwrap()),
                 is_encrypted,
                 knows_users,
@@ -131,12 +134,12 @@ mod tests {
 
     #[test]
     fn users_need_an_authorizer_unless_the_operator_wants_none() {
-        let protection = |knows_users| ListenerProtection { is_on_network: false, is_encrypted: false, knows_users };
+        let protection = |knows_users| ListenerSecurityLevel { is_on_network: false, is_encrypted: false, knows_users };
         for (knows_users, authorization, is_open) in [
-            (false, Authorization::Unset, false),
-            (true, Authorization::Unset, true),
-            (true, Authorization::Off, false),
-            (true, Authorization::On(Settings::default()), false),
+            (false, AuthorizerMode::Unset, false),
+            (true, AuthorizerMode::Unset, true),
+            (true, AuthorizerMode::Off, false),
+            (true, AuthorizerMode::On(AuthorizerSettings::default()), false),
         ] {
             let warning = unlimited_users(&[protection(false), protection(knows_users)], &authorization);
             assert_eq!(warning.is_some(), is_open, "{knows_users} {authorization:?}");

@@ -1,4 +1,4 @@
-//! [`ClientLimits`]: the allowances of one client, which it may share with others.
+//! [`ClientQuotaAllowances`]: the allowances of one client, which it may share with others.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,7 +13,7 @@ use super::rate_limiter::QuotaAllowance;
 
 /// The allowances of one client; `None` where it has no limit.
 #[derive(Debug)]
-pub struct ClientLimits {
+pub struct ClientQuotaAllowances {
     /// `true` if one of the quotas has the name of the client's user, and is no default.
     pub is_user_named: bool,
     pub(super) clock: Clock,
@@ -27,7 +27,7 @@ pub struct ClientLimits {
     pub(super) mutations: Option<Arc<QuotaAllowance>>,
 }
 
-impl ClientLimits {
+impl ClientQuotaAllowances {
     pub(super) fn has_any(&self) -> bool {
         [&self.produced, &self.fetched, &self.busy, &self.mutations].iter().any(|allowance| allowance.is_some())
     }
@@ -90,13 +90,13 @@ pub fn has_mutations(api: ApiKey) -> bool {
 /// The limits of the client that sent the latest request on a connection. They are looked up again when the client or
 /// the quotas of the cluster change.
 #[derive(Debug, Default)]
-pub struct CachedLimits {
+pub struct CachedClientQuotas {
     quotas: Option<Arc<ClientQuotas>>,
     client: Option<(Principal, Box<str>)>,
-    limits: Option<Arc<ClientLimits>>,
+    limits: Option<Arc<ClientQuotaAllowances>>,
 }
 
-impl CachedLimits {
+impl CachedClientQuotas {
     /// Returns the limits that `quotas` set for a client; `None` without limits.
     pub fn of(
         &mut self,
@@ -104,11 +104,11 @@ impl CachedLimits {
         principal: &Principal,
         client_id: &str,
         state: &Quotas,
-    ) -> Option<Arc<ClientLimits>> {
+    ) -> Option<Arc<ClientQuotaAllowances>> {
         let is_known = self.quotas.as_ref().is_some_and(|known| Arc::ptr_eq(known, quotas));
         let is_same = |(known, id): &(Principal, Box<str>)| known == principal && **id == *client_id;
         if !is_known || !self.client.as_ref().is_some_and(is_same) {
-            *self = CachedLimits {
+            *self = CachedClientQuotas {
                 quotas: Some(Arc::clone(quotas)),
                 client: Some((principal.clone(), client_id.into())),
                 limits: state.of_client(quotas, principal.name(), client_id),

@@ -1,24 +1,24 @@
-//! [`MutationQuota`]: the partitions that one request creates or deletes, counted for the quota
+//! [`ControllerMutationQuota`]: the partitions that one request creates or deletes, counted for the quota
 //! `controller_mutation_rate` (KIP-599).
 
 use std::sync::Arc;
 
 use wire::{ErrorCode, KafkaError};
 
-use super::client_rate_limiters::ClientLimits;
+use super::client_rate_limiters::ClientQuotaAllowances;
 
 /// The changes of the cluster metadata by one request.
 #[derive(Debug, Clone)]
-pub struct MutationQuota {
-    limits: Option<Arc<ClientLimits>>,
+pub struct ControllerMutationQuota {
+    limits: Option<Arc<ClientQuotaAllowances>>,
     /// `true` if the client knows the error for a used-up quota. Others only have to pause.
     is_strict: bool,
 }
 
-impl MutationQuota {
+impl ControllerMutationQuota {
     /// Prepares to count the changes by a client with these `limits`.
-    pub fn new(limits: Option<Arc<ClientLimits>>, is_strict: bool) -> MutationQuota {
-        MutationQuota { limits, is_strict }
+    pub fn new(limits: Option<Arc<ClientQuotaAllowances>>, is_strict: bool) -> ControllerMutationQuota {
+        ControllerMutationQuota { limits, is_strict }
     }
 
     /// Counts a change of one topic that creates or deletes this number of partitions.

@@ -26,8 +26,8 @@ fn image_with(properties: &[(&str, Option<&str>)], key: &str, value: f64) -> Ima
     image
 }
 
-fn limits(quotas: &Quotas, image: &Image, user: &str, client_id: &str) -> Option<Arc<ClientLimits>> {
-    CachedLimits::default().of(image.quotas(), &Principal::user(user), client_id, quotas)
+fn limits(quotas: &Quotas, image: &Image, user: &str, client_id: &str) -> Option<Arc<ClientQuotaAllowances>> {
+    CachedClientQuotas::default().of(image.quotas(), &Principal::user(user), client_id, quotas)
 }
 
 #[test]

@@ -11,7 +11,7 @@ use siphasher::sip128::{Hash128, SipHasher24};
 
 /// The memory that a map of keys may take.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct KeyMapLimits {
+pub(crate) struct OffsetMapLimits {
     /// The largest size of the map in bytes.
     pub(crate) bytes: usize,
     /// The part of the map that may be filled, between 0 and 1.
@@ -20,7 +20,7 @@ pub(crate) struct KeyMapLimits {
 
 /// The last offset of each key. It takes a limited number of keys.
 #[derive(Debug)]
-pub(crate) struct KeyMap {
+pub(crate) struct OffsetMap {
     /// The hash of each key, and its last offset plus 1. A slot of zeros is free. These are plain numbers, so that the
     /// memory of an empty map costs nothing until it is used.
     slots: Vec<[u64; 3]>,
@@ -32,16 +32,16 @@ pub(crate) struct KeyMap {
 /// The number of bytes that one key takes in a map.
 const SLOT_BYTES: usize = size_of::<[u64; 3]>();
 
-impl KeyMap {
+impl OffsetMap {
     /// Returns an empty map for at most `records` records, or for as many keys as `limits` allow, but at least one.
     /// `secret` must be random.
-    pub(crate) fn new(limits: KeyMapLimits, records: u64, secret: &[u8; 16]) -> KeyMap {
+    pub(crate) fn new(limits: OffsetMapLimits, records: u64, secret: &[u8; 16]) -> OffsetMap {
         let load_factor = limits.load_factor.clamp(0.01, 0.99);
         let wanted = (records as f64 / load_factor).ceil() as usize;
         let slots = (limits.bytes / SLOT_BYTES).min(wanted.saturating_add(1)).max(2);
         // One slot always stays free, which ends the search in `slot_of`.
         let keys_max = ((slots as f64 * load_factor) as usize).clamp(1, slots - 1);
-        KeyMap { slots: vec![[0; 3]; slots], keys: 0, keys_max, hasher: SipHasher24::new_with_key(secret) }
+        OffsetMap { slots: vec![[0; 3]; slots], keys: 0, keys_max, hasher: SipHasher24::new_with_key(secret) }
     }
 
     /// Returns the hash by which the map knows a key.
@@ -50,7 +50,7 @@ impl KeyMap {
     }
 
     /// Brings the slots of several keys into the caches of the CPU. It waits for many of them at once, the calls of
-    /// [`KeyMap::put`] and [`KeyMap::get`] only for one after the other.
+    /// [`OffsetMap::put`] and [`OffsetMap::get`] only for one after the other.
     pub(crate) fn touch(&self, hashes: impl Iterator<Item = Hash128>) {
         black_box(hashes.fold(0, |all, hash| all ^ self.slots[self.first_slot_of(hash)][2]));
     }
@@ -97,13 +97,13 @@ mod tests {
 
     const SECRET: [u8; 16] = [7; 16];
 
-    fn limits(bytes: usize) -> KeyMapLimits {
-        KeyMapLimits { bytes, load_factor: 0.9 }
+    fn limits(bytes: usize) -> OffsetMapLimits {
+        OffsetMapLimits { bytes, load_factor: 0.9 }
     }
 
     #[test]
     fn the_last_offset_of_each_key_is_found() {
-        let mut map = KeyMap::new(limits(1 << 20), 3_000, &SECRET);
+        let mut map = OffsetMap::new(limits(1 << 20), 3_000, &SECRET);
         let mut wanted = BTreeMap::new();
         for offset in 0..3_000 {
             let key = (offset * offset % 1_009).to_string();
@@ -117,7 +117,7 @@ mod tests {
     #[test]
     fn a_full_map_takes_only_keys_that_it_has() {
         for (bytes, keys) in [(0, 1), (24, 1), (240, 9), (2_400, 90)] {
-            let mut map = KeyMap::new(limits(bytes), 1 << 40, &SECRET);
+            let mut map = OffsetMap::new(limits(bytes), 1 << 40, &SECRET);
             let taken = (0..1_000i64).take_while(|key| map.put(map.hash(&key.to_be_bytes()), Offset(*key))).count();
             assert_eq!(taken, keys, "{bytes} bytes");
             assert!(map.put(map.hash(&0i64.to_be_bytes()), Offset(5_000)) && !map.put(map.hash(b"new"), Offset(5_001)));
@@ -128,6 +128,6 @@ mod tests {
 
     #[test]
     fn a_small_log_needs_little_memory() {
-        assert_eq!(KeyMap::new(limits(128 << 20), 90, &SECRET).slots.len(), 101);
+        assert_eq!(OffsetMap::new(limits(128 << 20), 90, &SECRET).slots.len(), 101);
     }
 }

@@ -4,16 +4,16 @@ use record::{Batch, BatchHeader, Offset, RecordError, StoredRecords, Timestamp, 
 use siphasher::sip128::Hash128;
 
 use super::error::CompactionError;
-use super::key_map::KeyMap;
+use super::key_map::OffsetMap;
 use super::segment_reader::RECORD_LIMITS;
-use super::transactions::TransactionTracker;
+use super::transactions::CompactionTransactionTracker;
 use crate::producers::LastProducerBatches;
 
 /// The last offset of each key in a part of a log. Records of that part and below it are kept only if they are the last
 /// ones of their keys.
 #[derive(Debug)]
-pub(crate) struct MappedKeys {
-    pub(crate) keys: KeyMap,
+pub(crate) struct FilledOffsetMap {
+    pub(crate) keys: OffsetMap,
     /// The offset up to which the log was read. Later records are kept, whatever their keys are.
     pub(crate) end: Offset,
 }
@@ -29,7 +29,7 @@ pub(crate) enum BatchRetentionDecision {
     Drop,
 }
 
-struct RecordSummary {
+struct CompactionRecordSummary {
     offset: Offset,
     /// The hash of the key; `None` without a key.
     key: Option<Hash128>,
@@ -38,7 +38,7 @@ struct RecordSummary {
 
 /// The rules and the state that decide which records a compaction keeps.
 pub(crate) struct CompactionRecordFilter<'a> {
-    pub(crate) mapped: &'a MappedKeys,
+    pub(crate) mapped: &'a FilledOffsetMap,
     pub(crate) now: Timestamp,
     /// `delete.retention.ms`: the time in milliseconds for which tombstones and markers stay after the first
     /// compaction.
@@ -50,7 +50,7 @@ pub(crate) struct CompactionRecordFilter<'a> {
     pub(crate) last_batches: &'a LastProducerBatches,
     /// The end of the part of the log that may be compacted. The batch before it stays, so that consumers get there.
     pub(crate) end: Offset,
-    pub(crate) transactions: TransactionTracker,
+    pub(crate) transactions: CompactionTransactionTracker,
 }
 
 impl CompactionRecordFilter<'_> {
@@ -107,13 +107,14 @@ impl CompactionRecordFilter<'_> {
         for record in records.iter() {
             let record = record?;
             let key = record.key.map(|key| self.mapped.keys.hash(key));
-            found.push(RecordSummary { offset: record.offset, key, is_tombstone: record.value.is_none() });
+            found.push(CompactionRecordSummary { offset: record.offset, key, is_tombstone: record.value.is_none() });
         }
         self.mapped.keys.touch(found.iter().filter_map(|record| record.key));
         // A follower may have copied a delete horizon together with earlier records of the key.
-        let is_expired =
-            |record: &RecordSummary| record.is_tombstone && !keeps_tombstones && record.offset < self.mapped.end;
-        let is_kept = |record: &RecordSummary| self.is_last_of_key(record) && !is_expired(record);
+        let is_expired = |record: &CompactionRecordSummary| {
+            record.is_tombstone && !keeps_tombstones && record.offset < self.mapped.end
+        };
+        let is_kept = |record: &CompactionRecordSummary| self.is_last_of_key(record) && !is_expired(record);
         let keeps: Vec<bool> = found.iter().map(is_kept).collect();
         let has_tombstone = found.iter().zip(&keeps).any(|(record, is_kept)| record.is_tombstone && *is_kept);
         if !keeps.contains(&true) {
@@ -132,7 +133,7 @@ impl CompactionRecordFilter<'_> {
 
     /// Returns whether no later record has the same key, as far as that is known. A record without a key is the last
     /// one of none.
-    fn is_last_of_key(&self, record: &RecordSummary) -> bool {
+    fn is_last_of_key(&self, record: &CompactionRecordSummary) -> bool {
         let is_last = |key| self.mapped.keys.get(key).is_none_or(|last| record.offset >= last);
         record.offset >= self.mapped.end || record.key.is_some_and(is_last)
     }

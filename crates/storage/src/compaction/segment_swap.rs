@@ -19,7 +19,7 @@ use super::error::CompactionError;
 use super::segment_writer::{CLEANED, EXTENSIONS};
 use crate::files;
 use crate::log_dir::LogDir;
-use crate::segment::{ClosedSegment, Segment};
+use crate::segment::{ClosedSegmentSizes, Segment};
 use crate::shared_log::SharedLog;
 
 /// Replaces the segments `replaced`, neighbours in the log, by the one that `compacted` describes. Its files have
@@ -33,7 +33,7 @@ pub(crate) fn replace(
     dir: &LogDir,
     shared: &SharedLog,
     replaced: &[Arc<Segment>],
-    compacted: &ClosedSegment,
+    compacted: &ClosedSegmentSizes,
     truncations: u64,
     set_aside: impl FnOnce() -> io::Result<()>,
 ) -> Result<(), CompactionError> {

@@ -13,7 +13,7 @@ use crate::files;
 use crate::log_dir::LogDir;
 use crate::segment::index::{self, OffsetIndexEntry, TimeIndexEntry};
 use crate::segment::indexer::SegmentIndexer;
-use crate::segment::{ClosedSegment, Segment};
+use crate::segment::{ClosedSegmentSizes, Segment};
 use crate::shared_log::SharedLog;
 use crate::transactions::{AbortedTransaction, TxnIndexChecksum, encode_aborted};
 
@@ -154,7 +154,7 @@ impl<'a> CleanedSegmentWriter<'a> {
     pub(crate) fn finish(
         mut self,
         aborted: Option<&[AbortedTransaction]>,
-    ) -> Result<Option<ClosedSegment>, CompactionError> {
+    ) -> Result<Option<ClosedSegmentSizes>, CompactionError> {
         self.write()?;
         let Some(file) = self.file.take() else { return Ok(None) };
         self.times.extend(self.indexer.time_entry());
@@ -177,7 +177,7 @@ impl<'a> CleanedSegmentWriter<'a> {
             self.dir.watch(file.write_all_at(&bytes, 0))?;
             self.dir.watch_sync(file.sync_data())?;
         }
-        Ok(Some(ClosedSegment {
+        Ok(Some(ClosedSegmentSizes {
             base_offset: self.first.base_offset,
             size: self.len,
             offset_entries: self.offsets.len() as u32,

@@ -11,11 +11,11 @@ use crate::transactions::AbortedTransaction;
 
 /// The transactions whose batches a compaction has read so far, and whose markers it has not reached yet.
 #[derive(Debug, Default)]
-pub(crate) struct TransactionTracker {
+pub(crate) struct CompactionTransactionTracker {
     /// The aborted transactions whose first batches are still to come, ordered by their first offsets.
     upcoming: VecDeque<AbortedTransaction>,
     /// The aborted transactions that have begun, by their producers.
-    aborting: BTreeMap<ProducerId, AbortingTransaction>,
+    aborting: BTreeMap<ProducerId, AbortedTxnInCompaction>,
     /// The producers whose present transaction is committed and still has batches in the log.
     committing: BTreeSet<ProducerId>,
     /// The aborted transactions that still had batches in the log, up to the markers read so far.
@@ -25,7 +25,7 @@ pub(crate) struct TransactionTracker {
 }
 
 #[derive(Debug)]
-struct AbortingTransaction {
+struct AbortedTxnInCompaction {
     transaction: AbortedTransaction,
     /// `true` if the log still has a batch of the transaction.
     has_batches: bool,
@@ -35,11 +35,11 @@ struct AbortingTransaction {
 const ABORT: [u8; 2] = [0, 0];
 const COMMIT: [u8; 2] = [0, 1];
 
-impl TransactionTracker {
+impl CompactionTransactionTracker {
     /// Begins with the first batch of a log whose aborted transactions are `aborted`.
-    pub(crate) fn new(mut aborted: Vec<AbortedTransaction>) -> TransactionTracker {
+    pub(crate) fn new(mut aborted: Vec<AbortedTransaction>) -> CompactionTransactionTracker {
         aborted.sort_unstable_by_key(|transaction| transaction.first_offset);
-        TransactionTracker { upcoming: aborted.into(), ..TransactionTracker::default() }
+        CompactionTransactionTracker { upcoming: aborted.into(), ..CompactionTransactionTracker::default() }
     }
 
     /// Takes note of the next batch, which is no control batch. Returns whether its transaction was aborted.
@@ -102,7 +102,7 @@ impl TransactionTracker {
     fn advance_to(&mut self, header: &BatchHeader) {
         while let Some(transaction) = self.upcoming.pop_front_if(|next| next.first_offset <= header.last_offset()) {
             if transaction.last_offset >= header.base_offset {
-                let begun = AbortingTransaction { transaction, has_batches: false };
+                let begun = AbortedTxnInCompaction { transaction, has_batches: false };
                 self.aborting.entry(transaction.producer_id).or_insert(begun);
             }
         }

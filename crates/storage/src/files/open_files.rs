@@ -47,13 +47,13 @@ pub(crate) struct OpenFiles {
     /// `true` if the system reports which bytes of the segment files are in the page cache. Unset until that was
     /// tested.
     reports_cached: OnceLock<bool>,
-    queues: Mutex<EvictionQueues>,
+    queues: Mutex<OpenFileEvictionQueues>,
 }
 
 /// All open files of a log directory, and some that were closed since, in the order in which they are considered for
 /// closing.
 #[derive(Debug, Default)]
-struct EvictionQueues {
+struct OpenFileEvictionQueues {
     indexes: EvictionQueue,
     logs: EvictionQueue,
 }
@@ -178,10 +178,10 @@ impl OpenFiles {
 
     /// Closes files of the log directory until `count` are open. Returns them, so that the caller closes the last
     /// handles after it has released the lock.
-    fn close_down_to(&self, queues: &mut EvictionQueues, count: usize) -> Vec<Arc<File>> {
+    fn close_down_to(&self, queues: &mut OpenFileEvictionQueues, count: usize) -> Vec<Arc<File>> {
         let mut closed = Vec::new();
         let has_many_indexes = queues.indexes.len() * INDEX_SHARE > self.max;
-        let EvictionQueues { indexes, logs } = queues;
+        let OpenFileEvictionQueues { indexes, logs } = queues;
         for queue in if has_many_indexes { [indexes, logs] } else { [logs, indexes] } {
             // Other threads that use the files could otherwise keep this loop running.
             let mut steps = 2 * queue.len();
@@ -203,7 +203,7 @@ impl OpenFiles {
     }
 
     /// Removes closed files from the queues of files to close next, if most files there are closed.
-    fn sweep(&self, queues: &mut EvictionQueues) {
+    fn sweep(&self, queues: &mut OpenFileEvictionQueues) {
         if queues.len() <= 2 * self.count() + QUEUE_SLACK {
             return;
         }
@@ -217,7 +217,7 @@ impl OpenFiles {
         }
     }
 
-    fn lock(&self) -> MutexGuard<'_, EvictionQueues> {
+    fn lock(&self) -> MutexGuard<'_, OpenFileEvictionQueues> {
         self.queues.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -227,7 +227,7 @@ const QUEUE_SLACK: usize = 64;
 /// closed before files of batches.
 const INDEX_SHARE: usize = 8;
 
-impl EvictionQueues {
+impl OpenFileEvictionQueues {
     fn of(&mut self, kind: SegmentFileKind) -> &mut EvictionQueue {
         match kind {
             SegmentFileKind::Log => &mut self.logs,

@@ -15,7 +15,7 @@ use super::{CloseError, Log};
 use crate::config::LogConfig;
 use crate::files::partition_metadata;
 use crate::log_dir::{LastShutdown, LogDir, LogDirFailed};
-use crate::recovery::{self, Durability, OpenError, RecoveredLog, RecoverySyncMode};
+use crate::recovery::{self, LogDurability, OpenError, RecoveredLog, RecoverySyncMode};
 
 /// The name, topic and settings of a log that is to be created.
 #[derive(Clone, Debug)]
@@ -30,7 +30,7 @@ pub struct NewLog {
 
 /// The progress of a start that opens many logs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct OpenProgress {
+pub struct LogLoadProgress {
     /// The number of logs that are open so far.
     pub logs_done: usize,
     /// The number of all logs to open.
@@ -57,14 +57,14 @@ impl LogDir {
         wanted: &[(String, Arc<LogConfig>)],
         stop: LastShutdown,
         threads: usize,
-        progress: &(dyn Fn(OpenProgress) + Sync),
+        progress: &(dyn Fn(LogLoadProgress) + Sync),
     ) -> Vec<Result<Log, OpenError>> {
         let syncs = if self.syncs_each(wanted.len()) { RecoverySyncMode::PerFile } else { RecoverySyncMode::ByCaller };
         let (done, count) = (AtomicUsize::new(0), wanted.len());
         let open = |(name, config): &(String, Arc<LogConfig>)| {
             self.check()?;
             let opened = recovery::open(self, name, config, stop, syncs);
-            progress(OpenProgress { logs_done: done.fetch_add(1, Ordering::Relaxed) + 1, logs: count });
+            progress(LogLoadProgress { logs_done: done.fetch_add(1, Ordering::Relaxed) + 1, logs: count });
             opened
         };
         let opened = side_by_side(wanted.iter().collect(), threads, open);
@@ -117,7 +117,7 @@ impl LogDir {
         opened: Vec<OpenResult>,
         wanted: impl Iterator<Item = (&'w str, &'w Arc<LogConfig>)>,
     ) -> Vec<Result<Log, OpenError>> {
-        let needs_sync = |recovered: &RecoveredLog| recovered.durability == Durability::AfterSync;
+        let needs_sync = |recovered: &RecoveredLog| recovered.durability == LogDurability::AfterSync;
         let synced = match opened.iter().flatten().any(needs_sync) {
             true => self.watch_sync(self.sync_filesystem()),
             false => Ok(()),

@@ -8,10 +8,10 @@ use super::Log;
 use super::flush::CloseError;
 use crate::files::Durable;
 use crate::leader_epochs::LeaderEpochs;
-use crate::log_dir::closed_logs::{self, ClosedLog};
+use crate::log_dir::closed_logs::{self, ClosedLogSummary};
 use crate::producers::snapshot;
 use crate::recovery;
-use crate::segment::ClosedSegment;
+use crate::segment::ClosedSegmentSizes;
 
 impl Log {
     /// Closes the log: makes everything durable, with a snapshot of the producers, so that the next start needs no
@@ -100,7 +100,7 @@ impl Log {
 
     /// Returns the description of a closed log with which the next start needs no file of it. Returns `None` if the
     /// next start must look at the files: if some are damaged, or files that left the log may still be there.
-    pub(crate) fn closed(&self) -> io::Result<Option<ClosedLog>> {
+    pub(crate) fn closed(&self) -> io::Result<Option<ClosedLogSummary>> {
         let list = self.shared.segments.load();
         let end = self.active.end(self.next_offset);
         let is_plain = list.all().iter().all(|segment| segment.damage().is_empty() && segment.has_whole_indexes());
@@ -108,7 +108,7 @@ impl Log {
         if !is_plain || self.files().has_retired() {
             return Ok(None);
         }
-        let segments = list.all().iter().map(|segment| ClosedSegment {
+        let segments = list.all().iter().map(|segment| ClosedSegmentSizes {
             base_offset: segment.base_offset,
             size: segment.bytes_before(end),
             offset_entries: segment.offset_index.count(),
@@ -116,7 +116,7 @@ impl Log {
         });
         let segments: Vec<_> = segments.collect();
         let bases = segments.iter().map(|segment| segment.base_offset);
-        Ok(Some(ClosedLog {
+        Ok(Some(ClosedLogSummary {
             topic_id: self.dir.topic_id(self.name())?,
             fingerprint: closed_logs::fingerprint(self.dir.disk(), self.files().dir(), bases)?,
             segments,

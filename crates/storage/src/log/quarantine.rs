@@ -12,7 +12,7 @@ use record::Offset;
 use super::{AppendError, Log};
 use crate::files::Durable;
 use crate::files::{self, checkpoint};
-use crate::segment::removed_batches::RemovedBatchesDir;
+use crate::segment::removed_batches::TruncatedBatchesDir;
 
 const MAY_BE_COMMITTED: &str = "may-be-committed";
 
@@ -24,7 +24,7 @@ impl Log {
     /// `StorageFull` if there is no room to copy the end of the segment that is cut. The log is unchanged then.
     pub fn truncate_to_quarantine(&mut self, offset: Offset) -> Result<(PathBuf, Vec<PathBuf>), AppendError> {
         self.dir.check()?;
-        let keep = self.refusable(RemovedBatchesDir::quarantine(self.dir.disk(), &self.path()))?;
+        let keep = self.refusable(TruncatedBatchesDir::quarantine(self.dir.disk(), &self.path()))?;
         let retired = self.truncate_keeping(offset, Some(&keep))?;
         Ok((keep.dir, retired))
     }

@@ -18,14 +18,14 @@ use record::{LeaderEpoch, Offset};
 use super::{AppendError, Log};
 use crate::files;
 use crate::files::{checkpoint, offset_gaps};
-use crate::segment::removed_batches::RemovedBatchesDir;
+use crate::segment::removed_batches::TruncatedBatchesDir;
 
 const PREVIOUS: &str = "previous";
 const RANGE: &str = "range";
 
 /// The old records in the directory `previous`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct PreviousSegmentsRange {
+struct OffsetRangeBeforeRecopy {
     /// The offset from which the directory has all records that the log had. A crash may have left some more.
     from: Offset,
     /// The end of the old log.
@@ -36,7 +36,7 @@ struct PreviousSegmentsRange {
 
 /// The state of the old segments of a log that is copied again.
 #[derive(Debug, PartialEq, Eq)]
-pub enum PreviousSegments {
+pub enum SegmentsBeforeRecopy {
     /// The log has no old segments any more. The caller removes these files after `file.delete.delay.ms`.
     Gone(Vec<PathBuf>),
     /// The log has not reached the end of the old segments yet.
@@ -61,9 +61,9 @@ impl Log {
     /// Removes the old segments if the log has their records again, or moves them to `quarantine` if it never will.
     /// `has_all` says that the leader has no more records. While the disk is short of room, each old segment goes as
     /// soon as the log has passed it.
-    pub fn settle_previous(&mut self, has_all: bool) -> Result<PreviousSegments, AppendError> {
+    pub fn settle_previous(&mut self, has_all: bool) -> Result<SegmentsBeforeRecopy, AppendError> {
         self.dir.check()?;
-        let Some(dir) = self.previous_dir() else { return Ok(PreviousSegments::Gone(Vec::new())) };
+        let Some(dir) = self.previous_dir() else { return Ok(SegmentsBeforeRecopy::Gone(Vec::new())) };
         let settled = self.settle_in(&dir, has_all);
         self.refusable(settled)
     }
@@ -78,44 +78,44 @@ impl Log {
     pub(super) fn keeping_previous(
         &mut self,
         from: Offset,
-        truncate: impl FnOnce(&mut Log, &RemovedBatchesDir) -> Result<Vec<PathBuf>, AppendError>,
+        truncate: impl FnOnce(&mut Log, &TruncatedBatchesDir) -> Result<Vec<PathBuf>, AppendError>,
     ) -> Result<Vec<PathBuf>, AppendError> {
         let dir = self.path().join(PREVIOUS);
         let range = self.refusable(self.open_previous(&dir))?;
-        let keep = RemovedBatchesDir { dir, has_from: range.from };
+        let keep = TruncatedBatchesDir { dir, has_from: range.from };
         let retired = truncate(self, &keep)?;
         // Without this note the same records may be kept twice, so a full disk is no error.
         let _ = self
             .dir
-            .watch(PreviousSegmentsRange { from: from.min(range.from), ..range }.store(self.dir.disk(), &keep.dir));
+            .watch(OffsetRangeBeforeRecopy { from: from.min(range.from), ..range }.store(self.dir.disk(), &keep.dir));
         Ok(retired)
     }
 
     /// Creates the directory for old segments durably, and returns the records that it has.
-    fn open_previous(&self, dir: &Path) -> io::Result<PreviousSegmentsRange> {
+    fn open_previous(&self, dir: &Path) -> io::Result<OffsetRangeBeforeRecopy> {
         let (disk, end) = (self.dir.disk(), self.next_offset);
         // An earlier copy was interrupted, and its old records reach further than those in the log.
-        if let Some(range) = PreviousSegmentsRange::load(disk, dir)?.filter(|range| range.end > end) {
+        if let Some(range) = OffsetRangeBeforeRecopy::load(disk, dir)?.filter(|range| range.end > end) {
             return Ok(range);
         }
-        let range = PreviousSegmentsRange { from: end, end, epoch: self.epochs.at(end + -1) };
+        let range = OffsetRangeBeforeRecopy { from: end, end, epoch: self.epochs.at(end + -1) };
         disk.create_dir_all(dir)?;
         // Segments are about to move into the directory, so its name must survive a power failure.
         disk.sync_dir(&self.path())?;
         range.store(disk, dir).map(|()| range)
     }
 
-    fn settle_in(&self, dir: &Path, has_all: bool) -> io::Result<PreviousSegments> {
+    fn settle_in(&self, dir: &Path, has_all: bool) -> io::Result<SegmentsBeforeRecopy> {
         let disk = self.dir.disk();
-        let is_copied = match PreviousSegmentsRange::load(disk, dir)? {
+        let is_copied = match OffsetRangeBeforeRecopy::load(disk, dir)? {
             Some(old) if self.next_offset < old.end && self.epochs.latest() <= old.epoch && !has_all => {
-                return self.make_room(dir, old).map(|()| PreviousSegments::Needed);
+                return self.make_room(dir, old).map(|()| SegmentsBeforeRecopy::Needed);
             }
             Some(old) => self.has_copied(old)?,
             None => false,
         };
         if !is_copied && !segments_in(disk, dir)?.is_empty() {
-            return self.quarantine_from(dir).map(PreviousSegments::Quarantined);
+            return self.quarantine_from(dir).map(SegmentsBeforeRecopy::Quarantined);
         }
         let mut retired = Vec::new();
         for (name, _) in segments_in(disk, dir)? {
@@ -124,12 +124,12 @@ impl Log {
             retired.push(path);
         }
         disk.remove_dir_all(dir)?;
-        Ok(PreviousSegments::Gone(retired))
+        Ok(SegmentsBeforeRecopy::Gone(retired))
     }
 
     /// Returns whether the log has the records that `old` describes, as far as the leader hasn't deleted or compacted
     /// them.
-    fn has_copied(&self, old: PreviousSegmentsRange) -> io::Result<bool> {
+    fn has_copied(&self, old: OffsetRangeBeforeRecopy) -> io::Result<bool> {
         let epoch = self.epochs.at(old.end + -1);
         // A compaction may have removed all records of the last epoch.
         let is_compacted = epoch < old.epoch && offset_gaps::are_allowed(self.dir.disk(), &self.path())?;
@@ -138,14 +138,14 @@ impl Log {
     }
 
     /// Removes the old segments that the log has passed, if the disk has no room for another segment.
-    fn make_room(&self, dir: &Path, old: PreviousSegmentsRange) -> io::Result<()> {
+    fn make_room(&self, dir: &Path, old: OffsetRangeBeforeRecopy) -> io::Result<()> {
         if self.dir.take_room(u64::from(self.config.segment_bytes)).is_ok() {
             return Ok(());
         }
         let (disk, segments) = (self.dir.disk(), segments_in(self.dir.disk(), dir)?);
         for pair in segments.windows(2).take_while(|pair| pair[1].1 <= self.next_offset) {
             // The range shrinks first, so that it never claims records that a crash has removed.
-            PreviousSegmentsRange { from: pair[1].1.max(old.from), ..old }.store(disk, dir)?;
+            OffsetRangeBeforeRecopy { from: pair[1].1.max(old.from), ..old }.store(disk, dir)?;
             disk.remove_file(&dir.join(&pair[0].0))?;
         }
         Ok(())
@@ -153,7 +153,7 @@ impl Log {
 
     fn quarantine_from(&self, dir: &Path) -> io::Result<PathBuf> {
         let disk = self.dir.disk();
-        let keep = RemovedBatchesDir::quarantine(disk, &self.path())?;
+        let keep = TruncatedBatchesDir::quarantine(disk, &self.path())?;
         for (name, first) in segments_in(disk, dir)? {
             keep.take(disk, &dir.join(name), first)?;
         }
@@ -162,15 +162,15 @@ impl Log {
     }
 }
 
-impl PreviousSegmentsRange {
+impl OffsetRangeBeforeRecopy {
     /// Reads the file in `dir`. Returns `None` if it is missing or damaged.
-    fn load(disk: &Disk, dir: &Path) -> io::Result<Option<PreviousSegmentsRange>> {
+    fn load(disk: &Disk, dir: &Path) -> io::Result<Option<OffsetRangeBeforeRecopy>> {
         let bytes = files::read_if_there(disk, &dir.join(RANGE))?;
         let text = bytes.as_deref().and_then(checkpoint::without_checksum);
         Ok(match text.and_then(|text| checkpoint::decode(text, checkpoint::number::<i64>)).as_deref() {
             Some(&[from, end, epoch]) => {
                 let range =
-                    |epoch| PreviousSegmentsRange { from: Offset(from), end: Offset(end), epoch: LeaderEpoch(epoch) };
+                    |epoch| OffsetRangeBeforeRecopy { from: Offset(from), end: Offset(end), epoch: LeaderEpoch(epoch) };
                 i32::try_from(epoch).ok().map(range)
             }
             _ => None,

@@ -16,7 +16,7 @@ use crate::producers::{SequenceCheckResult, SequenceError, TransactionChange};
 use crate::read_error::ReadError;
 use crate::reader::aborted_transactions;
 use crate::reader::{LogReader, ReadOptions};
-use crate::transactions::{AbortedTransaction, StaleMarkerError, TransactionEnd, VerificationGuard, is_loss};
+use crate::transactions::{AbortedTransaction, StaleMarkerError, TransactionEnd, TxnVerificationGuard, is_loss};
 
 /// The error of ending a transaction in a log.
 #[derive(Debug, thiserror::Error)]
@@ -66,7 +66,7 @@ impl Log {
         epoch: ProducerEpoch,
         first_sequence: i32,
         now: Timestamp,
-    ) -> Result<Option<VerificationGuard>, SequenceError> {
+    ) -> Result<Option<TxnVerificationGuard>, SequenceError> {
         match self.producers.epoch(producer_id) {
             Some(current) if epoch < current => Err(SequenceError::StaleEpoch { producer_id, epoch, current }),
             _ if self.producers.has_open_transaction(producer_id, epoch) => Ok(None),
@@ -76,7 +76,7 @@ impl Log {
 
     /// Lets a producer begin a transaction, because its coordinator knows that this log belongs to the transaction.
     /// Does nothing if the log got a marker of the producer since the verification began.
-    pub fn confirm_verification(&mut self, producer_id: ProducerId, guard: VerificationGuard) {
+    pub fn confirm_verification(&mut self, producer_id: ProducerId, guard: TxnVerificationGuard) {
         self.verifications.confirm(producer_id, guard);
     }
 

@@ -15,15 +15,15 @@ use crate::files::{self, Durable};
 use crate::log_position::LogPosition;
 use crate::producers::ProducerStates;
 use crate::producers::snapshot::NewestProducerSnapshot;
-use crate::read_error::ScanError;
+use crate::read_error::BatchHeaderScanError;
 use crate::reader::aborted_transactions;
 use crate::reader::timestamp_lookup;
 use crate::retention::append_times::AppendTimes;
 use crate::segment::active::ActiveSegment;
-use crate::segment::header_scan::{HeaderScan, LocatedBatch};
+use crate::segment::header_scan::{BatchHeaderScan, LocatedBatch};
 use crate::segment::index::TimeIndexEntry;
 use crate::segment::indexer::SegmentIndexer;
-use crate::segment::removed_batches::RemovedBatchesDir;
+use crate::segment::removed_batches::TruncatedBatchesDir;
 use crate::segment::rename_for_deletion::{RetiredSegmentRange, retire_keeping};
 use crate::segment::{Damage, Segment};
 use crate::shared_log::SegmentList;
@@ -56,7 +56,7 @@ impl Log {
     pub(super) fn truncate_keeping(
         &mut self,
         offset: Offset,
-        keep: Option<&RemovedBatchesDir>,
+        keep: Option<&TruncatedBatchesDir>,
     ) -> Result<Vec<PathBuf>, AppendError> {
         self.dir.check()?;
         if offset >= self.next_offset {
@@ -101,7 +101,7 @@ impl Log {
     fn truncate_at(
         &mut self,
         cut: TruncationPoint,
-        keep: Option<&RemovedBatchesDir>,
+        keep: Option<&TruncatedBatchesDir>,
     ) -> Result<Vec<PathBuf>, AppendError> {
         // The copy is durable before anything is removed, so a crash loses no batch.
         if let Some(keep) = keep {
@@ -126,7 +126,7 @@ impl Log {
     }
 
     /// Copies the batches behind `cut` in the segment that is cut to `keep`.
-    fn copy_behind(&self, cut: &TruncationPoint, keep: &RemovedBatchesDir) -> Result<(), AppendError> {
+    fn copy_behind(&self, cut: &TruncationPoint, keep: &TruncatedBatchesDir) -> Result<(), AppendError> {
         let list = self.shared.segments.load();
         let segment = &list.all()[cut.index];
         let size = segment.sealed_size().unwrap_or_else(|| self.active.end(self.next_offset).position);
@@ -152,7 +152,7 @@ impl Log {
     pub(super) fn restart_keeping(
         &mut self,
         offset: Offset,
-        keep: Option<&RemovedBatchesDir>,
+        keep: Option<&TruncatedBatchesDir>,
     ) -> Result<Vec<PathBuf>, AppendError> {
         self.dir.check()?;
         let restarted = self.restart_at(offset, keep);
@@ -214,8 +214,8 @@ impl Log {
         let (end, position) = match segment.find(offset, size) {
             Ok(Some(batch)) => (offset.min(batch.header.base_offset), batch.position),
             Ok(None) => (offset, size),
-            Err(ScanError::NoBatch { position }) => (offset, position),
-            Err(ScanError::Io(error)) => return Err(error),
+            Err(BatchHeaderScanError::NoBatch { position }) => (offset, position),
+            Err(BatchHeaderScanError::Io(error)) => return Err(error),
         };
         Ok(TruncationPoint { index, end: LogPosition { offset: end, segment: segment.base_offset, position } })
     }
@@ -231,7 +231,7 @@ impl Log {
 
     /// Truncates the log at `cut`. Readers first see the lower end, then the shorter list of segments; only then do the
     /// files change.
-    fn cut(&mut self, cut: TruncationPoint, keep: Option<&RemovedBatchesDir>) -> io::Result<Vec<PathBuf>> {
+    fn cut(&mut self, cut: TruncationPoint, keep: Option<&TruncatedBatchesDir>) -> io::Result<Vec<PathBuf>> {
         let TruncationPoint { index, end } = cut;
         let (dir, path, shared) = (Arc::clone(&self.dir), self.path(), Arc::clone(&self.shared));
         // Held to the end. A running compaction sees the new count, and gives up before it replaces a segment.
@@ -336,7 +336,7 @@ impl Log {
     /// The old segments are gone, durably, before the checkpoint has the new log start offset. The checkpoint is
     /// written before the new segment exists: if there is no segment, the next start creates one at the offset in the
     /// checkpoint.
-    fn restart_at(&mut self, offset: Offset, keep: Option<&RemovedBatchesDir>) -> io::Result<Vec<PathBuf>> {
+    fn restart_at(&mut self, offset: Offset, keep: Option<&TruncatedBatchesDir>) -> io::Result<Vec<PathBuf>> {
         let (disk, path, shared) = (self.dir.disk(), self.path(), Arc::clone(&self.shared));
         let end = LogPosition { offset, segment: offset, position: 0 };
         // Held to the end. A running compaction sees the new count, and gives up before it replaces a segment.
@@ -376,13 +376,13 @@ impl Log {
 }
 
 /// Returns the offset after the last batch that `scan` finds; `start` if there is none.
-fn end_of_batches(start: Offset, mut scan: HeaderScan<'_>) -> io::Result<Offset> {
+fn end_of_batches(start: Offset, mut scan: BatchHeaderScan<'_>) -> io::Result<Offset> {
     let mut end = start;
     loop {
         match scan.next() {
             Ok(Some(batch)) => end = batch.header.next_offset(),
-            Ok(None) | Err(ScanError::NoBatch { .. }) => return Ok(end),
-            Err(ScanError::Io(error)) => return Err(error),
+            Ok(None) | Err(BatchHeaderScanError::NoBatch { .. }) => return Ok(end),
+            Err(BatchHeaderScanError::Io(error)) => return Err(error),
         }
     }
 }
@@ -423,7 +423,7 @@ fn resume(segment: &Segment, end: u32, interval_bytes: u32) -> io::Result<Segmen
             let largest = TimeIndexEntry { timestamp: batch.header.max_timestamp, relative_offset };
             Ok(indexer.resume(end - from, largest, indexed))
         }
-        Err(ScanError::Io(error)) => Err(error),
+        Err(BatchHeaderScanError::Io(error)) => Err(error),
         _ => index_again(segment, end, indexer),
     }
 }
@@ -447,8 +447,8 @@ fn scan(segment: &Segment, end: u32, mut see: impl FnMut(&LocatedBatch) -> io::R
     loop {
         match scan.next() {
             Ok(Some(batch)) if batch.header.last_offset() < segment.offset_limit() => see(&batch)?,
-            Ok(_) | Err(ScanError::NoBatch { .. }) => return Ok(()),
-            Err(ScanError::Io(error)) => return Err(error),
+            Ok(_) | Err(BatchHeaderScanError::NoBatch { .. }) => return Ok(()),
+            Err(BatchHeaderScanError::Io(error)) => return Err(error),
         }
     }
 }

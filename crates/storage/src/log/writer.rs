@@ -16,8 +16,8 @@ use crate::log_dir::LogDir;
 use crate::producers::producer_id_limit::LogProducerIdCount;
 use crate::producers::{ActiveProducer, ProducerStates};
 use crate::reader::LogReader;
-use crate::recovery::{Durability, RecoveredLog};
-use crate::scrub::Scrub;
+use crate::recovery::{LogDurability, RecoveredLog};
+use crate::scrub::LogScrub;
 use crate::segment::Damage;
 use crate::segment::active::ActiveSegment;
 use crate::shared_log::{SegmentList, SharedLog};
@@ -66,12 +66,12 @@ impl Log {
         }
         let dir = Arc::clone(dir);
         let unflushed = match durability {
-            Durability::Below(_) => UnflushedState::unknown(),
-            Durability::Closed | Durability::All | Durability::AfterSync => UnflushedState::none(),
+            LogDurability::Below(_) => UnflushedState::unknown(),
+            LogDurability::Closed | LogDurability::All | LogDurability::AfterSync => UnflushedState::none(),
         };
         let (is_retiring, durable_start) = (false, Offset(0));
         let last_snapshot = LastProducerSnapshot::at(snapshot_position);
-        let closed_at = if durability == Durability::Closed { next_offset } else { Offset(-1) };
+        let closed_at = if durability == LogDurability::Closed { next_offset } else { Offset(-1) };
         let producer_ids = LogProducerIdCount::new(dir.producer_ids(), producers.len());
         let log = Log {
             dir,
@@ -180,9 +180,9 @@ impl Log {
     }
 
     /// Returns the log as checks and repairs of its old segments need it. They run without the lock on the log.
-    pub fn scrub(&self) -> Scrub {
+    pub fn scrub(&self) -> LogScrub {
         let (reader, dir, config) = (self.reader(), Arc::clone(&self.dir), Arc::clone(&self.config));
-        Scrub { reader, dir, config, last_batches: self.producers.last_batches(), epochs: self.epochs.clone() }
+        LogScrub { reader, dir, config, last_batches: self.producers.last_batches(), epochs: self.epochs.clone() }
     }
 
     /// Returns the log directory that holds the log.

@@ -2,7 +2,7 @@
 //! log is used.
 //!
 //! ```text
-//! .ottla-closed-logs   CRC-32C in hex and a line break, then for each log its name and the fields of ClosedLog
+//! .ottla-closed-logs   CRC-32C in hex and a line break, then for each log its name and the fields of ClosedLogSummary
 //! number               LEB128 of the zigzagged value, at most 10 bytes
 //! text, list           the number of bytes or items, then those
 //! ```
@@ -21,7 +21,7 @@ use record::{LeaderEpoch, Offset, Timestamp, Uuid};
 
 use crate::files;
 use crate::leader_epochs::EpochStart;
-use crate::segment::ClosedSegment;
+use crate::segment::ClosedSegmentSizes;
 use crate::segment::index::TimeIndexEntry;
 
 /// The name of the file in a log directory that describes all logs which a clean stop has closed.
@@ -30,14 +30,14 @@ pub(crate) const CLOSED_LOGS: &str = ".ottla-closed-logs";
 /// The description of a closed log: everything that the next start needs to use the log, except for its settings and
 /// its log start offset.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct ClosedLog {
+pub(crate) struct ClosedLogSummary {
     /// The id of the log's topic, from `partition.metadata`.
     pub(crate) topic_id: Option<Uuid>,
     /// A number that changes with the log's directory and its files of batches. If the next start computes another
     /// number, it ignores the description. See [`fingerprint`].
     pub(crate) fingerprint: u64,
     /// The segments of the log in ascending order; at least one.
-    pub(crate) segments: Vec<ClosedSegment>,
+    pub(crate) segments: Vec<ClosedSegmentSizes>,
     pub(crate) next_offset: Offset,
     /// The number of bytes in the last segment since its last index entry. The next entry is due after
     /// `index.interval.bytes`.
@@ -56,16 +56,16 @@ pub(crate) struct ClosedLog {
 
 /// The descriptions of the logs that the last process closed, by name. Each stays here until its log is opened.
 #[derive(Debug, Default)]
-pub(crate) struct ClosedLogs(Mutex<HashMap<String, ClosedLogEntry>>);
+pub(crate) struct ClosedLogSummaries(Mutex<HashMap<String, ClosedLogSummaryEntry>>);
 
 #[derive(Debug)]
-struct ClosedLogEntry {
-    log: ClosedLog,
+struct ClosedLogSummaryEntry {
+    log: ClosedLogSummary,
     /// `true` if the log's files were already found to be unchanged since the description was written.
     is_checked: bool,
 }
 
-impl ClosedLogs {
+impl ClosedLogSummaries {
     /// Reads and removes the file in `dir` that describes the closed logs. The removal is durable after a sync of
     /// `dir`.
     pub(crate) fn read_and_remove(&self, disk: &Disk, dir: &Path) -> io::Result<()> {
@@ -82,14 +82,14 @@ impl ClosedLogs {
     pub(crate) fn topic_id(&self, disk: &Disk, dir: &Path, name: &str) -> Option<Uuid> {
         let log = self.take(disk, dir, name)?;
         let id = log.topic_id;
-        self.lock().insert(name.to_owned(), ClosedLogEntry { log, is_checked: true });
+        self.lock().insert(name.to_owned(), ClosedLogSummaryEntry { log, is_checked: true });
         id
     }
 
     /// Removes the description of the log `name`, and returns it if the log's files are unchanged. It can't be used
     /// again, because the caller opens the log and changes it.
-    pub(crate) fn take(&self, disk: &Disk, dir: &Path, name: &str) -> Option<ClosedLog> {
-        let ClosedLogEntry { log, is_checked } = self.lock().remove(name)?;
+    pub(crate) fn take(&self, disk: &Disk, dir: &Path, name: &str) -> Option<ClosedLogSummary> {
+        let ClosedLogSummaryEntry { log, is_checked } = self.lock().remove(name)?;
         let bases = log.segments.iter().map(|segment| segment.base_offset);
         let holds = is_checked || fingerprint(disk, &dir.join(name), bases).is_ok_and(|found| found == log.fingerprint);
         holds.then_some(log)
@@ -99,7 +99,7 @@ impl ClosedLogs {
         *self.lock() = HashMap::new();
     }
 
-    fn lock(&self) -> MutexGuard<'_, HashMap<String, ClosedLogEntry>> {
+    fn lock(&self) -> MutexGuard<'_, HashMap<String, ClosedLogSummaryEntry>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -116,7 +116,7 @@ pub(crate) fn fingerprint(disk: &Disk, log: &Path, bases: impl Iterator<Item = O
 
 /// Returns the content of `.ottla-closed-logs`: a checksum, and the name and state of each closed log. A clean stop
 /// writes this file, so that the next start reads no file of a log before the log is used.
-pub(crate) fn encode<'a>(logs: impl Iterator<Item = (&'a str, &'a ClosedLog)>) -> Vec<u8> {
+pub(crate) fn encode<'a>(logs: impl Iterator<Item = (&'a str, &'a ClosedLogSummary)>) -> Vec<u8> {
     let mut out = Vec::new();
     for (name, log) in logs {
         put_bytes(&mut out, name.as_bytes());
@@ -125,16 +125,16 @@ pub(crate) fn encode<'a>(logs: impl Iterator<Item = (&'a str, &'a ClosedLog)>) -
     crate::files::checkpoint::with_checksum(&out)
 }
 
-fn decode(bytes: &[u8]) -> Option<HashMap<String, ClosedLogEntry>> {
+fn decode(bytes: &[u8]) -> Option<HashMap<String, ClosedLogSummaryEntry>> {
     let (mut fields, mut logs) = (FieldReader(bytes), HashMap::new());
     while !fields.0.is_empty() {
         let name = String::from_utf8(fields.bytes()?.to_vec()).ok()?;
-        logs.insert(name, ClosedLogEntry { log: ClosedLog::decode(&mut fields)?, is_checked: false });
+        logs.insert(name, ClosedLogSummaryEntry { log: ClosedLogSummary::decode(&mut fields)?, is_checked: false });
     }
     Some(logs)
 }
 
-impl ClosedLog {
+impl ClosedLogSummary {
     fn encode(&self, out: &mut Vec<u8>) {
         put_bytes(out, self.topic_id.as_ref().map_or(&[][..], |id| &id.0[..]));
         put(out, self.fingerprint as i64);
@@ -157,12 +157,12 @@ impl ClosedLog {
         self.producers.iter().for_each(|file| put_bytes(out, file));
     }
 
-    fn decode(fields: &mut FieldReader<'_>) -> Option<ClosedLog> {
-        Some(ClosedLog {
+    fn decode(fields: &mut FieldReader<'_>) -> Option<ClosedLogSummary> {
+        Some(ClosedLogSummary {
             topic_id: fields.bytes()?.try_into().ok().map(Uuid),
             fingerprint: fields.number()? as u64,
             segments: fields.list(|fields| {
-                Some(ClosedSegment {
+                Some(ClosedSegmentSizes {
                     base_offset: Offset(fields.number()?),
                     size: fields.small()?,
                     offset_entries: fields.small()?,
@@ -234,10 +234,14 @@ impl<'a> FieldReader<'a> {
 mod tests {
     use super::*;
 
-    fn log() -> ClosedLog {
-        let segment =
-            |base| ClosedSegment { base_offset: Offset(base), size: u32::MAX, offset_entries: 300, time_entries: 0 };
-        ClosedLog {
+    fn log() -> ClosedLogSummary {
+        let segment = |base| ClosedSegmentSizes {
+            base_offset: Offset(base),
+            size: u32::MAX,
+            offset_entries: 300,
+            time_entries: 0,
+        };
+        ClosedLogSummary {
             topic_id: Some(Uuid([7; 16])),
             fingerprint: u64::MAX - 5,
             segments: vec![segment(0), segment(1 << 40)],
@@ -253,7 +257,7 @@ mod tests {
 
     #[test]
     fn a_damaged_file_is_rejected() {
-        let other = ClosedLog { topic_id: None, first_timestamp: Some(Timestamp(9)), ..log() };
+        let other = ClosedLogSummary { topic_id: None, first_timestamp: Some(Timestamp(9)), ..log() };
         let bytes = encode([("a-0", &log()), ("b-1", &other)].into_iter());
         let body = crate::files::checkpoint::without_checksum(&bytes).unwrap();
         let read = decode(body).unwrap();

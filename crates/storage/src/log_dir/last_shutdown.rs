@@ -66,7 +66,7 @@ pub(super) const NO_EPOCH: i64 = -1;
 
 /// The last Ottla process in a log directory, as its session file describes it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum LastWriter<'s> {
+enum LastLogDirProcess<'s> {
     /// The process wrote to the page cache of this name, or to an unknown one ([`NO_CACHE`]).
     Running(&'s str),
     /// The process had not opened all logs of another program.
@@ -77,16 +77,16 @@ enum LastWriter<'s> {
     Unknown,
 }
 
-impl LastWriter<'_> {
-    fn read(session: Option<&[u8]>) -> LastWriter<'_> {
+impl LastLogDirProcess<'_> {
+    fn read(session: Option<&[u8]>) -> LastLogDirProcess<'_> {
         let line = session.and_then(|text| text.strip_prefix(b"0\n")?.strip_suffix(b"\n"));
         let Some(line) = line.and_then(|line| std::str::from_utf8(line).ok()).filter(|line| !line.is_empty()) else {
-            return LastWriter::Unknown;
+            return LastLogDirProcess::Unknown;
         };
         match line.strip_prefix(STOPPED).map(str::parse) {
-            Some(Ok(epoch)) => LastWriter::Stopped(epoch),
-            _ if line == FOREIGN => LastWriter::TakingOver,
-            _ => LastWriter::Running(line),
+            Some(Ok(epoch)) => LastLogDirProcess::Stopped(epoch),
+            _ if line == FOREIGN => LastLogDirProcess::TakingOver,
+            _ => LastLogDirProcess::Running(line),
         }
     }
 }
@@ -97,20 +97,20 @@ pub fn last_use(disk: &Disk, dir: &Path) -> io::Result<LastDirUse> {
     let cache = disk.cache_identity(dir).ok().flatten();
     let mark = files::read_if_there(disk, &dir.join(CLEAN_SHUTDOWN))?;
     let broker_epoch = mark.as_deref().and_then(epoch_in).unwrap_or(NO_EPOCH);
-    let (is_closed, writer) = (mark.is_some(), LastWriter::read(session.as_deref()));
+    let (is_closed, writer) = (mark.is_some(), LastLogDirProcess::read(session.as_deref()));
     let stop = match writer {
         // Kafka writes and removes the mark, too, so it counts whatever the session file says.
         _ if is_closed => LastShutdown::Clean,
         // The same boot and the same mount: the page cache still has every write of the dead process.
-        LastWriter::Running(written) if cache.as_deref() == Some(written) => LastShutdown::ProcessCrash,
-        LastWriter::Running(_) | LastWriter::TakingOver => LastShutdown::PowerFailure,
-        LastWriter::Stopped(_) | LastWriter::Unknown => LastShutdown::Unknown,
+        LastLogDirProcess::Running(written) if cache.as_deref() == Some(written) => LastShutdown::ProcessCrash,
+        LastLogDirProcess::Running(_) | LastLogDirProcess::TakingOver => LastShutdown::PowerFailure,
+        LastLogDirProcess::Stopped(_) | LastLogDirProcess::Unknown => LastShutdown::Unknown,
     };
     let is_foreign = match writer {
-        LastWriter::Running(_) => false,
-        LastWriter::TakingOver => true,
-        LastWriter::Stopped(epoch) => !is_closed || epoch != broker_epoch,
-        LastWriter::Unknown => is_closed,
+        LastLogDirProcess::Running(_) => false,
+        LastLogDirProcess::TakingOver => true,
+        LastLogDirProcess::Stopped(epoch) => !is_closed || epoch != broker_epoch,
+        LastLogDirProcess::Unknown => is_closed,
     };
     Ok(LastDirUse { stop, broker_epoch, is_foreign })
 }

@@ -14,14 +14,14 @@ use std::path::PathBuf;
 use record::Uuid;
 
 use super::LogDir;
-use super::leftover_names::{self, LeftoverKind};
+use super::leftover_names::{self, LeftoverPartitionDirKind};
 use crate::files;
 
 /// A directory in a log directory that is no log any more, or not yet: a deleted log, a stray, or an unfinished copy.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct LeftoverDir {
+pub struct LeftoverPartitionDir {
     /// The reason why the directory is no log any more, or not yet.
-    pub kind: LeftoverKind,
+    pub kind: LeftoverPartitionDirKind,
     /// The name of the leftover's directory.
     pub name: String,
 }
@@ -33,10 +33,10 @@ pub struct LogDirContents {
     /// The names of the logs, `<topic>-<partition>`.
     pub logs: Vec<String>,
     /// The directories of deleted logs, unfinished copies and strays in the log directory.
-    pub leftovers: Vec<LeftoverDir>,
+    pub leftovers: Vec<LeftoverPartitionDir>,
 }
 
-impl LeftoverDir {
+impl LeftoverPartitionDir {
     /// Returns the name of the log that this directory once was or should become, `<topic>-<partition>`. A long topic
     /// name is cut.
     pub fn log_name(&self) -> &str {
@@ -58,7 +58,7 @@ impl LogDir {
             if leftover_names::is_log(&entry.name) {
                 contents.logs.push(entry.name);
             } else if let Some(kind) = leftover_names::leftover_kind(&entry.name) {
-                contents.leftovers.push(LeftoverDir { kind, name: entry.name });
+                contents.leftovers.push(LeftoverPartitionDir { kind, name: entry.name });
             }
         }
         contents.leftovers.sort_unstable();
@@ -85,26 +85,30 @@ impl LogDir {
     /// Returns the paths of deleted logs that still exist. The caller removes them with [`host::Disk::remove_dir_all`].
     pub fn deleted_logs(&self) -> io::Result<Vec<PathBuf>> {
         let leftovers = self.contents()?.leftovers.into_iter();
-        let deleted = leftovers.filter(|leftover| leftover.kind == LeftoverKind::Deleted);
+        let deleted = leftovers.filter(|leftover| leftover.kind == LeftoverPartitionDirKind::Deleted);
         Ok(deleted.map(|leftover| self.path.join(leftover.name)).collect())
     }
 
     /// Returns the topic id of the log that the directory `leftover` once was or should become, from its
     /// `partition.metadata` or else from its name.
-    pub fn leftover_topic_id(&self, leftover: &LeftoverDir) -> io::Result<Option<Uuid>> {
+    pub fn leftover_topic_id(&self, leftover: &LeftoverPartitionDir) -> io::Result<Option<Uuid>> {
         Ok(self.topic_id(&leftover.name)?.or_else(|| leftover_names::id_in(&leftover.name)))
     }
 
     /// Renames the directory of the log `name`, durably, so that it counts as a deleted log, and returns its new path.
     /// The log must not be open.
     pub fn set_aside(&self, name: &str) -> io::Result<PathBuf> {
-        let mut deleted = self.set_all_aside(&[name], LeftoverKind::Deleted)?;
+        let mut deleted = self.set_all_aside(&[name], LeftoverPartitionDirKind::Deleted)?;
         Ok(self.path.join(deleted.remove(0).name))
     }
 
     /// Renames the directories of `logs`, durably, so that they are no longer logs but what `kind` says, such as
     /// deleted logs or strays. The logs must not be open.
-    pub fn set_all_aside(&self, logs: &[&str], kind: LeftoverKind) -> io::Result<Vec<LeftoverDir>> {
+    pub fn set_all_aside(
+        &self,
+        logs: &[&str],
+        kind: LeftoverPartitionDirKind,
+    ) -> io::Result<Vec<LeftoverPartitionDir>> {
         if logs.is_empty() {
             return Ok(Vec::new());
         }
@@ -119,29 +123,38 @@ impl LogDir {
     /// Renames the directory of the log `log`, so that it counts as a deleted log, and returns the new path. The new
     /// name is durable after a sync of the log directory.
     pub(crate) fn rename_deleted(&self, log: &str) -> io::Result<PathBuf> {
-        Ok(self.path.join(self.rename_leftover(log, log, LeftoverKind::Deleted)?.name))
+        Ok(self.path.join(self.rename_leftover(log, log, LeftoverPartitionDirKind::Deleted)?.name))
     }
 
     /// Renames a directory that is no log, so that it is of another kind, such as a deleted log instead of a stray. The
     /// new name is durable after the next sync of the log directory.
-    pub fn change_kind(&self, leftover: &LeftoverDir, kind: LeftoverKind) -> io::Result<LeftoverDir> {
+    pub fn change_kind(
+        &self,
+        leftover: &LeftoverPartitionDir,
+        kind: LeftoverPartitionDirKind,
+    ) -> io::Result<LeftoverPartitionDir> {
         self.rename_leftover(&leftover.name, leftover.log_name(), kind)
     }
 
-    fn rename_leftover(&self, from: &str, log: &str, kind: LeftoverKind) -> io::Result<LeftoverDir> {
+    fn rename_leftover(
+        &self,
+        from: &str,
+        log: &str,
+        kind: LeftoverPartitionDirKind,
+    ) -> io::Result<LeftoverPartitionDir> {
         let id = self.topic_id(from)?.or_else(|| leftover_names::id_in(from)).unwrap_or_default();
         let path = self.free_name(log, id, kind)?;
         self.watch(self.disk.rename(&self.path.join(from), &path))?;
         // The log is gone, so it no longer stands in the way of a clean stop.
         self.note_opened(log, true);
         let name = path.file_name().expect("the path ends with a name").to_string_lossy().into_owned();
-        Ok(LeftoverDir { kind, name })
+        Ok(LeftoverPartitionDir { kind, name })
     }
 
     /// Makes a directory that is no log any more, such as a stray, the log `name` again, by renaming it durably.
     /// Removes its topic id, so that the next start or [`LogDir::create_logs`] verifies all of the log, whatever its
     /// last process knew.
-    pub fn restore(&self, leftover: &LeftoverDir, name: &str) -> io::Result<()> {
+    pub fn restore(&self, leftover: &LeftoverPartitionDir, name: &str) -> io::Result<()> {
         self.check().map_err(io::Error::other)?;
         let log = self.path.join(name);
         self.watch(self.disk.rename(&self.path.join(&leftover.name), &log))?;
@@ -156,13 +169,13 @@ impl LogDir {
     }
 
     /// Returns the size of all files in the directory of `leftover`, in bytes.
-    pub fn leftover_bytes(&self, leftover: &LeftoverDir) -> io::Result<u64> {
+    pub fn leftover_bytes(&self, leftover: &LeftoverPartitionDir) -> io::Result<u64> {
         let path = self.path.join(&leftover.name);
         let files = self.disk.read_dir(&path)?.into_iter().filter(|entry| !entry.is_dir);
         files.map(|file| self.disk.metadata_len(&path.join(file.name))).sum()
     }
 
-    fn free_name(&self, log: &str, id: Uuid, kind: LeftoverKind) -> io::Result<PathBuf> {
+    fn free_name(&self, log: &str, id: Uuid, kind: LeftoverPartitionDirKind) -> io::Result<PathBuf> {
         for attempt in 0.. {
             let path = self.path.join(leftover_names::leftover(log, id, attempt, kind));
             if !self.disk.exists(&path)? {

@@ -5,7 +5,7 @@ use record::Uuid;
 
 /// The reason why a directory beside the logs is no log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum LeftoverKind {
+pub enum LeftoverPartitionDirKind {
     /// The directory was a log whose topic or partition is missing from the cluster metadata.
     Stray,
     /// The directory was a log that was deleted, or moved to another log directory.
@@ -14,12 +14,12 @@ pub enum LeftoverKind {
     Future,
 }
 
-impl LeftoverKind {
+impl LeftoverPartitionDirKind {
     pub(super) fn suffix(self) -> &'static str {
         match self {
-            LeftoverKind::Stray => "-stray",
-            LeftoverKind::Deleted => "-delete",
-            LeftoverKind::Future => "-future",
+            LeftoverPartitionDirKind::Stray => "-stray",
+            LeftoverPartitionDirKind::Deleted => "-delete",
+            LeftoverPartitionDirKind::Future => "-future",
         }
     }
 }
@@ -29,7 +29,7 @@ impl LeftoverKind {
 ///
 /// For the first `attempt` the digits are the topic id. Later attempts have other digits, in case an earlier log of the
 /// topic already has the name.
-pub(crate) fn leftover(name: &str, id: Uuid, attempt: u64, kind: LeftoverKind) -> String {
+pub(crate) fn leftover(name: &str, id: Uuid, attempt: u64, kind: LeftoverPartitionDirKind) -> String {
     let digits = u128::from_be_bytes(id.0) ^ u128::from(attempt.wrapping_mul(SPREAD));
     let suffix = format!(".{digits:032x}{}", kind.suffix());
     let (topic, partition) = name.rsplit_once('-').unwrap_or((name, "0"));
@@ -40,8 +40,8 @@ pub(crate) fn leftover(name: &str, id: Uuid, attempt: u64, kind: LeftoverKind) -
 
 /// Returns the kind of leftover that a directory of this name holds: a deleted log, an unfinished copy or a stray.
 /// Returns `None` for logs and unknown directories.
-pub(super) fn leftover_kind(name: &str) -> Option<LeftoverKind> {
-    let kinds = [LeftoverKind::Stray, LeftoverKind::Deleted, LeftoverKind::Future];
+pub(super) fn leftover_kind(name: &str) -> Option<LeftoverPartitionDirKind> {
+    let kinds = [LeftoverPartitionDirKind::Stray, LeftoverPartitionDirKind::Deleted, LeftoverPartitionDirKind::Future];
     kinds.into_iter().find(|kind| name.ends_with(kind.suffix())).filter(|_| id_in(name).is_some())
 }
 

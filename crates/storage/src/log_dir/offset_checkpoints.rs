@@ -25,14 +25,14 @@ pub(super) struct OffsetCheckpointFile {
     /// The name of a second checkpoint file with a checksum, for offsets that nothing else in the directory proves: a
     /// digit that changed on the disk would go unnoticed. If the second file is valid, it counts.
     copy_name: Option<&'static str>,
-    offsets: Mutex<CachedOffsets>,
+    offsets: Mutex<CachedCheckpointOffsets>,
     /// The lock that is held while the checkpoint file is replaced, so that an older state never replaces a newer one.
     /// Locked before `offsets`.
     storing: Mutex<()>,
 }
 
 #[derive(Debug, Default)]
-struct CachedOffsets {
+struct CachedCheckpointOffsets {
     /// The offsets in the checkpoint, by the names of the logs; `None` until the file was read.
     offsets: Option<BTreeMap<String, Offset>>,
     /// `true` if the offsets in memory differ from those in the checkpoint file.
@@ -159,7 +159,7 @@ impl OffsetCheckpointFile {
         &self,
         disk: &Disk,
         dir: &Path,
-        state: &'a mut CachedOffsets,
+        state: &'a mut CachedCheckpointOffsets,
     ) -> io::Result<&'a mut BTreeMap<String, Offset>> {
         if state.offsets.is_none() {
             let copy = match self.copy_name {

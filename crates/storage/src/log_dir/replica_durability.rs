@@ -22,11 +22,11 @@ const NAME: &str = ".ottla-replicas";
 
 /// The note that a broker with replicas leaves in a log directory for its next process.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ReplicaDurabilityNote {
+pub struct ReplicaDurabilityMarker {
     /// The epoch of the broker's registration; -1 if the note vouches for nothing.
     pub broker_epoch: i64,
     /// The topics of which a power failure takes no committed record.
-    pub synced: SyncedTopics,
+    pub synced: FlushEveryMessageTopics,
     /// The partitions whose log may lack records that it had when the replica was in sync.
     pub doubtful: BTreeSet<(TopicId, PartitionIndex)>,
 }
@@ -34,14 +34,14 @@ pub struct ReplicaDurabilityNote {
 /// The topics with `flush.messages=1`. They are stored as a default with exceptions, so that most new topics change
 /// nothing.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct SyncedTopics {
+pub struct FlushEveryMessageTopics {
     /// `true` if the set has all topics but `exceptions`, `false` if it has only those.
     pub by_default: bool,
     /// The ids of the topics to which the default does not apply.
     pub exceptions: BTreeSet<TopicId>,
 }
 
-impl SyncedTopics {
+impl FlushEveryMessageTopics {
     /// Returns whether the topic with this id has `flush.messages=1`.
     pub fn contains(&self, topic: TopicId) -> bool {
         self.by_default != self.exceptions.contains(&topic)
@@ -49,26 +49,26 @@ impl SyncedTopics {
 
     /// Returns the topics that are in both sets.
     #[must_use]
-    pub fn intersection(&self, other: &SyncedTopics) -> SyncedTopics {
+    pub fn intersection(&self, other: &FlushEveryMessageTopics) -> FlushEveryMessageTopics {
         let by_default = self.by_default && other.by_default;
         let is_exception = |topic: &TopicId| (self.contains(*topic) && other.contains(*topic)) != by_default;
         let exceptions = self.exceptions.union(&other.exceptions).copied().filter(is_exception).collect();
-        SyncedTopics { by_default, exceptions }
+        FlushEveryMessageTopics { by_default, exceptions }
     }
 }
 
-impl ReplicaDurabilityNote {
+impl ReplicaDurabilityMarker {
     /// The note that vouches for no log.
-    pub(super) const VOID: ReplicaDurabilityNote = ReplicaDurabilityNote {
+    pub(super) const VOID: ReplicaDurabilityMarker = ReplicaDurabilityMarker {
         broker_epoch: -1,
-        synced: SyncedTopics { by_default: false, exceptions: BTreeSet::new() },
+        synced: FlushEveryMessageTopics { by_default: false, exceptions: BTreeSet::new() },
         doubtful: BTreeSet::new(),
     };
 
     /// Reads the note in the log directory `dir`; `None` if there is none. A damaged one vouches for nothing.
-    pub(super) fn read(disk: &Disk, dir: &Path) -> io::Result<Option<ReplicaDurabilityNote>> {
+    pub(super) fn read(disk: &Disk, dir: &Path) -> io::Result<Option<ReplicaDurabilityMarker>> {
         let bytes = files::read_if_there(disk, &dir.join(NAME))?;
-        Ok(bytes.map(|bytes| ReplicaDurabilityNote::decode(&bytes).unwrap_or(ReplicaDurabilityNote::VOID)))
+        Ok(bytes.map(|bytes| ReplicaDurabilityMarker::decode(&bytes).unwrap_or(ReplicaDurabilityMarker::VOID)))
     }
 
     /// Replaces the note in the log directory `dir`, durably.
@@ -96,7 +96,7 @@ impl ReplicaDurabilityNote {
         text
     }
 
-    fn decode(bytes: &[u8]) -> Option<ReplicaDurabilityNote> {
+    fn decode(bytes: &[u8]) -> Option<ReplicaDurabilityMarker> {
         let mut lines = std::str::from_utf8(bytes).ok()?.strip_prefix("0\n")?.strip_suffix('\n')?.lines();
         let broker_epoch = lines.next()?.strip_prefix("epoch ")?.parse().ok()?;
         let by_default = match lines.next()? {
@@ -114,7 +114,11 @@ impl ReplicaDurabilityNote {
                 _ => return None,
             };
         }
-        Some(ReplicaDurabilityNote { broker_epoch, synced: SyncedTopics { by_default, exceptions }, doubtful })
+        Some(ReplicaDurabilityMarker {
+            broker_epoch,
+            synced: FlushEveryMessageTopics { by_default, exceptions },
+            doubtful,
+        })
     }
 }
 
@@ -124,18 +128,18 @@ mod tests {
 
     use super::*;
 
-    fn topics(by_default: bool, exceptions: &[u8]) -> SyncedTopics {
-        SyncedTopics { by_default, exceptions: exceptions.iter().map(|id| Uuid([*id; 16])).collect() }
+    fn topics(by_default: bool, exceptions: &[u8]) -> FlushEveryMessageTopics {
+        FlushEveryMessageTopics { by_default, exceptions: exceptions.iter().map(|id| Uuid([*id; 16])).collect() }
     }
 
     #[test]
     fn a_note_is_read_as_it_was_written_and_a_damaged_one_is_not() {
         let doubtful = [(Uuid([3; 16]), PartitionIndex(12))].into();
-        let note = ReplicaDurabilityNote { broker_epoch: 17, synced: topics(true, &[1, 2]), doubtful };
+        let note = ReplicaDurabilityMarker { broker_epoch: 17, synced: topics(true, &[1, 2]), doubtful };
         let text = note.encode();
-        assert_eq!(ReplicaDurabilityNote::decode(text.as_bytes()), Some(note));
+        assert_eq!(ReplicaDurabilityMarker::decode(text.as_bytes()), Some(note));
         for damaged in ["", &text[..text.len() - 3], &text.replace("all", "al"), &text.replace("17", "x")] {
-            assert_eq!(ReplicaDurabilityNote::decode(damaged.as_bytes()), None, "{damaged}");
+            assert_eq!(ReplicaDurabilityMarker::decode(damaged.as_bytes()), None, "{damaged}");
         }
     }
 

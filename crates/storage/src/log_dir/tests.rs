@@ -26,14 +26,16 @@ fn recovery_points_have_kafkas_format_and_are_removed_on_disk() {
 #[test]
 fn names_of_leftovers_are_short_enough_and_are_recognised() {
     for name in ["orders-3".to_owned(), format!("{}-12345", "é".repeat(124))] {
-        for kind in [LeftoverKind::Stray, LeftoverKind::Deleted, LeftoverKind::Future] {
+        for kind in
+            [LeftoverPartitionDirKind::Stray, LeftoverPartitionDirKind::Deleted, LeftoverPartitionDirKind::Future]
+        {
             let leftover = leftover_names::leftover(&name, Uuid([0xAB; 16]), 0, kind);
             assert!(leftover.len() <= leftover_names::NAME_BYTES_MAX, "{leftover}");
             assert_eq!(leftover_names::leftover_kind(&leftover), Some(kind), "{leftover}");
             assert_eq!(leftover_names::id_in(&leftover), Some(Uuid([0xAB; 16])), "{leftover}");
         }
     }
-    let stray = leftover_names::leftover("orders-3", Uuid([0xAB; 16]), 0, LeftoverKind::Stray);
+    let stray = leftover_names::leftover("orders-3", Uuid([0xAB; 16]), 0, LeftoverPartitionDirKind::Stray);
     assert_eq!(stray, format!("orders-3.{}-stray", "ab".repeat(16)));
     for other in ["orders-3", "a-delete", "orders-3.0123-delete", "x.zzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzz-delete"] {
         assert!(leftover_names::leftover_kind(other).is_none(), "{other}");
@@ -126,7 +128,7 @@ fn a_flipped_bit_never_changes_a_log_start_offset() {
 
 #[test]
 fn a_full_disk_leaves_the_old_checkpoints_and_the_directory_works_on() {
-    use host::sim::{DiskOperationKind, Fault, InjectedFailure};
+    use host::sim::{DiskFault, DiskOperationKind, InjectedDiskFailure};
     for kind in
         [DiskOperationKind::Open, DiskOperationKind::Write, DiskOperationKind::SetLen, DiskOperationKind::Rename]
     {
@@ -137,7 +139,7 @@ fn a_full_disk_leaves_the_old_checkpoints_and_the_directory_works_on() {
         dir.note_recovery_point("t-0", Offset(1)).unwrap();
         dir.write_checkpoints().unwrap();
         dir.note_recovery_point("t-0", Offset(2)).unwrap();
-        sim.inject(Fault::next(kind, InjectedFailure::NoSpace));
+        sim.inject(DiskFault::next(kind, InjectedDiskFailure::NoSpace));
         let error = dir.write_checkpoints().unwrap_err();
         assert_eq!(error.kind(), io::ErrorKind::StorageFull);
         let again = LogDir::new(Disk::sim(sim.clone()), PathBuf::from("/data"));
@@ -175,7 +177,7 @@ fn the_kind_of_the_last_stop_is_recognised() {
         );
     }
     dir(sim.clone()).mark_clean_shutdown().unwrap();
-    let cut = sim.power_failure(host::sim::SurvivingChanges::None);
+    let cut = sim.power_failure(host::sim::PowerLossOutcome::None);
     assert_eq!(dir(cut.clone()).begin_session().unwrap(), LastShutdown::Clean, "a clean stop survives a cut");
     assert_eq!(dir(cut).begin_session().unwrap(), LastShutdown::ProcessCrash, "everything was durable");
     assert_eq!(dir(sim.clone()).begin_session().unwrap(), LastShutdown::Clean);

@@ -22,7 +22,7 @@ use std::path::Path;
 use host::{Disk, OpenMode};
 use record::{Offset, ProducerEpoch, ProducerId, Timestamp, crc32c};
 
-use super::{AppendedBatch, ProducerState, ProducerStates, RecentProducerBatches, WINDOW_BATCHES};
+use super::{ProducerBatchMetadata, ProducerState, ProducerStates, RecentProducerBatches, WINDOW_BATCHES};
 use crate::files::{self, Durable};
 
 /// Returns the contents of both files of a producer snapshot, `.snapshot` and `.windows`. They are empty if there are
@@ -165,8 +165,12 @@ fn decode<T>(
 }
 
 fn put_producer(out: &mut Vec<u8>, id: ProducerId, producer: &ProducerState) {
-    let none =
-        AppendedBatch { last_sequence: -1, last_offset: Offset(-1), offset_delta: 0, timestamp: producer.timestamp };
+    let none = ProducerBatchMetadata {
+        last_sequence: -1,
+        last_offset: Offset(-1),
+        offset_delta: 0,
+        timestamp: producer.timestamp,
+    };
     let last = producer.window.0.last().unwrap_or(&none);
     put_identity(out, id, producer.epoch);
     out.extend_from_slice(&last.last_sequence.to_be_bytes());
@@ -204,7 +208,7 @@ fn put_window(out: &mut Vec<u8>, id: ProducerId, producer: &ProducerState) {
 fn take_window(fields: &mut FieldReader<'_>) -> Option<(ProducerId, (ProducerEpoch, RecentProducerBatches))> {
     let (id, epoch) = take_identity(fields)?;
     let count = usize::from(fields.u8()?);
-    let batches: Option<Vec<AppendedBatch>> = (0..count).map(|_| take_batch(fields)).collect();
+    let batches: Option<Vec<ProducerBatchMetadata>> = (0..count).map(|_| take_batch(fields)).collect();
     let window = RecentProducerBatches(batches.filter(|batches| batches.len() <= WINDOW_BATCHES)?);
     Some((id, (epoch, window)))
 }
@@ -218,8 +222,8 @@ fn take_identity(fields: &mut FieldReader<'_>) -> Option<(ProducerId, ProducerEp
     Some((ProducerId(fields.i64()?), ProducerEpoch(fields.i16()?)))
 }
 
-fn take_batch(fields: &mut FieldReader<'_>) -> Option<AppendedBatch> {
-    Some(AppendedBatch {
+fn take_batch(fields: &mut FieldReader<'_>) -> Option<ProducerBatchMetadata> {
+    Some(ProducerBatchMetadata {
         last_sequence: fields.i32()?,
         last_offset: Offset(fields.i64()?),
         offset_delta: fields.i32()?,

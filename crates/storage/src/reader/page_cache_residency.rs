@@ -42,7 +42,7 @@ impl LogReader {
         let list = self.shared().segments.load();
         let mut sum = 0;
         for segment in list.all() {
-            match CachedBytes::of(segment, segment.bytes_before(end))? {
+            match SegmentPageCacheBytes::of(segment, segment.bytes_before(end))? {
                 Some(cached) => sum += cached.bytes,
                 None => return Ok(None),
             }
@@ -62,7 +62,7 @@ impl LogReader {
         let mut is_all = true;
         for segment in list.all().iter().rev() {
             let len = segment.bytes_before(end);
-            let Some(cached) = CachedBytes::of(segment, len)? else { return Ok(None) };
+            let Some(cached) = SegmentPageCacheBytes::of(segment, len)? else { return Ok(None) };
             residency.bytes += u64::from(len);
             residency.cached_bytes += cached.bytes;
             if is_all {
@@ -77,22 +77,22 @@ impl LogReader {
 }
 
 /// The part of one segment that is in the page cache.
-struct CachedBytes {
+struct SegmentPageCacheBytes {
     /// The segment's file of batches; `None` if the segment is empty or deleted.
     file: Option<std::sync::Arc<File>>,
     bytes: u64,
 }
 
-impl CachedBytes {
+impl SegmentPageCacheBytes {
     /// Returns how many of the first `len` bytes of `segment` are in the page cache, or `None` if the system doesn't
     /// report that. A segment that was deleted in the meantime has none.
-    fn of(segment: &Segment, len: u32) -> io::Result<Option<CachedBytes>> {
+    fn of(segment: &Segment, len: u32) -> io::Result<Option<SegmentPageCacheBytes>> {
         if len == 0 {
-            return Ok(Some(CachedBytes { file: None, bytes: 0 }));
+            return Ok(Some(SegmentPageCacheBytes { file: None, bytes: 0 }));
         }
         let file = match segment.log_uncounted() {
             Err(error) if error.kind() == io::ErrorKind::NotFound && segment.is_given_up() => {
-                return Ok(Some(CachedBytes { file: None, bytes: 0 }));
+                return Ok(Some(SegmentPageCacheBytes { file: None, bytes: 0 }));
             }
             file => file?,
         };
@@ -100,7 +100,7 @@ impl CachedBytes {
             return Ok(None);
         }
         let bytes = file.cached_bytes(0, len.into());
-        Ok(bytes.map(|bytes| CachedBytes { file: Some(file), bytes }))
+        Ok(bytes.map(|bytes| SegmentPageCacheBytes { file: Some(file), bytes }))
     }
 
     /// Returns the offset from which on all batches of a partly cached segment are in the page cache. Considers only

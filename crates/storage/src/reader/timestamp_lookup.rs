@@ -20,7 +20,7 @@ use std::sync::Arc;
 use record::{Batch, DecompressionLimits, Offset, Record, Timestamp};
 
 use crate::log_position::LogPosition;
-use crate::read_error::{ReadError, ScanError};
+use crate::read_error::{BatchHeaderScanError, ReadError};
 use crate::retention::RetentionCutoff;
 use crate::segment::header_scan::LocatedBatch;
 use crate::segment::index::TimeIndexEntry;
@@ -125,14 +125,14 @@ pub(crate) fn youngest(segment: &Segment, cutoff: Timestamp, end: u32) -> Result
 
 /// Returns whether `error` means that a batch header is damaged or that somebody removed the file. Retention must not
 /// stop there forever.
-fn is_lost(error: &ScanError) -> bool {
+fn is_lost(error: &BatchHeaderScanError) -> bool {
     match error {
-        ScanError::NoBatch { .. } => true,
-        ScanError::Io(error) => error.kind() == io::ErrorKind::NotFound,
+        BatchHeaderScanError::NoBatch { .. } => true,
+        BatchHeaderScanError::Io(error) => error.kind() == io::ErrorKind::NotFound,
     }
 }
 
-fn largest_or_young(segment: &Segment, cutoff: Timestamp, end: u32) -> Result<Option<Timestamp>, ScanError> {
+fn largest_or_young(segment: &Segment, cutoff: Timestamp, end: u32) -> Result<Option<Timestamp>, BatchHeaderScanError> {
     if segment.sealed_size() == Some(end) {
         return Ok(largest_of_sealed(segment, end)?.map(|largest| largest.timestamp));
     }
@@ -162,7 +162,7 @@ fn unless_missing<T>(found: Result<Option<T>, ReadError>) -> Result<Option<T>, R
     }
 }
 
-fn in_segment(segment: &Segment) -> impl Fn(ScanError) -> ReadError {
+fn in_segment(segment: &Segment) -> impl Fn(BatchHeaderScanError) -> ReadError {
     |error| segment.scan_error(error)
 }
 
@@ -181,7 +181,7 @@ fn earliest_in(
     timestamp: Timestamp,
     range: &Range<Offset>,
     end: u32,
-) -> Result<OffsetAndTimestamp, ScanError> {
+) -> Result<OffsetAndTimestamp, BatchHeaderScanError> {
     let start = start_where(segment, range.start, end, |entry_timestamp, _| entry_timestamp < timestamp)?;
     let mut scan = segment.scan(start, end);
     while let Some(batch) = next_in(&mut scan, range)? {
@@ -200,7 +200,7 @@ fn unexpired_in(
     cutoff: RetentionCutoff,
     range: &Range<Offset>,
     end: u32,
-) -> Result<Option<Offset>, ScanError> {
+) -> Result<Option<Offset>, BatchHeaderScanError> {
     let mut scan = segment.scan(start_at(segment, range.start, end)?, end);
     while let Some(batch) = next_in(&mut scan, range)? {
         if !cutoff.is_written_before(&batch.header) {
@@ -227,7 +227,7 @@ fn largest_in(segment: &Segment, range: &Range<Offset>, end: u32) -> Result<Opti
     largest_between(segment, range, end).map_err(in_segment(segment))
 }
 
-fn largest_of_sealed(segment: &Segment, end: u32) -> Result<Option<LargestTimestamp>, ScanError> {
+fn largest_of_sealed(segment: &Segment, end: u32) -> Result<Option<LargestTimestamp>, BatchHeaderScanError> {
     if let Some(largest) = segment.largest.get() {
         return Ok(*largest);
     }
@@ -239,11 +239,19 @@ fn largest_of_sealed(segment: &Segment, end: u32) -> Result<Option<LargestTimest
 
 /// Returns the largest timestamp of the segment's records below the offset `upper` and before the position `end`, and
 /// the batch that has it. Returns `None` if there are no such records.
-pub(crate) fn find_largest(segment: &Segment, upper: Offset, end: u32) -> Result<Option<LargestTimestamp>, ScanError> {
+pub(crate) fn find_largest(
+    segment: &Segment,
+    upper: Offset,
+    end: u32,
+) -> Result<Option<LargestTimestamp>, BatchHeaderScanError> {
     largest_between(segment, &(segment.base_offset..upper), end)
 }
 
-fn largest_between(segment: &Segment, range: &Range<Offset>, end: u32) -> Result<Option<LargestTimestamp>, ScanError> {
+fn largest_between(
+    segment: &Segment,
+    range: &Range<Offset>,
+    end: u32,
+) -> Result<Option<LargestTimestamp>, BatchHeaderScanError> {
     let mut largest: Option<LargestTimestamp> = None;
     let start = start_where(segment, range.start, end, |_, offset| offset < range.end)?;
     let mut scan = segment.scan(start, end);
@@ -267,9 +275,9 @@ fn largest_between(segment: &Segment, range: &Range<Offset>, end: u32) -> Result
 
 /// Returns the next batch of the scan that has offsets in `range`, or `None` if no such batch follows.
 fn next_in(
-    scan: &mut crate::segment::header_scan::HeaderScan<'_>,
+    scan: &mut crate::segment::header_scan::BatchHeaderScan<'_>,
     range: &Range<Offset>,
-) -> Result<Option<LocatedBatch>, ScanError> {
+) -> Result<Option<LocatedBatch>, BatchHeaderScanError> {
     while let Some(batch) = scan.next()? {
         if batch.header.base_offset >= range.end {
             return Ok(None);
@@ -292,7 +300,7 @@ fn start_where(
     from: Offset,
     end: u32,
     is_before: impl Fn(Timestamp, Offset) -> bool,
-) -> Result<u32, ScanError> {
+) -> Result<u32, BatchHeaderScanError> {
     let offset_of = |relative_offset: u32| segment.base_offset + i64::from(relative_offset);
     let by_offset = start_at(segment, from, end)?;
     let entries =
@@ -307,7 +315,7 @@ fn start_where(
 }
 
 /// Returns the position of the batch that `entry` of the time index describes, if the segment has that batch.
-fn indexed_batch(segment: &Segment, entry: TimeIndexEntry, end: u32) -> Result<Option<u32>, ScanError> {
+fn indexed_batch(segment: &Segment, entry: TimeIndexEntry, end: u32) -> Result<Option<u32>, BatchHeaderScanError> {
     let offset = segment.base_offset + i64::from(entry.relative_offset);
     let is_it =
         |batch: &LocatedBatch| batch.header.last_offset() == offset && batch.header.max_timestamp == entry.timestamp;
@@ -342,7 +350,7 @@ fn first_largest_record(
     position: u32,
     range: &Range<Offset>,
     end: u32,
-) -> Result<OffsetAndTimestamp, ScanError> {
+) -> Result<OffsetAndTimestamp, BatchHeaderScanError> {
     match segment.scan(position, end).next()? {
         Some(batch) => Ok(largest_record(segment, &batch, range)?),
         None => Ok(None),

@@ -4,24 +4,24 @@
 use std::sync::Arc;
 
 use crate::leader_epochs::LeaderEpochs;
-use crate::log_dir::closed_logs::ClosedLog;
+use crate::log_dir::closed_logs::ClosedLogSummary;
 use crate::producers::snapshot;
 use crate::segment::active::ActiveSegment;
 use crate::segment::indexer::SegmentIndexer;
-use crate::segment::{ClosedSegment, Segment};
+use crate::segment::{ClosedSegmentSizes, Segment};
 
 use super::context::RecoveryContext;
-use super::recovered_log::{Durability, RecoveredLog};
+use super::recovered_log::{LogDurability, RecoveredLog};
 use super::transaction_index;
 
 /// Returns the opened log that `closed` describes, or `None` if the description contradicts the checkpoints of the log
 /// directory.
-pub(super) fn resume(opening: RecoveryContext<'_>, closed: ClosedLog) -> Option<RecoveredLog> {
+pub(super) fn resume(opening: RecoveryContext<'_>, closed: ClosedLogSummary) -> Option<RecoveredLog> {
     let (last, sealed) = closed.segments.split_last()?;
     if closed.next_offset < opening.start {
         return None;
     }
-    let open = |segment: &ClosedSegment| Arc::new(Segment::closed(opening.files, segment));
+    let open = |segment: &ClosedSegmentSizes| Arc::new(Segment::closed(opening.files, segment));
     let mut segments = Vec::with_capacity(closed.segments.len());
     for segment in sealed {
         let opened = open(segment);
@@ -44,6 +44,6 @@ pub(super) fn resume(opening: RecoveryContext<'_>, closed: ClosedLog) -> Option<
         producers,
         epochs: LeaderEpochs::of(closed.epochs)?,
         snapshot_position: closed.snapshot_position,
-        durability: Durability::Closed,
+        durability: LogDurability::Closed,
     })
 }

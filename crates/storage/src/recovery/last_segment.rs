@@ -6,12 +6,12 @@ use record::Offset;
 
 use super::context::RecoveryContext;
 use super::file_listing::LogFileListing;
-use super::lost_writes::{self, CrashAssumptions, LostWriteGap};
-use super::verification_start::TrustedPrefix;
+use super::lost_writes::{self, CrashRecoveryAssumptions, LostWriteGap};
+use super::verification_start::TrustedSegmentPrefix;
 use super::{segment_verification, stored_damage};
 use crate::config::LogConfig;
 use crate::files;
-use crate::read_error::ScanError;
+use crate::read_error::BatchHeaderScanError;
 use crate::reader::timestamp_lookup;
 use crate::segment::Segment;
 use crate::segment::index::TimeIndexEntry;
@@ -40,8 +40,8 @@ pub(super) fn verify(
     opening: RecoveryContext<'_>,
     listing: &LogFileListing,
     base_offset: Offset,
-    trusted: TrustedPrefix,
-    crash: &CrashAssumptions,
+    trusted: TrustedSegmentPrefix,
+    crash: &CrashRecoveryAssumptions,
 ) -> io::Result<Result<LastSegment, LostWriteGap>> {
     let verified = segment_verification::read(opening, listing, base_offset, None, trusted)?;
     // Before anything is changed, because the log may end earlier than this segment's last batch.
@@ -74,7 +74,7 @@ pub(super) fn verify(
 pub(super) fn drop_empty<'l>(
     opening: RecoveryContext<'_>,
     listing: &'l LogFileListing,
-    trusted: TrustedPrefix,
+    trusted: TrustedSegmentPrefix,
     recovery_point: Offset,
 ) -> io::Result<&'l [Offset]> {
     let mut logs = &listing.logs[..];
@@ -117,14 +117,14 @@ pub(super) fn resume(
             let indexer = indexer.resume(unindexed_bytes, largest, largest.timestamp);
             Ok(Some(LastSegment { segment, size, next_offset, indexer }))
         }
-        Ok(_) | Err(ScanError::NoBatch { .. }) => Ok(None),
-        Err(ScanError::Io(error)) => Err(error),
+        Ok(_) | Err(BatchHeaderScanError::NoBatch { .. }) => Ok(None),
+        Err(BatchHeaderScanError::Io(error)) => Err(error),
     }
 }
 
 /// Returns the offset after the segment's last batch, and the number of bytes from the batch of the last index entry
 /// on. Returns `None` if the index contradicts the segment.
-pub(super) fn find_end(segment: &Segment, size: u32) -> Result<Option<(Offset, u32)>, ScanError> {
+pub(super) fn find_end(segment: &Segment, size: u32) -> Result<Option<(Offset, u32)>, BatchHeaderScanError> {
     let entry = segment.offset_index.last()?;
     if let Some(entry) = entry
         && !segment.agrees(entry, size)?
@@ -142,7 +142,7 @@ pub(super) fn find_end(segment: &Segment, size: u32) -> Result<Option<(Offset, u
 
 /// Returns the entry of the time index for the segment's largest timestamp, which closing a log writes. Returns `None`
 /// if the index lacks it.
-fn largest(segment: &Segment, size: u32) -> Result<Option<TimeIndexEntry>, ScanError> {
+fn largest(segment: &Segment, size: u32) -> Result<Option<TimeIndexEntry>, BatchHeaderScanError> {
     let indexed = segment.time_index.last()?;
     let start = TimeIndexEntry { timestamp: record::Timestamp::NONE, relative_offset: 0 };
     let Some(largest) = timestamp_lookup::find_largest(segment, Offset(i64::MAX), size)? else {

@@ -39,7 +39,7 @@ use crate::segment::header_scan::is_plausible;
 
 /// The offset below which a log was synced before a crash, and whether the crash may have taken later writes out of its
 /// middle.
-pub(super) struct CrashAssumptions {
+pub(super) struct CrashRecoveryAssumptions {
     /// The recovery point: the offset below which all records of the log were synced.
     pub(super) recovery_point: Offset,
     /// `true` if the crash may have taken writes to the log and left later ones.
@@ -58,7 +58,7 @@ pub(super) struct LostWriteGap {
 pub(super) fn find(
     opening: RecoveryContext<'_>,
     listing: &LogFileListing,
-    crash: &CrashAssumptions,
+    crash: &CrashRecoveryAssumptions,
     verified: &VerifiedSegment,
     next: Option<Offset>,
 ) -> io::Result<Option<LostWriteGap>> {

@@ -15,13 +15,13 @@ use crate::files::{self, Durable};
 use crate::leader_epochs::LeaderEpochs;
 use crate::producers::snapshot::NewestProducerSnapshot;
 use crate::producers::{ProducerStates, snapshot};
-use crate::read_error::ScanError;
+use crate::read_error::BatchHeaderScanError;
 use crate::segment::Segment;
 use crate::segment::header_replay::{replay, start_of};
 use crate::segment::header_scan::LocatedBatch;
 
 /// The state of a log besides its batches: its producers and leader epochs.
-pub(super) struct ProducersAndEpochs {
+pub(super) struct ProducersAndLeaderEpochs {
     pub(super) producers: ProducerStates,
     pub(super) epochs: LeaderEpochs,
     /// The number of bytes of the last segment that a snapshot of the producers covers. The writer of the log decides
@@ -37,7 +37,7 @@ pub(super) fn closed(
     segments: &[Arc<Segment>],
     last_size: u32,
     ends: Range<Offset>,
-) -> io::Result<Option<ProducersAndEpochs>> {
+) -> io::Result<Option<ProducersAndLeaderEpochs>> {
     transaction_index::check_all(opening, listing, segments, last_size, ends.end)?;
     let is_empty = segments.len() == 1 && last_size == 0;
     let epochs = match load_epochs(opening, segments, last_size, ends.clone())? {
@@ -52,7 +52,7 @@ pub(super) fn closed(
     // The directories of Apache Kafka have no such files.
     let needs_windows = !listing.windows.is_empty();
     let snapshot = loaded.filter(|snapshot| snapshot.has_windows || !needs_windows);
-    Ok(snapshot.map(|snapshot| ProducersAndEpochs {
+    Ok(snapshot.map(|snapshot| ProducersAndLeaderEpochs {
         producers: snapshot.producers,
         epochs,
         snapshot_position: last_size,
@@ -69,7 +69,7 @@ fn closed_without(
     last_size: u32,
     end: Offset,
     epochs: LeaderEpochs,
-) -> io::Result<Option<ProducersAndEpochs>> {
+) -> io::Result<Option<ProducersAndLeaderEpochs>> {
     if listing.snapshots.last().is_some_and(|newest| *newest > end) {
         return Ok(None);
     }
@@ -81,7 +81,7 @@ fn closed_without(
     }
     replay(segments, last_size, from, |segment, batch| update(&mut producers, segment, batch).map(drop))?;
     producers.adopt(without_windows);
-    Ok(Some(ProducersAndEpochs { producers, epochs, snapshot_position }))
+    Ok(Some(ProducersAndLeaderEpochs { producers, epochs, snapshot_position }))
 }
 
 /// Returns whether a log without producers can be closed without another snapshot. The newest snapshot covers
@@ -110,7 +110,7 @@ pub(super) fn rebuild(
     segments: &[Arc<Segment>],
     last_size: u32,
     ends: Range<Offset>,
-) -> io::Result<ProducersAndEpochs> {
+) -> io::Result<ProducersAndLeaderEpochs> {
     remove_unused_snapshots(opening, listing, segments, ends.end)?;
     // Before the snapshots are loaded and the batches are replayed, which add to these indexes.
     transaction_index::check_all(opening, listing, segments, last_size, ends.end)?;
@@ -156,7 +156,7 @@ pub(super) fn rebuild(
     if loaded.unwrap_or_default() != epochs {
         epochs.store(opening.disk(), opening.path, Durable::Yes)?;
     }
-    Ok(ProducersAndEpochs { producers, epochs, snapshot_position: snapshot_position.unwrap_or_default() })
+    Ok(ProducersAndLeaderEpochs { producers, epochs, snapshot_position: snapshot_position.unwrap_or_default() })
 }
 
 /// Returns the position in the last segment at which the batches from `offset` on begin. Returns `None` if they begin
@@ -185,8 +185,8 @@ fn load_epochs(
         let size = segments[at].sealed_size().unwrap_or(last_size);
         let batch = match segments[at].find(start.start_offset, size) {
             Ok(batch) => batch,
-            Err(ScanError::NoBatch { .. }) => continue,
-            Err(ScanError::Io(error)) => return Err(error),
+            Err(BatchHeaderScanError::NoBatch { .. }) => continue,
+            Err(BatchHeaderScanError::Io(error)) => return Err(error),
         };
         let agrees = batch.is_none_or(|batch| match batch.header.base_offset.cmp(&start.start_offset) {
             Ordering::Equal => batch.header.partition_leader_epoch == start.epoch,
@@ -218,8 +218,8 @@ fn is_as_new_as(epochs: &LeaderEpochs, segments: &[Arc<Segment>], last_size: u32
     };
     match found {
         Ok(batch) => Ok(batch.is_some_and(|batch| batch.header.partition_leader_epoch <= epochs.at(last))),
-        Err(ScanError::NoBatch { .. }) => Ok(false),
-        Err(ScanError::Io(error)) => Err(error),
+        Err(BatchHeaderScanError::NoBatch { .. }) => Ok(false),
+        Err(BatchHeaderScanError::Io(error)) => Err(error),
     }
 }
 
@@ -235,7 +235,7 @@ fn update(producers: &mut ProducerStates, segment: &Segment, batch: &LocatedBatc
 
 /// Returns the last batch in `segments` up to the one with the number `index`, which has `size` bytes. A compaction may
 /// have removed the last batches of each, or all of them.
-fn last_of(segments: &[Arc<Segment>], index: usize, size: u32) -> Result<Option<LocatedBatch>, ScanError> {
+fn last_of(segments: &[Arc<Segment>], index: usize, size: u32) -> Result<Option<LocatedBatch>, BatchHeaderScanError> {
     let sealed = segments[..index].iter().rev().map(|segment| (segment, segment.sealed_size().unwrap_or_default()));
     for (segment, size) in std::iter::once((&segments[index], size)).chain(sealed) {
         let from = segment.offset_index.last()?.filter(|entry| segment.agrees(*entry, size).unwrap_or(false));

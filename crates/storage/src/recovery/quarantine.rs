@@ -17,7 +17,7 @@ use record::Offset;
 
 use super::context::RecoveryContext;
 use crate::files;
-use crate::segment::removed_batches::{RemovedBatchesDir, numbered};
+use crate::segment::removed_batches::{TruncatedBatchesDir, numbered};
 
 /// Copies the bytes of a segment at the positions `range` durably to the directory `quarantine`, which keeps bytes that
 /// readers no longer get. Does nothing if the same bytes were copied before.
@@ -26,7 +26,7 @@ pub(super) fn copy(opening: RecoveryContext<'_>, log: &File, segment: Offset, ra
         return Ok(());
     }
     let stem = format!("{:020}-{}-{}", segment.0, range.start, range.end - range.start);
-    let keep = RemovedBatchesDir::quarantine(opening.disk(), opening.path)?;
+    let keep = TruncatedBatchesDir::quarantine(opening.disk(), opening.path)?;
     keep.copy_as(opening.disk(), log, range, |attempt| numbered(&stem, attempt))
 }
 
@@ -47,7 +47,7 @@ pub(super) fn take(opening: RecoveryContext<'_>, segment: Offset) -> io::Result<
     if bytes == 0 {
         opening.disk().remove_file(&log)?;
     } else {
-        let keep = RemovedBatchesDir::quarantine(opening.disk(), opening.path)?;
+        let keep = TruncatedBatchesDir::quarantine(opening.disk(), opening.path)?;
         opening.disk().rename(&log, &keep.free_name(opening.disk(), segment)?)?;
         // The new name is durable first, so that a power failure leaves the file with at least one name.
         opening.disk().sync_dir(&keep.dir)?;
@@ -58,5 +58,5 @@ pub(super) fn take(opening: RecoveryContext<'_>, segment: Offset) -> io::Result<
 
 /// Returns a free path for a whole segment in the directory `quarantine/<log>`, and creates that directory durably.
 pub(super) fn free_name(opening: RecoveryContext<'_>, segment: Offset) -> io::Result<PathBuf> {
-    RemovedBatchesDir::quarantine(opening.disk(), opening.path)?.free_name(opening.disk(), segment)
+    TruncatedBatchesDir::quarantine(opening.disk(), opening.path)?.free_name(opening.disk(), segment)
 }

@@ -20,12 +20,12 @@ pub(crate) struct RecoveredLog {
     /// The number of bytes of the active segment that a snapshot of the producers covers. The writer of the log decides
     /// by it when to take the next one.
     pub(crate) snapshot_position: u32,
-    pub(crate) durability: Durability,
+    pub(crate) durability: LogDurability,
 }
 
 /// The part of an opened log that is durable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Durability {
+pub(crate) enum LogDurability {
     /// All of the log is durable, together with the files that closing a log writes, so that the next close has nothing
     /// to do.
     Closed,
@@ -42,8 +42,8 @@ impl RecoveredLog {
     /// Returns the recovery point of the opened log: the offset below which it is durable, or will be when it is used.
     pub(crate) fn recovery_point(&self) -> Offset {
         match self.durability {
-            Durability::Closed | Durability::All | Durability::AfterSync => self.next_offset,
-            Durability::Below(point) => point,
+            LogDurability::Closed | LogDurability::All | LogDurability::AfterSync => self.next_offset,
+            LogDurability::Below(point) => point,
         }
     }
 }

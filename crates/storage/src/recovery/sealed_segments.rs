@@ -7,11 +7,11 @@ use record::Offset;
 use super::context::RecoveryContext;
 use super::file_listing::LogFileListing;
 use super::last_segment::find_end;
-use super::lost_writes::{self, CrashAssumptions, LostWriteGap};
+use super::lost_writes::{self, CrashRecoveryAssumptions, LostWriteGap};
 use super::segment_verification::VerifiedSegment;
-use super::verification_start::TrustedPrefix;
+use super::verification_start::TrustedSegmentPrefix;
 use super::{segment_verification, stored_damage};
-use crate::read_error::ScanError;
+use crate::read_error::BatchHeaderScanError;
 use crate::segment::{Damage, Segment};
 
 /// Opens a segment whose bytes no crash can have changed, without verifying them. Only if its last batch, its time
@@ -28,12 +28,12 @@ pub(super) fn trust(
     let segment = opening.segment(base_offset)?;
     let size = segment.file_len()?;
     let Some(known) = stored_damage::known(opening, listing, &segment, size)? else {
-        return verify(opening, listing, base_offset, next, TrustedPrefix::Nothing);
+        return verify(opening, listing, base_offset, next, TrustedSegmentPrefix::Nothing);
     };
     let segment = segment.with_damage(known);
     let end = end(&segment, size)?;
     if end.is_none_or(|end| end > next) || !indexes_fit(&segment, size)? {
-        return verify(opening, listing, base_offset, next, TrustedPrefix::Nothing);
+        return verify(opening, listing, base_offset, next, TrustedSegmentPrefix::Nothing);
     }
     let ends_in_damage = segment.damage().last().is_some_and(|damage| damage.end() == size);
     if let Some(end) = end.filter(|end| *end < next && !ends_in_damage) {
@@ -65,7 +65,7 @@ fn verify(
     listing: &LogFileListing,
     base_offset: Offset,
     next: Offset,
-    trusted: TrustedPrefix,
+    trusted: TrustedSegmentPrefix,
 ) -> io::Result<Segment> {
     let verified = segment_verification::read(opening, listing, base_offset, Some(next), trusted)?;
     let end = verified.extent.next_offset;
@@ -85,9 +85,9 @@ pub(super) fn recover(
     listing: &LogFileListing,
     base_offset: Offset,
     next: Offset,
-    crash: &CrashAssumptions,
+    crash: &CrashRecoveryAssumptions,
 ) -> io::Result<Result<Segment, LostWriteGap>> {
-    let trusted = TrustedPrefix::Below(crash.recovery_point);
+    let trusted = TrustedSegmentPrefix::Below(crash.recovery_point);
     let verified = segment_verification::read(opening, listing, base_offset, Some(next), trusted)?;
     match lost_writes::find(opening, listing, crash, &verified, Some(next))? {
         Some(gap) => Ok(Err(gap)),
@@ -118,8 +118,8 @@ fn settle(
 fn end(segment: &Segment, size: u32) -> io::Result<Option<Offset>> {
     match find_end(segment, size) {
         Ok(end) => Ok(end.map(|(end, _)| end)),
-        Err(ScanError::NoBatch { .. }) => Ok(None),
-        Err(ScanError::Io(error)) => Err(error),
+        Err(BatchHeaderScanError::NoBatch { .. }) => Ok(None),
+        Err(BatchHeaderScanError::Io(error)) => Err(error),
     }
 }
 

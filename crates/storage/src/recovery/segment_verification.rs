@@ -8,7 +8,7 @@ use super::batch_scan::{DamagedBytes, ValidBatchExtent, find_batches};
 use super::context::RecoveryContext;
 use super::file_listing::LogFileListing;
 use super::stored_damage;
-use super::verification_start::{TrustedPrefix, VerificationStart};
+use super::verification_start::{SegmentVerificationStart, TrustedSegmentPrefix};
 use crate::segment::index::{IndexEntry, OffsetIndexEntry, SparseIndex, TimeIndexEntry};
 use crate::segment::indexer::SegmentIndexer;
 use crate::segment::{Damage, Segment};
@@ -33,19 +33,20 @@ pub(super) fn read(
     listing: &LogFileListing,
     base_offset: Offset,
     limit: Option<Offset>,
-    trusted: TrustedPrefix,
+    trusted: TrustedSegmentPrefix,
 ) -> io::Result<VerifiedSegment> {
     let segment = opening.segment(base_offset)?;
     let len = segment.file_len()?;
     let (known, trusted) = match stored_damage::known(opening, listing, &segment, len)? {
         Some(known) => (known, trusted),
         // A list of damage that contradicts the segment shows that its bytes have changed.
-        None => (Vec::new(), TrustedPrefix::Nothing),
+        None => (Vec::new(), TrustedSegmentPrefix::Nothing),
     };
     let segment = segment.with_damage(known);
-    let start = VerificationStart::find(opening, &segment, len, trusted)?;
+    let start = SegmentVerificationStart::find(opening, &segment, len, trusted)?;
     let limit = limit.unwrap_or(segment.offset_limit()).min(segment.offset_limit());
-    let VerificationStart { position, offset, mut indexer, offsets_kept, times_kept, mut offsets, mut times } = start;
+    let SegmentVerificationStart { position, offset, mut indexer, offsets_kept, times_kept, mut offsets, mut times } =
+        start;
     let extent = find_batches(&*segment.log()?, position, len, offset..limit, listing.has_gaps, |header, position| {
         let (entry, time) = indexer.pass(header, position);
         offsets.extend(entry);

@@ -5,14 +5,14 @@ use std::io;
 use record::{Offset, Timestamp};
 
 use super::context::RecoveryContext;
-use crate::read_error::ScanError;
+use crate::read_error::BatchHeaderScanError;
 use crate::segment::Segment;
 use crate::segment::index::{OffsetIndexEntry, TimeIndexEntry};
 use crate::segment::indexer::SegmentIndexer;
 
 /// The position from which a segment is verified, and the state of its indexes up to there.
 #[derive(Debug)]
-pub(super) struct VerificationStart {
+pub(super) struct SegmentVerificationStart {
     pub(super) position: u32,
     /// The offset of the first batch that is verified.
     pub(super) offset: Offset,
@@ -27,7 +27,7 @@ pub(super) struct VerificationStart {
 
 /// The part of a segment that needs no verification.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum TrustedPrefix {
+pub(super) enum TrustedSegmentPrefix {
     /// No batch of the segment is known to be valid, so all of it is verified.
     Nothing,
     /// All batches below this offset are known to be valid, and another batch begins at the offset.
@@ -37,12 +37,12 @@ pub(super) enum TrustedPrefix {
     Indexed,
 }
 
-impl VerificationStart {
+impl SegmentVerificationStart {
     /// Returns the start of the segment, so that all of it is verified and its indexes are rebuilt.
-    fn whole(opening: RecoveryContext<'_>, segment: &Segment) -> VerificationStart {
+    fn whole(opening: RecoveryContext<'_>, segment: &Segment) -> SegmentVerificationStart {
         let indexer = SegmentIndexer::new(segment.base_offset, opening.config.index_interval_bytes);
         let (offsets, times) = (Vec::new(), Vec::new());
-        VerificationStart {
+        SegmentVerificationStart {
             position: 0,
             offset: segment.base_offset,
             indexer,
@@ -59,25 +59,30 @@ impl VerificationStart {
         opening: RecoveryContext<'_>,
         segment: &Segment,
         len: u32,
-        trusted: TrustedPrefix,
-    ) -> io::Result<VerificationStart> {
+        trusted: TrustedSegmentPrefix,
+    ) -> io::Result<SegmentVerificationStart> {
         let found = match trusted {
-            TrustedPrefix::Nothing => Ok(None),
-            TrustedPrefix::Below(offset) if offset <= segment.base_offset => Ok(None),
-            TrustedPrefix::Below(offset) => from_indexes(opening, segment, len, offset)
+            TrustedSegmentPrefix::Nothing => Ok(None),
+            TrustedSegmentPrefix::Below(offset) if offset <= segment.base_offset => Ok(None),
+            TrustedSegmentPrefix::Below(offset) => from_indexes(opening, segment, len, offset)
                 .and_then(|start| start.map_or(Ok(None), |start| start.advance(segment, len, offset))),
-            TrustedPrefix::Indexed => from_indexes(opening, segment, len, Offset(i64::MAX)),
+            TrustedSegmentPrefix::Indexed => from_indexes(opening, segment, len, Offset(i64::MAX)),
         };
         match found {
-            Ok(found) => Ok(found.unwrap_or_else(|| VerificationStart::whole(opening, segment))),
-            Err(ScanError::NoBatch { .. }) => Ok(VerificationStart::whole(opening, segment)),
-            Err(ScanError::Io(error)) => Err(error),
+            Ok(found) => Ok(found.unwrap_or_else(|| SegmentVerificationStart::whole(opening, segment))),
+            Err(BatchHeaderScanError::NoBatch { .. }) => Ok(SegmentVerificationStart::whole(opening, segment)),
+            Err(BatchHeaderScanError::Io(error)) => Err(error),
         }
     }
 
     /// Moves the position from which the segment is verified forward to the batch at `offset`. Returns `None` if no
     /// batch begins there.
-    fn advance(mut self, segment: &Segment, len: u32, offset: Offset) -> Result<Option<VerificationStart>, ScanError> {
+    fn advance(
+        mut self,
+        segment: &Segment,
+        len: u32,
+        offset: Offset,
+    ) -> Result<Option<SegmentVerificationStart>, BatchHeaderScanError> {
         let mut scan = segment.scan(self.position, len);
         while self.offset < offset {
             let Some(batch) = scan.next()? else { return Ok(None) };
@@ -100,12 +105,12 @@ fn from_indexes(
     segment: &Segment,
     len: u32,
     limit: Offset,
-) -> Result<Option<VerificationStart>, ScanError> {
+) -> Result<Option<SegmentVerificationStart>, BatchHeaderScanError> {
     let offsets = segment.offset_index.ascending()?;
     let absolute = |relative: u32| segment.base_offset + i64::from(relative);
     let below = offsets.partition_point(|entry| absolute(entry.relative_offset) < limit);
     let Some((kept, entry)) = last_agreeing(segment, &offsets[..below], len)? else {
-        return Ok(Some(VerificationStart::whole(opening, segment)));
+        return Ok(Some(SegmentVerificationStart::whole(opening, segment)));
     };
     let Some(batch) = segment.scan(entry.position, len).next()? else { return Ok(None) };
     let mut times = segment.time_index.ascending()?;
@@ -116,7 +121,7 @@ fn from_indexes(
     // The batch of this entry is read again, and gets no second entry.
     let indexer =
         SegmentIndexer::new(segment.base_offset, opening.config.index_interval_bytes).resume(0, largest, indexed);
-    Ok(Some(VerificationStart {
+    Ok(Some(SegmentVerificationStart {
         position: entry.position,
         offset: batch.header.base_offset,
         indexer,
@@ -150,7 +155,7 @@ fn largest_before(
     times: &[TimeIndexEntry],
     position: u32,
     len: u32,
-) -> Result<(usize, TimeIndexEntry), ScanError> {
+) -> Result<(usize, TimeIndexEntry), BatchHeaderScanError> {
     let mut kept = 0;
     let mut largest = TimeIndexEntry { timestamp: Timestamp::NONE, relative_offset: 0 };
     let mut from = 0;
@@ -168,7 +173,7 @@ fn largest_before(
     while let Some(batch) = scan.next()? {
         if batch.header.max_timestamp > largest.timestamp {
             let relative_offset = u32::try_from(batch.header.last_offset() - segment.base_offset)
-                .map_err(|_| ScanError::NoBatch { position: batch.position })?;
+                .map_err(|_| BatchHeaderScanError::NoBatch { position: batch.position })?;
             largest = TimeIndexEntry { timestamp: batch.header.max_timestamp, relative_offset };
         }
     }

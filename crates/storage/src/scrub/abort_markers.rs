@@ -9,7 +9,7 @@ use std::collections::VecDeque;
 
 use record::{Batch, BatchHeader, Offset, ProducerEpoch, Timestamp, TransactionMarker, TransactionResult};
 
-use super::error::RepairError;
+use super::error::SegmentRepairError;
 use crate::compaction::segment_writer::CleanedSegmentWriter;
 use crate::leader_epochs::LeaderEpochs;
 use crate::transactions::AbortedTransaction;
@@ -38,7 +38,7 @@ impl<'a> AbortMarkers<'a> {
         &mut self,
         offset: Offset,
         output: &mut CleanedSegmentWriter<'_>,
-    ) -> Result<(), RepairError> {
+    ) -> Result<(), SegmentRepairError> {
         while let Some(transaction) = self.expected.pop_front_if(|next| next.last_offset < offset) {
             output.replace(&self.marker(&transaction))?;
         }

@@ -23,14 +23,14 @@ pub struct LostRecords {
 
 /// The damaged parts of a segment, in ascending order.
 #[derive(Debug)]
-pub(super) struct DamageSurvey {
+pub(super) struct SegmentDamageReport {
     /// The records that the disk has lost.
     pub(super) on_disk: Vec<LostRecords>,
     /// The records among them that the page cache doesn't have either.
     pub(super) lost: Vec<LostRecords>,
 }
 
-impl DamageSurvey {
+impl SegmentDamageReport {
     /// Reads all of a sealed segment, whose next one begins at the offset `end`. `file` is its file of batches.
     pub(super) fn of(
         segment: &Segment,
@@ -38,7 +38,7 @@ impl DamageSurvey {
         file: &DirectFile,
         may_have_gaps: bool,
         pace: IoThrottle<'_>,
-    ) -> io::Result<DamageSurvey> {
+    ) -> io::Result<SegmentDamageReport> {
         let size = segment.sealed_size().unwrap_or_default();
         let whole = LostRecords { positions: 0..size, offsets: segment.base_offset..end };
         let from_disk = BadSectorReader { read: &|buffer, position| file.read_exact_at(buffer, position), pace };
@@ -53,7 +53,7 @@ impl DamageSurvey {
                 lost.extend(lost_in(segment, part, may_have_gaps, &cached)?);
             }
         }
-        Ok(DamageSurvey { on_disk, lost })
+        Ok(SegmentDamageReport { on_disk, lost })
     }
 }
 

@@ -8,7 +8,7 @@ use crate::compaction::CompactionError;
 
 /// The reason why a segment could not be repaired. The segment is as before.
 #[derive(Debug, thiserror::Error)]
-pub enum RepairError {
+pub enum SegmentRepairError {
     /// The caller has stopped the repair, or the segment has changed or is not committed yet. A later attempt may
     /// succeed.
     #[error("the repair was given up")]
@@ -35,23 +35,23 @@ pub enum RepairError {
     Io(io::Error),
 }
 
-impl From<CompactionError> for RepairError {
-    fn from(error: CompactionError) -> RepairError {
+impl From<CompactionError> for SegmentRepairError {
+    fn from(error: CompactionError) -> SegmentRepairError {
         match error {
-            CompactionError::GivenUp => RepairError::GivenUp,
-            CompactionError::StorageFull => RepairError::StorageFull,
-            CompactionError::Io(error) => RepairError::Io(error),
+            CompactionError::GivenUp => SegmentRepairError::GivenUp,
+            CompactionError::StorageFull => SegmentRepairError::StorageFull,
+            CompactionError::Io(error) => SegmentRepairError::Io(error),
             // Only the records of the other replica are decoded.
             CompactionError::Records { .. } | CompactionError::UnlistedAbort { .. } => {
-                RepairError::Replica(error.to_string())
+                SegmentRepairError::Replica(error.to_string())
             }
-            CompactionError::Damaged { segment, position } => RepairError::MoreDamage { segment, position },
+            CompactionError::Damaged { segment, position } => SegmentRepairError::MoreDamage { segment, position },
         }
     }
 }
 
-impl From<io::Error> for RepairError {
-    fn from(error: io::Error) -> RepairError {
+impl From<io::Error> for SegmentRepairError {
+    fn from(error: io::Error) -> SegmentRepairError {
         CompactionError::from(error).into()
     }
 }

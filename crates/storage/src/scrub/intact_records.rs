@@ -6,8 +6,8 @@ use std::ops::Range;
 
 use record::{BatchHeader, Offset, ProducerId};
 
-use super::error::RepairError;
-use super::repair_options::RepairOptions;
+use super::error::SegmentRepairError;
+use super::repair_options::SegmentRepairOptions;
 use super::replica_reader::{KeyedRecord, visit_keys};
 use crate::compaction::CompactionError;
 use crate::compaction::segment_reader::SegmentBatchReader;
@@ -18,7 +18,7 @@ use crate::segment::Segment;
 /// The committed records of a log outside of its known damage.
 pub(super) struct IntactRecords<'a> {
     reader: &'a LogReader,
-    run: &'a RepairOptions<'a>,
+    run: &'a SegmentRepairOptions<'a>,
     /// The offset of the marker of each aborted transaction, by its producer and its first offset. The marker itself
     /// may be lost.
     aborted: BTreeMap<(ProducerId, Offset), Offset>,
@@ -26,7 +26,10 @@ pub(super) struct IntactRecords<'a> {
 
 impl<'a> IntactRecords<'a> {
     /// Reads the indexes of the log's aborted transactions.
-    pub(super) fn of(reader: &'a LogReader, run: &'a RepairOptions<'a>) -> Result<IntactRecords<'a>, CompactionError> {
+    pub(super) fn of(
+        reader: &'a LogReader,
+        run: &'a SegmentRepairOptions<'a>,
+    ) -> Result<IntactRecords<'a>, CompactionError> {
         let start = reader.log_start_offset();
         let aborted = reader.aborted_in(&reader.segment_list(), start, &(start..run.stable), ReadMode::MayBlock)?;
         let aborted = aborted.iter().map(|one| ((one.producer_id, one.first_offset), one.last_offset)).collect();
@@ -42,8 +45,8 @@ impl<'a> IntactRecords<'a> {
     pub(super) fn visit_keys(
         &self,
         offsets: Range<Offset>,
-        mut visit: impl FnMut(KeyedRecord<'_>) -> Result<bool, RepairError>,
-    ) -> Result<Offset, RepairError> {
+        mut visit: impl FnMut(KeyedRecord<'_>) -> Result<bool, SegmentRepairError>,
+    ) -> Result<Offset, SegmentRepairError> {
         let (log_end, list) = (self.reader.end(), self.reader.segment_list());
         let (mut end, mut scratch) = (offsets.end, Vec::new());
         for segment in list.from(offsets.start) {

@@ -15,9 +15,9 @@ use std::ops::Range;
 use record::{Batch, Offset, RecordError, StoredRecords, emptied};
 use siphasher::sip128::SipHasher24;
 
-use super::error::RepairError;
+use super::error::SegmentRepairError;
 use super::intact_records::IntactRecords;
-use super::repair_options::RepairOptions;
+use super::repair_options::SegmentRepairOptions;
 use super::replica_reader::{KeyedRecord, ReplicaBatchReader};
 use crate::compaction::segment_reader::RECORD_LIMITS;
 
@@ -32,7 +32,7 @@ pub(super) struct LastOffsetsByKey {
 
 /// The committed records with keys that the other replica has in place of the lost ones.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct ReplacementRecordCounts {
+pub(super) struct RepairRecordCounts {
     /// The number of lost offsets for which the other replica has no such record.
     pub(super) missing: u64,
     /// The number of tombstones among the records.
@@ -41,14 +41,14 @@ pub(super) struct ReplacementRecordCounts {
 
 /// The search for the deleted keys of one damaged segment.
 pub(super) struct DeletedKeySearch<'a> {
-    pub(super) run: &'a RepairOptions<'a>,
+    pub(super) run: &'a SegmentRepairOptions<'a>,
     pub(super) intact: IntactRecords<'a>,
     /// The offsets of the segment's lost records, in ascending order.
     pub(super) lost: &'a [Range<Offset>],
 }
 
 /// The offsets of the other replica's committed records, for questions in ascending order.
-struct ReplicaOffsets<'a> {
+struct RepairSourceOffsets<'a> {
     source: ReplicaBatchReader<'a>,
     read: VecDeque<Offset>,
 }
@@ -103,13 +103,13 @@ impl LastOffsetsByKey {
     }
 }
 
-impl ReplacementRecordCounts {
+impl RepairRecordCounts {
     /// Counts the records that the other replica has at the offsets `lost`.
     pub(super) fn count(
-        run: &RepairOptions<'_>,
+        run: &SegmentRepairOptions<'_>,
         lost: &[Range<Offset>],
-    ) -> Result<ReplacementRecordCounts, RepairError> {
-        let mut counted = ReplacementRecordCounts::default();
+    ) -> Result<RepairRecordCounts, SegmentRepairError> {
+        let mut counted = RepairRecordCounts::default();
         for offsets in lost {
             counted.missing += u64::try_from(offsets.end - offsets.start).unwrap_or_default();
             ReplicaBatchReader::new(run.replica, offsets.clone()).visit_keys(|record| {
@@ -125,14 +125,14 @@ impl ReplacementRecordCounts {
 impl DeletedKeySearch<'_> {
     /// Returns the last values of the deleted keys. Reads the log several times if the memory doesn't hold all keys
     /// that are in doubt.
-    pub(super) fn run(&self) -> Result<LastOffsetsByKey, RepairError> {
+    pub(super) fn run(&self) -> Result<LastOffsetsByKey, SegmentRepairError> {
         let mut deleted = LastOffsetsByKey::new(&self.run.secret);
         // A tombstone deletes only values in front of it.
         let (mut from, end) = (self.intact.start(), self.lost.last().map_or(Offset(0), |last| last.start));
         while from < end {
             let room = (self.run.memory.map_bytes / KEY_BYTES).saturating_sub(deleted.len());
             if room == 0 {
-                return Err(RepairError::TooManyKeys);
+                return Err(SegmentRepairError::TooManyKeys);
             }
             let (mut doubtful, next) = self.missing_values(from..end, room)?;
             self.forget_superseded(&mut doubtful, next)?;
@@ -144,9 +144,13 @@ impl DeletedKeySearch<'_> {
 
     /// Returns the values at `offsets` that are the last ones of their keys there, and that the other replica lacks.
     /// Ends when there are `room` of them, and also returns the offset at which it has ended.
-    fn missing_values(&self, offsets: Range<Offset>, room: usize) -> Result<(LastOffsetsByKey, Offset), RepairError> {
+    fn missing_values(
+        &self,
+        offsets: Range<Offset>,
+        room: usize,
+    ) -> Result<(LastOffsetsByKey, Offset), SegmentRepairError> {
         let source = ReplicaBatchReader::new(self.run.replica, offsets.clone());
-        let mut others = ReplicaOffsets { source, read: VecDeque::new() };
+        let mut others = RepairSourceOffsets { source, read: VecDeque::new() };
         let mut missing = LastOffsetsByKey::new(&self.run.secret);
         let end = self.intact.visit_keys(offsets, |record| {
             missing.supersede(record);
@@ -160,7 +164,7 @@ impl DeletedKeySearch<'_> {
 
     /// Forgets the values whose keys have a later record: among the replacements of the lost ones, or in this log from
     /// the offset `from` on.
-    fn forget_superseded(&self, values: &mut LastOffsetsByKey, from: Offset) -> Result<(), RepairError> {
+    fn forget_superseded(&self, values: &mut LastOffsetsByKey, from: Offset) -> Result<(), SegmentRepairError> {
         if values.len() == 0 {
             return Ok(());
         }
@@ -178,9 +182,9 @@ impl DeletedKeySearch<'_> {
     }
 }
 
-impl ReplicaOffsets<'_> {
+impl RepairSourceOffsets<'_> {
     /// Returns whether the other replica has a committed record with a key at `offset`.
-    fn has(&mut self, offset: Offset) -> Result<bool, RepairError> {
+    fn has(&mut self, offset: Offset) -> Result<bool, SegmentRepairError> {
         loop {
             while self.read.pop_front_if(|first| *first < offset).is_some() {}
             if let Some(first) = self.read.front() {

@@ -8,12 +8,12 @@ use record::Offset;
 
 use super::abort_markers::AbortMarkers;
 use super::damaged_ranges::LostRecords;
-use super::error::RepairError;
+use super::error::SegmentRepairError;
 use super::intact_records::IntactRecords;
-use super::lost_tombstones::{DeletedKeySearch, LastOffsetsByKey, ReplacementRecordCounts};
-use super::repair_options::RepairOptions;
+use super::lost_tombstones::{DeletedKeySearch, LastOffsetsByKey, RepairRecordCounts};
+use super::repair_options::SegmentRepairOptions;
 use super::replica_reader::unreadable;
-use super::restore_records::RecordRestorer;
+use super::restore_records::LostRecordRestorer;
 use crate::compaction::segment_reader::SegmentBatchReader;
 use crate::compaction::segment_swap;
 use crate::compaction::segment_writer::{self, CleanedSegmentWriter};
@@ -25,7 +25,7 @@ use crate::log_dir::LogDir;
 use crate::producers::LastProducerBatches;
 use crate::reader::LogReader;
 use crate::recovery;
-use crate::segment::{ClosedSegment, Segment};
+use crate::segment::{ClosedSegmentSizes, Segment};
 use crate::transactions::AbortedTransaction;
 
 /// One attempt to repair a segment.
@@ -35,7 +35,7 @@ pub(super) struct SegmentRepair<'a> {
     pub(super) config: &'a LogConfig,
     pub(super) last_batches: &'a LastProducerBatches,
     pub(super) epochs: &'a LeaderEpochs,
-    pub(super) run: &'a RepairOptions<'a>,
+    pub(super) run: &'a SegmentRepairOptions<'a>,
     /// The damaged segment.
     pub(super) segment: &'a Arc<Segment>,
     /// The base offset of the next segment.
@@ -50,9 +50,9 @@ pub(super) struct SegmentRepair<'a> {
 
 impl SegmentRepair<'_> {
     /// Repairs the segment, and returns the path at which the damaged file is kept.
-    pub(super) fn run(&self) -> Result<PathBuf, RepairError> {
+    pub(super) fn run(&self) -> Result<PathBuf, SegmentRepairError> {
         let uncompacted = self.uncompacted_losses();
-        let before = ReplacementRecordCounts::count(self.run, &uncompacted)?;
+        let before = RepairRecordCounts::count(self.run, &uncompacted)?;
         let deleted = self.deleted_keys(&uncompacted, before)?;
         // The oldest values go first, so that a crash leaves no key with an older value than it had.
         self.remove_from_older_segments(&deleted)?;
@@ -60,9 +60,9 @@ impl SegmentRepair<'_> {
             self.restore(&deleted, output)?;
             // The search for deleted keys has relied on these tombstones.
             if before.tombstones > 0
-                && ReplacementRecordCounts::count(self.run, &uncompacted)?.tombstones < before.tombstones
+                && RepairRecordCounts::count(self.run, &uncompacted)?.tombstones < before.tombstones
             {
-                return Err(RepairError::Replica("it has removed tombstones during the repair".to_owned()));
+                return Err(SegmentRepairError::Replica("it has removed tombstones during the repair".to_owned()));
             }
             Ok(())
         })?;
@@ -81,8 +81,8 @@ impl SegmentRepair<'_> {
     fn deleted_keys(
         &self,
         lost: &[Range<Offset>],
-        found: ReplacementRecordCounts,
-    ) -> Result<LastOffsetsByKey, RepairError> {
+        found: RepairRecordCounts,
+    ) -> Result<LastOffsetsByKey, SegmentRepairError> {
         if found.missing == 0 {
             return Ok(LastOffsetsByKey::new(&self.run.secret));
         }
@@ -91,13 +91,15 @@ impl SegmentRepair<'_> {
         // Each lost record deleted one key at most. More keys may have their later records in the damage of other
         // segments.
         if deleted.len() as u64 > found.missing && self.reader.damaged_segments() <= 1 {
-            return Err(RepairError::Replica("it lacks older records that no compaction has removed".to_owned()));
+            return Err(SegmentRepairError::Replica(
+                "it lacks older records that no compaction has removed".to_owned(),
+            ));
         }
         Ok(deleted)
     }
 
     /// Writes those segments in front of the damaged one anew that have records of deleted keys.
-    fn remove_from_older_segments(&self, deleted: &LastOffsetsByKey) -> Result<(), RepairError> {
+    fn remove_from_older_segments(&self, deleted: &LastOffsetsByKey) -> Result<(), SegmentRepairError> {
         let Some(end) = deleted.end() else { return Ok(()) };
         // Durable before a segment loses records. Otherwise recovery would take the gaps for lost writes.
         self.dir.watch(offset_gaps::allow_below(self.dir.disk(), self.segment.files().dir(), self.end))?;
@@ -121,11 +123,15 @@ impl SegmentRepair<'_> {
     }
 
     /// Writes the intact batches of the damaged segment, and those of the other replica in place of the lost ones.
-    fn restore(&self, deleted: &LastOffsetsByKey, output: &mut CleanedSegmentWriter<'_>) -> Result<(), RepairError> {
+    fn restore(
+        &self,
+        deleted: &LastOffsetsByKey,
+        output: &mut CleanedSegmentWriter<'_>,
+    ) -> Result<(), SegmentRepairError> {
         let SegmentRepair { run, segment, .. } = *self;
         // The disk may have lost a part of the segment that the page cache still has, so all batches are written.
         output.differ()?;
-        let mut restore = RecordRestorer {
+        let mut restore = LostRecordRestorer {
             run,
             last_batches: self.last_batches,
             log_start_offset: self.reader.log_start_offset(),
@@ -145,7 +151,7 @@ impl SegmentRepair<'_> {
             let (disk, log) = (self.dir.disk(), segment.files().dir());
             // In a log that has no gaps, a missing record means that the other replica has lost it, too.
             if !run.is_compacted && !offset_gaps::are_allowed(disk, log)? {
-                return Err(RepairError::Replica("it lacks some of the records".to_owned()));
+                return Err(SegmentRepairError::Replica("it lacks some of the records".to_owned()));
             }
             // Durable before the swap. Otherwise recovery would take the gaps for lost writes.
             self.dir.watch(offset_gaps::allow_below(disk, log, self.end))?;
@@ -171,8 +177,8 @@ impl SegmentRepair<'_> {
     fn replace(
         &self,
         segment: &Arc<Segment>,
-        write: impl FnOnce(&mut CleanedSegmentWriter<'_>) -> Result<(), RepairError>,
-    ) -> Result<Option<PathBuf>, RepairError> {
+        write: impl FnOnce(&mut CleanedSegmentWriter<'_>) -> Result<(), SegmentRepairError>,
+    ) -> Result<Option<PathBuf>, SegmentRepairError> {
         let (shared, interval) = (self.reader.shared(), self.config.index_interval_bytes);
         let mut output =
             CleanedSegmentWriter::new(self.dir, shared, segment, self.run.memory.buffer_bytes, interval, self.run.pace);
@@ -182,7 +188,7 @@ impl SegmentRepair<'_> {
     }
 
     /// Puts the finished files in the place of a segment, whose file of batches moves to the directory `quarantine`.
-    fn swap(&self, segment: &Arc<Segment>, written: &ClosedSegment) -> Result<PathBuf, RepairError> {
+    fn swap(&self, segment: &Arc<Segment>, written: &ClosedSegmentSizes) -> Result<PathBuf, SegmentRepairError> {
         let kept = recovery::quarantine_path(self.dir, self.config, segment)?;
         // The swap moves the damaged file only when the next start would complete it, so the log always has the
         // segment.
@@ -197,7 +203,7 @@ fn copy(
     mut source: SegmentBatchReader<'_>,
     deleted: &LastOffsetsByKey,
     output: &mut CleanedSegmentWriter<'_>,
-) -> Result<(), RepairError> {
+) -> Result<(), SegmentRepairError> {
     let mut scratch = Vec::new();
     while let Some(batch) = source.next()? {
         match deleted.remove_from(&batch, &mut scratch).map_err(unreadable)? {

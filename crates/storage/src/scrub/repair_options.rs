@@ -9,7 +9,7 @@ use crate::transactions::AbortedTransaction;
 
 /// The circumstances of one repair.
 #[derive(Clone, Copy)]
-pub struct RepairOptions<'a> {
+pub struct SegmentRepairOptions<'a> {
     /// The function that reads the records of another replica.
     pub replica: ReadReplica<'a>,
     /// The offset below which all records are committed and all transactions have ended. Nothing above it is repaired
@@ -31,7 +31,7 @@ pub struct RepairOptions<'a> {
 
 /// Records that another replica has sent.
 #[derive(Clone, Debug, Default)]
-pub struct ReplicaRecords {
+pub struct RepairSourceRecords {
     /// Batches from the one with the requested offset on, or from the next one if none has it. The last one may be
     /// incomplete. Empty if the replica has no more records.
     pub batches: Vec<u8>,
@@ -43,4 +43,4 @@ pub struct ReplicaRecords {
 
 /// A function that reads the records of another replica from an offset on. Its error `Interrupted` ends the repair.
 /// After any other error the caller may try another replica.
-pub type ReadReplica<'a> = &'a dyn Fn(Offset) -> io::Result<ReplicaRecords>;
+pub type ReadReplica<'a> = &'a dyn Fn(Offset) -> io::Result<RepairSourceRecords>;

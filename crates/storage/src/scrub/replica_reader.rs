@@ -5,10 +5,10 @@ use std::ops::Range;
 
 use record::{Batch, Offset, RecordError, ReplicatedBatches, StoredRecords, batches};
 
-use super::error::RepairError;
-use super::repair_options::{ReadReplica, ReplicaRecords};
+use super::error::SegmentRepairError;
+use super::repair_options::{ReadReplica, RepairSourceRecords};
 use crate::compaction::segment_reader::RECORD_LIMITS;
-use crate::compaction::transactions::TransactionTracker;
+use crate::compaction::transactions::CompactionTransactionTracker;
 
 /// The batches that another replica has at a range of offsets, a few at a time.
 pub(super) struct ReplicaBatchReader<'a> {
@@ -18,7 +18,7 @@ pub(super) struct ReplicaBatchReader<'a> {
 }
 
 /// Batches of another replica whose checksums and offsets are right.
-pub(super) struct CheckedBatches(ReplicaRecords);
+pub(super) struct VerifiedReplicaBatches(RepairSourceRecords);
 
 /// A committed record with a key.
 #[derive(Clone, Copy)]
@@ -35,39 +35,41 @@ impl<'a> ReplicaBatchReader<'a> {
     }
 
     /// Returns the next batches that begin within the range, or `None` if no batch is left.
-    pub(super) fn next(&mut self) -> Result<Option<CheckedBatches>, RepairError> {
+    pub(super) fn next(&mut self) -> Result<Option<VerifiedReplicaBatches>, SegmentRepairError> {
         let Range { start: next, end } = self.rest;
         if next >= end {
             return Ok(None);
         }
         let mut records = (self.replica)(next).map_err(|error| match error.kind() {
-            io::ErrorKind::Interrupted => RepairError::GivenUp,
-            _ => RepairError::Replica(error.to_string()),
+            io::ErrorKind::Interrupted => SegmentRepairError::GivenUp,
+            _ => SegmentRepairError::Replica(error.to_string()),
         })?;
-        let found =
-            ReplicatedBatches::check(&records.batches).map_err(|error| RepairError::Replica(error.to_string()))?;
+        let found = ReplicatedBatches::check(&records.batches)
+            .map_err(|error| SegmentRepairError::Replica(error.to_string()))?;
         let Some(last) = found.last() else {
             // A compaction may have left nothing up to its end.
             let is_end = records.batches.is_empty() && records.end >= end;
-            let missing = || RepairError::Replica(format!("it sends no records from offset {next} on"));
+            let missing = || SegmentRepairError::Replica(format!("it sends no records from offset {next} on"));
             return if is_end { Ok(None) } else { Err(missing()) };
         };
         // Without progress the caller would ask for the same offset forever.
         if last.next_offset() <= next {
-            return Err(RepairError::Replica(format!("it sends other records than those from offset {next} on")));
+            return Err(SegmentRepairError::Replica(format!(
+                "it sends other records than those from offset {next} on"
+            )));
         }
         self.rest.start = last.next_offset();
         let len =
             found.iter().take_while(|batch| batch.header().base_offset < end).map(|batch| batch.bytes().len()).sum();
         records.batches.truncate(len);
-        Ok(Some(CheckedBatches(records)))
+        Ok(Some(VerifiedReplicaBatches(records)))
     }
 
     /// Calls `visit` with each committed record of the remaining batches that has a key.
     pub(super) fn visit_keys(
         mut self,
-        mut visit: impl FnMut(KeyedRecord<'_>) -> Result<(), RepairError>,
-    ) -> Result<(), RepairError> {
+        mut visit: impl FnMut(KeyedRecord<'_>) -> Result<(), SegmentRepairError>,
+    ) -> Result<(), SegmentRepairError> {
         while let Some(batches) = self.next()? {
             batches.visit_keys(&mut visit)?;
         }
@@ -75,22 +77,22 @@ impl<'a> ReplicaBatchReader<'a> {
     }
 }
 
-impl CheckedBatches {
+impl VerifiedReplicaBatches {
     /// Returns the batches in the order of their offsets.
     pub(super) fn iter(&self) -> impl Iterator<Item = Batch<'_>> {
         batches(&self.0.batches).map(|batch| batch.expect("the batches were checked"))
     }
 
     /// Returns the state of transactions before the first batch.
-    pub(super) fn transactions(&self) -> TransactionTracker {
-        TransactionTracker::new(self.0.aborted.clone())
+    pub(super) fn transactions(&self) -> CompactionTransactionTracker {
+        CompactionTransactionTracker::new(self.0.aborted.clone())
     }
 
     /// Calls `visit` with each committed record that has a key.
     pub(super) fn visit_keys(
         &self,
-        mut visit: impl FnMut(KeyedRecord<'_>) -> Result<(), RepairError>,
-    ) -> Result<(), RepairError> {
+        mut visit: impl FnMut(KeyedRecord<'_>) -> Result<(), SegmentRepairError>,
+    ) -> Result<(), SegmentRepairError> {
         let (mut transactions, mut scratch) = (self.transactions(), Vec::new());
         for batch in self.iter() {
             if batch.header().attributes.is_control() {
@@ -108,8 +110,8 @@ impl CheckedBatches {
 pub(super) fn visit_keys(
     batch: &Batch<'_>,
     scratch: &mut Vec<u8>,
-    mut visit: impl FnMut(KeyedRecord<'_>) -> Result<(), RepairError>,
-) -> Result<(), RepairError> {
+    mut visit: impl FnMut(KeyedRecord<'_>) -> Result<(), SegmentRepairError>,
+) -> Result<(), SegmentRepairError> {
     for record in StoredRecords::decompress(batch, &RECORD_LIMITS, scratch).map_err(unreadable)?.iter() {
         let record = record.map_err(unreadable)?;
         if let Some(key) = record.key {
@@ -120,6 +122,6 @@ pub(super) fn visit_keys(
 }
 
 /// Returns the error for records that can't be read although the checksum of their batch is right.
-pub(super) fn unreadable(error: RecordError) -> RepairError {
-    RepairError::Replica(error.to_string())
+pub(super) fn unreadable(error: RecordError) -> SegmentRepairError {
+    SegmentRepairError::Replica(error.to_string())
 }

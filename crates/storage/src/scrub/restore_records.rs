@@ -13,18 +13,18 @@ use std::ops::Range;
 use record::{Batch, Offset};
 
 use super::abort_markers::AbortMarkers;
-use super::error::RepairError;
-use super::repair_options::RepairOptions;
+use super::error::SegmentRepairError;
+use super::repair_options::SegmentRepairOptions;
 use super::replica_reader::{KeyedRecord, ReplicaBatchReader, unreadable};
-use crate::compaction::key_map::{KeyMap, KeyMapLimits};
-use crate::compaction::record_filter::{BatchRetentionDecision, CompactionRecordFilter, MappedKeys};
+use crate::compaction::key_map::{OffsetMap, OffsetMapLimits};
+use crate::compaction::record_filter::{BatchRetentionDecision, CompactionRecordFilter, FilledOffsetMap};
 use crate::compaction::segment_writer::CleanedSegmentWriter;
-use crate::compaction::transactions::TransactionTracker;
+use crate::compaction::transactions::CompactionTransactionTracker;
 use crate::producers::LastProducerBatches;
 
 /// Writes lost records to the repaired segment.
-pub(super) struct RecordRestorer<'a> {
-    pub(super) run: &'a RepairOptions<'a>,
+pub(super) struct LostRecordRestorer<'a> {
+    pub(super) run: &'a SegmentRepairOptions<'a>,
     pub(super) last_batches: &'a LastProducerBatches,
     pub(super) log_start_offset: Offset,
     /// The offset up to which this log is compacted.
@@ -35,13 +35,13 @@ pub(super) struct RecordRestorer<'a> {
     pub(super) has_gaps: bool,
 }
 
-impl RecordRestorer<'_> {
+impl LostRecordRestorer<'_> {
     /// Adds the records of the other replica at the offsets `lost`. Deleted records are left out.
     pub(super) fn write(
         &mut self,
         lost: &Range<Offset>,
         output: &mut CleanedSegmentWriter<'_>,
-    ) -> Result<(), RepairError> {
+    ) -> Result<(), SegmentRepairError> {
         let wanted = lost.start.max(self.log_start_offset)..lost.end;
         let mapped = (wanted.start < self.compacted_to.min(wanted.end)).then(|| self.map_keys(&wanted)).transpose()?;
         let (run, last_batches) = (self.run, self.last_batches);
@@ -58,7 +58,7 @@ impl RecordRestorer<'_> {
                 // Such a batch would overlap the intact ones around the damage.
                 if header.base_offset < lost.start || header.next_offset() > lost.end {
                     let (from, to) = (header.base_offset, header.next_offset());
-                    return Err(RepairError::Replica(format!(
+                    return Err(SegmentRepairError::Replica(format!(
                         "its batch from offset {from} to {to} belongs elsewhere"
                     )));
                 }
@@ -85,27 +85,27 @@ impl RecordRestorer<'_> {
 
     /// Returns the last offset of each key that the other replica has at the offsets `lost`, up to the end of this
     /// log's compacted part.
-    fn map_keys(&self, lost: &Range<Offset>) -> Result<MappedKeys, RepairError> {
+    fn map_keys(&self, lost: &Range<Offset>) -> Result<FilledOffsetMap, SegmentRepairError> {
         let (memory, end) = (self.run.memory, self.compacted_to);
-        let limits = KeyMapLimits { bytes: memory.map_bytes, load_factor: memory.load_factor };
+        let limits = OffsetMapLimits { bytes: memory.map_bytes, load_factor: memory.load_factor };
         let count = u64::try_from(lost.end - lost.start).unwrap_or_default();
-        let mut keys = KeyMap::new(limits, count, &self.run.secret);
+        let mut keys = OffsetMap::new(limits, count, &self.run.secret);
         ReplicaBatchReader::new(self.run.replica, lost.start..end).visit_keys(
             |KeyedRecord { offset, key, .. }| {
                 let key = keys.hash(key);
                 let counts = offset < end && (offset < lost.end || keys.get(key).is_some());
-                if counts && !keys.put(key, offset) { Err(RepairError::TooManyKeys) } else { Ok(()) }
+                if counts && !keys.put(key, offset) { Err(SegmentRepairError::TooManyKeys) } else { Ok(()) }
             },
         )?;
-        Ok(MappedKeys { keys, end })
+        Ok(FilledOffsetMap { keys, end })
     }
 }
 
 /// Returns the rules for lost records in the compacted part of the log.
 fn filter<'m>(
-    run: &RepairOptions<'_>,
+    run: &SegmentRepairOptions<'_>,
     last_batches: &'m LastProducerBatches,
-    mapped: &'m MappedKeys,
+    mapped: &'m FilledOffsetMap,
 ) -> CompactionRecordFilter<'m> {
     CompactionRecordFilter {
         mapped,
@@ -114,7 +114,7 @@ fn filter<'m>(
         keeps_deletions: false,
         last_batches,
         end: Offset(i64::MAX),
-        transactions: TransactionTracker::default(),
+        transactions: CompactionTransactionTracker::default(),
     }
 }
 
@@ -123,7 +123,7 @@ fn judge(
     filter: &mut CompactionRecordFilter<'_>,
     batch: &Batch<'_>,
     scratch: &mut Vec<u8>,
-) -> Result<BatchRetentionDecision, RepairError> {
+) -> Result<BatchRetentionDecision, SegmentRepairError> {
     if !batch.header().attributes.is_control() {
         return Ok(filter.judge(batch, scratch)?);
     }

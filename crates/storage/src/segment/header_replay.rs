@@ -7,7 +7,7 @@ use record::Offset;
 
 use super::Segment;
 use super::header_scan::LocatedBatch;
-use crate::read_error::ScanError;
+use crate::read_error::BatchHeaderScanError;
 
 /// Calls `see` for the headers of all batches in `segments` from the offset `from` on, in order. The last segment has
 /// `last_size` bytes. Skips the rest of a segment after an invalid header.
@@ -25,8 +25,8 @@ pub(crate) fn replay(
             match scan.next() {
                 Ok(Some(batch)) if batch.header.base_offset < from => {}
                 Ok(Some(batch)) => see(segment, &batch)?,
-                Ok(None) | Err(ScanError::NoBatch { .. }) => break,
-                Err(ScanError::Io(error)) => return Err(error),
+                Ok(None) | Err(BatchHeaderScanError::NoBatch { .. }) => break,
+                Err(BatchHeaderScanError::Io(error)) => return Err(error),
             }
         }
     }
@@ -41,7 +41,7 @@ pub(crate) fn start_of(segment: &Segment, from: Offset, size: u32) -> io::Result
     }
     match segment.find(from, size) {
         Ok(found) => Ok(found.map_or(size, |batch| batch.position)),
-        Err(ScanError::NoBatch { .. }) => Ok(0),
-        Err(ScanError::Io(error)) => Err(error),
+        Err(BatchHeaderScanError::NoBatch { .. }) => Ok(0),
+        Err(BatchHeaderScanError::Io(error)) => Err(error),
     }
 }

@@ -6,7 +6,7 @@ use record::{Batch, BatchHeader, HEADER_LEN, MAGIC, Offset, TransactionMarker};
 
 use super::Segment;
 use crate::files::open_files::ReadMode;
-use crate::read_error::ScanError;
+use crate::read_error::BatchHeaderScanError;
 
 /// A batch header with its position in the segment.
 #[derive(Clone, Copy, Debug)]
@@ -36,7 +36,7 @@ impl LocatedBatch {
 }
 
 /// An iterator over the batches of a segment from the start of one of them up to the position `end`.
-pub(crate) struct HeaderScan<'a> {
+pub(crate) struct BatchHeaderScan<'a> {
     segment: &'a Segment,
     position: u32,
     end: u32,
@@ -51,11 +51,11 @@ pub(crate) struct HeaderScan<'a> {
 
 const BUFFER_LEN: usize = 4096;
 
-impl<'a> HeaderScan<'a> {
-    pub(crate) fn new(segment: &'a Segment, from: u32, end: u32, mode: ReadMode) -> HeaderScan<'a> {
+impl<'a> BatchHeaderScan<'a> {
+    pub(crate) fn new(segment: &'a Segment, from: u32, end: u32, mode: ReadMode) -> BatchHeaderScan<'a> {
         let min_offset = segment.base_offset;
         let buffer = [0; BUFFER_LEN];
-        HeaderScan { segment, position: from, end, mode, min_offset, buffer, buffered_from: 0, buffered_len: 0 }
+        BatchHeaderScan { segment, position: from, end, mode, min_offset, buffer, buffered_from: 0, buffered_len: 0 }
     }
 
     /// Returns the position in the segment at which the next batch begins.
@@ -64,12 +64,12 @@ impl<'a> HeaderScan<'a> {
     }
 
     /// Restarts the scan at `position`, the start of a batch, and keeps the buffered bytes.
-    pub(crate) fn again_from(self, position: u32) -> HeaderScan<'a> {
-        HeaderScan { position, min_offset: self.segment.base_offset, ..self }
+    pub(crate) fn again_from(self, position: u32) -> BatchHeaderScan<'a> {
+        BatchHeaderScan { position, min_offset: self.segment.base_offset, ..self }
     }
 
     /// Returns the next batch of the segment, or `None` at the end of the scan.
-    pub(crate) fn next(&mut self) -> Result<Option<LocatedBatch>, ScanError> {
+    pub(crate) fn next(&mut self) -> Result<Option<LocatedBatch>, BatchHeaderScanError> {
         let after_damage = self.skip_damage();
         if self.position >= self.end {
             return Ok(None);
@@ -87,7 +87,7 @@ impl<'a> HeaderScan<'a> {
     ///
     /// The disk may have changed the last offset in a header, so that several batches seem to hold `offset`. Then the
     /// last of them is returned, because a wrong header must not hide the batches behind it.
-    pub(crate) fn find(mut self, offset: Offset) -> Result<Option<LocatedBatch>, ScanError> {
+    pub(crate) fn find(mut self, offset: Offset) -> Result<Option<LocatedBatch>, BatchHeaderScanError> {
         let mut claims: Option<LocatedBatch> = None;
         loop {
             match self.next() {
@@ -98,7 +98,7 @@ impl<'a> HeaderScan<'a> {
                 Ok(Some(located)) if located.header.last_offset() >= offset => claims = Some(located),
                 Ok(Some(_)) => {}
                 Ok(None) => return Ok(claims),
-                Err(ScanError::NoBatch { .. }) if claims.is_some() => return Ok(claims),
+                Err(BatchHeaderScanError::NoBatch { .. }) if claims.is_some() => return Ok(claims),
                 Err(error) => return Err(error),
             }
         }
@@ -115,8 +115,8 @@ impl<'a> HeaderScan<'a> {
         self.position > before
     }
 
-    fn header(&mut self) -> Result<BatchHeader, ScanError> {
-        let no_batch = ScanError::NoBatch { position: self.position };
+    fn header(&mut self) -> Result<BatchHeader, BatchHeaderScanError> {
+        let no_batch = BatchHeaderScanError::NoBatch { position: self.position };
         let left = self.end - self.position;
         if (left as usize) < HEADER_LEN {
             return Err(no_batch);

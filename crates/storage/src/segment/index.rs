@@ -28,7 +28,7 @@ use smallvec::SmallVec;
 use crate::files::SegmentFileKind;
 use crate::files::open_files::{LazyFile, LogFiles, ReadMode};
 
-pub(crate) use search::NeighbourEntries;
+pub(crate) use search::AdjacentIndexEntries;
 
 /// An entry of a segment's offset index: the last offset of a batch, and the position at which the batch begins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

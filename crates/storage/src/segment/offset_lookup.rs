@@ -6,27 +6,27 @@ use std::io;
 use record::{Offset, Timestamp};
 
 use super::Segment;
-use super::header_scan::{HeaderScan, LocatedBatch};
-use super::index::{NeighbourEntries, OffsetIndexEntry};
+use super::header_scan::{BatchHeaderScan, LocatedBatch};
+use super::index::{AdjacentIndexEntries, OffsetIndexEntry};
 use crate::files::open_files::ReadMode;
-use crate::read_error::ScanError;
+use crate::read_error::BatchHeaderScanError;
 
 impl Segment {
     /// Returns an iterator over the segment's batches from `position`, which must be the start of a batch, to the
     /// position `end`.
-    pub(crate) fn scan(&self, position: u32, end: u32) -> HeaderScan<'_> {
+    pub(crate) fn scan(&self, position: u32, end: u32) -> BatchHeaderScan<'_> {
         self.scan_with(position, end, ReadMode::MayBlock)
     }
 
     /// Returns an iterator over the segment's batches from `position` to `end`, like [`Segment::scan`]. With
     /// [`ReadMode::CachedOnly`] it fails with `WouldBlock` instead of reading the disk.
-    pub(crate) fn scan_with(&self, position: u32, end: u32, mode: ReadMode) -> HeaderScan<'_> {
-        HeaderScan::new(self, position, end, mode)
+    pub(crate) fn scan_with(&self, position: u32, end: u32, mode: ReadMode) -> BatchHeaderScan<'_> {
+        BatchHeaderScan::new(self, position, end, mode)
     }
 
     /// Returns the segment's batch that holds `offset`, or the next one if none does. Considers only batches before the
     /// position `end`.
-    pub(crate) fn find(&self, offset: Offset, end: u32) -> Result<Option<LocatedBatch>, ScanError> {
+    pub(crate) fn find(&self, offset: Offset, end: u32) -> Result<Option<LocatedBatch>, BatchHeaderScanError> {
         self.scan_for(offset, end, ReadMode::MayBlock)?.find(offset)
     }
 
@@ -39,9 +39,9 @@ impl Segment {
     /// Returns an iterator over the segment's batches that begins near the batch of `offset`, at or before it, and ends
     /// at the position `end`. With [`ReadMode::CachedOnly`] the search fails with `WouldBlock` instead of reading the
     /// disk.
-    pub(crate) fn scan_for(&self, offset: Offset, end: u32, mode: ReadMode) -> io::Result<HeaderScan<'_>> {
+    pub(crate) fn scan_for(&self, offset: Offset, end: u32, mode: ReadMode) -> io::Result<BatchHeaderScan<'_>> {
         let relative = offset - self.base_offset;
-        let NeighbourEntries { below, above } = self.offset_index.neighbours(relative, mode)?;
+        let AdjacentIndexEntries { below, above } = self.offset_index.neighbours(relative, mode)?;
         // Each batch of at least `index.interval.bytes` has an entry. So if one entry ends right before `offset`, the
         // next one belongs to the batch that begins at `offset`.
         let above = above.filter(|_| below.is_some_and(|below| i64::from(below.relative_offset) + 1 == relative));
@@ -70,12 +70,12 @@ impl Segment {
 
     /// Returns the batch that `entry` of the offset index describes, if the segment has it. `scan` must begin at the
     /// entry's position.
-    fn batch_of(&self, entry: OffsetIndexEntry, scan: &mut HeaderScan) -> io::Result<Option<LocatedBatch>> {
+    fn batch_of(&self, entry: OffsetIndexEntry, scan: &mut BatchHeaderScan) -> io::Result<Option<LocatedBatch>> {
         let last_offset = self.base_offset + i64::from(entry.relative_offset);
         match scan.next() {
             Ok(batch) => Ok(batch.filter(|batch| !batch.after_damage && batch.header.last_offset() == last_offset)),
-            Err(ScanError::NoBatch { .. }) => Ok(None),
-            Err(ScanError::Io(error)) => Err(error),
+            Err(BatchHeaderScanError::NoBatch { .. }) => Ok(None),
+            Err(BatchHeaderScanError::Io(error)) => Err(error),
         }
     }
 }

@@ -8,14 +8,14 @@ use smallvec::SmallVec;
 /// The batches of one append that have their offsets and are not written to the segment yet.
 #[derive(Default)]
 pub(crate) struct PendingBatches<'b> {
-    placed: SmallVec<[StampedBatch<'b>; INLINE]>,
+    placed: SmallVec<[BatchWithAssignedOffsets<'b>; INLINE]>,
     len: u32,
 }
 
 /// The number of batches that a group holds without an allocation. Most appends have no more.
 const INLINE: usize = 16;
 
-struct StampedBatch<'b> {
+struct BatchWithAssignedOffsets<'b> {
     /// The header of the batch as it will be in the log.
     header: BatchHeader,
     stamp: [u8; STAMP_LEN],
@@ -26,7 +26,7 @@ impl<'b> PendingBatches<'b> {
     pub(crate) fn push(&mut self, batch: &'b ProducedBatch<'b>, base_offset: Offset, epoch: LeaderEpoch) {
         let header = BatchHeader { base_offset, partition_leader_epoch: epoch, ..*batch.header() };
         self.len += header.total_len() as u32;
-        self.placed.push(StampedBatch { header, stamp: stamp(batch.header(), base_offset, epoch), batch });
+        self.placed.push(BatchWithAssignedOffsets { header, stamp: stamp(batch.header(), base_offset, epoch), batch });
     }
 
     /// Returns the size of all batches in the group, in bytes.

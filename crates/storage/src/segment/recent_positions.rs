@@ -10,9 +10,9 @@ const WRITES: usize = 8;
 /// An entry stays true as long as the segment exists, because a truncation, a compaction and the discovery of damage
 /// replace the segment. Each entry is one word, so readers need no lock, and may at worst miss one.
 #[derive(Debug, Default)]
-pub(crate) struct RecentPositions([AtomicU64; WRITES]);
+pub(crate) struct RecentWritePositions([AtomicU64; WRITES]);
 
-impl RecentPositions {
+impl RecentWritePositions {
     /// Notes that a batch begins at `position`, `relative` offsets after the segment's base offset. Calls must not
     /// overlap.
     pub(crate) fn note(&self, relative: i64, position: u32) {
@@ -43,7 +43,7 @@ mod tests {
 
     #[test]
     fn only_the_first_offsets_of_the_latest_writes_are_found() {
-        let recent = RecentPositions::default();
+        let recent = RecentWritePositions::default();
         assert_eq!([-1, 0, 1 << 32].map(|relative| recent.find(relative)), [None; 3]);
         (0..=WRITES as u32).for_each(|write| recent.note(i64::from(write) * 10, write * 100));
         assert_eq!([0, 10, 11, 80].map(|relative| recent.find(relative)), [None, Some(100), None, Some(800)]);

@@ -22,16 +22,16 @@ const PIECE_LEN: u32 = 1 << 20;
 
 /// A directory that takes the batches which a truncation removes.
 #[derive(Clone, Debug)]
-pub(crate) struct RemovedBatchesDir {
+pub(crate) struct TruncatedBatchesDir {
     /// The directory, which exists durably.
     pub(crate) dir: PathBuf,
     /// The offset from which the directory has all records already. Segments that begin there or later are not kept.
     pub(crate) has_from: Offset,
 }
 
-impl RemovedBatchesDir {
+impl TruncatedBatchesDir {
     /// Returns the directory `quarantine/<log>` for the log in the directory `log`, and creates it durably.
-    pub(crate) fn quarantine(disk: &Disk, log: &Path) -> io::Result<RemovedBatchesDir> {
+    pub(crate) fn quarantine(disk: &Disk, log: &Path) -> io::Result<TruncatedBatchesDir> {
         let (Some(log_dir), Some(name)) = (log.parent(), log.file_name()) else {
             return Err(io::ErrorKind::InvalidInput.into());
         };
@@ -41,7 +41,7 @@ impl RemovedBatchesDir {
         // Also if the directory was there: a process may have died between its creation and these syncs.
         disk.sync_dir(&quarantine)?;
         disk.sync_dir(log_dir)?;
-        Ok(RemovedBatchesDir { dir, has_from: Offset(i64::MAX) })
+        Ok(TruncatedBatchesDir { dir, has_from: Offset(i64::MAX) })
     }
 
     /// Moves `path`, a file with the batches from `first` on, here. Its new name is durable then, and the caller syncs

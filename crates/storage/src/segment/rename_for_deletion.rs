@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use host::Disk;
 use record::Offset;
 
-use super::removed_batches::RemovedBatchesDir;
+use super::removed_batches::TruncatedBatchesDir;
 use crate::files;
 
 /// The extensions of a segment's files, in the order in which the files are renamed. The file of batches comes last: a
@@ -46,7 +46,7 @@ pub(crate) fn retire_keeping(
     disk: &Disk,
     dir: &Path,
     range: RetiredSegmentRange,
-    keep: Option<&RemovedBatchesDir>,
+    keep: Option<&TruncatedBatchesDir>,
 ) -> io::Result<Vec<PathBuf>> {
     let segments = files_on(disk, dir, range)?;
     // Segments leave from one end only, so that a crash at any point leaves a log without a hole.

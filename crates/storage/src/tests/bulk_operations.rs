@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use host::sim::{DiskOperationKind, Fault, InjectedFailure, SurvivingChanges};
+use host::sim::{DiskFault, DiskOperationKind, InjectedDiskFailure, PowerLossOutcome};
 use host::{Disk, SimDisk};
 use record::Compression;
 
@@ -41,7 +41,7 @@ fn the_mark_of_a_clean_stop_implies_that_all_records_are_durable() {
     dir.mark_clean_shutdown().unwrap();
     let mut marked = 0;
     for crashed in sim.crash_points() {
-        for subset in [SurvivingChanges::None, SurvivingChanges::All, SurvivingChanges::Random(3)] {
+        for subset in [PowerLossOutcome::None, PowerLossOutcome::All, PowerLossOutcome::Random(3)] {
             let cut = crashed.power_failure(subset);
             let dir = log_dir(&cut);
             if dir.begin_session().unwrap() != LastShutdown::Clean {
@@ -75,7 +75,7 @@ fn logs_whose_sync_fails_are_not_closed() {
     let sim = SimDisk::new();
     let dir = log_dir(&sim);
     let logs = written(&dir);
-    sim.inject(Fault::next(DiskOperationKind::SyncFilesystem, InjectedFailure::Io));
+    sim.inject(DiskFault::next(DiskOperationKind::SyncFilesystem, InjectedDiskFailure::Io));
     assert!(dir.close_logs(logs, 2).iter().all(Result::is_err));
     assert!(dir.failed() && dir.mark_clean_shutdown().is_err());
 }
@@ -92,12 +92,12 @@ fn a_power_failure_while_many_logs_are_deleted_leaves_each_under_one_of_its_name
     let deleted = dir.delete_logs(logs);
     assert!(deleted.iter().all(Result::is_ok));
     for crashed in sim.crash_points() {
-        for subset in [SurvivingChanges::None, SurvivingChanges::All, SurvivingChanges::Random(5)] {
+        for subset in [PowerLossOutcome::None, PowerLossOutcome::All, PowerLossOutcome::Random(5)] {
             let cut = log_dir(&crashed.power_failure(subset));
             assert_eq!(cut.logs().unwrap().len() + cut.deleted_logs().unwrap().len(), LOGS);
         }
     }
-    let cut = sim.power_failure(SurvivingChanges::None);
+    let cut = sim.power_failure(PowerLossOutcome::None);
     assert_eq!((log_dir(&cut).logs().unwrap().len(), log_dir(&cut).deleted_logs().unwrap().len()), (0, LOGS));
     assert!(deleted.iter().flatten().all(|path| Disk::sim(cut.clone()).exists(path).unwrap()));
     assert!(!Disk::sim(cut).exists(Path::new("/data/t-0")).unwrap());

@@ -1,6 +1,6 @@
 //! Tests that starts, stops and first appends make few calls of the disk, because thousands of logs make each of them.
 
-use host::sim::{DiskOperationKind, SurvivingChanges};
+use host::sim::{DiskOperationKind, PowerLossOutcome};
 use host::{Disk, OpenMode, SimDisk};
 use record::{Compression, LeaderEpoch, Offset};
 
@@ -97,7 +97,7 @@ fn a_small_log_without_producers_is_closed_without_a_snapshot_and_opened_as_it_i
     append(&mut log, &[sequenced(7, 0, 0, 1)]);
     log.close().unwrap();
     assert_eq!(files(&sim, ".snapshot").len(), 1, "a producer is known");
-    let cut = sim.power_failure(SurvivingChanges::None);
+    let cut = sim.power_failure(PowerLossOutcome::None);
     let mut log = open(&cut, LogConfig::default(), LastShutdown::Clean);
     let outcomes = try_append(&mut log, &[sequenced(7, 0, 0, 1)]).unwrap();
     assert_eq!(outcomes, [AppendOutcome::Duplicate { base_offset: Offset(2), timestamp: NOW }]);

@@ -1,6 +1,6 @@
 //! Tests what a flush makes durable, and when one is due.
 
-use host::sim::{DiskOperationKind, Fault, InjectedFailure, SurvivingChanges};
+use host::sim::{DiskFault, DiskOperationKind, InjectedDiskFailure, PowerLossOutcome};
 use host::{Disk, SimDisk};
 use record::{Compression, Offset, Timestamp};
 
@@ -29,7 +29,7 @@ fn a_flush_publishes_what_was_appended_before_it_began() {
     assert_eq!((reader.durable_end().offset, reader.end().offset), (Offset(2), Offset(4)));
     let visible = |flush_messages| reader.visible_end(&LogConfig { flush_messages, ..LogConfig::default() }).offset;
     assert_eq!((visible(1), visible(2)), (Offset(2), Offset(4)));
-    let cut = sim.power_failure(SurvivingChanges::None);
+    let cut = sim.power_failure(PowerLossOutcome::None);
     assert_eq!(
         read_all(&open(&cut, LogConfig::default(), LastShutdown::PowerFailure).reader()).unwrap(),
         expected(&one(), 0)
@@ -58,7 +58,7 @@ fn an_append_never_syncs_and_a_roll_is_known_until_it_is_flushed() {
     let mut log = create(&sim, small());
     append(&mut log, &one());
     for kind in [DiskOperationKind::Sync, DiskOperationKind::SyncDir] {
-        sim.inject(Fault::next(kind, InjectedFailure::Io).times(u64::MAX));
+        sim.inject(DiskFault::next(kind, InjectedDiskFailure::Io).times(u64::MAX));
     }
     while files(&sim, ".log").len() < 2 {
         assert!(!log.has_unflushed_roll());
@@ -78,7 +78,7 @@ fn a_flush_covers_the_segments_that_were_sealed_and_the_names_of_new_ones() {
     log.flush().unwrap();
     assert!(!log.has_unflushed_roll());
     let found =
-        read_all(&open(&sim.power_failure(SurvivingChanges::None), small(), LastShutdown::PowerFailure).reader())
+        read_all(&open(&sim.power_failure(PowerLossOutcome::None), small(), LastShutdown::PowerFailure).reader())
             .unwrap();
     assert_eq!(found, expected(&batches, 0));
 }
@@ -107,12 +107,12 @@ fn flush_messages_and_flush_ms_make_a_flush_due() {
 
 #[test]
 fn a_failed_sync_fails_the_log_directory_even_on_a_full_disk() {
-    for failure in [InjectedFailure::Io, InjectedFailure::NoSpace] {
+    for failure in [InjectedDiskFailure::Io, InjectedDiskFailure::NoSpace] {
         let sim = SimDisk::new();
         let mut log = create(&sim, LogConfig::default());
         append(&mut log, &one());
         let flush = log.begin_flush().unwrap();
-        sim.inject(Fault::next(DiskOperationKind::Sync, failure));
+        sim.inject(DiskFault::next(DiskOperationKind::Sync, failure));
         assert!(matches!(flush.run(), Err(CloseError::Io(_))));
         assert!(matches!(flush.run(), Err(CloseError::Failed(_))), "no sync is tried again");
         assert!(matches!(log.flush(), Err(CloseError::Failed(_))));

@@ -4,12 +4,12 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use host::sim::{DiskOperationKind, Fault, InjectedFailure, SurvivingChanges};
+use host::sim::{DiskFault, DiskOperationKind, InjectedDiskFailure, PowerLossOutcome};
 use host::{Disk, SimDisk};
 use record::{Compression, Offset};
 
 use super::support::*;
-use crate::{FutureLog, LastShutdown, LeftoverDir, LeftoverKind, Log, LogDir};
+use crate::{FutureLog, LastShutdown, LeftoverPartitionDir, LeftoverPartitionDirKind, Log, LogDir};
 
 fn other_dir(sim: &SimDisk) -> Arc<LogDir> {
     let disk = Disk::sim(sim.clone());
@@ -37,9 +37,9 @@ fn from_start(all: &[ExpectedBatch], start: Offset) -> Vec<ExpectedBatch> {
     all.iter().filter(|batch| batch.next > start.0).cloned().collect()
 }
 
-fn futures(dir: &LogDir) -> Vec<LeftoverDir> {
+fn futures(dir: &LogDir) -> Vec<LeftoverPartitionDir> {
     let leftovers = dir.contents().unwrap().leftovers.into_iter();
-    leftovers.filter(|leftover| leftover.kind == LeftoverKind::Future).collect()
+    leftovers.filter(|leftover| leftover.kind == LeftoverPartitionDirKind::Future).collect()
 }
 
 fn wanted() -> bool {
@@ -95,7 +95,7 @@ fn a_log_opened_while_a_directory_is_missing_is_marked_once() {
     assert!(!dir.was_moved_here(NAME).unwrap(), "no directory is missing");
     dir.claim_logs();
     let log = Log::open(&dir, NAME, small(), LastShutdown::Unknown).unwrap();
-    assert!(log_dir(&sim.power_failure(SurvivingChanges::None)).was_moved_here(NAME).unwrap());
+    assert!(log_dir(&sim.power_failure(PowerLossOutcome::None)).was_moved_here(NAME).unwrap());
     drop(log);
     let creations = sim.call_count(DiskOperationKind::SyncDir);
     drop(Log::open(&dir, NAME, small(), LastShutdown::Clean).unwrap());
@@ -108,7 +108,7 @@ fn a_log_that_cannot_be_marked_is_not_opened() {
     let dir = log_dir(&sim);
     written(&dir).0.close().unwrap();
     dir.claim_logs();
-    sim.inject(Fault::next(DiskOperationKind::SyncDir, InjectedFailure::Io));
+    sim.inject(DiskFault::next(DiskOperationKind::SyncDir, InjectedDiskFailure::Io));
     assert!(Log::open(&dir, NAME, small(), LastShutdown::Clean).is_err() && dir.failed());
 }
 
@@ -139,7 +139,7 @@ fn a_power_failure_during_a_move_leaves_one_log_that_counts() {
     assert!(future.replace_log(log, &small().into()).log.is_ok());
     let (mut old, mut both, mut new) = (0, 0, 0);
     for crashed in sim.crash_points() {
-        for subset in [SurvivingChanges::None, SurvivingChanges::All, SurvivingChanges::Random(7)] {
+        for subset in [PowerLossOutcome::None, PowerLossOutcome::All, PowerLossOutcome::Random(7)] {
             let cut = crashed.power_failure(subset);
             let (from, to) = (log_dir(&cut), other_dir(&cut));
             let counts = match (from.has(NAME).unwrap(), to.has(NAME).unwrap()) {
@@ -187,7 +187,7 @@ fn a_failed_move_leaves_the_log_in_use_where_it_was() {
             let (log, mut all) = written(&from);
             let mut future = FutureLog::begin(&from, &to, NAME, log.reader()).unwrap();
             let calls = other.call_count(kind);
-            other.inject(Fault::next(kind, InjectedFailure::Io).after(after));
+            other.inject(DiskFault::next(kind, InjectedDiskFailure::Io).after(after));
             if future.catch_up(&wanted).is_err() {
                 continue;
             }
@@ -227,12 +227,12 @@ fn the_durable_end_after_a_failed_move_survives_a_power_failure() {
     let (mut log, _) = written(&from);
     append(&mut log, &batches(50));
     let future = FutureLog::begin(&from, &to, NAME, log.reader()).unwrap();
-    other.inject(Fault::next(DiskOperationKind::Rename, InjectedFailure::Io));
+    other.inject(DiskFault::next(DiskOperationKind::Rename, InjectedDiskFailure::Io));
     let replaced = future.replace_log(log, &small().into());
     assert!(replaced.error.is_some());
     let durable = replaced.log.unwrap().reader().durable_end().offset;
     let log =
-        Log::open(&log_dir(&sim.power_failure(SurvivingChanges::None)), NAME, small(), LastShutdown::PowerFailure)
+        Log::open(&log_dir(&sim.power_failure(PowerLossOutcome::None)), NAME, small(), LastShutdown::PowerFailure)
             .unwrap();
     assert_eq!(log.reader().end().offset, durable);
 }
@@ -245,7 +245,7 @@ fn the_copy_of_an_interrupted_move_does_not_hinder_the_next_one() {
     let mut left = FutureLog::begin(&from, &to, NAME, log.reader()).unwrap();
     left.catch_up(&wanted).unwrap();
     let futures = futures(&to);
-    futures.iter().for_each(|future| drop(to.change_kind(future, LeftoverKind::Deleted).unwrap()));
+    futures.iter().for_each(|future| drop(to.change_kind(future, LeftoverPartitionDirKind::Deleted).unwrap()));
     let aside = to.deleted_logs().unwrap();
     assert_eq!(aside.len(), 1);
     let mut next = FutureLog::begin(&from, &to, NAME, log.reader()).unwrap();

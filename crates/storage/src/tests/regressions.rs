@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use host::sim::{DiskOperationKind, Fault, InjectedFailure, SurvivingChanges};
+use host::sim::{DiskFault, DiskOperationKind, InjectedDiskFailure, PowerLossOutcome};
 use host::{Disk, OpenMode, SimDisk};
 use record::{BatchBuilder, Compression, Offset, Timestamp, Uuid};
 
@@ -17,7 +17,7 @@ fn at(times: &[i64]) -> Vec<Vec<u8>> {
 /// A new log begins at offset 0. It once got the log start offset of a deleted log of its name, which hid its records.
 #[test]
 fn a_new_log_never_inherits_the_start_of_a_deleted_one() {
-    for failure in [InjectedFailure::NoSpace, InjectedFailure::NoDescriptors] {
+    for failure in [InjectedDiskFailure::NoSpace, InjectedDiskFailure::NoDescriptors] {
         for nth in 0..6 {
             let sim = SimDisk::new();
             let dir = log_dir(&sim);
@@ -25,7 +25,7 @@ fn a_new_log_never_inherits_the_start_of_a_deleted_one() {
             append(&mut log, &at(&[1; 20]));
             log.flush().unwrap();
             log.advance_start(Offset(30), NOW).unwrap();
-            sim.inject(Fault::next(DiskOperationKind::Open, failure).after(nth));
+            sim.inject(DiskFault::next(DiskOperationKind::Open, failure).after(nth));
             if log.mark_deleted().is_err() {
                 assert!(!dir.failed());
                 dir.set_aside(NAME).unwrap();
@@ -103,7 +103,7 @@ fn a_power_failure_during_a_roll_leaves_no_damage() {
     // The journal of the filesystem has stored the names, but not the data.
     Disk::sim(sim.clone()).sync_dir(&Path::new("/data").join(NAME)).unwrap();
     drop(log);
-    let cut = sim.power_failure(SurvivingChanges::None);
+    let cut = sim.power_failure(PowerLossOutcome::None);
     for _ in 0..2 {
         let mut log = open(&cut, small(), LastShutdown::PowerFailure);
         assert!(log.damage().is_empty());
@@ -148,7 +148,7 @@ fn without_descriptors(files_max: usize, nth: u64, times: u64) -> Option<(SimDis
     let mut log = Log::create(&dir, NAME, TOPIC_ID, small()).unwrap();
     append(&mut log, &[sequenced(5, 0, 0, 20)]);
     let turn: Vec<_> = (0..6).map(|index| sequenced(5, 0, 20 + index * 10, 10)).collect();
-    sim.inject(Fault::next(DiskOperationKind::Open, InjectedFailure::NoDescriptors).after(nth).times(times));
+    sim.inject(DiskFault::next(DiskOperationKind::Open, InjectedDiskFailure::NoDescriptors).after(nth).times(times));
     let refused = try_append(&mut log, &turn).is_err();
     (refused && !dir.failed()).then_some((sim, log, turn))
 }

@@ -3,7 +3,7 @@
 
 mod by_time;
 
-use host::sim::{DiskOperationKind, Fault, InjectedFailure, SurvivingChanges};
+use host::sim::{DiskFault, DiskOperationKind, InjectedDiskFailure, PowerLossOutcome};
 use host::{Disk, SimDisk};
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -60,7 +60,7 @@ fn segments_below_the_log_start_offset_leave_the_log() {
         let retired = log.advance_start(Offset(to), NOW).unwrap();
         assert!(retired.iter().all(|path| path.to_str().unwrap().ends_with(".deleted")));
         serves_exactly(&log, &wanted, to);
-        let crashed = sim.power_failure(SurvivingChanges::None);
+        let crashed = sim.power_failure(PowerLossOutcome::None);
         assert!(
             open(&crashed, small(), LastShutdown::PowerFailure).reader().log_start_offset() >= Offset(to),
             "it is durable"
@@ -98,7 +98,7 @@ fn deleting_all_records_removes_the_active_segment_and_keeps_the_offsets() {
                 sim
             }
             LastShutdown::ProcessCrash => sim.fork_after_process_crash(),
-            LastShutdown::PowerFailure | LastShutdown::Unknown => sim.power_failure(SurvivingChanges::None),
+            LastShutdown::PowerFailure | LastShutdown::Unknown => sim.power_failure(PowerLossOutcome::None),
         };
         let mut log = open(&crashed, small(), stop);
         assert_eq!((log.reader().log_start_offset(), log.reader().end().offset), (Offset(8), Offset(8)), "{stop:?}");
@@ -114,12 +114,12 @@ fn a_log_start_offset_that_cannot_be_stored_is_not_raised() {
     let dir = log_dir(&sim);
     let mut log = Log::create(&dir, NAME, TOPIC_ID, small()).unwrap();
     append(&mut log, &at(&[1; 20]));
-    sim.inject(Fault::next(DiskOperationKind::Write, InjectedFailure::NoSpace));
+    sim.inject(DiskFault::next(DiskOperationKind::Write, InjectedDiskFailure::NoSpace));
     assert!(matches!(log.advance_start(Offset(11), NOW), Err(AppendError::StorageFull)));
     assert_eq!(log.reader().log_start_offset(), Offset(0));
     dir.write_checkpoints().unwrap();
     assert_eq!(
-        open(&sim.power_failure(SurvivingChanges::None), small(), LastShutdown::PowerFailure)
+        open(&sim.power_failure(PowerLossOutcome::None), small(), LastShutdown::PowerFailure)
             .reader()
             .log_start_offset(),
         Offset(0)
@@ -147,7 +147,7 @@ fn the_first_epoch_begins_at_the_log_start_offset() {
     let after = [below(0), below(1), below(2), three, three, three, three, three, eight, None];
     assert_eq!(ends(&log), after);
     assert_eq!(
-        ends(&open(&sim.power_failure(SurvivingChanges::None), small(), LastShutdown::PowerFailure))[..3],
+        ends(&open(&sim.power_failure(PowerLossOutcome::None), small(), LastShutdown::PowerFailure))[..3],
         after[..3]
     );
 }

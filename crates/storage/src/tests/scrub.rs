@@ -9,33 +9,33 @@ use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use host::sim::{CrashModel, DiskOperationKind, Fault, InjectedFailure, SurvivingChanges};
+use host::sim::{CrashModel, DiskFault, DiskOperationKind, InjectedDiskFailure, PowerLossOutcome};
 use host::{Disk, OpenMode, SimDisk};
 use record::{Compression, Offset, STAMP_LEN, Timestamp};
 
 use super::compaction::{MEMORY, RULES};
 use super::support::*;
 use crate::{
-    LastShutdown, Log, LogReader, LostRecords, ReadError, ReadReplica, RepairError, RepairOptions, ReplicaRecords,
-    Scrub,
+    LastShutdown, Log, LogReader, LogScrub, LostRecords, ReadError, ReadReplica, RepairSourceRecords,
+    SegmentRepairError, SegmentRepairOptions,
 };
 
 /// Returns a function that reads the records of a log as other brokers get them, a few batches at a time.
-pub(super) fn replica(reader: LogReader) -> impl Fn(Offset) -> io::Result<ReplicaRecords> {
+pub(super) fn replica(reader: LogReader) -> impl Fn(Offset) -> io::Result<RepairSourceRecords> {
     move |from| {
         let end = reader.last_stable(reader.end());
         let options = ReadOptions { max_bytes: 300, ..ReadOptions::up_to(end) };
         let Some((slice, aborted)) = reader.read_committed(from, options).map_err(io::Error::other)? else {
-            return Ok(ReplicaRecords { end: end.offset, ..ReplicaRecords::default() });
+            return Ok(RepairSourceRecords { end: end.offset, ..RepairSourceRecords::default() });
         };
         let mut batches = Vec::new();
         slice.read_into(&mut batches)?;
-        Ok(ReplicaRecords { batches, aborted, end: end.offset })
+        Ok(RepairSourceRecords { batches, aborted, end: end.offset })
     }
 }
 
-pub(super) fn repair_run<'a>(log: &Log, replica: ReadReplica<'a>, now: Timestamp) -> RepairOptions<'a> {
-    RepairOptions {
+pub(super) fn repair_run<'a>(log: &Log, replica: ReadReplica<'a>, now: Timestamp) -> SegmentRepairOptions<'a> {
+    SegmentRepairOptions {
         replica,
         stable: log.reader().last_stable(log.reader().end()).offset,
         is_compacted: false,
@@ -55,7 +55,7 @@ pub(super) fn check_all(log: &Log) -> Vec<(Offset, Vec<LostRecords>)> {
     segments.filter_map(|base| Some((base, scrub.check(base, &|_| Ok(())).unwrap()?))).collect()
 }
 
-fn repair_all(log: &Log, from: &LogReader) -> Result<Vec<PathBuf>, RepairError> {
+fn repair_all(log: &Log, from: &LogReader) -> Result<Vec<PathBuf>, SegmentRepairError> {
     let damaged = log.reader().sealed_segments().into_iter().filter(|segment| segment.is_damaged);
     let (scrub, replica) = (log.scrub(), replica(from.clone()));
     damaged.map(|segment| scrub.repair(segment.base_offset, &repair_run(log, &replica, NOW))).collect()
@@ -189,7 +189,7 @@ fn a_segment_that_only_the_disk_has_lost_is_written_anew() {
     let (log, batches) = filled(&sim);
     // The first read finds out whether the file can be read past the page cache. Then the read of the whole segment
     // fails, and that of its only page.
-    sim.inject(Fault::next(DiskOperationKind::Read, InjectedFailure::Io).times(3));
+    sim.inject(DiskFault::next(DiskOperationKind::Read, InjectedDiskFailure::Io).times(3));
     assert_eq!(check_all(&log), [(Offset(0), vec![])]);
     assert_lost(&log.reader(), &batches, &(0..0));
     let nobody = |_| panic!("no records are lost");
@@ -214,16 +214,16 @@ fn a_replica_that_lacks_records_or_sends_others_changes_nothing() {
         Ok(records)
     };
     let wrong: [(&str, ReadReplica<'_>); 6] = [
-        ("nothing", &|_| Ok(ReplicaRecords { end: Offset(1_000), ..ReplicaRecords::default() })),
-        ("the end of a log that lags", &|_| Ok(ReplicaRecords::default())),
+        ("nothing", &|_| Ok(RepairSourceRecords { end: Offset(1_000), ..RepairSourceRecords::default() })),
+        ("the end of a log that lags", &|_| Ok(RepairSourceRecords::default())),
         ("later records", &|_| from(lost.end.0 - 1)),
         ("the same records for ever", &|_| from(0)),
-        ("a part of a batch", &|_| Ok(ReplicaRecords { batches: from(0)?.batches[..50].to_vec(), ..from(0)? })),
+        ("a part of a batch", &|_| Ok(RepairSourceRecords { batches: from(0)?.batches[..50].to_vec(), ..from(0)? })),
         ("damaged batches", &damaged),
     ];
     for (what, replica) in wrong {
         let refused = log.scrub().repair(Offset(0), &repair_run(&log, replica, NOW)).unwrap_err();
-        assert!(matches!(refused, RepairError::Replica(_)), "{what}: {refused}");
+        assert!(matches!(refused, SegmentRepairError::Replica(_)), "{what}: {refused}");
         assert_lost(&log.reader(), &batches, &(lost.start.0..lost.end.0));
         assert!(files(&sim, ".cleaned").is_empty(), "{what}");
     }
@@ -239,7 +239,7 @@ fn a_repair_ends_if_the_log_changes() {
     let good = open(&sim.fork_after_process_crash(), small(), LastShutdown::ProcessCrash);
     overwrite(&sim, 70, |byte| !byte, 1);
     check_all(&log);
-    let (scrub, end): (Scrub, i64) = (log.scrub(), log.reader().end().offset.0);
+    let (scrub, end): (LogScrub, i64) = (log.scrub(), log.reader().end().offset.0);
     let (right, truncated) = (replica(good.reader()), Cell::new(false));
     let run = repair_run(&log, &right, NOW);
     let log = std::cell::RefCell::new(&mut log);
@@ -249,11 +249,14 @@ fn a_repair_ends_if_the_log_changes() {
         }
         right(from)
     };
-    let ended = scrub.repair(Offset(0), &RepairOptions { replica: &truncates, ..run });
-    assert!(matches!(ended, Err(RepairError::GivenUp)), "{ended:?}");
+    let ended = scrub.repair(Offset(0), &SegmentRepairOptions { replica: &truncates, ..run });
+    assert!(matches!(ended, Err(SegmentRepairError::GivenUp)), "{ended:?}");
     assert_lost(&log.borrow().reader(), &batches[..3], &(0..batches[0].next));
     let stopped = |_| Err(io::ErrorKind::Interrupted.into());
-    assert!(matches!(scrub.repair(Offset(0), &RepairOptions { replica: &stopped, ..run }), Err(RepairError::GivenUp)));
+    assert!(matches!(
+        scrub.repair(Offset(0), &SegmentRepairOptions { replica: &stopped, ..run }),
+        Err(SegmentRepairError::GivenUp)
+    ));
     scrub.repair(Offset(0), &run).unwrap();
 }
 
@@ -303,10 +306,10 @@ fn no_crash_of_a_repair_loses_a_record_or_the_damaged_bytes() {
         repair_all(&log, &good).unwrap();
         for (ops, crashed) in sim.crash_points().enumerate() {
             let subsets = [
-                SurvivingChanges::None,
-                SurvivingChanges::All,
-                SurvivingChanges::Random(ops as u64),
-                SurvivingChanges::Random(!ops as u64),
+                PowerLossOutcome::None,
+                PowerLossOutcome::All,
+                PowerLossOutcome::Random(ops as u64),
+                PowerLossOutcome::Random(!ops as u64),
             ];
             for subset in subsets {
                 check_after_crash(&crashed.power_failure(subset), &batches, &good, &damaged);
@@ -327,8 +330,8 @@ fn no_failed_call_of_a_repair_loses_a_record() {
             let good = open(&sim.fork_after_process_crash(), small(), LastShutdown::ProcessCrash).reader();
             overwrite(&sim, 70, |byte| !byte, 1);
             check_all(&log);
-            for failure in [InjectedFailure::Io, InjectedFailure::NoSpace] {
-                sim.inject(Fault::next(kind, failure).after(after));
+            for failure in [InjectedDiskFailure::Io, InjectedDiskFailure::NoSpace] {
+                sim.inject(DiskFault::next(kind, failure).after(after));
                 let _ = repair_all(&log, &good);
             }
             drop(log);

@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use host::sim::{CrashModel, DiskOperationKind, Fault, InjectedFailure, SurvivingChanges};
+use host::sim::{CrashModel, DiskFault, DiskOperationKind, InjectedDiskFailure, PowerLossOutcome};
 use host::{Disk, OpenMode, SimDisk};
 use record::{Compression, Offset};
 
@@ -336,12 +336,12 @@ fn a_full_disk_at_any_write_of_a_start_is_told_and_never_becomes_a_clean_stop() 
     ];
     for kind in kinds {
         for after in 0..40 {
-            let sim = source.power_failure(SurvivingChanges::Random(after)).fork_after_process_crash();
+            let sim = source.power_failure(PowerLossOutcome::Random(after)).fork_after_process_crash();
             let dir = log_dir(&sim);
             if dir.begin_session().is_err() || !dir.logs().unwrap().contains(&NAME.to_owned()) {
                 continue;
             }
-            sim.inject(Fault::next(kind, InjectedFailure::NoSpace).after(after).times(u64::MAX));
+            sim.inject(DiskFault::next(kind, InjectedDiskFailure::NoSpace).after(after).times(u64::MAX));
             let opened = Log::open(&dir, NAME, small(), LastShutdown::PowerFailure);
             match &opened {
                 Ok(_) => {}
@@ -383,7 +383,7 @@ fn many_logs_are_durable_when_they_are_created_and_when_they_are_opened() {
         dir.begin_session().unwrap();
         let logs = dir.create_logs(wanted_logs(7), 1);
         let mut logs: Vec<Log> = logs.into_iter().map(Result::unwrap).collect();
-        let cut = sim.power_failure(SurvivingChanges::None);
+        let cut = sim.power_failure(PowerLossOutcome::None);
         assert!(opened(&cut, 7, LastShutdown::PowerFailure).iter().all(Result::is_ok), "they were created durably");
         for log in &mut logs {
             append(log, &batches()[..3]);
@@ -392,7 +392,7 @@ fn many_logs_are_durable_when_they_are_created_and_when_they_are_opened() {
         let crashed = sim.fork_after_process_crash();
         let logs = opened_with(&crashed, 7, LastShutdown::ProcessCrash, &flushed());
         assert_eq!(log_dir(&crashed).begin_session().unwrap(), LastShutdown::ProcessCrash, "all are open");
-        let after_cut = crashed.power_failure(SurvivingChanges::None);
+        let after_cut = crashed.power_failure(PowerLossOutcome::None);
         for (log, again) in logs.into_iter().zip(opened(&after_cut, 7, LastShutdown::PowerFailure)) {
             let found = read_all(&log.unwrap().reader()).unwrap();
             assert_eq!(found, expected(&batches()[..3], 0));
@@ -419,7 +419,7 @@ fn records_of_a_dead_process_are_served_at_once_and_durable_after_a_flush() {
             assert_eq!(log.reader().durable_end().offset, Offset(0), "nobody has synced it");
             assert!(log.has_unflushed_roll(), "the next checkpoint flushes it");
         }
-        for log in opened(&crashed.power_failure(SurvivingChanges::None), 7, LastShutdown::PowerFailure) {
+        for log in opened(&crashed.power_failure(PowerLossOutcome::None), 7, LastShutdown::PowerFailure) {
             assert_eq!(read_all(&log.unwrap().reader()).unwrap(), [], "as if the process had not died");
         }
         let (one_by_one, together) = logs.split_at_mut(3);
@@ -430,7 +430,7 @@ fn records_of_a_dead_process_are_served_at_once_and_durable_after_a_flush() {
         for log in &logs {
             assert_eq!((log.reader().durable_end(), log.has_unflushed_roll()), (log.reader().end(), false));
         }
-        for log in opened(&crashed.power_failure(SurvivingChanges::None), 7, LastShutdown::PowerFailure) {
+        for log in opened(&crashed.power_failure(PowerLossOutcome::None), 7, LastShutdown::PowerFailure) {
             assert_eq!(read_all(&log.unwrap().reader()).unwrap(), expected(&batches()[..3], 0));
         }
     }
@@ -459,7 +459,7 @@ fn the_name_of_an_empty_segment_is_synced_even_if_all_records_are_durable() {
         log.flush().unwrap();
         let found = read_all(&log.reader()).unwrap();
         let again =
-            opened(&crashed.power_failure(SurvivingChanges::None), 7, LastShutdown::PowerFailure).remove(0).unwrap();
+            opened(&crashed.power_failure(PowerLossOutcome::None), 7, LastShutdown::PowerFailure).remove(0).unwrap();
         assert_eq!(read_all(&again.reader()).unwrap(), found, "what was flushed is durable");
     }
 }
@@ -475,7 +475,7 @@ fn a_failed_sync_fails_the_directory_and_a_bad_log_only_itself() {
     Disk::sim(copy.clone()).remove_dir_all(Path::new("/data/t-3")).unwrap();
     let logs = opened(&copy, 6, LastShutdown::PowerFailure);
     assert_eq!(logs.iter().map(Result::is_ok).collect::<Vec<_>>(), [true, true, true, false, true, true]);
-    sim.inject(Fault::next(DiskOperationKind::SyncFilesystem, InjectedFailure::NoSpace));
+    sim.inject(DiskFault::next(DiskOperationKind::SyncFilesystem, InjectedDiskFailure::NoSpace));
     let failed = log_dir(&sim);
     let wanted: Vec<_> = wanted_logs(6).into_iter().map(|new| (new.name, new.config)).collect();
     let logs = failed.open_logs(&wanted, LastShutdown::PowerFailure, 2, &|_| {});
@@ -490,7 +490,7 @@ fn logs_whose_creation_a_crash_interrupted_can_be_created_again() {
     drop(log_dir(&sim).create_logs(wanted_logs(5), 1));
     for crashed in sim.crash_points().skip(before) {
         for subset in
-            [SurvivingChanges::All, SurvivingChanges::None, SurvivingChanges::Random(1), SurvivingChanges::Random(2)]
+            [PowerLossOutcome::All, PowerLossOutcome::None, PowerLossOutcome::Random(1), PowerLossOutcome::Random(2)]
         {
             let logs = log_dir(&crashed.power_failure(subset)).create_logs(wanted_logs(5), 1);
             let mut logs: Vec<Log> = logs.into_iter().map(Result::unwrap).collect();
@@ -514,7 +514,7 @@ fn a_recovery_that_is_cut_at_any_operation_is_made_again_with_the_same_answer() 
         ] {
             let served = |sim: &SimDisk, stop: LastShutdown| served(sim, &config, stop);
             let sim = match stop {
-                LastShutdown::PowerFailure => source.power_failure(SurvivingChanges::Random(seed)),
+                LastShutdown::PowerFailure => source.power_failure(PowerLossOutcome::Random(seed)),
                 _ => torn(&source, seed),
             };
             if !Disk::sim(sim.clone()).exists(&path("")).unwrap() {
@@ -527,12 +527,12 @@ fn a_recovery_that_is_cut_at_any_operation_is_made_again_with_the_same_answer() 
             let _ = served(&sim, stop);
             for crashed in sim.crash_points() {
                 assert!(served(&crashed.fork_after_process_crash(), stop) == wanted, "seed {seed}, {stop:?}");
-                let cut = crashed.power_failure(SurvivingChanges::Random(seed));
+                let cut = crashed.power_failure(PowerLossOutcome::Random(seed));
                 if stop == LastShutdown::PowerFailure {
                     assert!(served(&cut, LastShutdown::PowerFailure) == wanted, "seed {seed}, {stop:?}");
                 }
             }
-            let again = served(&sim.power_failure(SurvivingChanges::None), LastShutdown::PowerFailure);
+            let again = served(&sim.power_failure(PowerLossOutcome::None), LastShutdown::PowerFailure);
             if stop == LastShutdown::ProcessCrash && config == small() {
                 assert!(wanted.starts_with(&again), "seed {seed}: the rest of the log is a prefix");
             } else {

@@ -6,7 +6,7 @@ mod aborted_indexes;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use host::SimDisk;
-use host::sim::SurvivingChanges;
+use host::sim::PowerLossOutcome;
 use proptest::prelude::*;
 use record::{ProducerEpoch, ProducerId, ReplicatedBatches, TransactionMarker, TransactionResult};
 
@@ -143,7 +143,7 @@ proptest! {
         let killed = open(&sim.fork_after_process_crash(), small(), LastShutdown::ProcessCrash);
         prop_assert_eq!(committed(&killed.reader()), model.expected());
         log.flush().unwrap();
-        let recovered = open(&sim.power_failure(SurvivingChanges::None), small(), LastShutdown::PowerFailure);
+        let recovered = open(&sim.power_failure(PowerLossOutcome::None), small(), LastShutdown::PowerFailure);
         prop_assert_eq!(committed(&recovered.reader()), model.expected());
         log.close().unwrap();
         prop_assert_eq!(committed(&open(&sim, small(), LastShutdown::Clean).reader()), model.expected());

@@ -14,11 +14,11 @@ use crate::log_position::LogPosition;
 pub(crate) struct UnstableTransactions {
     /// `true` while there is any such transaction. Readers of other logs need no lock.
     has_any: AtomicBool,
-    transactions: Mutex<TransactionStarts>,
+    transactions: Mutex<TransactionFirstOffsets>,
 }
 
 #[derive(Debug, Default)]
-struct TransactionStarts {
+struct TransactionFirstOffsets {
     /// The positions at which the open transactions begin, by offset.
     open: BTreeMap<Offset, LogPosition>,
     /// The transactions that have a marker, by their first offset. They count until the marker is below the high
@@ -57,7 +57,7 @@ impl UnstableTransactions {
         let mut transactions = self.lock();
         let open: BTreeMap<_, _> = starts.map(|start| (start.offset, start)).collect();
         self.has_any.store(!open.is_empty(), Ordering::Release);
-        *transactions = TransactionStarts { open, ended: BTreeMap::new() };
+        *transactions = TransactionFirstOffsets { open, ended: BTreeMap::new() };
     }
 
     /// Returns where the first transaction begins that is open, or whose marker is not below `high_watermark`. Forgets
@@ -70,7 +70,7 @@ impl UnstableTransactions {
 
     fn first_of_some(&self, high_watermark: Offset) -> Option<LogPosition> {
         let mut transactions = self.lock();
-        let TransactionStarts { open, ended } = &mut *transactions;
+        let TransactionFirstOffsets { open, ended } = &mut *transactions;
         // Until its marker is committed, a new leader may lack the marker, and the transaction would be open again.
         while ended.first_entry().is_some_and(|entry| entry.get().marker < high_watermark) {
             ended.pop_first();
@@ -81,7 +81,7 @@ impl UnstableTransactions {
         first
     }
 
-    fn lock(&self) -> MutexGuard<'_, TransactionStarts> {
+    fn lock(&self) -> MutexGuard<'_, TransactionFirstOffsets> {
         self.transactions.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -11,19 +11,19 @@ use record::{BatchHeader, ProducerEpoch, ProducerId, Timestamp};
 
 /// The number of one verification of a producer. It is valid until the producer gets a marker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct VerificationGuard(u64);
+pub struct TxnVerificationGuard(u64);
 
 /// The producers of a log that want to begin a transaction, or may do so.
 #[derive(Debug, Default)]
 pub(crate) struct TransactionVerifications {
-    producers: HashMap<ProducerId, VerificationState>,
+    producers: HashMap<ProducerId, TxnVerificationState>,
     last: u64,
 }
 
 /// A producer that wants to begin a transaction, or may do so.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct VerificationState {
-    guard: VerificationGuard,
+pub(crate) struct TxnVerificationState {
+    guard: TxnVerificationGuard,
     epoch: ProducerEpoch,
     /// The lowest sequence number among the first batches that wait for the verification. A later one must not overtake
     /// it.
@@ -46,13 +46,13 @@ impl TransactionVerifications {
         epoch: ProducerEpoch,
         first_sequence: i32,
         now: Timestamp,
-    ) -> Option<VerificationGuard> {
+    ) -> Option<TxnVerificationGuard> {
         if self.producers.len() >= VERIFICATIONS_MAX {
             let last_removed = self.last - VERIFICATIONS_MAX as u64 / 2;
             self.producers.retain(|_, known| known.guard.0 > last_removed);
         }
-        let guard = VerificationGuard(self.last + 1);
-        let new = VerificationState { guard, epoch, first_sequence, is_confirmed: false, since: now };
+        let guard = TxnVerificationGuard(self.last + 1);
+        let new = TxnVerificationState { guard, epoch, first_sequence, is_confirmed: false, since: now };
         let known = self.producers.entry(id).or_insert(new);
         // A confirmation for an earlier epoch says nothing about the transaction of this one.
         if known.epoch != epoch {
@@ -60,13 +60,13 @@ impl TransactionVerifications {
         }
         // Several requests may wait for the coordinator, and none may overtake the one with the lowest sequence number.
         known.first_sequence = known.first_sequence.min(first_sequence);
-        let VerificationState { guard, is_confirmed, .. } = *known;
+        let TxnVerificationState { guard, is_confirmed, .. } = *known;
         self.last = self.last.max(guard.0);
         (!is_confirmed).then_some(guard)
     }
 
     /// Notes that the coordinator has confirmed a verification. Does nothing if a marker has ended it.
-    pub(crate) fn confirm(&mut self, id: ProducerId, guard: VerificationGuard) {
+    pub(crate) fn confirm(&mut self, id: ProducerId, guard: TxnVerificationGuard) {
         // A marker removes the entry, so a late answer finds none, or one with another number.
         if let Some(known) = self.producers.get_mut(&id).filter(|known| known.guard == guard) {
             known.is_confirmed = true;
@@ -93,13 +93,13 @@ impl TransactionVerifications {
     }
 
     /// Removes and returns the verification of a producer if it is for a transaction after those of `epoch`.
-    pub(crate) fn take_after(&mut self, id: ProducerId, epoch: ProducerEpoch) -> Option<VerificationState> {
+    pub(crate) fn take_after(&mut self, id: ProducerId, epoch: ProducerEpoch) -> Option<TxnVerificationState> {
         self.producers.get(&id).filter(|known| known.epoch > epoch)?;
         self.producers.remove(&id)
     }
 
     /// Puts a verification back that [`TransactionVerifications::take_after`] has returned.
-    pub(crate) fn put_back(&mut self, id: ProducerId, taken: Option<VerificationState>) {
+    pub(crate) fn put_back(&mut self, id: ProducerId, taken: Option<TxnVerificationState>) {
         self.producers.extend(taken.map(|taken| (id, taken)));
     }
 

@@ -6,13 +6,13 @@
 
 use std::fmt::Write as _;
 
-use crate::der::{self, Element, Malformed, Reader};
+use crate::der::{self, Asn1Element, Asn1Reader, Malformed};
 
 /// The characters that get a backslash wherever they stand in a distinguished name.
 const ESCAPED: &str = ",=+<>#;\"\\";
 
 /// Returns the text of `name`, an encoded `Name`, such as `CN=broker,O=Example\, Inc.,C=DE`.
-pub(crate) fn to_java(name: Element<'_>) -> Result<String, Malformed> {
+pub(crate) fn to_java(name: Asn1Element<'_>) -> Result<String, Malformed> {
     let mut parts = Vec::new();
     let mut relative_names = name.inside();
     while !relative_names.is_empty() {
@@ -27,7 +27,7 @@ pub(crate) fn to_java(name: Element<'_>) -> Result<String, Malformed> {
     Ok(parts.join(","))
 }
 
-fn attribute_text(mut attribute: Reader<'_>) -> Result<String, Malformed> {
+fn attribute_text(mut attribute: Asn1Reader<'_>) -> Result<String, Malformed> {
     let oid = der::dotted(attribute.oid()?);
     let value = attribute.next()?;
     match keyword(&oid) {
@@ -65,7 +65,7 @@ fn is_string(tag: u8) -> bool {
 
 /// Returns the characters of a string. Java reads all kinds of strings as UTF-8, also those in two or four bytes for
 /// each character.
-fn decode(value: Element<'_>) -> String {
+fn decode(value: Asn1Element<'_>) -> String {
     String::from_utf8_lossy(value.content).into_owned()
 }
 

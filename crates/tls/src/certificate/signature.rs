@@ -4,7 +4,7 @@ use aws_lc_rs::signature::{RSA_PKCS1_1024_8192_SHA1_FOR_LEGACY_USE_ONLY, Unparse
 use rustls::pki_types::SignatureVerificationAlgorithm;
 
 use crate::certificate::Certificate;
-use crate::der::{self, Reader};
+use crate::der::{self, Asn1Reader};
 
 /// The algorithms with which a signature may be made.
 pub(crate) type SignatureAlgorithms = &'static [&'static dyn SignatureVerificationAlgorithm];
@@ -46,7 +46,7 @@ pub(crate) fn is_valid(
 
 /// Splits an encoded public key (`SubjectPublicKeyInfo`) into the identifier of its algorithm and the key itself.
 pub(crate) fn key_parts(public_key: &[u8]) -> Option<(&[u8], &[u8])> {
-    let mut parts = Reader::new(public_key).sequence().ok()?;
+    let mut parts = Asn1Reader::new(public_key).sequence().ok()?;
     let kind = parts.expect(der::SEQUENCE).ok()?.content;
     Some((kind, parts.expect(der::BIT_STRING).ok()?.content.strip_prefix(&[0])?))
 }

@@ -3,7 +3,7 @@
 
 use host::Disk;
 
-use super::{Listener, ReplaceError};
+use super::{Listener, TlsReloadError};
 use crate::listener::in_memory_handshake::handshake;
 use crate::settings::Settings;
 use crate::settings::config_error::ConfigError;
@@ -46,17 +46,20 @@ fn a_new_certificate_is_used_and_a_bad_one_leaves_the_old() {
 
     stores.run("head -c 1000 a.pem > used.pem");
     let broken = listener.reload(now_ms()).unwrap().unwrap_err();
-    assert!(matches!(broken, ReplaceError::Config(ConfigError::Store { error: StoreError::Damaged, .. })), "{broken}");
+    assert!(
+        matches!(broken, TlsReloadError::Config(ConfigError::Store { error: StoreError::Damaged, .. })),
+        "{broken}"
+    );
     assert!(listener.reload(now_ms()).is_none(), "a broken file is reported once");
     stores.run("rm used.pem");
     assert!(listener.reload(now_ms()).unwrap().is_err());
     assert!(listener.reload(now_ms()).is_none(), "a missing file is reported once");
 
     stores.run("cp c.pem used.pem");
-    let subject = ReplaceError::Subject { old: "CN=one".to_owned(), new: "CN=two".to_owned() };
+    let subject = TlsReloadError::Subject { old: "CN=one".to_owned(), new: "CN=two".to_owned() };
     assert_eq!(listener.reload(now_ms()).unwrap().unwrap_err(), subject);
     stores.run("cp d.pem used.pem");
-    let missing = ReplaceError::Names { missing: "localhost, more.example".to_owned() };
+    let missing = TlsReloadError::Names { missing: "localhost, more.example".to_owned() };
     assert_eq!(listener.reload(now_ms()).unwrap().unwrap_err(), missing);
     assert_eq!(names(), 2);
 
@@ -72,7 +75,7 @@ fn a_new_certificate_is_used_and_a_bad_one_leaves_the_old() {
 
     assert!(listener.client().is_none(), "without a truststore brokers trust nobody");
     let added = listener.replace(stores.settings("c.pem", "c.crt"), now_ms());
-    assert_eq!(added.unwrap_err(), ReplaceError::TruststoreAdded);
+    assert_eq!(added.unwrap_err(), TlsReloadError::TruststoreAdded);
 }
 
 #[test(needs_tools)]
@@ -85,7 +88,7 @@ fn brokers_must_be_able_to_connect_to_each_other() {
     ));
     let open = |settings| Listener::open(settings, Disk::real(), true, now_ms());
     let foreign = open(stores.settings("a.pem", "b.crt")).map(drop).unwrap_err();
-    assert!(matches!(foreign, ReplaceError::NotTrusted(_)), "{foreign}");
+    assert!(matches!(foreign, TlsReloadError::NotTrusted(_)), "{foreign}");
 
     let (listener, _) = open(stores.settings("a.pem", "a.crt")).unwrap();
     let (listener_of_another, client) = (listener.current().config.clone(), listener.client().unwrap());
@@ -93,7 +96,7 @@ fn brokers_must_be_able_to_connect_to_each_other() {
     assert!(named.is_ok(), "{named:?}");
     assert!(handshake(listener_of_another, client, None).is_err(), "the certificate lacks the name 127.0.0.1");
     let too_fast = listener.replace(stores.settings("b.pem", "b.crt"), now_ms()).unwrap_err();
-    assert!(matches!(too_fast, ReplaceError::NotTrusted(_)), "{too_fast}");
+    assert!(matches!(too_fast, TlsReloadError::NotTrusted(_)), "{too_fast}");
     // First trust both, then present the new one, then trust only that.
     for (keystore, truststore) in [("a.pem", "both.crt"), ("b.pem", "both.crt"), ("b.pem", "b.crt")] {
         listener.replace(stores.settings(keystore, truststore), now_ms()).unwrap();

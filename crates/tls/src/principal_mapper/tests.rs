@@ -1,6 +1,6 @@
 //! Rules give the same principals as in Kafka's `SslPrincipalMapperTest`, and as Java's `String.replaceAll` does.
 
-use super::{CaseConversion, MappingRule, PrincipalError, PrincipalMapper};
+use super::{PrincipalCaseConversion, PrincipalError, PrincipalMapper, PrincipalMappingRule};
 
 fn mapped(rules: &str, distinguished_name: &str) -> Result<String, PrincipalError> {
     PrincipalMapper::new(rules).unwrap_or_else(|error| panic!("{rules}: {error}")).name(distinguished_name)
@@ -85,12 +85,12 @@ fn rules_are_split_as_in_kafka() {
     }
 }
 
-fn to_text(rule: &MappingRule) -> String {
-    let MappingRule::Replace(rule) = rule else { return "DEFAULT".to_owned() };
+fn to_text(rule: &PrincipalMappingRule) -> String {
+    let PrincipalMappingRule::Replace(rule) = rule else { return "DEFAULT".to_owned() };
     let case = match rule.case {
-        CaseConversion::Kept => "",
-        CaseConversion::Lower => "/L",
-        CaseConversion::Upper => "/U",
+        PrincipalCaseConversion::Kept => "",
+        PrincipalCaseConversion::Lower => "/L",
+        PrincipalCaseConversion::Upper => "/U",
     };
     format!("RULE:{}/{}{case}", rule.pattern.as_str(), rule.template)
 }

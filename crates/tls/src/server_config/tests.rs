@@ -12,7 +12,7 @@ use crate::client_config::client;
 use crate::listener::in_memory_handshake::handshake;
 use crate::secret::Secret;
 use crate::settings::config_error::ConfigError;
-use crate::settings::config_warning::Warning;
+use crate::settings::config_warning::TlsConfigWarning;
 use crate::settings::{ClientAuth, Settings};
 use crate::test_keystores::{PASSWORD, TestKeystores, now_ms};
 use crate::trust::PeerCertificateError;
@@ -34,7 +34,7 @@ const VERSION_1: [(&str, &[u8]); 2] = [
     ("old-ca.pem", include_bytes!("../../golden/version1-ca.pem")),
 ];
 
-fn server(settings: &Settings) -> (Server, Vec<Warning>) {
+fn server(settings: &Settings) -> (Server, Vec<TlsConfigWarning>) {
     Server::new(settings, &Disk::real(), now_ms()).unwrap_or_else(|error| panic!("{error}"))
 }
 
@@ -177,8 +177,8 @@ fn peers_are_refused_for_the_right_reason() {
     let trusts_old = stores.settings("", "old-ca.pem");
     let old = explained(reason(&stores.settings("old.pem", ""), &trusts_old, "localhost"));
     assert_eq!(old, PeerCertificateError::OldVersion("CN=localhost".to_owned()));
-    assert!(matches!(server(&with_auth("common.pem")).1.as_slice(), [Warning::NoNames(_)]));
-    assert!(matches!(server(&with_auth("old.pem")).1.as_slice(), [Warning::OldVersion(_)]));
+    assert!(matches!(server(&with_auth("common.pem")).1.as_slice(), [TlsConfigWarning::NoNames(_)]));
+    assert!(matches!(server(&with_auth("old.pem")).1.as_slice(), [TlsConfigWarning::OldVersion(_)]));
 
     // Without the check of the host a name in the common name is enough.
     let unchecked = Settings { endpoint_identification_algorithm: String::new(), ..client.clone() };
@@ -202,13 +202,16 @@ fn of_a_list_the_supported_entries_are_used() {
     let list = |entries: &[&str]| entries.iter().map(ToString::to_string).collect::<Vec<_>>();
 
     let old = Settings { enabled_protocols: list(&["TLSv1.2", "TLSv1.1"]), ..settings.clone() };
-    assert_eq!(server(&old).1, [Warning::Dropped { key: "ssl.enabled.protocols", entries: list(&["TLSv1.1"]) }]);
+    assert_eq!(
+        server(&old).1,
+        [TlsConfigWarning::Dropped { key: "ssl.enabled.protocols", entries: list(&["TLSv1.1"]) }]
+    );
     assert_eq!(connect(&old, &settings, "localhost").unwrap().0, ProtocolVersion::TLSv1_2);
 
     let suites = list(&["TLS_RSA_WITH_AES_128_CBC_SHA", "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256"]);
     let ciphers = Settings { cipher_suites: suites, ..settings.clone() };
     let dropped = list(&["TLS_RSA_WITH_AES_128_CBC_SHA"]);
-    assert_eq!(server(&ciphers).1, [Warning::Dropped { key: "ssl.cipher.suites", entries: dropped }]);
+    assert_eq!(server(&ciphers).1, [TlsConfigWarning::Dropped { key: "ssl.cipher.suites", entries: dropped }]);
     assert_eq!(connect(&ciphers, &settings, "localhost").unwrap().0, ProtocolVersion::TLSv1_2);
 
     let client = Settings { protocol: "TLSv1.2".to_owned(), ..settings.clone() };

@@ -8,7 +8,7 @@ use rustls::{SupportedCipherSuite, SupportedProtocolVersion};
 
 use crate::settings::Settings;
 use crate::settings::config_error::ConfigError;
-use crate::settings::config_warning::Warning;
+use crate::settings::config_warning::TlsConfigWarning;
 
 const PROTOCOLS: &str = "ssl.enabled.protocols";
 const CIPHER_SUITES: &str = "ssl.cipher.suites";
@@ -26,7 +26,10 @@ impl VersionsAndCiphers {
     ///
     /// # Errors
     /// No allowed version or cipher suite is supported.
-    pub(crate) fn choose(settings: &Settings, warnings: &mut Vec<Warning>) -> Result<VersionsAndCiphers, ConfigError> {
+    pub(crate) fn choose(
+        settings: &Settings,
+        warnings: &mut Vec<TlsConfigWarning>,
+    ) -> Result<VersionsAndCiphers, ConfigError> {
         let versions = choose(PROTOCOLS, &settings.enabled_protocols, version, "TLSv1.2, TLSv1.3", warnings)?;
         let mut provider = aws_lc_rs::default_provider();
         if !settings.cipher_suites.is_empty() {
@@ -60,7 +63,7 @@ fn choose<T>(
     names: &[String],
     find: impl Fn(&str) -> Option<T>,
     supported: &str,
-    warnings: &mut Vec<Warning>,
+    warnings: &mut Vec<TlsConfigWarning>,
 ) -> Result<Vec<T>, ConfigError> {
     let mut chosen = Vec::new();
     let mut dropped = Vec::new();
@@ -74,7 +77,7 @@ fn choose<T>(
         return Err(ConfigError::NothingSupported { key, value: names.join(","), supported: supported.to_owned() });
     }
     if !dropped.is_empty() {
-        warnings.push(Warning::Dropped { key, entries: dropped });
+        warnings.push(TlsConfigWarning::Dropped { key, entries: dropped });
     }
     Ok(chosen)
 }

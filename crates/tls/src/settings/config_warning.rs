@@ -1,4 +1,4 @@
-//! [`Warning`]: settings that work, but not as the user may expect.
+//! [`TlsConfigWarning`]: settings that work, but not as the user may expect.
 
 use std::fmt;
 
@@ -6,7 +6,7 @@ use crate::certificate::Certificate;
 
 /// A warning to log about settings or certificates that are used all the same.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Warning {
+pub enum TlsConfigWarning {
     /// A list among the settings has entries that are not supported. The others are used.
     Dropped {
         /// The key with the list, such as `ssl.enabled.protocols`.
@@ -33,30 +33,32 @@ pub enum Warning {
 pub(crate) const HOW_TO_SIGN: &str = "openssl x509 -req -in REQUEST.csr -CA CA.pem -CAkey CA-KEY.pem -CAcreateserial \
      -days 365 -extfile <(echo subjectAltName=DNS:HOST) -out CERTIFICATE.pem";
 
-impl fmt::Display for Warning {
+impl fmt::Display for TlsConfigWarning {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Warning::Dropped { key, entries } => write!(f, "{key}: not supported and ignored: {}", entries.join(", ")),
-            Warning::JavaOnly(key) => write!(f, "{key} concerns only Java and has no effect"),
-            Warning::OldVersion(certificate) => write!(
+            TlsConfigWarning::Dropped { key, entries } => {
+                write!(f, "{key}: not supported and ignored: {}", entries.join(", "))
+            }
+            TlsConfigWarning::JavaOnly(key) => write!(f, "{key} concerns only Java and has no effect"),
+            TlsConfigWarning::OldVersion(certificate) => write!(
                 f,
                 "the certificate of {} has version 1, which many clients refuse; sign it anew: {HOW_TO_SIGN}",
                 certificate.subject
             ),
-            Warning::NoNames(certificate) => write!(
+            TlsConfigWarning::NoNames(certificate) => write!(
                 f,
                 "the certificate of {} has no subject alternative name, so many clients refuse it; sign it anew: {HOW_TO_SIGN}",
                 certificate.subject
             ),
-            Warning::NotValidNow(certificate) => {
+            TlsConfigWarning::NotValidNow(certificate) => {
                 write!(f, "clients refuse the certificate, which is not valid at this time: {certificate}")
             }
-            Warning::OldRoot(certificate) => write!(
+            TlsConfigWarning::OldRoot(certificate) => write!(
                 f,
                 "a trusted certificate has version 1 and counts as an authority, so its owner can sign any identity; \
                  replace it by one with basicConstraints: {certificate}"
             ),
-            Warning::UnusableAuthority(certificate) => {
+            TlsConfigWarning::UnusableAuthority(certificate) => {
                 write!(f, "a trusted certificate has an unsupported kind of key and is ignored: {certificate}")
             }
         }

@@ -12,7 +12,7 @@
 use aws_lc_rs::{constant_time, digest};
 use rustls::pki_types::PrivatePkcs8KeyDer;
 
-use crate::der::{self, Reader};
+use crate::der::{self, Asn1Reader};
 use crate::secret::Secret;
 use crate::store_formats::entries::{AliasedPrivateKey, CertificateEntry, KeystoreEntries, KeystorePasswords};
 use crate::store_formats::store_error::StoreError;
@@ -60,7 +60,7 @@ pub(crate) fn read(bytes: &[u8], passwords: KeystorePasswords<'_>) -> Result<Key
 /// Decrypts a private key: salt, the key XORed with a chain of hashes that starts from password and salt, and a hash of
 /// the key.
 fn decrypt_key(encrypted: &[u8], passwords: KeystorePasswords<'_>) -> Result<Vec<u8>, StoreError> {
-    let mut info = Reader::new(encrypted).sequence()?;
+    let mut info = Asn1Reader::new(encrypted).sequence()?;
     let algorithm = der::dotted(info.sequence()?.oid()?);
     if algorithm != "1.3.6.1.4.1.42.2.17.1.1" {
         return Err(StoreError::UnsupportedEncryption(algorithm));

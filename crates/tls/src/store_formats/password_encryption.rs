@@ -13,7 +13,7 @@ use cbc::cipher::{BlockModeDecrypt as _, InnerIvInit as _};
 use md5::Digest as _;
 use rc2::Rc2;
 
-use crate::der::{self, Element, Malformed, OCTET_STRING, Reader};
+use crate::der::{self, Asn1Element, Asn1Reader, Malformed, OCTET_STRING};
 
 /// The largest number of rounds of hashing that are done to derive one key, which is Java's limit. They take about a
 /// second.
@@ -38,17 +38,21 @@ impl From<Malformed> for DecryptError {
 /// parameters.
 ///
 /// A wrong password is only found by the padding: in one of 256 cases the result is garbage.
-pub(crate) fn decrypt(algorithm: Element<'_>, password: &str, data: &[u8]) -> Result<Vec<u8>, DecryptError> {
+pub(crate) fn decrypt(algorithm: Asn1Element<'_>, password: &str, data: &[u8]) -> Result<Vec<u8>, DecryptError> {
     let mut algorithm = algorithm.inside();
     let oid = algorithm.oid()?;
     match der::dotted(oid).as_str() {
         "1.2.840.113549.1.5.13" => decrypt_pbes2(algorithm.sequence()?, password, data),
         "1.2.840.113549.1.5.3" => decrypt_pbes1(Pbes1Hash::Md5, algorithm.sequence()?, password, data),
         "1.2.840.113549.1.5.10" => decrypt_pbes1(Pbes1Hash::Sha1, algorithm.sequence()?, password, data),
-        "1.2.840.113549.1.12.1.3" => decrypt_pkcs12(Cipher::TripleDes, 24, algorithm.sequence()?, password, data),
-        "1.2.840.113549.1.12.1.4" => decrypt_pkcs12(Cipher::TripleDes, 16, algorithm.sequence()?, password, data),
-        "1.2.840.113549.1.12.1.5" => decrypt_pkcs12(Cipher::Rc2, 16, algorithm.sequence()?, password, data),
-        "1.2.840.113549.1.12.1.6" => decrypt_pkcs12(Cipher::Rc2, 5, algorithm.sequence()?, password, data),
+        "1.2.840.113549.1.12.1.3" => {
+            decrypt_pkcs12(KeystoreCipher::TripleDes, 24, algorithm.sequence()?, password, data)
+        }
+        "1.2.840.113549.1.12.1.4" => {
+            decrypt_pkcs12(KeystoreCipher::TripleDes, 16, algorithm.sequence()?, password, data)
+        }
+        "1.2.840.113549.1.12.1.5" => decrypt_pkcs12(KeystoreCipher::Rc2, 16, algorithm.sequence()?, password, data),
+        "1.2.840.113549.1.12.1.6" => decrypt_pkcs12(KeystoreCipher::Rc2, 5, algorithm.sequence()?, password, data),
         unsupported => Err(DecryptError::Unsupported(unsupported.to_owned())),
     }
 }
@@ -112,7 +116,7 @@ fn add_one_more_than(number: &mut [u8], addend: &[u8]) {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Cipher {
+enum KeystoreCipher {
     Aes,
     Des,
     TripleDes,
@@ -120,9 +124,9 @@ enum Cipher {
 }
 
 fn decrypt_pkcs12(
-    cipher: Cipher,
+    cipher: KeystoreCipher,
     key_len: usize,
-    mut parameters: Reader<'_>,
+    mut parameters: Asn1Reader<'_>,
     password: &str,
     data: &[u8],
 ) -> Result<Vec<u8>, DecryptError> {
@@ -144,7 +148,7 @@ enum Pbes1Hash {
 /// Decrypts with DES and a key that is the repeated hash of password and salt (PBKDF1).
 fn decrypt_pbes1(
     hash: Pbes1Hash,
-    mut parameters: Reader<'_>,
+    mut parameters: Asn1Reader<'_>,
     password: &str,
     data: &[u8],
 ) -> Result<Vec<u8>, DecryptError> {
@@ -157,18 +161,18 @@ fn decrypt_pbes1(
             Pbes1Hash::Sha1 => digest::digest(&digest::SHA1_FOR_LEGACY_USE_ONLY, &derived).as_ref().to_vec(),
         };
     }
-    decrypt_cbc(Cipher::Des, &derived[..8], &derived[8..16], data)
+    decrypt_cbc(KeystoreCipher::Des, &derived[..8], &derived[8..16], data)
 }
 
-fn decrypt_pbes2(mut parameters: Reader<'_>, password: &str, data: &[u8]) -> Result<Vec<u8>, DecryptError> {
+fn decrypt_pbes2(mut parameters: Asn1Reader<'_>, password: &str, data: &[u8]) -> Result<Vec<u8>, DecryptError> {
     let mut derivation = parameters.sequence()?;
     let mut scheme = parameters.sequence()?;
     let (cipher, key_len) = match der::dotted(scheme.oid()?).as_str() {
-        "2.16.840.1.101.3.4.1.2" => (Cipher::Aes, 16),
-        "2.16.840.1.101.3.4.1.22" => (Cipher::Aes, 24),
-        "2.16.840.1.101.3.4.1.42" => (Cipher::Aes, 32),
-        "1.2.840.113549.3.7" => (Cipher::TripleDes, 24),
-        "1.3.14.3.2.7" => (Cipher::Des, 8),
+        "2.16.840.1.101.3.4.1.2" => (KeystoreCipher::Aes, 16),
+        "2.16.840.1.101.3.4.1.22" => (KeystoreCipher::Aes, 24),
+        "2.16.840.1.101.3.4.1.42" => (KeystoreCipher::Aes, 32),
+        "1.2.840.113549.3.7" => (KeystoreCipher::TripleDes, 24),
+        "1.3.14.3.2.7" => (KeystoreCipher::Des, 8),
         unsupported => return Err(DecryptError::Unsupported(unsupported.to_owned())),
     };
     let iv = scheme.expect(OCTET_STRING)?.content;
@@ -198,18 +202,18 @@ fn decrypt_pbes2(mut parameters: Reader<'_>, password: &str, data: &[u8]) -> Res
 
 /// Decrypts `data` with `cipher` in CBC mode, and removes the padding of PKCS#7.
 #[expect(deprecated, reason = "old stores are encrypted with these ciphers; nothing is ever encrypted here")]
-fn decrypt_cbc(cipher: Cipher, key: &[u8], iv: &[u8], data: &[u8]) -> Result<Vec<u8>, DecryptError> {
+fn decrypt_cbc(cipher: KeystoreCipher, key: &[u8], iv: &[u8], data: &[u8]) -> Result<Vec<u8>, DecryptError> {
     let algorithm = match (cipher, key.len()) {
-        (Cipher::Rc2, _) => return decrypt_rc2(key, iv, data),
-        (Cipher::Aes, 16) => &cipher::AES_128,
-        (Cipher::Aes, 24) => &cipher::AES_192,
-        (Cipher::Aes, _) => &cipher::AES_256,
-        (Cipher::Des, _) => &cipher::DES_FOR_LEGACY_USE_ONLY,
-        (Cipher::TripleDes, 16) => &cipher::DES_EDE_FOR_LEGACY_USE_ONLY,
-        (Cipher::TripleDes, _) => &cipher::DES_EDE3_FOR_LEGACY_USE_ONLY,
+        (KeystoreCipher::Rc2, _) => return decrypt_rc2(key, iv, data),
+        (KeystoreCipher::Aes, 16) => &cipher::AES_128,
+        (KeystoreCipher::Aes, 24) => &cipher::AES_192,
+        (KeystoreCipher::Aes, _) => &cipher::AES_256,
+        (KeystoreCipher::Des, _) => &cipher::DES_FOR_LEGACY_USE_ONLY,
+        (KeystoreCipher::TripleDes, 16) => &cipher::DES_EDE_FOR_LEGACY_USE_ONLY,
+        (KeystoreCipher::TripleDes, _) => &cipher::DES_EDE3_FOR_LEGACY_USE_ONLY,
     };
     let context = match cipher {
-        Cipher::Aes => iv.try_into().map(|iv: &[u8; 16]| DecryptionContext::Iv128(iv.into())),
+        KeystoreCipher::Aes => iv.try_into().map(|iv: &[u8; 16]| DecryptionContext::Iv128(iv.into())),
         _ => iv.try_into().map(|iv: &[u8; 8]| DecryptionContext::Iv64(iv.into())),
     };
     let context = context.map_err(|_| DecryptError::Malformed)?;

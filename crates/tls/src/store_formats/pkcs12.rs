@@ -6,7 +6,7 @@
 use aws_lc_rs::{digest, hmac};
 use rustls::pki_types::PrivatePkcs8KeyDer;
 
-use crate::der::{self, Element, Reader};
+use crate::der::{self, Asn1Element, Asn1Reader};
 use crate::store_formats::entries::{AliasedPrivateKey, CertificateEntry, KeystoreEntries, KeystorePasswords};
 use crate::store_formats::password_encryption;
 use crate::store_formats::store_error::StoreError;
@@ -27,7 +27,7 @@ const DEPTH_MAX: u32 = 4;
 /// Reads a PKCS#12 store. Without a password the MAC is not checked and encrypted certificates are passed over, as in
 /// Java.
 pub(crate) fn read(bytes: &[u8], passwords: KeystorePasswords<'_>) -> Result<KeystoreEntries, StoreError> {
-    let mut store = Reader::new(bytes).sequence()?;
+    let mut store = Asn1Reader::new(bytes).sequence()?;
     // The version, which changes nothing here.
     store.small_integer()?;
     let (content_type, content) = content_info(store.sequence()?)?;
@@ -44,7 +44,7 @@ pub(crate) fn read(bytes: &[u8], passwords: KeystorePasswords<'_>) -> Result<Key
 
     let mut contents = KeystoreEntries::default();
     let mut is_certificate_hidden = false;
-    let mut safes = Reader::new(&safes).sequence()?;
+    let mut safes = Asn1Reader::new(&safes).sequence()?;
     while !safes.is_empty() {
         let (content_type, content) = content_info(safes.sequence()?)?;
         let content = content.ok_or(StoreError::Damaged)?;
@@ -63,11 +63,11 @@ pub(crate) fn read(bytes: &[u8], passwords: KeystorePasswords<'_>) -> Result<Key
 }
 
 /// Reads a `ContentInfo`, a part of a PKCS#12 store, and returns its type and its content.
-fn content_info(mut info: Reader<'_>) -> Result<(String, Option<Element<'_>>), StoreError> {
+fn content_info(mut info: Asn1Reader<'_>) -> Result<(String, Option<Asn1Element<'_>>), StoreError> {
     Ok((der::dotted(info.oid()?), info.optional(0xa0)?))
 }
 
-fn verify_mac(mut mac: Reader<'_>, password: &str, content: &[u8]) -> Result<(), StoreError> {
+fn verify_mac(mut mac: Asn1Reader<'_>, password: &str, content: &[u8]) -> Result<(), StoreError> {
     let mut expected = mac.sequence()?;
     let algorithm = der::dotted(expected.sequence()?.oid()?);
     let (hash, hmac_algorithm) = match algorithm.as_str() {
@@ -95,7 +95,7 @@ fn verify_mac(mut mac: Reader<'_>, password: &str, content: &[u8]) -> Result<(),
     }
 }
 
-fn decrypt_safe(content: Element<'_>, passwords: KeystorePasswords<'_>) -> Result<Vec<u8>, StoreError> {
+fn decrypt_safe(content: Asn1Element<'_>, passwords: KeystorePasswords<'_>) -> Result<Vec<u8>, StoreError> {
     let mut encrypted = content.inside().sequence()?;
     encrypted.small_integer()?;
     let mut info = encrypted.sequence()?;
@@ -112,12 +112,12 @@ fn read_bags(
     contents: &mut KeystoreEntries,
     depth: u32,
 ) -> Result<(), StoreError> {
-    let mut bags = Reader::new(bytes).sequence()?;
+    let mut bags = Asn1Reader::new(bytes).sequence()?;
     while !bags.is_empty() {
         let mut bag = bags.sequence()?;
         let kind = der::dotted(bag.oid()?);
         let value = bag.expect(0xa0)?;
-        let BagAttributes { alias, is_trusted } = BagAttributes::read(bag)?;
+        let Pkcs12BagAttributes { alias, is_trusted } = Pkcs12BagAttributes::read(bag)?;
         match kind.as_str() {
             KEY_BAG => {
                 let key = PrivatePkcs8KeyDer::from(value.content.to_vec()).into();
@@ -143,27 +143,27 @@ fn read_bags(
 
 /// Decrypts a private key in the form `EncryptedPrivateKeyInfo`, which PKCS#12 stores and encrypted PEM keys have.
 pub(crate) fn decrypt_key(info: &[u8], passwords: KeystorePasswords<'_>) -> Result<Vec<u8>, StoreError> {
-    let mut info = Reader::new(info).sequence()?;
+    let mut info = Asn1Reader::new(info).sequence()?;
     let algorithm = info.expect(der::SEQUENCE)?;
     let data = info.octets()?;
     // As in Kafka, the password of the store stands in for a missing `ssl.key.password`.
     let password = passwords.key.or(passwords.store).ok_or(StoreError::NoPassword)?;
     let key = password_encryption::decrypt(algorithm, password.reveal(), &data)?;
     // The padding of one wrong password in 256 looks right.
-    Reader::new(&key).sequence().map_err(|_| StoreError::WrongPassword)?;
+    Asn1Reader::new(&key).sequence().map_err(|_| StoreError::WrongPassword)?;
     Ok(key)
 }
 
 /// The attributes of a key or certificate in a PKCS#12 store that are used: its name, and whether it is trusted.
 #[derive(Default)]
-struct BagAttributes {
+struct Pkcs12BagAttributes {
     alias: String,
     is_trusted: bool,
 }
 
-impl BagAttributes {
-    fn read(mut bag: Reader<'_>) -> Result<BagAttributes, StoreError> {
-        let mut found = BagAttributes::default();
+impl Pkcs12BagAttributes {
+    fn read(mut bag: Asn1Reader<'_>) -> Result<Pkcs12BagAttributes, StoreError> {
+        let mut found = Pkcs12BagAttributes::default();
         let Some(attributes) = bag.optional(der::SET)? else { return Ok(found) };
         let mut attributes = attributes.inside();
         while !attributes.is_empty() {

@@ -15,7 +15,7 @@ use crate::client_config::client;
 use crate::keystore::{KeyWithChain, Keystore};
 use crate::listener::in_memory_handshake::handshake;
 use crate::server_config::Server;
-use crate::settings::config_warning::Warning;
+use crate::settings::config_warning::TlsConfigWarning;
 use crate::settings::{ClientAuth, Settings};
 use crate::store_formats::entries::KeystorePasswords;
 use crate::test_keystores::{TestKeystores, now_ms};
@@ -131,7 +131,7 @@ fn only_authorities_in_the_truststore_sign_others() {
     assert_admitted(&stores, &[("by-root", "root", true)]);
     let mut warnings = Vec::new();
     Truststore::new(identity(&stores, "root").chain, &mut warnings);
-    assert!(matches!(&warnings[..], [Warning::OldRoot(_)]), "{warnings:?}");
+    assert!(matches!(&warnings[..], [TlsConfigWarning::OldRoot(_)]), "{warnings:?}");
 }
 
 #[test(needs_tools)]

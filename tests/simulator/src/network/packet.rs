@@ -2,11 +2,14 @@
 
 use std::sync::Arc;
 
-use broker::simulated::{FollowerFetchResponse, JoinRequest, Membership, NodeState, PartitionKey};
+use broker::simulated::{
+    ClusterJoinRequest, FollowerFetchResponse, PartitionKey, SeedNodeState, StoredClusterMembership,
+};
 use controller::RequestError;
-use metadata::{Intent, LogEnd};
+use metadata::{LogEnd, MetadataOp};
 use observer::{
-    ControllerAddress, FetchResult, NextMetadataFetch, ObserverFetchResponse, ReportedLeader, SnapshotChunkResponse,
+    ControllerAddress, MetadataFetchResult, NextMetadataFetch, ObserverFetchResponse, ReportedActiveController,
+    SnapshotChunkResponse,
 };
 use quorum::Roster;
 use record::{Offset, ProducerId, TransactionResult, Uuid};
@@ -46,12 +49,18 @@ impl Packet {
 
     /// Returns whether the message asks a controller to register a broker.
     pub(crate) fn is_registration(&self) -> bool {
-        matches!(self, Packet::Request(_, Request::Controller(controller::Request::Change(Intent::RegisterBroker(_)))))
+        matches!(
+            self,
+            Packet::Request(_, Request::Controller(controller::Request::Change(MetadataOp::RegisterBroker(_))))
+        )
     }
 
     /// Returns whether the message asks a controller to change in-sync sets.
     pub(crate) fn is_alteration(&self) -> bool {
-        matches!(self, Packet::Request(_, Request::Controller(controller::Request::Change(Intent::AlterPartitions(_)))))
+        matches!(
+            self,
+            Packet::Request(_, Request::Controller(controller::Request::Change(MetadataOp::AlterPartitions(_))))
+        )
     }
 }
 
@@ -66,7 +75,7 @@ pub(crate) enum Request {
     /// The question for the state of a node. A running node sends its greeting with it.
     State(Option<RosterGreeting>),
     Probe,
-    Join(JoinRequest),
+    Join(ClusterJoinRequest),
 }
 
 /// A record that a client sends to the leader of a partition.
@@ -97,13 +106,13 @@ pub(crate) enum KeyedRecord {
 #[derive(Clone, Debug)]
 pub(crate) enum Response {
     Fetch(MetadataFetchResponse),
-    Controller(Result<controller::Answer, RequestError>),
+    Controller(Result<controller::ControllerResponse, RequestError>),
     /// The offset of the record, which all replicas in sync have; `None` if the node refuses it.
     Produce(Option<Offset>),
     /// The response of a leader to a follower.
     Replicate(FollowerFetchResponse),
     /// The state of a node, with its greeting if it has a cluster.
-    State(NodeState, Option<RosterGreeting>),
+    State(SeedNodeState, Option<RosterGreeting>),
     /// The answer to a probe: `true` from a process, `false` if the machine refuses the connection.
     Probe(bool),
     Join(JoinResponse),
@@ -121,7 +130,7 @@ pub(crate) struct RosterGreeting {
 /// The answer to a node that asks to join a cluster.
 #[derive(Clone, Debug)]
 pub(crate) enum JoinResponse {
-    Taken(Membership),
+    Taken(StoredClusterMembership),
     /// The node may ask again. The text is the reason.
     Later(String),
     /// The node must end. The text is the reason.
@@ -132,7 +141,7 @@ pub(crate) enum JoinResponse {
 #[derive(Clone, Debug)]
 pub(crate) struct MetadataFetchResponse {
     pub(crate) error_code: i16,
-    pub(crate) leader: ReportedLeader,
+    pub(crate) leader: ReportedActiveController,
     pub(crate) content: MetadataLogPart,
 }
 
@@ -147,7 +156,7 @@ pub(crate) enum MetadataLogPart {
 
 impl MetadataFetchResponse {
     /// Returns the response in the type of the observer.
-    pub(crate) fn answer(&self) -> FetchResult<'_> {
+    pub(crate) fn answer(&self) -> MetadataFetchResult<'_> {
         let (error_code, leader) = (self.error_code, self.leader.clone());
         let mut fetched = ObserverFetchResponse {
             error_code,
@@ -165,10 +174,17 @@ impl MetadataFetchResponse {
             MetadataLogPart::Checkpoint(id) => fetched.snapshot_id = Some(*id),
             MetadataLogPart::Part { id, size, position, bytes } => {
                 let (id, size, position) = (*id, *size, *position);
-                return FetchResult::Snapshot(SnapshotChunkResponse { error_code, leader, id, size, position, bytes });
+                return MetadataFetchResult::Snapshot(SnapshotChunkResponse {
+                    error_code,
+                    leader,
+                    id,
+                    size,
+                    position,
+                    bytes,
+                });
             }
         }
-        FetchResult::Fetch(fetched)
+        MetadataFetchResult::Fetch(fetched)
     }
 }
 

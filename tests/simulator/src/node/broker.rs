@@ -4,11 +4,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use broker::simulated::FollowerFetchResponse;
-use controller::{Answer, Heartbeat, RequestError};
+use controller::{ControllerResponse, Heartbeat, RequestError};
 use metadata::decide::{AssignReplicasToDirs, DirAssignment, RecoverPartitions, RegisterBroker};
-use metadata::{Image, Intent, Refusal, Reply, reserved_directory_ids};
+use metadata::{Image, MetadataOp, Refusal, Reply, reserved_directory_ids};
 use observer::{
-    LifecycleAction, LifecycleOutcome, LifecycleResponse, LifecycleStateMachine, LifecycleTimeouts, Registration,
+    BrokerLifecycleAction, BrokerLifecycleOutcome, BrokerLifecycleResponse, BrokerLifecycleStateMachine,
+    BrokerLifecycleTimeouts, Registration,
 };
 use record::BrokerId;
 use wire::messages::fetch::FetchRequest;
@@ -30,7 +31,7 @@ const REPORT_INTERVAL: Duration = Duration::from_millis(300);
 /// A simulated broker: its registration, its lifecycle, its copy of the metadata and its logs.
 pub(crate) struct SimBroker {
     registration: RegisterBroker,
-    pub(crate) lifecycle: LifecycleStateMachine,
+    pub(crate) lifecycle: BrokerLifecycleStateMachine,
     pub(crate) image: Arc<Image>,
     pub(crate) logs: HostedLogs,
     replication: Replication,
@@ -52,14 +53,19 @@ struct LifecycleRequest {
 impl SimBroker {
     pub(crate) fn new(
         registration: RegisterBroker,
-        timing: LifecycleTimeouts,
+        timing: BrokerLifecycleTimeouts,
         logs: HostedLogs,
         now: Duration,
     ) -> SimBroker {
         let continued_epoch = logs.replicas.continued_epoch();
         let registration = RegisterBroker { continued_epoch, ..registration };
-        let lifecycle =
-            LifecycleStateMachine::new(registration.id, registration.incarnation, logs.previous_epoch(), timing, now);
+        let lifecycle = BrokerLifecycleStateMachine::new(
+            registration.id,
+            registration.incarnation,
+            logs.previous_epoch(),
+            timing,
+            now,
+        );
         let (image, replication) = (Arc::new(Image::new(registration.cluster_id)), Replication::default());
         SimBroker { registration, lifecycle, image, logs, replication, is_behind: false, call: None, reports_at: now }
     }
@@ -100,16 +106,16 @@ impl SimBroker {
         }
         if self.call.is_some_and(|call| now >= call.sent_at + TIMEOUT) {
             self.call = None;
-            self.lifecycle.received(LifecycleResponse::Nothing, now);
+            self.lifecycle.received(BrokerLifecycleResponse::Nothing, now);
         }
         let (request, epoch) = match self.lifecycle.next(now) {
-            LifecycleAction::Wait(_) => return Ok(()),
-            LifecycleAction::End(LifecycleOutcome::Stopped { .. }) => return Err(ProcessExit::Stopped),
-            LifecycleAction::End(LifecycleOutcome::Refused(refusal)) => {
+            BrokerLifecycleAction::Wait(_) => return Ok(()),
+            BrokerLifecycleAction::End(BrokerLifecycleOutcome::Stopped { .. }) => return Err(ProcessExit::Stopped),
+            BrokerLifecycleAction::End(BrokerLifecycleOutcome::Refused(refusal)) => {
                 return Err(ProcessExit::Refused(refusal.to_string()));
             }
-            LifecycleAction::Register(registration) => (self.registration(registration), None),
-            LifecycleAction::Heartbeat(heartbeat) => {
+            BrokerLifecycleAction::Register(registration) => (self.registration(registration), None),
+            BrokerLifecycleAction::Heartbeat(heartbeat) => {
                 let epoch = heartbeat.epoch;
                 let heartbeat = Heartbeat {
                     broker: self.id(),
@@ -127,22 +133,22 @@ impl SimBroker {
                 self.call = Some(LifecycleRequest { id, sent_at: now, epoch });
                 out.push((node, Packet::Request(id, Request::Controller(request))));
             }
-            None => self.lifecycle.received(LifecycleResponse::Nothing, now),
+            None => self.lifecycle.received(BrokerLifecycleResponse::Nothing, now),
         }
         Ok(())
     }
 
     /// Passes the response to a request of this broker to its lifecycle.
-    pub(crate) fn receive(&mut self, id: u64, response: &Result<Answer, RequestError>, now: Duration) {
+    pub(crate) fn receive(&mut self, id: u64, response: &Result<ControllerResponse, RequestError>, now: Duration) {
         if self.replication.altered(&mut self.logs, id, response) {
             return;
         }
         let Some(call) = self.call.take_if(|call| call.id == id) else { return };
         let answer = match (response, call.epoch) {
-            (Ok(Answer::Change(Reply::RegisterBroker(epoch))), None) => {
-                LifecycleResponse::Registration { error_code: 0, epoch: epoch.0 }
+            (Ok(ControllerResponse::Change(Reply::RegisterBroker(epoch))), None) => {
+                BrokerLifecycleResponse::Registration { error_code: 0, epoch: epoch.0 }
             }
-            (Ok(Answer::Heartbeat(reply)), Some(epoch)) => LifecycleResponse::Heartbeat {
+            (Ok(ControllerResponse::Heartbeat(reply)), Some(epoch)) => BrokerLifecycleResponse::Heartbeat {
                 epoch,
                 error_code: 0,
                 is_fenced: reply.is_fenced,
@@ -151,10 +157,13 @@ impl SimBroker {
             (response, epoch) => {
                 let error_code = response.as_ref().map_or_else(error_code, |_| UNKNOWN_SERVER_ERROR);
                 match epoch {
-                    None => LifecycleResponse::Registration { error_code, epoch: -1 },
-                    Some(epoch) => {
-                        LifecycleResponse::Heartbeat { epoch, error_code, is_fenced: true, should_shut_down: false }
-                    }
+                    None => BrokerLifecycleResponse::Registration { error_code, epoch: -1 },
+                    Some(epoch) => BrokerLifecycleResponse::Heartbeat {
+                        epoch,
+                        error_code,
+                        is_fenced: true,
+                        should_shut_down: false,
+                    },
                 }
             }
         };
@@ -200,14 +209,14 @@ impl SimBroker {
         }
         let broker_epoch = self.lifecycle.epoch().filter(|_| !assignments.is_empty())?;
         let report = AssignReplicasToDirs { broker, broker_epoch, assignments };
-        Some(controller::Request::Change(Intent::AssignReplicasToDirs(report)))
+        Some(controller::Request::Change(MetadataOp::AssignReplicasToDirs(report)))
     }
 
     /// Returns the description of the broker's logs of partitions without a leader, by which the controller elects one.
     fn log_report(&self) -> Option<controller::Request> {
         let logs = self.image.broker(self.id())?.is_self_healing().then(|| self.logs.replicas.leaderless_logs())?;
         let report = RecoverPartitions { logs, starting: Vec::new() };
-        (!report.logs.is_empty()).then_some(controller::Request::Change(Intent::RecoverPartitions(report)))
+        (!report.logs.is_empty()).then_some(controller::Request::Change(MetadataOp::RecoverPartitions(report)))
     }
 
     fn registration(&self, registration: Registration) -> controller::Request {
@@ -218,7 +227,7 @@ impl SimBroker {
                 None => registration.previous_epoch,
             };
         let registration = RegisterBroker { previous_epoch, previous_is_gone: false, ..self.registration.clone() };
-        controller::Request::Change(Intent::RegisterBroker(registration))
+        controller::Request::Change(MetadataOp::RegisterBroker(registration))
     }
 }
 

@@ -4,7 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use broker::simulated::{BootstrapStep, Membership, NO_ANSWER, NodeState, RejoinOutcome, StartingNode};
+use broker::simulated::{
+    BootstrapStep, NO_ANSWER, RejoinOutcome, SeedNodeState, SimulatedStartingNode, StoredClusterMembership,
+};
 use quorum::Roster;
 use record::Uuid;
 
@@ -22,7 +24,7 @@ const PAUSE: Duration = Duration::from_millis(200);
 /// A process that has no cluster yet.
 pub(crate) struct ClusterDiscovery {
     address: MachineId,
-    pub(crate) node: StartingNode,
+    pub(crate) node: SimulatedStartingNode,
     stage: DiscoveryStage,
     request_ids: RequestIds,
     started_at: Duration,
@@ -47,11 +49,11 @@ enum DiscoveryStage {
     /// The node asks the cluster to take it.
     Joining,
     /// The node has its place; `None` as the founder.
-    Done(Option<Membership>),
+    Done(Option<StoredClusterMembership>),
 }
 
 impl ClusterDiscovery {
-    pub(crate) fn new(address: MachineId, node: StartingNode, boot: u64, now: Duration) -> ClusterDiscovery {
+    pub(crate) fn new(address: MachineId, node: SimulatedStartingNode, boot: u64, now: Duration) -> ClusterDiscovery {
         ClusterDiscovery {
             address,
             node,
@@ -68,7 +70,7 @@ impl ClusterDiscovery {
     }
 
     /// Returns the place of the node once it has one: its membership, or `None` for a founder.
-    pub(crate) fn place(&self) -> Option<Option<Membership>> {
+    pub(crate) fn place(&self) -> Option<Option<StoredClusterMembership>> {
         match self.stage {
             DiscoveryStage::Done(membership) => Some(membership),
             _ => None,
@@ -97,7 +99,7 @@ impl ClusterDiscovery {
                 }
             }
             (DiscoveryStage::Asking, _) => {
-                self.node.note(port(from), NodeState::Unreachable("nobody listens there".to_owned()))
+                self.node.note(port(from), SeedNodeState::Unreachable("nobody listens there".to_owned()))
             }
             (DiscoveryStage::Joining, Response::Join(JoinResponse::Taken(own))) => {
                 self.node.taken()?;
@@ -127,7 +129,9 @@ impl ClusterDiscovery {
                 self.ask(self.node.worth_asking(), &Request::State(None), out);
             }
             DiscoveryStage::Asking => {
-                silent.values().for_each(|node| self.node.note(port(*node), NodeState::Unreachable(NO_ANSWER.into())));
+                silent
+                    .values()
+                    .for_each(|node| self.node.note(port(*node), SeedNodeState::Unreachable(NO_ANSWER.into())));
                 self.decide(now, out)?;
             }
             DiscoveryStage::Joining => self.begin(DiscoveryStage::Pausing, now + PAUSE),

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use controller::{Controller, ControllerEffects, Now, Request, RequestTicket};
+use controller::{Controller, ControllerEffects, ControllerRequestId, CurrentTime, Request};
 use host::Rng;
-use metadata::Intent;
+use metadata::MetadataOp;
 use quorum::RaftMessage;
 
 use super::process_exit::ProcessExit;
@@ -21,9 +21,9 @@ const VALIDATION: Duration = Duration::from_millis(40);
 pub(crate) struct ControllerThread {
     tickets: u64,
     /// The senders of the requests, with the numbers of their requests.
-    asked: BTreeMap<RequestTicket, (MachineId, u64)>,
+    asked: BTreeMap<ControllerRequestId, (MachineId, u64)>,
     /// The requests that take [`VALIDATION`]. All others take no time.
-    costly: BTreeSet<RequestTicket>,
+    costly: BTreeSet<ControllerRequestId>,
     busy_until: Duration,
 }
 
@@ -31,8 +31,8 @@ impl ControllerThread {
     /// Passes a request to the controller. `call` is the sender with its number of the request.
     pub(crate) fn request(&mut self, controller: &mut Controller, call: (MachineId, u64), request: Request) {
         self.tickets += 1;
-        let ticket = RequestTicket(self.tickets);
-        if matches!(&request, Request::Change(Intent::CreateTopics(wanted)) if wanted.validate_only) {
+        let ticket = ControllerRequestId(self.tickets);
+        if matches!(&request, Request::Change(MetadataOp::CreateTopics(wanted)) if wanted.validate_only) {
             self.costly.insert(ticket);
         }
         self.asked.insert(ticket, call);
@@ -48,7 +48,7 @@ impl ControllerThread {
     pub(crate) fn work(
         &mut self,
         controller: &mut Controller,
-        (now, rng): (Now, &Rng),
+        (now, rng): (CurrentTime, &Rng),
         out: &mut Outbox,
     ) -> Result<ControllerEffects, ProcessExit> {
         if now.monotonic < self.busy_until {
@@ -60,7 +60,7 @@ impl ControllerThread {
             controller.pass_time(now);
         }
         let seen = match protocol_rules::is_broken(ProtocolRule::SilentBrokersAreFenced) {
-            true => Now { monotonic: Duration::ZERO, ..now },
+            true => CurrentTime { monotonic: Duration::ZERO, ..now },
             false => now,
         };
         let mut effects = controller.work_briefly(seen, if self.costly.is_empty() { usize::MAX } else { 1 })?;

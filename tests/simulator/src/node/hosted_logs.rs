@@ -12,7 +12,7 @@ use record::{
     BatchBuilder, BrokerId, Compression, DecompressionLimits, Offset, PartitionIndex, ProducerEpoch, Timestamp,
     TransactionMarker, Uuid,
 };
-use storage::{LastShutdown, LeftoverKind, Log, LogDir, ReadOptions, TransactionEnd};
+use storage::{LastShutdown, LeftoverPartitionDirKind, Log, LogDir, ReadOptions, TransactionEnd};
 
 use super::process_exit::ProcessExit;
 use crate::invariants::metadata_history::MetadataHistory;
@@ -140,7 +140,7 @@ impl HostedLogs {
                 closed.insert((id, index));
             } else if id != Uuid::ZERO {
                 history.check_unwanted(self.id, id, index)?;
-                self.dir.set_all_aside(&[&name], LeftoverKind::Stray)?;
+                self.dir.set_all_aside(&[&name], LeftoverPartitionDirKind::Stray)?;
             }
         }
         Ok(closed)

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use controller::{Controller, Now, PROBE_INTERVAL, ProbeResult, ProbedListeners};
+use controller::{Controller, CurrentTime, PROBE_INTERVAL, ProbeResult, ProbedListeners};
 use record::BrokerId;
 
 use super::request_ids::RequestIds;
@@ -29,7 +29,7 @@ impl LivenessProbes {
     pub(crate) fn work(
         &mut self,
         controller: &mut Controller,
-        now: Now,
+        now: CurrentTime,
         request_ids: &mut RequestIds,
         out: &mut Outbox,
     ) {
@@ -55,7 +55,7 @@ impl LivenessProbes {
     }
 
     /// Takes the answer from the address `from`. `runs` is `false` if the machine has refused the connection.
-    pub(crate) fn answered(&mut self, controller: &mut Controller, from: MachineId, runs: bool, now: Now) {
+    pub(crate) fn answered(&mut self, controller: &mut Controller, from: MachineId, runs: bool, now: CurrentTime) {
         let Some(target) = self.targets.get_mut(&from) else { return };
         target.is_awaited = !runs;
         if std::mem::replace(&mut target.is_connected, runs) || runs {

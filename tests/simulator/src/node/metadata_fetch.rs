@@ -2,7 +2,7 @@
 
 use controller::{Controller, FetchPositionCheck};
 use metadata::LogEnd;
-use observer::{MetadataFetchTarget, NextMetadataFetch, ReportedLeader};
+use observer::{MetadataFetchTarget, NextMetadataFetch, ReportedActiveController};
 use record::{BrokerId, Offset};
 
 use crate::network::packet::{MetadataFetchResponse, MetadataLogPart, address};
@@ -32,7 +32,7 @@ pub(crate) fn fetch(controller: &Controller, position: &NextMetadataFetch) -> (M
     };
     let leader = controller.quorum().leader().unwrap_or(BrokerId::NONE);
     let leader_address = (leader != BrokerId::NONE).then(|| address(leader.0));
-    let leader = ReportedLeader { id: leader, epoch, address: leader_address };
+    let leader = ReportedActiveController { id: leader, epoch, address: leader_address };
     if error_code != NONE {
         let content = MetadataLogPart::Records { high_watermark: Offset(-1), records: Vec::new() };
         return (MetadataFetchResponse { error_code, leader, content }, true);

@@ -12,7 +12,7 @@ use metadata::decide::RegisterBroker;
 use metadata::features::FOUNDING_FEATURES;
 use metadata::records::{FeatureRange, VoterEndpoint};
 use metadata::{Endpoint, SecurityProtocol};
-use quorum::{MembershipChange, Options, Quorum, QuorumBootstrapMode};
+use quorum::{MembershipChange, Quorum, QuorumBootstrapMode, QuorumOptions};
 use record::{BrokerId, Uuid};
 
 use crate::network::packet::{MachineId, port};
@@ -59,10 +59,10 @@ impl PreformedCluster {
 }
 
 /// Returns the options with which a node opens its cluster metadata.
-pub(crate) fn options(node: MachineId) -> Options {
+pub(crate) fn options(node: MachineId) -> QuorumOptions {
     let endpoint = VoterEndpoint { listener: "CONTROLLER".into(), host: "node".into(), port: port(node) };
     let start = if node == 1 { QuorumBootstrapMode::Bootstrap } else { QuorumBootstrapMode::Join };
-    Options { start, ..Options::new(BrokerId(node), vec![endpoint]) }
+    QuorumOptions { start, ..QuorumOptions::new(BrokerId(node), vec![endpoint]) }
 }
 
 /// Returns the registration of a node's broker in the process with the number `boot`.

@@ -3,12 +3,15 @@
 use std::path::Path;
 use std::time::Duration;
 
-use broker::simulated::StartedNode;
-use controller::{Answer, Controller, Now, Options, PartitionUpkeepOptions, Request as ControllerRequest};
+use broker::simulated::SimulatedStartedNode;
+use controller::{
+    Controller, ControllerResponse, ControllerSettings, CurrentTime, PartitionMaintenanceOptions,
+    Request as ControllerRequest,
+};
 use host::{Disk, Rng, SimDisk};
 use metadata::decide::TopicReplicationDefaults;
-use metadata::{Intent, Refusal};
-use observer::{FetchResult as ObserverAnswer, LifecycleTimeouts, NextMetadataFetch, Observer};
+use metadata::{MetadataOp, Refusal};
+use observer::{BrokerLifecycleTimeouts, MetadataFetchResult as ObserverAnswer, NextMetadataFetch, Observer};
 use quorum::{MemberId, MembershipChange, Quorum, QuorumBootstrapMode, QuorumReplica, RaftMessage};
 use record::{BrokerId, Offset, Uuid};
 
@@ -83,7 +86,7 @@ impl Process {
         cluster: Uuid,
         disk: &SimDisk,
         boot: u64,
-        now: Now,
+        now: CurrentTime,
     ) -> Result<Process, ProcessExit> {
         let disk = Disk::sim(disk.clone());
         let is_controller = preformed_cluster::CONTROLLERS.contains(&node);
@@ -93,7 +96,7 @@ impl Process {
         let logs = HostedLogs::open(BrokerId(node), &disk, preformed_cluster::LOGS, now.monotonic)?;
         let broker = SimBroker::new(
             preformed_cluster::registration(node, cluster, boot),
-            LifecycleTimeouts::default(),
+            BrokerLifecycleTimeouts::default(),
             logs,
             now.monotonic,
         );
@@ -103,12 +106,12 @@ impl Process {
     /// Continues the process of a node that has founded or found its cluster.
     pub(crate) fn started(
         node: MachineId,
-        parts: StartedNode,
+        parts: SimulatedStartedNode,
         disk: &SimDisk,
         boot: u64,
-        now: Now,
+        now: CurrentTime,
     ) -> Result<Process, ProcessExit> {
-        let StartedNode { controller, registration, timing, origin } = parts;
+        let SimulatedStartedNode { controller, registration, timing, origin } = parts;
         let logs = HostedLogs::open(registration.id, &Disk::sim(disk.clone()), preformed_cluster::DATA, now.monotonic)?;
         let membership = Some(QuorumMembership::new(registration.cluster_id));
         let roster_exchange = Some(RosterExchange::new(registration.cluster_id, origin));
@@ -116,7 +119,13 @@ impl Process {
         Ok(Process { membership, roster_exchange, ..Process::new(node, Some(controller), broker, boot, now) })
     }
 
-    fn new(node: MachineId, controller: Option<Controller>, mut broker: SimBroker, boot: u64, now: Now) -> Process {
+    fn new(
+        node: MachineId,
+        controller: Option<Controller>,
+        mut broker: SimBroker,
+        boot: u64,
+        now: CurrentTime,
+    ) -> Process {
         if let Some(controller) = &controller {
             broker.apply(controller.quorum().image());
         }
@@ -165,7 +174,7 @@ impl Process {
         &mut self,
         from: MachineId,
         packet: Packet,
-        now: Now,
+        now: CurrentTime,
         history: &mut MetadataHistory,
         out: &mut Outbox,
     ) -> Result<(), ProcessExit> {
@@ -204,7 +213,7 @@ impl Process {
         &mut self,
         from: MachineId,
         packet: Packet,
-        now: Now,
+        now: CurrentTime,
         out: &mut Outbox,
     ) -> Result<(), ProcessExit> {
         let Some(controller) = &mut self.controller else { return Ok(()) };
@@ -244,7 +253,7 @@ impl Process {
 
     fn decide(&mut self, from: MachineId, id: u64, mut request: ControllerRequest, out: &mut Outbox) {
         let Some(controller) = &mut self.controller else { return };
-        if let ControllerRequest::Change(Intent::RegisterBroker(broker)) = &mut request
+        if let ControllerRequest::Change(MetadataOp::RegisterBroker(broker)) = &mut request
             && broker.id == self.broker.id()
         {
             if from != self.node {
@@ -259,7 +268,10 @@ impl Process {
             && controller.is_active()
             && let Ok(decision) = metadata::decide(&controller.quorum().image(), &Default::default(), intent)
         {
-            out.push((from, Packet::Response(id, Response::Controller(Ok(Answer::Change(decision.reply))))));
+            out.push((
+                from,
+                Packet::Response(id, Response::Controller(Ok(ControllerResponse::Change(decision.reply)))),
+            ));
         }
         self.controller_thread.request(controller, (from, id), request);
     }
@@ -267,7 +279,7 @@ impl Process {
     /// Does everything that is due, and collects the messages to send.
     pub(crate) fn work(
         &mut self,
-        now: Now,
+        now: CurrentTime,
         rng: &Rng,
         history: &mut MetadataHistory,
         out: &mut Outbox,
@@ -306,7 +318,7 @@ impl Process {
 
     fn control(
         &mut self,
-        now: Now,
+        now: CurrentTime,
         rng: &Rng,
         history: &mut MetadataHistory,
         out: &mut Outbox,
@@ -396,8 +408,8 @@ impl Process {
     }
 }
 
-fn open_controller(node: MachineId, disk: &Disk, boot: u64, now: Now) -> Result<Controller, ProcessExit> {
-    let options = quorum::Options {
+fn open_controller(node: MachineId, disk: &Disk, boot: u64, now: CurrentTime) -> Result<Controller, ProcessExit> {
+    let options = quorum::QuorumOptions {
         compact_after_bytes: 6_000,
         start: QuorumBootstrapMode::Join,
         ..preformed_cluster::options(node)
@@ -412,7 +424,7 @@ fn open_controller(node: MachineId, disk: &Disk, boot: u64, now: Now) -> Result<
     let quorum = Quorum::open(disk, &Path::new(preformed_cluster::DATA).join("cluster-metadata"), &options, new_id)?;
     let replicas =
         TopicReplicationDefaults { node: BrokerId(node), min_insync_replicas: MIN_IN_SYNC, ..Default::default() };
-    let upkeep = PartitionUpkeepOptions { balance_interval: Some(BALANCE_INTERVAL), ..Default::default() };
-    let options = Options { session_timeout: Duration::from_secs(9), replicas, upkeep };
+    let upkeep = PartitionMaintenanceOptions { balance_interval: Some(BALANCE_INTERVAL), ..Default::default() };
+    let options = ControllerSettings { session_timeout: Duration::from_secs(9), replicas, upkeep };
     Ok(Controller::open(disk, Path::new(preformed_cluster::DATA), quorum, BrokerId(node), &options, now)?)
 }

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use broker::simulated::{JoinRequest, Membership, NodeAdmissions};
+use broker::simulated::{AdmittedNodes, ClusterJoinRequest, StoredClusterMembership};
 use controller::{Controller, Request as ControllerRequest};
 use metadata::Voter;
 use quorum::{MemberId, MembershipChange, QuorumStatus};
@@ -19,7 +19,7 @@ const PAUSE: Duration = Duration::from_secs(1);
 /// The requests of other nodes that a member works on.
 pub(crate) struct QuorumMembership {
     cluster: Uuid,
-    admissions: NodeAdmissions,
+    admissions: AdmittedNodes,
     /// The requests that this node has passed on, by their new numbers. Each has its sender and its old number.
     forwarded: BTreeMap<u64, (MachineId, u64)>,
     /// The nodes that the quorum is adding, by the numbers of the requests to the own controller.
@@ -42,7 +42,7 @@ impl QuorumMembership {
         let (forwarded, adding) = (BTreeMap::new(), BTreeMap::new());
         QuorumMembership {
             cluster,
-            admissions: NodeAdmissions::default(),
+            admissions: AdmittedNodes::default(),
             forwarded,
             adding,
             announces_at: Duration::ZERO,
@@ -50,7 +50,12 @@ impl QuorumMembership {
     }
 
     /// Answers a node that asks to join, or passes its request on to the active controller.
-    pub(crate) fn serve(&mut self, (from, id): (MachineId, u64), request: JoinRequest, own: &mut MemberContext<'_>) {
+    pub(crate) fn serve(
+        &mut self,
+        (from, id): (MachineId, u64),
+        request: ClusterJoinRequest,
+        own: &mut MemberContext<'_>,
+    ) {
         let answer = match own.active {
             _ if own.controller.is_active() => self.admit((from, id), &request, own).err(),
             Some(active) if own.controller.quorum().leader() != Some(own_id(own)) => {
@@ -67,7 +72,7 @@ impl QuorumMembership {
     fn admit(
         &mut self,
         (from, id): (MachineId, u64),
-        request: &JoinRequest,
+        request: &ClusterJoinRequest,
         own: &mut MemberContext<'_>,
     ) -> Result<(), JoinResponse> {
         let quorum = own.controller.quorum();
@@ -91,7 +96,7 @@ impl QuorumMembership {
         }
         let Some((from, id, node)) = self.adding.remove(&number) else { return false };
         let answer = match response {
-            Response::Controller(Ok(_)) => JoinResponse::Taken(Membership { cluster: self.cluster, node }),
+            Response::Controller(Ok(_)) => JoinResponse::Taken(StoredClusterMembership { cluster: self.cluster, node }),
             other => JoinResponse::Later(format!("{other:?}")),
         };
         out.push((from, Packet::Response(id, Response::Join(answer))));

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use broker::simulated::{FollowerFetchResponse, ParkedFetch, PartitionKey, UnacknowledgedBatch};
-use controller::{Answer, Request as ControllerRequest, RequestError};
+use controller::{ControllerResponse, Request as ControllerRequest, RequestError};
 use host::Rng;
-use metadata::{Intent, Reply};
+use metadata::{MetadataOp, Reply};
 use record::LeaderEpoch;
 use wire::messages::fetch::FetchRequest;
 
@@ -94,12 +94,17 @@ impl Replication {
     }
 
     /// Takes the response of a controller. Returns `false` if it belongs to another request.
-    pub(crate) fn altered(&mut self, logs: &mut HostedLogs, id: u64, response: &Result<Answer, RequestError>) -> bool {
+    pub(crate) fn altered(
+        &mut self,
+        logs: &mut HostedLogs,
+        id: u64,
+        response: &Result<ControllerResponse, RequestError>,
+    ) -> bool {
         if self.altering.take_if(|(call, _)| *call == id).is_none() {
             return false;
         }
         let results = match response {
-            Ok(Answer::Change(Reply::AlterPartitions(results))) => Some(results.clone()),
+            Ok(ControllerResponse::Change(Reply::AlterPartitions(results))) => Some(results.clone()),
             _ => None,
         };
         logs.replicas.altered(results);
@@ -131,7 +136,7 @@ impl Replication {
         {
             let id = request_ids.next();
             self.altering = Some((id, now));
-            let request = ControllerRequest::Change(Intent::AlterPartitions(alterations));
+            let request = ControllerRequest::Change(MetadataOp::AlterPartitions(alterations));
             out.push((node, Packet::Request(id, Request::Controller(request))));
         }
         self.respond(logs, out);

@@ -4,9 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use broker::simulated::{NodeState, SimulatedRosterContext, worth_asking};
+use broker::simulated::{SeedNodeState, SimulatedRosterContext, worth_asking};
 use controller::Controller;
-use quorum::{RaftMessage, Roster, RosterVerdict};
+use quorum::{RaftMessage, Roster, RosterComparisonResult};
 use record::Uuid;
 
 use super::controller_thread;
@@ -106,7 +106,7 @@ impl RosterExchange {
                 controller.quorum_mut().send_heartbeats();
             }
         }
-        let state = NodeState::Member { cluster: self.cluster, gives_ids: true };
+        let state = SeedNodeState::Member { cluster: self.cluster, gives_ids: true };
         let own = RosterGreeting { cluster: self.cluster, roster: Box::new(self.roster(controller)) };
         out.push((from, Packet::Response(id, Response::State(state, Some(own)))));
         Ok(())
@@ -137,13 +137,13 @@ impl RosterExchange {
     fn meet(&self, controller: &mut Controller, theirs: &Roster) -> Result<(), ProcessExit> {
         let own = self.roster(controller);
         // A new member has no metadata by which it could tell a roster from before it joined.
-        let is_new = |verdict| verdict == RosterVerdict::Forgotten && own.voters.is_empty();
+        let is_new = |verdict| verdict == RosterComparisonResult::Forgotten && own.voters.is_empty();
         match own.judge(theirs) {
-            verdict if verdict == RosterVerdict::Current || is_new(verdict) => {
+            verdict if verdict == RosterComparisonResult::Current || is_new(verdict) => {
                 controller.quorum_mut().meet(theirs);
                 Ok(())
             }
-            verdict @ (RosterVerdict::Outdated | RosterVerdict::Forgotten) => {
+            verdict @ (RosterComparisonResult::Outdated | RosterComparisonResult::Forgotten) => {
                 // The finding is stored before the process ends, because the next start acts on it.
                 self.origin.remember(&own, theirs)?;
                 Err(ProcessExit::Crashed(format!("{verdict:?}, as node {} shows", address_of(&theirs.own))))

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use broker::simulated::PartitionKey;
 use host::Disk;
-use host::sim::SurvivingChanges;
+use host::sim::PowerLossOutcome;
 use record::{BrokerId, Uuid};
 
 use super::operation::Operation;
@@ -168,7 +168,7 @@ fn all_die(world: &mut World) -> bool {
         world.machine(node).is_off = true;
         match loses_power {
             true => world
-                .cut_power(node, if world.rng.below(3) == 0 { SurvivingChanges::All } else { SurvivingChanges::None }),
+                .cut_power(node, if world.rng.below(3) == 0 { PowerLossOutcome::All } else { PowerLossOutcome::None }),
             false => world.kill(node),
         }
     }

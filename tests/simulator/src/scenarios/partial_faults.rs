@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use controller::Request as ControllerRequest;
-use metadata::Intent;
+use metadata::MetadataOp;
 use metadata::decide::CreateTopics;
 
 use crate::client::creation;
@@ -27,7 +27,7 @@ pub(crate) fn storm(world: &mut World) -> Result<(), Violation> {
     world.has_requests = false;
     world.watch(STORM, |world| {
         let validation = CreateTopics { validate_only: true, ..creation(&world.rng, "storm", 1, 1) };
-        let request = Request::Controller(ControllerRequest::Change(Intent::CreateTopics(validation)));
+        let request = Request::Controller(ControllerRequest::Change(MetadataOp::CreateTopics(validation)));
         let backlog = world.machines[&active].process.as_ref().map_or(0, |process| process.controller_thread.backlog());
         world.send(CLIENT, vec![(active, Packet::Request(0, request)); CLIENTS.saturating_sub(backlog)]);
         let mut controllers =

@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use controller::Request;
 use host::Disk;
-use metadata::Intent;
-use metadata::decide::{ElectLeaders, ElectionTarget, ElectionType};
+use metadata::MetadataOp;
+use metadata::decide::{ElectLeaders, ElectionType, PartitionToElect};
 use record::{BrokerId, PartitionIndex};
 
 use crate::invariants::violation::Violation;
@@ -40,7 +40,7 @@ pub(crate) fn elect(world: &mut World) -> Result<(), Violation> {
     }
     world.request_until_done(|world, _| {
         let is_led = world.history.newest()?.topic(TOPIC)?.partitions[0].leader.is_some();
-        (!is_led).then(|| request(vec![ElectionTarget { topic: TOPIC.into(), index: key.1 }]))
+        (!is_led).then(|| request(vec![PartitionToElect { topic: TOPIC.into(), index: key.1 }]))
     })?;
     world.filters.unregistered.clear();
     world.filters.silent_followers.clear();
@@ -70,7 +70,9 @@ pub(crate) fn go_on_without(world: &mut World, id: BrokerId) -> Result<(), Viola
     let waiting = |world: &World| -> Vec<_> {
         let all = world.history.newest().into_iter().flat_map(|image| partitions(image));
         let waiting = all.filter(|(.., of)| of.leader.is_none() && of.replicas.contains(&id));
-        waiting.map(|(key, topic, _)| (key, ElectionTarget { topic: Arc::clone(&topic.name), index: key.1 })).collect()
+        waiting
+            .map(|(key, topic, _)| (key, PartitionToElect { topic: Arc::clone(&topic.name), index: key.1 }))
+            .collect()
     };
     world.give_up(waiting(world).into_iter().map(|(key, _)| key).collect());
     world.request_until_done(|world, _| {
@@ -79,9 +81,9 @@ pub(crate) fn go_on_without(world: &mut World, id: BrokerId) -> Result<(), Viola
     })
 }
 
-fn request(elections: Vec<ElectionTarget>) -> Request {
+fn request(elections: Vec<PartitionToElect>) -> Request {
     let (election_type, partitions) = (ElectionType::Unclean, Some(elections));
-    Request::Change(Intent::ElectLeaders(ElectLeaders { election_type, partitions, logs: Default::default() }))
+    Request::Change(MetadataOp::ElectLeaders(ElectLeaders { election_type, partitions, logs: Default::default() }))
 }
 
 /// Returns the bytes of all files that a node has in quarantine for the partition.

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use host::Disk;
-use host::sim::{DiskOperationKind, Fault, InjectedFailure, SurvivingChanges};
+use host::sim::{DiskFault, DiskOperationKind, InjectedDiskFailure, PowerLossOutcome};
 
 use crate::client::any;
 use crate::invariants::unclean_stops::RecordLoss;
@@ -27,7 +27,7 @@ impl World {
                 "process killed"
             }
             18..30 if self.is_survived(node, RecordLoss::Unsynced) => {
-                self.cut_power(node, SurvivingChanges::Random(self.rng.next_u64()));
+                self.cut_power(node, PowerLossOutcome::Random(self.rng.next_u64()));
                 "power failure"
             }
             30..44 => {
@@ -71,7 +71,7 @@ impl World {
                 "cluster metadata lost on one disk"
             }
             89..94 if self.is_survived(node, RecordLoss::Nothing) => {
-                let fault = Fault::next(DiskOperationKind::Sync, InjectedFailure::Io).after(self.rng.below(5));
+                let fault = DiskFault::next(DiskOperationKind::Sync, InjectedDiskFailure::Io).after(self.rng.below(5));
                 self.machine(node).disk.inject(fault);
                 "sync failed"
             }
@@ -143,7 +143,7 @@ impl World {
     }
 
     /// Cuts the power of a machine, whose disk keeps `subset` of what no sync has covered.
-    pub(crate) fn cut_power(&mut self, node: MachineId, subset: SurvivingChanges) {
+    pub(crate) fn cut_power(&mut self, node: MachineId, subset: PowerLossOutcome) {
         let forgotten = match protocol_rules::is_broken(ProtocolRule::PromisesAreOnDisk) {
             true => self.rng.below(60) as usize,
             false => 0,

@@ -6,7 +6,7 @@ use std::time::Duration;
 use controller::Request as ControllerRequest;
 use host::SimDisk;
 use metadata::decide::{ReassignReplicas, Reassignment, UnregisterBroker};
-use metadata::{Intent, Voter};
+use metadata::{MetadataOp, Voter};
 use quorum::{MemberId, MembershipChange, QuorumStatus};
 use record::BrokerId;
 
@@ -195,7 +195,7 @@ impl World {
         self.request_until_done(|world, _| {
             let image = world.history.newest()?;
             let (name, partitions) = TOPICS.into_iter().find(|(name, _)| image.topic(name).is_none())?;
-            Some(ControllerRequest::Change(Intent::CreateTopics(creation(&world.rng, name, partitions, 3))))
+            Some(ControllerRequest::Change(MetadataOp::CreateTopics(creation(&world.rng, name, partitions, 3))))
         })
     }
 
@@ -211,7 +211,7 @@ impl World {
                 Some(Reassignment { topic: topic.name.clone(), index: key.1, replicas: Some(replicas.collect()) })
             });
             let reassign = ReassignReplicas { partitions: moves.collect(), may_change_factor: false };
-            (!held.is_empty()).then_some(ControllerRequest::Change(Intent::ReassignReplicas(reassign)))
+            (!held.is_empty()).then_some(ControllerRequest::Change(MetadataOp::ReassignReplicas(reassign)))
         })
     }
 
@@ -232,7 +232,7 @@ impl World {
             self.request_until_done(|world, status| {
                 let image = world.history.newest()?;
                 let is_drained = partitions(image).all(|(.., partition)| !partition.replicas.contains(&id));
-                let unregister = ControllerRequest::Change(Intent::UnregisterBroker(UnregisterBroker { id }));
+                let unregister = ControllerRequest::Change(MetadataOp::UnregisterBroker(UnregisterBroker { id }));
                 let voter = status.voters.iter().map(|voter| &voter.member).find(|voter| voter.node == id);
                 voter.map(removal).or((is_drained && image.broker(id).is_some()).then_some(unregister))
             })?;

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use config::client_metrics::{ClientProperty, patterns};
+use config::client_metrics::{ClientMetricsMatchKey, patterns};
 use metadata::{Configs, ConfigsByResourceName};
 use record::Uuid;
 use regex::Regex;
@@ -16,7 +16,7 @@ pub const PUSH_INTERVAL: Duration = Duration::from_secs(300);
 
 /// The metrics that one client should push to the broker, and how often (KIP-714).
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Subscription {
+pub struct ClientMetricsSubscription {
     /// The prefixes of the names of the metrics that the client should push. An empty prefix selects all metrics, and
     /// an empty list none.
     pub metrics: Vec<String>,
@@ -40,27 +40,27 @@ pub struct Client<'a> {
 }
 
 impl Client<'_> {
-    fn text(&self, subject: ClientProperty) -> Cow<'_, str> {
+    fn text(&self, subject: ClientMetricsMatchKey) -> Cow<'_, str> {
         match subject {
-            ClientProperty::InstanceId => self.instance.to_string().into(),
-            ClientProperty::ClientId => self.id.into(),
-            ClientProperty::SoftwareName => self.software_name.into(),
-            ClientProperty::SoftwareVersion => self.software_version.into(),
-            ClientProperty::SourceAddress => self.peer.ip().to_string().into(),
-            ClientProperty::SourcePort => self.peer.port().to_string().into(),
+            ClientMetricsMatchKey::InstanceId => self.instance.to_string().into(),
+            ClientMetricsMatchKey::ClientId => self.id.into(),
+            ClientMetricsMatchKey::SoftwareName => self.software_name.into(),
+            ClientMetricsMatchKey::SoftwareVersion => self.software_version.into(),
+            ClientMetricsMatchKey::SourceAddress => self.peer.ip().to_string().into(),
+            ClientMetricsMatchKey::SourcePort => self.peer.port().to_string().into(),
         }
     }
 }
 
-impl Subscription {
+impl ClientMetricsSubscription {
     /// Returns the subscription for a client that no configured metrics subscription matches: it pushes no metrics.
-    pub fn none() -> Subscription {
-        Subscription { metrics: Vec::new(), push_interval: PUSH_INTERVAL }
+    pub fn none() -> ClientMetricsSubscription {
+        ClientMetricsSubscription { metrics: Vec::new(), push_interval: PUSH_INTERVAL }
     }
 
     /// Combines the configured metrics subscriptions that match `client`: all their metrics, at the shortest interval.
-    pub fn of(subscriptions: &Subscriptions, client: &Client<'_>) -> Subscription {
-        let mut all = Subscription::none();
+    pub fn of(subscriptions: &ClientMetricsSubscriptions, client: &Client<'_>) -> ClientMetricsSubscription {
+        let mut all = ClientMetricsSubscription::none();
         for matching in subscriptions.all.iter().filter(|configured| configured.matches(client)) {
             all.metrics.extend_from_slice(&matching.metrics);
             all.push_interval = all.push_interval.min(matching.push_interval);
@@ -88,24 +88,24 @@ impl Subscription {
 
 /// All metrics subscriptions that operators have configured, with compiled patterns.
 #[derive(Debug, Default)]
-pub struct Subscriptions {
+pub struct ClientMetricsSubscriptions {
     configs: Arc<ConfigsByResourceName>,
-    all: Vec<ConfiguredSubscription>,
+    all: Vec<ConfiguredMetricsSubscription>,
 }
 
 #[derive(Debug)]
-struct ConfiguredSubscription {
-    patterns: Vec<(ClientProperty, Regex)>,
+struct ConfiguredMetricsSubscription {
+    patterns: Vec<(ClientMetricsMatchKey, Regex)>,
     metrics: Vec<String>,
     push_interval: Duration,
 }
 
-impl Subscriptions {
+impl ClientMetricsSubscriptions {
     /// Compiles the patterns of the metrics subscriptions in `configs`. A subscription with an invalid pattern matches
     /// no client.
-    pub fn new(configs: &Arc<ConfigsByResourceName>) -> Subscriptions {
-        let all = configs.iter().filter_map(|(_, configs)| ConfiguredSubscription::new(configs)).collect();
-        Subscriptions { configs: Arc::clone(configs), all }
+    pub fn new(configs: &Arc<ConfigsByResourceName>) -> ClientMetricsSubscriptions {
+        let all = configs.iter().filter_map(|(_, configs)| ConfiguredMetricsSubscription::new(configs)).collect();
+        ClientMetricsSubscriptions { configs: Arc::clone(configs), all }
     }
 
     /// Returns whether these metrics subscriptions were compiled from `configs`, so that they are up to date.
@@ -114,11 +114,11 @@ impl Subscriptions {
     }
 }
 
-impl ConfiguredSubscription {
-    fn new(configs: &Configs) -> Option<ConfiguredSubscription> {
+impl ConfiguredMetricsSubscription {
+    fn new(configs: &Configs) -> Option<ConfiguredMetricsSubscription> {
         let metrics = configs.value("metrics").unwrap_or_default().split(',').map(str::trim);
         let interval = configs.value("interval.ms").and_then(|ms| ms.trim().parse().ok());
-        Some(ConfiguredSubscription {
+        Some(ConfiguredMetricsSubscription {
             patterns: patterns(configs.value("match").unwrap_or_default()).ok()?,
             metrics: metrics.filter(|name| !name.is_empty()).map(str::to_owned).collect(),
             push_interval: interval.map_or(PUSH_INTERVAL, Duration::from_millis),

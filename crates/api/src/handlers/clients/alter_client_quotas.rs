@@ -5,7 +5,7 @@ use std::sync::Arc;
 use access::{Operation, Resource};
 use metadata::decide::{AlterClientQuotas, QuotaChange};
 use metadata::records::QuotaEntity;
-use metadata::{Intent, Reply};
+use metadata::{MetadataOp, Reply};
 use net::Outbox;
 use partitions::error_codes::refusal_error;
 use security::audit::AuditedChange;
@@ -21,7 +21,7 @@ pub fn handle(call: &Call<'_>, request: AlterClientQuotasRequest<'_>, _outbox: &
     let checked = call.authorization().check(Operation::AlterConfigs, Resource::CLUSTER);
     let changes: Vec<QuotaChange> = request.entries.iter().map(|entry| change(&entry)).collect();
     let only_checks = request.validate_only;
-    let intent = Intent::AlterClientQuotas(AlterClientQuotas { changes: changes.clone(), only_checks });
+    let intent = MetadataOp::AlterClientQuotas(AlterClientQuotas { changes: changes.clone(), only_checks });
     let (responder, node, authorization) = (call.responder(), Arc::clone(call.node), call.authorization().clone());
     HandlerResult::later(async move {
         let altered = match checked {

@@ -7,7 +7,7 @@ use wire::messages::get_telemetry_subscriptions::{
 };
 
 use crate::call::{Call, HandlerResult};
-use crate::clients::telemetry::{COMPRESSION_TYPES, Client, MAX_BYTES, Subscription};
+use crate::clients::telemetry::{COMPRESSION_TYPES, Client, ClientMetricsSubscription, MAX_BYTES};
 use crate::node::random_id;
 
 /// Responds with the metrics that the client should push, and how often. A client without an instance id gets a new
@@ -38,7 +38,7 @@ pub fn handle(call: &Call<'_>, request: GetTelemetrySubscriptionsRequest, outbox
 
 /// Returns the metrics that the client with this instance id should push, and the interval. They depend on its id,
 /// address and software.
-pub fn subscription(call: &Call<'_>, instance: Uuid) -> Subscription {
+pub fn subscription(call: &Call<'_>, instance: Uuid) -> ClientMetricsSubscription {
     let software = call.connection.software.borrow();
     let client = Client {
         instance,
@@ -47,5 +47,8 @@ pub fn subscription(call: &Call<'_>, instance: Uuid) -> Subscription {
         software_version: &software.version,
         peer: call.connection.peer,
     };
-    Subscription::of(&call.node.clients.telemetry.subscriptions(call.view.image().client_metrics()), &client)
+    ClientMetricsSubscription::of(
+        &call.node.clients.telemetry.subscriptions(call.view.image().client_metrics()),
+        &client,
+    )
 }

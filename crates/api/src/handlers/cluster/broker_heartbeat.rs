@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use controller::Heartbeat;
-use metadata::Intent;
+use metadata::MetadataOp;
 use metadata::decide::ReportLogDirs;
 use net::Outbox;
 use record::{BrokerId, Offset};
@@ -38,7 +38,7 @@ pub fn handle(call: &Call<'_>, request: BrokerHeartbeatRequest<'_>, outbox: &mut
     HandlerResult::later(async move {
         if !report.offline.is_empty() || report.cordoned.is_some() {
             // A refusal is that of the heartbeat, too.
-            let _ = node.cluster.control.ask(Intent::ReportLogDirs(report)).await;
+            let _ = node.cluster.control.ask(MetadataOp::ReportLogDirs(report)).await;
         }
         let response = match node.cluster.control.heartbeat(heartbeat).await {
             Ok(reply) => BrokerHeartbeatResponse {

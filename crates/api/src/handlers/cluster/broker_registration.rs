@@ -6,7 +6,7 @@ use std::sync::Arc;
 use cluster::membership::joining_node_ids::is_displaced;
 use metadata::decide::{BrokerEpoch, RegisterBroker};
 use metadata::records::FeatureRange;
-use metadata::{Endpoint, Intent, Reply, SecurityProtocol};
+use metadata::{Endpoint, MetadataOp, Reply, SecurityProtocol};
 use net::Outbox;
 use record::{BrokerId, Uuid};
 use wire::ErrorCode;
@@ -36,7 +36,7 @@ pub fn handle(call: &Call<'_>, request: BrokerRegistrationRequest<'_>, outbox: &
     let (responder, node) = (call.responder(), Arc::clone(call.node));
     HandlerResult::later(async move {
         let id = registration.id;
-        let response = match node.cluster.control.ask(Intent::RegisterBroker(registration)).await {
+        let response = match node.cluster.control.ask(MetadataOp::RegisterBroker(registration)).await {
             Ok(Reply::RegisterBroker(BrokerEpoch(broker_epoch))) => {
                 BrokerRegistrationResponse { broker_epoch, ..Default::default() }
             }

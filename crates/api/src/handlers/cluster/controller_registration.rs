@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use metadata::records::{FeatureRange, RegisterControllerRecord};
-use metadata::{Endpoint, Intent, SecurityProtocol};
+use metadata::{Endpoint, MetadataOp, SecurityProtocol};
 use net::Outbox;
 use record::BrokerId;
 use wire::messages::controller_registration::{ControllerRegistrationRequest, ControllerRegistrationResponse};
@@ -13,7 +13,7 @@ use crate::call::{Call, HandlerResult};
 
 /// Responds when the registration is committed.
 pub fn handle(call: &Call<'_>, request: ControllerRegistrationRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
-    let intent = Intent::RegisterController(registration(&request));
+    let intent = MetadataOp::RegisterController(registration(&request));
     let (responder, node) = (call.responder(), Arc::clone(call.node));
     HandlerResult::later(async move {
         let refused = node.cluster.control.ask(intent).await.err().map(|error| (error.code(), error.to_string()));

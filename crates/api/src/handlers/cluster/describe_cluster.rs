@@ -12,7 +12,7 @@ use wire::{Array, ErrorCode};
 
 use super::node_status;
 use crate::call::{Call, HandlerResult};
-use crate::listener_view::ListenerView;
+use crate::listener_view::ListenerClusterView;
 
 /// The `endpoint_type` in DescribeCluster requests and responses that stands for brokers.
 const BROKERS: i8 = 1;
@@ -56,7 +56,7 @@ pub fn handle(call: &Call<'_>, request: DescribeClusterRequest, outbox: &mut Out
         call.respond(outbox, &DescribeClusterResponse { controller_id, brokers, ..response });
         return HandlerResult::Done;
     }
-    let cluster = ListenerView::new(call.view, call.node, listener);
+    let cluster = ListenerClusterView::new(call.view, call.node, listener);
     let included = cluster.brokers().filter(|(broker, _)| !broker.fenced || request.include_fenced_brokers);
     let brokers = included.map(|(broker, endpoint)| DescribeClusterBroker {
         broker_id: broker.id.0,

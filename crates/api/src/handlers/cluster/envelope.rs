@@ -4,12 +4,12 @@ use std::cell::{Cell, OnceCell, RefCell};
 use std::net::{IpAddr, SocketAddr};
 
 use access::Principal;
-use net::{LateResponse, Outbox};
+use net::{DeferredResponse, Outbox};
 use security::authentication::LoginState;
 use wire::ErrorCode;
 use wire::messages::envelope::{DefaultPrincipalData, EnvelopeRequest, EnvelopeResponse};
 
-use crate::call::{Api, Call, Connection, Handler, HandlerResult, LazyClientAuthorization, Responder};
+use crate::call::{Api, ApiHandler, Call, Connection, HandlerResult, LazyClientAuthorization, Responder};
 use crate::cluster_authorization;
 
 /// Handles the request in the envelope as if its client had sent it here, and responds with the whole response in an
@@ -27,7 +27,7 @@ pub fn handle(call: &Call<'_>, request: EnvelopeRequest<'_>, outbox: &mut Outbox
     // As in Apache Kafka, an envelope carries only the APIs that need the active controller (KIP-590).
     let is_meant =
         |api: &&Api| api.key.0 == header.api_key && api.versions.contains(header.api_version) && api.is_decision;
-    let Some(Handler::PerRequest(handle)) = call.apis.iter().find(is_meant).map(|api| api.handler) else {
+    let Some(ApiHandler::PerRequest(handle)) = call.apis.iter().find(is_meant).map(|api| api.handler) else {
         return refuse(responder, ErrorCode::UNSUPPORTED_VERSION, outbox);
     };
     let Some((principal, is_delegated)) = request.request_principal.and_then(principal) else {
@@ -69,7 +69,7 @@ pub fn handle(call: &Call<'_>, request: EnvelopeRequest<'_>, outbox: &mut Outbox
         }
         Ok(HandlerResult::Later(response)) => HandlerResult::Later(Box::pin(async move {
             match response.await {
-                LateResponse::Write(write) => LateResponse::write(move |outbox| {
+                DeferredResponse::Write(write) => DeferredResponse::write(move |outbox| {
                     let mut inner = Outbox::default();
                     write(&mut inner);
                     respond(responder, inner, outbox);

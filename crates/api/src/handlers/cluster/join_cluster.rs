@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cluster::control::QuorumState;
-use cluster::membership::join_decision::{Address, JoinError, JoiningNode};
+use cluster::membership::join_decision::{Address, ClusterJoinError, JoiningNode};
 use metadata::records::SecurityProtocol;
 use metadata::{Voter, VoterEndpoint};
 use net::Outbox;
@@ -101,7 +101,7 @@ pub fn handle(call: &Call<'_>, request: JoinClusterRequest<'_>, outbox: &mut Out
 }
 
 /// Logs why the node at `peer` wasn't taken. A node that replaces another one only has to wait, which is no warning.
-fn log_refusal(error: &JoinError, peer: SocketAddr) {
+fn log_refusal(error: &ClusterJoinError, peer: SocketAddr) {
     match error.is_retriable() {
         true => tracing::info!(%error, %peer, "the cluster doesn't take a node yet"),
         false => tracing::warn!(%error, %peer, "the cluster didn't take a node"),

@@ -2,7 +2,7 @@
 //! offline, and its settings that are not in force.
 
 use cluster::peers::QuorumHealth;
-use config::OverriddenValue;
+use config::OverriddenConfigValue;
 use partitions::view::View;
 use wire::messages::describe_cluster::{NodeStatus, OverriddenSetting, StatusVoter};
 
@@ -10,7 +10,8 @@ use crate::node::Node;
 
 /// Logs a warning for each setting of the node that is not in force.
 pub fn warn_of_overridden(node: &Node) {
-    for OverriddenValue { key, value, in_force, command } in config::overridden(&node.config, node.view().image()) {
+    for OverriddenConfigValue { key, value, in_force, command } in config::overridden(&node.config, node.view().image())
+    {
         tracing::warn!(
             "{key}={value} is not in force, because the cluster has stored {in_force}: run `{command}`, or remove the \
              setting"
@@ -23,7 +24,7 @@ pub fn status<'s>(
     node: &Node,
     view: &View,
     health: &'s QuorumHealth,
-    overridden: &'s [OverriddenValue],
+    overridden: &'s [OverriddenConfigValue],
 ) -> NodeStatus<'s> {
     let voter = |voter: &'s quorum::QuorumReplica| {
         let endpoint = voter.member.endpoints.first();
@@ -34,7 +35,7 @@ pub fn status<'s>(
             is_silent: health.silent_voters.contains(&voter.member.node),
         }
     };
-    let setting = |setting: &'s OverriddenValue| OverriddenSetting {
+    let setting = |setting: &'s OverriddenConfigValue| OverriddenSetting {
         key: &setting.key,
         value: &setting.value,
         in_force: &setting.in_force,

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use metadata::Intent;
+use metadata::MetadataOp;
 use metadata::decide::UnregisterBroker;
 use net::Outbox;
 use quorum::{MemberId, MembershipChange};
@@ -24,7 +24,7 @@ pub fn handle(call: &Call<'_>, request: UnregisterBrokerRequest, outbox: &mut Ou
     }
     let (responder, node) = (call.responder(), Arc::clone(call.node));
     HandlerResult::later(async move {
-        let unregistered = node.cluster.control.ask(Intent::UnregisterBroker(UnregisterBroker { id })).await;
+        let unregistered = node.cluster.control.ask(MetadataOp::UnregisterBroker(UnregisterBroker { id })).await;
         if unregistered.is_ok() {
             stop_replicating_to(&node, id).await;
         }

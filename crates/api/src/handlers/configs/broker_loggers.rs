@@ -8,7 +8,7 @@ use config::valid::ConfigType;
 use metadata::decide::{ConfigChange, ConfigOperation};
 use wire::{ErrorCode, KafkaError};
 
-use crate::log_levels::{Level, ROOT};
+use crate::log_levels::{LoggerLevel, ROOT};
 use crate::node::Node;
 
 /// The number that Apache Kafka gives to the resource type of loggers.
@@ -24,7 +24,7 @@ pub fn describe<'a>(node: &'a Node, name: &str) -> Result<Vec<DescribedConfig<'a
         Err(_) if name.is_empty() => return Err(invalid("Broker id must not be empty".to_owned())),
         Err(_) => return Err(invalid(format!("Broker id must be an integer, but it is: {name}"))),
     }
-    let described = |(name, level): (&'a str, Level)| DescribedConfig {
+    let described = |(name, level): (&'a str, LoggerLevel)| DescribedConfig {
         name,
         value: Some(level.name().into()),
         source: ConfigSource::DynamicBrokerLogger,
@@ -55,13 +55,13 @@ pub fn alter(node: &Node, name: &str, changes: &[ConfigChange], validate_only: b
         return Ok(());
     }
     decided.iter().for_each(|(logger, level)| {
-        tracing::info!(logger, level = level.map_or("inherited", Level::name), "changed the level of a logger");
+        tracing::info!(logger, level = level.map_or("inherited", LoggerLevel::name), "changed the level of a logger");
     });
     node.log_levels.change(decided).map_err(|error| KafkaError::new(ErrorCode::UNKNOWN_SERVER_ERROR, error.to_string()))
 }
 
 /// Returns the new level of the logger that `change` names; `None` if the logger inherits its level again.
-fn decide(node: &Node, change: &ConfigChange) -> Result<Option<Level>, KafkaError> {
+fn decide(node: &Node, change: &ConfigChange) -> Result<Option<LoggerLevel>, KafkaError> {
     let logger = change.key.as_str();
     let refused =
         |operation: &str| Err(invalid(format!("{operation} operation is not allowed for the BROKER_LOGGER resource")));
@@ -73,7 +73,7 @@ fn decide(node: &Node, change: &ConfigChange) -> Result<Option<Level>, KafkaErro
             let Some(value) = &change.value else {
                 return Err(invalid(format!("Null value not supported for : {logger}")));
             };
-            Level::from_kafka(value).map(Some).ok_or_else(|| {
+            LoggerLevel::from_kafka(value).map(Some).ok_or_else(|| {
                 let text = format!(
                     "Cannot set the log level of {logger} to {value} as it is not a supported log level. Valid log levels are \
                      DEBUG, ERROR, FATAL, INFO, TRACE, WARN"

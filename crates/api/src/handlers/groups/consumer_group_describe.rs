@@ -14,7 +14,7 @@ use wire::messages::consumer_group_describe::{
 };
 use wire::{Array, ErrorCode};
 
-use super::GroupResults;
+use super::PerGroupResults;
 use super::consumer_group_heartbeat::check_served;
 use crate::call::{Call, HandlerResult};
 
@@ -30,7 +30,7 @@ pub fn handle(call: &Call<'_>, request: ConsumerGroupDescribeRequest<'_>, outbox
         authorization.check(Operation::Describe, Resource::group(group))?;
         super::coordinator(call, group)?.read(|shard| shard.describe_consumer_group(&image, group))
     };
-    let GroupResults { names, results } = super::query_each(request.group_ids.iter(), describe);
+    let PerGroupResults { names, results } = super::query_each(request.group_ids.iter(), describe);
     let has_operations = request.include_authorized_operations;
     let image = Arc::clone(&image);
     super::respond_all(call, outbox, results, move |responder, results, outbox| {

@@ -5,7 +5,7 @@ use net::Outbox;
 use record::Uuid;
 use wire::messages::delete_groups::{DeletableGroupResult, DeleteGroupsRequest, DeleteGroupsResponse};
 
-use super::GroupResults;
+use super::PerGroupResults;
 use crate::call::{Call, HandlerResult};
 
 /// Deletes consumer groups without members. Responds with one result for each group, however often the request names
@@ -17,7 +17,7 @@ pub fn handle(call: &Call<'_>, request: DeleteGroupsRequest<'_>, outbox: &mut Ou
         let coordinator = super::writable_coordinator(call, group)?;
         coordinator.run(Uuid::ZERO, |shard, step| shard.delete_group(step, group))
     };
-    let GroupResults { names, results } = super::query_each(request.groups_names.iter(), delete);
+    let PerGroupResults { names, results } = super::query_each(request.groups_names.iter(), delete);
     super::respond_all(call, outbox, results, move |responder, results, outbox| {
         let results = names.iter().zip(results).map(|(name, result)| DeletableGroupResult {
             group_id: name,

@@ -7,7 +7,7 @@ use net::Outbox;
 use wire::messages::describe_groups as messages;
 use wire::messages::describe_groups::{DescribeGroupsRequest, DescribeGroupsResponse, DescribedGroupMember};
 
-use super::GroupResults;
+use super::PerGroupResults;
 use crate::call::{Call, HandlerResult};
 
 /// Describes classic consumer groups and their members. Responds with one result for each group, however often the
@@ -19,7 +19,7 @@ pub fn handle(call: &Call<'_>, request: DescribeGroupsRequest<'_>, outbox: &mut 
         let coordinator = call.node.coordinators.groups.shard_of_group(group)?;
         coordinator.read(|shard| shard.describe_group(version, group))
     };
-    let GroupResults { names, results } = super::query_each(request.groups.iter(), describe);
+    let PerGroupResults { names, results } = super::query_each(request.groups.iter(), describe);
     let has_operations = request.include_authorized_operations;
     super::respond_all(call, outbox, results, move |responder, results, outbox| {
         let groups = names.iter().zip(&results).map(|(name, result)| match result {

@@ -18,7 +18,7 @@ use wire::ErrorCode;
 use wire::messages::find_coordinator::{Coordinator, FindCoordinatorRequest, FindCoordinatorResponse};
 
 use crate::call::{Call, HandlerResult, Responder};
-use crate::listener_view::ListenerView;
+use crate::listener_view::ListenerClusterView;
 use crate::node::Node;
 use crate::topic_creation::create_internal_topic;
 
@@ -112,7 +112,7 @@ impl FindCoordinatorQuery {
     /// Responds with the coordinator of each key: the leader of the partition that stores the group or the
     /// transactional id.
     fn find(&self, node: &Node, view: &View, outbox: &mut Outbox) {
-        let cluster = ListenerView::new(view, node, self.listener);
+        let cluster = ListenerClusterView::new(view, node, self.listener);
         let topic = view.image().topic(self.topic());
         self.respond(outbox, |key| {
             let partition = self.partition_of(node, key).and_then(|index| topic?.partition(index));

@@ -36,11 +36,11 @@ pub fn handle(call: &Call<'_>, request: OffsetDeleteRequest<'_>, outbox: &mut Ou
 /// A topic of an OffsetDelete request, with the partitions marked that don't exist or are refused.
 struct CheckedTopic {
     name: Box<str>,
-    partitions: Vec<CheckedPartition>,
+    partitions: Vec<OffsetDeletePartition>,
 }
 
 #[derive(Clone, Copy)]
-struct CheckedPartition {
+struct OffsetDeletePartition {
     index: i32,
     /// The error if the partition doesn't exist, or the client may not read the topic.
     error: Option<ErrorCode>,
@@ -54,7 +54,7 @@ impl CheckedTopic {
         // A denial comes first, so that the client doesn't learn whether the partition exists.
         let error = |index| refused.or((!exists(index)).then_some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION));
         let indexes = topic.partitions.iter().map(|partition| partition.partition_index);
-        let partitions = indexes.map(|index| CheckedPartition { index, error: error(index) });
+        let partitions = indexes.map(|index| OffsetDeletePartition { index, error: error(index) });
         CheckedTopic { name: topic.name.into(), partitions: partitions.collect() }
     }
 
@@ -72,10 +72,11 @@ impl CheckedTopic {
 fn response_topics(topics: &[CheckedTopic], error_codes: Vec<ErrorCode>) -> Array<'_, OffsetDeleteResponseTopic<'_>> {
     let mut error_codes = error_codes.into_iter();
     let mut partitions = |topic: &CheckedTopic| {
-        let mut response = |&CheckedPartition { index, error }: &CheckedPartition| OffsetDeleteResponsePartition {
-            partition_index: index,
-            error_code: error.or_else(|| error_codes.next()).unwrap_or(ErrorCode::UNKNOWN_SERVER_ERROR),
-        };
+        let mut response =
+            |&OffsetDeletePartition { index, error }: &OffsetDeletePartition| OffsetDeleteResponsePartition {
+                partition_index: index,
+                error_code: error.or_else(|| error_codes.next()).unwrap_or(ErrorCode::UNKNOWN_SERVER_ERROR),
+            };
         topic.partitions.iter().map(&mut response).collect::<Vec<_>>()
     };
     let partitions: Vec<Vec<_>> = topics.iter().map(&mut partitions).collect();

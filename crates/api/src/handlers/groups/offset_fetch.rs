@@ -13,7 +13,7 @@ use wire::ErrorCode;
 use wire::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup};
 
 use crate::call::{Call, HandlerResult};
-use response::{CommittedOffsets, MANY_GROUPS_FROM, RequestedGroup, RequestedTopic, SeenPartitions, TOPIC_IDS_FROM};
+use response::{CommittedOffsets, MANY_GROUPS_FROM, OffsetFetchGroup, RequestedTopic, SeenPartitions, TOPIC_IDS_FROM};
 
 /// The largest number of topics and partitions that a request may name. Each takes far more memory in the response than
 /// in the request. Requests for all offsets of groups have no limit: their responses are no larger than what is stored.
@@ -25,7 +25,7 @@ const NAMED_MAX: usize = 100_000;
 pub fn handle(call: &Call<'_>, request: OffsetFetchRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let require_stable = request.require_stable;
     let mut items_left = NAMED_MAX;
-    let (groups, results): (Vec<RequestedGroup>, Vec<_>) = match call.version() {
+    let (groups, results): (Vec<OffsetFetchGroup>, Vec<_>) = match call.version() {
         MANY_GROUPS_FROM.. => {
             let mut seen = HashSet::new();
             let groups = request.groups.iter().filter(|group| seen.insert(group.group_id));
@@ -42,7 +42,7 @@ pub fn handle(call: &Call<'_>, request: OffsetFetchRequest<'_>, outbox: &mut Out
 }
 
 /// A group of an OffsetFetch request, with its committed offsets or the error code.
-type GroupResult = (RequestedGroup, Result<CoordinatorStepResult<CommittedOffsets>, ErrorCode>);
+type GroupResult = (OffsetFetchGroup, Result<CoordinatorStepResult<CommittedOffsets>, ErrorCode>);
 
 fn fetch_only_group(call: &Call<'_>, request: &OffsetFetchRequest<'_>, items_left: &mut usize) -> GroupResult {
     let counts = request.topics.iter().flat_map(|topics| topics.iter()).map(|topic| topic.partition_indexes.len());
@@ -54,7 +54,7 @@ fn fetch_only_group(call: &Call<'_>, request: &OffsetFetchRequest<'_>, items_lef
     let topics = topics.map(|topics| {
         topics.iter().map(|topic| RequestedTopic::named(&topic, &mut seen).checked(&authorization)).collect()
     });
-    let group = RequestedGroup { name: request.group_id.into(), topics };
+    let group = OffsetFetchGroup { name: request.group_id.into(), topics };
     let result = fetch(call, &group, None, request.require_stable);
     (group, result)
 }
@@ -76,7 +76,7 @@ fn fetch_one_of_many(
         let resolve = |topic| RequestedTopic::resolve(&topic, image, uses_ids, &mut seen).checked(&authorization);
         topics.iter().map(resolve).collect()
     });
-    let requested = RequestedGroup { name: group.group_id.into(), topics };
+    let requested = OffsetFetchGroup { name: group.group_id.into(), topics };
     // A client that isn't a member sends a null id and a negative epoch.
     let member = group.member_id.or((group.member_epoch >= 0).then_some("")).map(|id| (id, group.member_epoch));
     let result = fetch(call, &requested, member, require_stable);
@@ -94,12 +94,12 @@ fn take_items(items_left: &mut usize, partitions: impl Iterator<Item = usize>) -
 }
 
 fn too_large(group: &str) -> GroupResult {
-    (RequestedGroup { name: group.into(), topics: None }, Err(ErrorCode::POLICY_VIOLATION))
+    (OffsetFetchGroup { name: group.into(), topics: None }, Err(ErrorCode::POLICY_VIOLATION))
 }
 
 fn fetch(
     call: &Call<'_>,
-    group: &RequestedGroup,
+    group: &OffsetFetchGroup,
     member: Option<(&str, i32)>,
     require_stable: bool,
 ) -> Result<CoordinatorStepResult<CommittedOffsets>, ErrorCode> {

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use cluster::control::ControlError;
+use cluster::control::ControllerCommandError;
 use metadata::Voter;
 use net::Outbox;
 use quorum::{MemberId, MembershipChange};
@@ -46,7 +46,7 @@ pub fn handle(call: &Call<'_>, request: RemoveRaftVoterRequest<'_>, _outbox: &mu
     })
 }
 
-async fn remove(node: &Node, voter: Voter, is_registered: bool) -> Result<(), ControlError> {
+async fn remove(node: &Node, voter: Voter, is_registered: bool) -> Result<(), ControllerCommandError> {
     let change = match is_registered {
         true => MembershipChange::Demote(Voter { kraft_versions: voter_changes::FOLLOWS, ..voter }),
         false => MembershipChange::Remove(MemberId::from(&voter)),

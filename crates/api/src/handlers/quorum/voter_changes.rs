@@ -1,6 +1,6 @@
 //! Functions that the handlers for changes of the metadata quorum's voters share (KIP-853).
 
-use cluster::control::ControlError;
+use cluster::control::ControllerCommandError;
 use metadata::records::KRaftVersionRange;
 use metadata::{Image, VoterEndpoint};
 use quorum::{MemberId, QuorumReplica};
@@ -48,6 +48,6 @@ pub fn endpoints(listeners: &Array<'_, Listener<'_>>) -> Vec<VoterEndpoint> {
 }
 
 /// Returns the error code and the text of a change that the controller did not carry out.
-pub fn failed(error: &ControlError) -> VoterChangeError {
+pub fn failed(error: &ControllerCommandError) -> VoterChangeError {
     (error.code(), error.to_string())
 }

@@ -12,10 +12,10 @@ use std::time::Duration;
 use access::{Operation, Resource};
 use config::topic::CleanupPolicy;
 use net::wake::Wake;
-use net::{LateResponse, Outbox};
+use net::{DeferredResponse, Outbox};
 use partitions::error_codes::{append_failure, delete_records_failure};
 use partitions::internal_topics::is_internal;
-use partitions::partition::{Partition, WaiterId, Waiters};
+use partitions::partition::{OffsetWaiterId, Partition, Waiters};
 use record::{BrokerId, Offset, PartitionIndex, Timestamp};
 use tokio::time::Instant;
 use wire::ErrorCode;
@@ -59,7 +59,7 @@ pub fn handle(call: &Call<'_>, request: DeleteRecordsRequest<'_>, _outbox: &mut 
             // All partitions share one deadline, so waiting for one after the other takes no longer.
             deletion.wait_for_followers(&node, deadline).await;
         }
-        LateResponse::write(move |outbox| respond(responder, &topics, outbox))
+        DeferredResponse::write(move |outbox| respond(responder, &topics, outbox))
     }))
 }
 
@@ -188,7 +188,7 @@ struct LowWatermarkFuture<'d> {
     partition: &'d Partition,
     node: &'d Node,
     start: Offset,
-    waiter: Option<WaiterId>,
+    waiter: Option<OffsetWaiterId>,
 }
 
 impl Future for LowWatermarkFuture<'_> {

@@ -18,7 +18,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use access::{Operation, Resource};
-use net::{LateResponse, Outbox};
+use net::{DeferredResponse, Outbox};
 use partitions::fetch::{
     FINAL_EPOCH, FetchRequester, INITIAL_EPOCH, LeaderFetchContext, READ_COMMITTED, READ_UNCOMMITTED, is_from_follower,
 };
@@ -28,7 +28,7 @@ use wire::messages::fetch::{FetchRequest, FetchResponse};
 use wire::{ErrorCode, Reader};
 
 use crate::call::{Call, Connection, HandlerResult};
-use crate::listener_view::ListenerView;
+use crate::listener_view::ListenerClusterView;
 use crate::node::Node;
 use full::FullFetch;
 use incremental::SessionFetchKind;
@@ -73,7 +73,7 @@ pub fn handle(call: &Call<'_>, request: FetchRequest<'_>, outbox: &mut Outbox) -
         if let Err(reason) =
             call.node.cluster.peer_admission.check(connection.listener, connection.peer.ip(), call.view.image())
         {
-            return HandlerResult::Later(Box::pin(async move { LateResponse::Close(reason.to_string().into()) }));
+            return HandlerResult::Later(Box::pin(async move { DeferredResponse::Close(reason.to_string().into()) }));
         }
     }
     let max_wait = Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0));
@@ -113,7 +113,7 @@ fn nearer(call: &Call<'_>, rack: &str) -> Box<[BrokerId]> {
     if !call.node.config.replication.reads_from_closest {
         return Box::default();
     }
-    let cluster = ListenerView::new(call.view, call.node, call.connection.listener);
+    let cluster = ListenerClusterView::new(call.view, call.node, call.connection.listener);
     let is_near = |broker: &metadata::Broker| !broker.fenced && broker.rack.as_deref() == Some(rack);
     let near: Box<[BrokerId]> =
         cluster.brokers().filter(|(broker, _)| is_near(broker)).map(|(broker, _)| broker.id).collect();

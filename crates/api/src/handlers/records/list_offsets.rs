@@ -56,7 +56,7 @@ struct PartitionOffsetLookup {
 /// The result of looking up an offset, or the lookup that is still to be made. `Done(None)` says that there is no such
 /// offset.
 enum OffsetLookupState {
-    Done(Option<FoundOffset>),
+    Done(Option<ListOffsetsResult>),
     /// The lookup, still to be made, of the partition's first record that isn't older than the timestamp.
     Timestamp(Arc<Partition>, ReadUpperBound, Timestamp),
     /// The lookup, still to be made, of the partition's first record with the largest timestamp.
@@ -83,7 +83,7 @@ impl ListOffsetsSender {
 }
 
 /// An offset that a ListOffsets request asked for, with the values that the response reports beside it.
-struct FoundOffset {
+struct ListOffsetsResult {
     offset: Offset,
     /// The timestamp of the record at the offset, in milliseconds since 1970; -1 unless the lookup was by timestamp.
     timestamp: Timestamp,
@@ -165,7 +165,7 @@ fn look_up(
     let end = reader.end();
     let version = call.version();
     let found = |offset, leader_epoch| {
-        Ok(OffsetLookupState::Done(Some(FoundOffset { offset, timestamp: Timestamp::NONE, leader_epoch })))
+        Ok(OffsetLookupState::Done(Some(ListOffsetsResult { offset, timestamp: Timestamp::NONE, leader_epoch })))
     };
     let earliest = || {
         let start = partition.log_start_offset();
@@ -237,12 +237,16 @@ fn finish(
     partition: &Partition,
     end: ReadUpperBound,
     found: Result<Option<(Offset, Timestamp)>, ReadError>,
-) -> Result<Option<FoundOffset>, ErrorCode> {
+) -> Result<Option<ListOffsetsResult>, ErrorCode> {
     let found = found.map_err(|error| read_failure(&error))?;
     if found.is_none() {
         partition.latest_offset(end)?;
     }
-    Ok(found.map(|(offset, timestamp)| FoundOffset { offset, timestamp, leader_epoch: partition.epoch_at(offset) }))
+    Ok(found.map(|(offset, timestamp)| ListOffsetsResult {
+        offset,
+        timestamp,
+        leader_epoch: partition.epoch_at(offset),
+    }))
 }
 
 fn respond(responder: Responder, topics: &[ListOffsetsTopicLookup], outbox: &mut Outbox) {

@@ -32,18 +32,18 @@ use smallvec::SmallVec;
 use wire::{DecodeError, Reader, RequestHeader};
 
 use crate::node::Node;
-use append::{PartitionAppend, TurnAppends};
+use append::{BulkAppends, PartitionAppendResult};
 pub use decode::ProduceValidationContext;
-use requests::{ProduceRequests, StateAfterAppend, TurnRequest, settle};
+use requests::{ProduceCall, ProduceRequests, ProduceStateAfterAppend, settle};
 
 /// The Produce requests of one turn. Their batches are appended together.
 #[derive(Default)]
-pub struct ProduceTurn<'f> {
+pub struct BatchedProduce<'f> {
     requests: ProduceRequests<'f>,
-    appends: TurnAppends<'f>,
+    appends: BulkAppends<'f>,
 }
 
-impl<'f> ProduceTurn<'f> {
+impl<'f> BatchedProduce<'f> {
     /// Decodes a Produce request and adds its valid batches to those of the turn, which are appended
     /// together.
     pub fn add(
@@ -72,13 +72,13 @@ impl<'f> ProduceTurn<'f> {
         if !self.appends.verifications.is_empty()
             && !verify_transactions::complete_verification_at_once(node, &mut self.appends)
         {
-            let ProduceTurn { requests, appends } = std::mem::take(self);
+            let BatchedProduce { requests, appends } = std::mem::take(self);
             return Ok(Some(verify_transactions::append_when_verified(node, requests, appends)));
         }
         if self.appends.needs_decompression()
             && let Some(reserved) = offload::reserve_or_decompress(node, &mut self.appends)?
         {
-            let ProduceTurn { requests, appends } = std::mem::take(self);
+            let BatchedProduce { requests, appends } = std::mem::take(self);
             return Ok(Some(offload::append_on_pool(node, requests, appends, reserved)));
         }
         let appended = self.appends.append_all();
@@ -93,18 +93,18 @@ impl<'f> ProduceTurn<'f> {
     fn respond(
         &mut self,
         node: &Arc<Node>,
-        appended: SmallVec<[PartitionAppend; 1]>,
+        appended: SmallVec<[PartitionAppendResult; 1]>,
         outbox: &mut Outbox,
     ) -> Result<Option<PendingResponse>, CloseReason> {
         let requests = &mut self.requests;
-        let StateAfterAppend { all_decided, close_reason } = settle(requests, &appended);
-        let waits = |request: &TurnRequest<'_>| request.waits(&appended);
+        let ProduceStateAfterAppend { all_decided, close_reason } = settle(requests, &appended);
+        let waits = |request: &ProduceCall<'_>| request.waits(&appended);
         let first_waiting = if all_decided { None } else { requests.iter().position(waits) };
         // Responses leave in the order of the requests, so all behind the first waiting one wait, too.
         let ready = first_waiting.unwrap_or(requests.len());
         requests[..ready].iter().for_each(|request| request.respond(&appended, node, outbox));
         if ready < requests.len() {
-            let waiting = requests.drain(ready..).map(TurnRequest::into_owned).collect();
+            let waiting = requests.drain(ready..).map(ProduceCall::into_owned).collect();
             return Ok(Some(wait_for_acks::respond_when_safe(Arc::clone(node), waiting, appended, close_reason)));
         }
         close_reason.map_or(Ok(None), Err)

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use metadata::decide::{AlterPartitions, AlteredPartition, ProposedIsrChange};
-use metadata::{Intent, Refusal, Reply};
+use metadata::{MetadataOp, Refusal, Reply};
 use net::Outbox;
 use partitions::error_codes::refusal_code;
 use record::{BrokerId, LeaderEpoch, PartitionIndex};
@@ -21,7 +21,7 @@ pub fn handle(call: &Call<'_>, request: AlterPartitionRequest<'_>, _outbox: &mut
     let intent = AlterPartitions { broker, broker_epoch, partitions: partitions.clone() };
     let (responder, node) = (call.responder(), Arc::clone(call.node));
     HandlerResult::later(async move {
-        let response = match node.cluster.control.ask(Intent::AlterPartitions(intent)).await {
+        let response = match node.cluster.control.ask(MetadataOp::AlterPartitions(intent)).await {
             Ok(Reply::AlterPartitions(results)) => {
                 AlterPartitionResponse { topics: by_topic(&partitions, &results).into(), ..Default::default() }
             }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use access::{Operation, Resource};
 use metadata::decide::{MAX_PARTITIONS_PER_BATCH, ReassignReplicas, Reassignment, ReassignmentOutcome};
-use metadata::{Image, Intent, Reply};
+use metadata::{Image, MetadataOp, Reply};
 use net::Outbox;
 use partitions::error_codes::refusal_error;
 use record::{BrokerId, PartitionIndex};
@@ -32,7 +32,7 @@ pub fn handle(call: &Call<'_>, request: AlterPartitionReassignmentsRequest<'_>, 
             return HandlerResult::Done;
         }
     };
-    let intent = Intent::ReassignReplicas(ReassignReplicas { partitions, may_change_factor });
+    let intent = MetadataOp::ReassignReplicas(ReassignReplicas { partitions, may_change_factor });
     let (responder, node) = (call.responder(), Arc::clone(call.node));
     HandlerResult::later(async move {
         let results = match node.cluster.control.ask(intent).await {

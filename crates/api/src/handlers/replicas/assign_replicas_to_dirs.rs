@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use metadata::decide::{AssignReplicasToDirs, DirAssignment};
-use metadata::{Intent, Refusal, Reply};
+use metadata::{MetadataOp, Refusal, Reply};
 use net::Outbox;
 use partitions::error_codes::refusal_code;
 use record::{BrokerId, PartitionIndex};
@@ -22,7 +22,7 @@ pub fn handle(call: &Call<'_>, request: AssignReplicasToDirsRequest<'_>, _outbox
     let intent = AssignReplicasToDirs { broker, broker_epoch, assignments: assignments.clone() };
     let (responder, node) = (call.responder(), Arc::clone(call.node));
     HandlerResult::later(async move {
-        let response = match node.cluster.control.ask(Intent::AssignReplicasToDirs(intent)).await {
+        let response = match node.cluster.control.ask(MetadataOp::AssignReplicasToDirs(intent)).await {
             Ok(Reply::AssignReplicasToDirs(results)) => {
                 let directories = results_by_directory(&assignments, &results).into();
                 AssignReplicasToDirsResponse { directories, ..Default::default() }

@@ -30,7 +30,7 @@ type RequestedTopics<'r> = HashMap<&'r str, BTreeSet<i32>>;
 type DescribedLog = DescribeLogDirsPartition<'static>;
 
 /// A log directory, with those of its logs that a DescribeLogDirs request wants described.
-struct RequestedDir {
+struct LogDirToDescribe {
     dir: Arc<LogDir>,
     is_cordoned: bool,
     topics: Vec<TopicLogsInDir>,
@@ -45,8 +45,8 @@ struct TopicLogsInDir {
 }
 
 /// A log directory with the descriptions of its requested logs.
-struct DescribedDir {
-    requested: RequestedDir,
+struct DescribedLogDir {
+    requested: LogDirToDescribe,
     /// The descriptions of the requested logs, in one list for each topic of `requested.topics`.
     topics: Vec<Vec<DescribedLog>>,
 }
@@ -77,7 +77,7 @@ pub fn handle(call: &Call<'_>, request: DescribeLogDirsRequest<'_>, outbox: &mut
         let mut budget = PageCacheQueryBudget(SEGMENTS_MAX);
         describe(dirs, |partition| with_progress(log_with_cache(partition, &mut budget), partition))
     };
-    let respond = move |dirs: Vec<DescribedDir>, outbox: &mut Outbox| respond(responder, &dirs, outbox);
+    let respond = move |dirs: Vec<DescribedLogDir>, outbox: &mut Outbox| respond(responder, &dirs, outbox);
     HandlerResult::Later(call.node.pools.page_cache_queries.respond(work, respond))
 }
 
@@ -94,7 +94,7 @@ impl PageCacheQueryBudget {
     }
 }
 
-fn requested_dirs(call: &Call<'_>, request: &DescribeLogDirsRequest<'_>) -> Vec<RequestedDir> {
+fn requested_dirs(call: &Call<'_>, request: &DescribeLogDirsRequest<'_>) -> Vec<LogDirToDescribe> {
     let requested = request.topics.as_ref().map(|topics| {
         let mut requested: RequestedTopics<'_> = HashMap::new();
         for topic in topics {
@@ -102,7 +102,7 @@ fn requested_dirs(call: &Call<'_>, request: &DescribeLogDirsRequest<'_>) -> Vec<
         }
         requested
     });
-    let dirs = call.node.partitions.log_dirs.all().iter().map(|dir| RequestedDir {
+    let dirs = call.node.partitions.log_dirs.all().iter().map(|dir| LogDirToDescribe {
         dir: Arc::clone(dir),
         is_cordoned: call.node.partitions.log_dirs.is_cordoned(dir),
         topics: if dir.failed() { Vec::new() } else { topics_in(dir, call, requested.as_ref()) },
@@ -139,26 +139,26 @@ fn topic_in(
     (!is_empty).then(|| TopicLogsInDir { name: Arc::clone(&topic.name), open, copies })
 }
 
-fn describe(dirs: Vec<RequestedDir>, mut log: impl FnMut(&Partition) -> DescribedLog) -> Vec<DescribedDir> {
+fn describe(dirs: Vec<LogDirToDescribe>, mut log: impl FnMut(&Partition) -> DescribedLog) -> Vec<DescribedLogDir> {
     let mut partitions = |topic: &TopicLogsInDir| {
         let open = topic.open.iter().map(|partition| log(partition));
         open.chain(topic.copies.iter().cloned()).collect()
     };
-    let describe = |requested: RequestedDir| {
+    let describe = |requested: LogDirToDescribe| {
         let topics = requested.topics.iter().map(&mut partitions).collect();
-        DescribedDir { requested, topics }
+        DescribedLogDir { requested, topics }
     };
     dirs.into_iter().map(describe).collect()
 }
 
-fn respond(responder: Responder, dirs: &[DescribedDir], outbox: &mut Outbox) {
+fn respond(responder: Responder, dirs: &[DescribedLogDir], outbox: &mut Outbox) {
     let paths: Vec<String> = dirs.iter().map(|dir| absolute(dir.requested.dir.path())).collect();
     let results = dirs.iter().zip(&paths).map(|(dir, path)| result(dir, path)).collect();
     responder.respond(outbox, &DescribeLogDirsResponse { results: Array::Vec(results), ..Default::default() });
 }
 
-fn result<'d>(DescribedDir { requested, topics }: &'d DescribedDir, path: &'d str) -> DescribeLogDirsResult<'d> {
-    let RequestedDir { dir, is_cordoned, topics: requested } = requested;
+fn result<'d>(DescribedLogDir { requested, topics }: &'d DescribedLogDir, path: &'d str) -> DescribeLogDirsResult<'d> {
+    let LogDirToDescribe { dir, is_cordoned, topics: requested } = requested;
     let result = DescribeLogDirsResult { log_dir: path, is_cordoned: *is_cordoned, ..Default::default() };
     if dir.failed() {
         return DescribeLogDirsResult { error_code: ErrorCode::KAFKA_STORAGE_ERROR, ..result };

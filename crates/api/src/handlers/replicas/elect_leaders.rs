@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use access::{Operation, Resource};
-use metadata::decide::{ElectLeaders, ElectionOutcome, ElectionTarget, ElectionType};
+use metadata::decide::{ElectLeaders, ElectionOutcome, ElectionType, PartitionToElect};
 use net::Outbox;
 use partitions::error_codes::refusal_error;
 use record::PartitionIndex;
@@ -75,10 +75,10 @@ fn reject(
     call.respond(outbox, &response);
 }
 
-fn elections(topic: &TopicPartitions<'_>) -> Vec<ElectionTarget> {
+fn elections(topic: &TopicPartitions<'_>) -> Vec<PartitionToElect> {
     let name: Arc<str> = topic.topic.into();
     let indexes = topic.partitions.iter().map(PartitionIndex);
-    indexes.map(|index| ElectionTarget { topic: Arc::clone(&name), index }).collect()
+    indexes.map(|index| PartitionToElect { topic: Arc::clone(&name), index }).collect()
 }
 
 /// Responds to an ElectLeaders request with the result of each election. Successive results for the same topic share

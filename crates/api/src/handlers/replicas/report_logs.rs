@@ -3,8 +3,8 @@
 
 use std::sync::Arc;
 
-use metadata::Intent;
-use metadata::decide::{EpochRange, RecoverPartitions, ReplicaLog};
+use metadata::MetadataOp;
+use metadata::decide::{LeaderEpochOffsetRange, RecoverPartitions, ReplicaLog};
 use net::Outbox;
 use record::{BrokerId, LeaderEpoch, Offset, PartitionIndex};
 use wire::ErrorCode;
@@ -17,7 +17,7 @@ pub fn handle(call: &Call<'_>, request: ReportLogsRequest<'_>, _outbox: &mut Out
     let entry =
         |log: ReportedLog<'_>| ((log.topic_id, PartitionIndex(log.partition_index)), vec![replica_log(&request, &log)]);
     let logs = request.logs.iter().take(RecoverPartitions::LOGS_MAX).map(entry).collect();
-    let intent = Intent::RecoverPartitions(RecoverPartitions { logs, starting: Vec::new() });
+    let intent = MetadataOp::RecoverPartitions(RecoverPartitions { logs, starting: Vec::new() });
     let (responder, node) = (call.responder(), Arc::clone(call.node));
     HandlerResult::later(async move {
         let error_code = node.cluster.control.ask(intent).await.map_or_else(|error| error.code(), |_| ErrorCode::NONE);
@@ -26,7 +26,8 @@ pub fn handle(call: &Call<'_>, request: ReportLogsRequest<'_>, _outbox: &mut Out
 }
 
 fn replica_log(request: &ReportLogsRequest<'_>, log: &ReportedLog<'_>) -> ReplicaLog {
-    let range = |one: ReportedEpoch| EpochRange { epoch: LeaderEpoch(one.epoch), start: Offset(one.start_offset) };
+    let range =
+        |one: ReportedEpoch| LeaderEpochOffsetRange { epoch: LeaderEpoch(one.epoch), start: Offset(one.start_offset) };
     ReplicaLog {
         broker: BrokerId(request.broker_id),
         broker_epoch: request.broker_epoch,

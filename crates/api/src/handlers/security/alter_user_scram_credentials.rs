@@ -6,7 +6,7 @@ use std::sync::Arc;
 use access::{Operation, Resource};
 use metadata::decide::AlterScramCredentials;
 use metadata::records::UserScramCredentialRecord;
-use metadata::{Intent, Reply};
+use metadata::{MetadataOp, Reply};
 use net::Outbox;
 use partitions::error_codes::refusal_error;
 use sasl::{ScramHash, ScramKeys};
@@ -35,7 +35,7 @@ pub fn handle(call: &Call<'_>, request: AlterUserScramCredentialsRequest<'_>, _o
         let changes = changes(&wanted);
         let altered = match checked {
             Ok(()) => {
-                let asked = node.cluster.control.ask(Intent::AlterScramCredentials(wanted)).await;
+                let asked = node.cluster.control.ask(MetadataOp::AlterScramCredentials(wanted)).await;
                 asked.map_err(|error| KafkaError::new(error.code(), error.to_string()))
             }
             Err(code) => Err(KafkaError::new(code, code.message())),

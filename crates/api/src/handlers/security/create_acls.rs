@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use access::{Acl, Operation, Pattern, Permission, Resource, ResourceType};
 use metadata::decide::CreateAcls;
-use metadata::{Intent, Reply};
+use metadata::{MetadataOp, Reply};
 use net::Outbox;
 use security::audit::AuditedChange;
 use wire::messages::create_acls::{AclCreation, AclCreationResult, CreateAclsRequest, CreateAclsResponse};
@@ -24,7 +24,7 @@ pub fn handle(call: &Call<'_>, request: CreateAclsRequest<'_>, outbox: &mut Outb
     }
     let acls: Vec<Result<Acl, KafkaError>> = request.creations.iter().map(|creation| acl(&creation)).collect();
     let valid = acls.iter().flatten().map(|acl| (random_id(&call.node.rng), acl.clone()));
-    let intent = Intent::CreateAcls(CreateAcls { acls: valid.collect() });
+    let intent = MetadataOp::CreateAcls(CreateAcls { acls: valid.collect() });
     let (responder, node, authorization) = (call.responder(), Arc::clone(call.node), call.authorization().clone());
     HandlerResult::later(async move {
         let failed = match node.cluster.control.ask(intent).await {

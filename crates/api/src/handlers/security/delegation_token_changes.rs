@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use access::{Operation, Principal, Resource, ResourceType};
 use metadata::decide::{AlterDelegationToken, DelegationTokenChange};
-use metadata::{Intent, Reply};
+use metadata::{MetadataOp, Reply};
 use security::authentication::DelegationTokenSecrets;
 use security::authorization::ClientAuthorization;
 use wire::ErrorCode;
@@ -47,7 +47,7 @@ pub async fn alter(
         DelegationTokenChange::Move { id, to_ms: None, .. } => (Operation::Delete, id.clone()),
     };
     let intent = AlterDelegationToken { change, now_ms: node.clock.now_ms() };
-    let altered = match node.cluster.control.ask(Intent::AlterDelegationToken(intent)).await {
+    let altered = match node.cluster.control.ask(MetadataOp::AlterDelegationToken(intent)).await {
         Ok(Reply::AlterDelegationToken(end_ms)) => Ok(end_ms),
         Ok(other) => unreachable!("the reply does not match the request: {other:?}"),
         Err(error) => Err(error.code()),

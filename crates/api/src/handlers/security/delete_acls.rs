@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use access::{Acl, AclFilter};
 use metadata::decide::DeleteAcls;
-use metadata::{Intent, Reply};
+use metadata::{MetadataOp, Reply};
 use net::Outbox;
 use security::audit::AuditedChange;
 use wire::messages::delete_acls::{
@@ -25,7 +25,7 @@ pub fn handle(call: &Call<'_>, request: DeleteAclsRequest<'_>, outbox: &mut Outb
     }
     let filters: Vec<Result<AclFilter, KafkaError>> =
         request.filters.iter().map(|filter| acl_request_checks::filter(&filter)).collect();
-    let intent = Intent::DeleteAcls(DeleteAcls { filters: filters.iter().flatten().cloned().collect() });
+    let intent = MetadataOp::DeleteAcls(DeleteAcls { filters: filters.iter().flatten().cloned().collect() });
     let (responder, node, authorization) = (call.responder(), Arc::clone(call.node), call.authorization().clone());
     HandlerResult::later(async move {
         let deleted = match node.cluster.control.ask(intent).await {

@@ -7,7 +7,7 @@
 use std::sync::Arc;
 
 use net::Outbox;
-use security::encryption::{SignedCertificate, SigningError, candidates, is_presented};
+use security::encryption::{CertificateSigningError, SignedCertificate, candidates, is_presented};
 use wire::ErrorCode;
 use wire::messages::node_certificate::{NodeCertificateRequest, NodeCertificateResponse};
 
@@ -45,18 +45,18 @@ pub fn handle(call: &Call<'_>, request: NodeCertificateRequest<'_>, outbox: &mut
     })
 }
 
-async fn sign(node: &Node, request: String, is_passed_on: bool) -> Result<SignedCertificate, SigningError> {
+async fn sign(node: &Node, request: String, is_passed_on: bool) -> Result<SignedCertificate, CertificateSigningError> {
     let (certificates, now_ms, text) = (Arc::clone(&node.security.certificates), node.clock.now_ms(), request.clone());
     let checked = node.pools.blocking_work.run(move || certificates.signing.check(&text, now_ms)).await;
-    match checked.map_err(|error| SigningError::Unavailable(error.to_string()))?? {
+    match checked.map_err(|error| CertificateSigningError::Unavailable(error.to_string()))?? {
         Some(pending) => {
             let Some((old, to_holder)) = pending.renewed() else { return pending.sign(false, now_ms) };
             let addresses = candidates(old, node.view().image(), &node.cluster.quorum.borrow().status);
             pending.sign(is_presented(addresses, to_holder).await, now_ms)
         }
-        None if is_passed_on => {
-            Err(SigningError::Unavailable("the node doesn't have the key of the cluster's authority".to_owned()))
-        }
+        None if is_passed_on => Err(CertificateSigningError::Unavailable(
+            "the node doesn't have the key of the cluster's authority".to_owned(),
+        )),
         None => {
             let image = Arc::clone(node.view().image());
             node.security.certificates.signing.ask_others(&request, &image).await
@@ -64,9 +64,9 @@ async fn sign(node: &Node, request: String, is_passed_on: bool) -> Result<Signed
     }
 }
 
-fn code(error: &SigningError) -> ErrorCode {
+fn code(error: &CertificateSigningError) -> ErrorCode {
     match error {
-        SigningError::Refused(_) => ErrorCode::INVALID_REQUEST,
-        SigningError::Unavailable(_) => ErrorCode::BROKER_NOT_AVAILABLE,
+        CertificateSigningError::Refused(_) => ErrorCode::INVALID_REQUEST,
+        CertificateSigningError::Unavailable(_) => ErrorCode::BROKER_NOT_AVAILABLE,
     }
 }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use access::{Operation, Resource};
-use metadata::decide::{CreatePartitions, PartitionCreationResult, PartitionIncrease};
+use metadata::decide::{CreatePartitions, PartitionCountIncrease, PartitionCreationResult};
 use net::Outbox;
 use partitions::error_codes::refusal_error;
 use record::BrokerId;
@@ -55,11 +55,11 @@ pub fn handle(call: &Call<'_>, request: CreatePartitionsRequest<'_>, _outbox: &m
     })
 }
 
-fn more_partitions(topic: &CreatePartitionsTopic<'_>) -> PartitionIncrease {
+fn more_partitions(topic: &CreatePartitionsTopic<'_>) -> PartitionCountIncrease {
     let assignments = topic.assignments.as_ref().map(|assignments| {
         assignments.iter().map(|assignment| assignment.broker_ids.iter().map(BrokerId).collect()).collect()
     });
-    PartitionIncrease { name: topic.name.to_owned(), count: topic.count, assignments }
+    PartitionCountIncrease { name: topic.name.to_owned(), count: topic.count, assignments }
 }
 
 struct CreatePartitionsOutcome {

@@ -12,7 +12,7 @@ use partitions::error_codes::refusal_error;
 use partitions::internal_topics::is_internal;
 use record::{BrokerId, PartitionIndex, Uuid};
 use security::authorization::ClientAuthorization;
-use security::quotas::MutationQuota;
+use security::quotas::ControllerMutationQuota;
 use wire::messages::create_topics::{
     CreatableTopic, CreatableTopicConfigs, CreatableTopicResult, CreateTopicsRequest, CreateTopicsResponse,
 };
@@ -73,7 +73,7 @@ pub fn handle(call: &Call<'_>, request: CreateTopicsRequest<'_>, _outbox: &mut O
 
 /// Prepares to count the partitions of the request. Nodes send it too, for topics that their clients need but don't
 /// create themselves.
-fn mutations(call: &Call<'_>, request: &CreateTopicsRequest<'_>) -> MutationQuota {
+fn mutations(call: &Call<'_>, request: &CreateTopicsRequest<'_>) -> ControllerMutationQuota {
     if request.topics.iter().all(|topic| is_internal(topic.name)) {
         call.exempt_node();
     }

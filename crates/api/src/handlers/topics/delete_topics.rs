@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use access::{Operation, Resource};
 use metadata::Image;
-use metadata::decide::{DeleteTopics, TopicDeletion, TopicSelector};
+use metadata::decide::{DeleteTopics, TopicDeletionResult, TopicSelector};
 use metadata::image::Topic;
 use net::Outbox;
 use partitions::error_codes::refusal_error;
@@ -62,7 +62,7 @@ struct DeleteTopicOutcome {
 }
 
 impl DeleteTopicOutcome {
-    fn new(deletion: TopicDeletion) -> DeleteTopicOutcome {
+    fn new(deletion: TopicDeletionResult) -> DeleteTopicOutcome {
         match deletion.result {
             Ok(topic) => DeleteTopicOutcome {
                 topic: TopicSelector { name: Some((*topic.name).to_owned()), id: topic.id },

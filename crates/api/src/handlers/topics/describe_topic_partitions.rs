@@ -15,7 +15,7 @@ use wire::messages::describe_topic_partitions::{
 use wire::{Array, ErrorCode};
 
 use crate::call::{Call, HandlerResult};
-use crate::listener_view::ListenerView;
+use crate::listener_view::ListenerClusterView;
 
 /// The most partitions in one DescribeTopicPartitions response: the default of Apache Kafka's
 /// `max.request.partition.size.limit`.
@@ -33,7 +33,7 @@ pub fn handle(call: &Call<'_>, request: DescribeTopicPartitionsRequest<'_>, outb
     }
     // At least one partition, so that the client makes progress.
     let partitions_left = request.response_partition_limit.clamp(1, PAGE_MAX);
-    let cluster = ListenerView::new(call.view, call.node, call.connection.listener);
+    let cluster = ListenerClusterView::new(call.view, call.node, call.connection.listener);
     let authorization = call.authorization();
     let mut page =
         TopicPartitionsPage { cluster, authorization: &authorization, topics: Vec::new(), partitions_left, next: None };
@@ -99,7 +99,7 @@ fn refuse<'n>(
 
 /// The content of one DescribeTopicPartitions response.
 struct TopicPartitionsPage<'i> {
-    cluster: ListenerView<'i>,
+    cluster: ListenerClusterView<'i>,
     authorization: &'i ClientAuthorization,
     topics: Vec<DescribeTopicPartitionsResponseTopic<'i>>,
     /// The number of partitions that the DescribeTopicPartitions response still has room for.

@@ -28,7 +28,7 @@ const OF_BROKERS_FROM: i16 = 4;
 const FENCED_FROM: i16 = 2;
 
 /// The partitions that a request adds to one transaction, or asks for.
-struct PartitionsToAdd {
+struct PartitionsToAddToTxn {
     transactional_id: Box<str>,
     producer: ProducerIdentity,
     verify_only: bool,
@@ -51,11 +51,11 @@ pub fn handle(call: &Call<'_>, request: AddPartitionsToTxnRequest<'_>, outbox: &
     if is_of_broker {
         call.exempt_node();
     }
-    let additions: Vec<PartitionsToAdd> = match is_of_broker {
+    let additions: Vec<PartitionsToAddToTxn> = match is_of_broker {
         true => request
             .transactions
             .iter()
-            .map(|of| PartitionsToAdd {
+            .map(|of| PartitionsToAddToTxn {
                 transactional_id: of.transactional_id.into(),
                 producer: identity(of.producer_id, of.producer_epoch),
                 verify_only: of.verify_only,
@@ -63,7 +63,7 @@ pub fn handle(call: &Call<'_>, request: AddPartitionsToTxnRequest<'_>, outbox: &
                 authorization: ClientAuthorization::default(),
             })
             .collect(),
-        false => vec![PartitionsToAdd {
+        false => vec![PartitionsToAddToTxn {
             transactional_id: request.v3_and_below_transactional_id.into(),
             producer: identity(request.v3_and_below_producer_id, request.v3_and_below_producer_epoch),
             verify_only: false,
@@ -124,7 +124,7 @@ fn topic_results(results: &PartitionErrorCodes) -> Array<'_, AddPartitionsToTxnT
         .collect()
 }
 
-impl PartitionsToAdd {
+impl PartitionsToAddToTxn {
     async fn run(&self, node: &Node, is_of_broker: bool, version: i16) -> PartitionErrorCodes {
         let id = &self.transactional_id;
         if let Err(code) = self.authorization.check(Operation::Write, Resource::transactional_id(id)) {

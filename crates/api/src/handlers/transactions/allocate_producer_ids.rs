@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use metadata::decide::AllocateProducerIds;
-use metadata::{Intent, Reply};
+use metadata::{MetadataOp, Reply};
 use net::Outbox;
 use record::BrokerId;
 use wire::messages::allocate_producer_ids::{AllocateProducerIdsRequest, AllocateProducerIdsResponse};
@@ -15,7 +15,7 @@ pub fn handle(call: &Call<'_>, request: AllocateProducerIdsRequest, _outbox: &mu
     let allocation = AllocateProducerIds { broker: BrokerId(request.broker_id), broker_epoch: request.broker_epoch };
     let (responder, node) = (call.responder(), Arc::clone(call.node));
     HandlerResult::later(async move {
-        let response = match node.cluster.control.ask(Intent::AllocateProducerIds(allocation)).await {
+        let response = match node.cluster.control.ask(MetadataOp::AllocateProducerIds(allocation)).await {
             Ok(Reply::AllocateProducerIds(block)) => AllocateProducerIdsResponse {
                 producer_id_start: block.first.0,
                 producer_id_len: block.len,

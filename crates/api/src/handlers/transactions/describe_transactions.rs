@@ -27,7 +27,7 @@ pub fn handle(call: &Call<'_>, request: DescribeTransactionsRequest<'_>, outbox:
             found
         })
     };
-    let groups::GroupResults { names, results } = groups::query_each(request.transactional_ids.iter(), query);
+    let groups::PerGroupResults { names, results } = groups::query_each(request.transactional_ids.iter(), query);
     groups::respond_all(call, outbox, results, move |responder, results, outbox| {
         let states = names.iter().zip(&results).map(|(id, result)| state(id, result));
         let response = DescribeTransactionsResponse { transaction_states: states.collect(), ..Default::default() };

@@ -12,22 +12,22 @@ fn id(byte: u8) -> Uuid {
     Uuid([byte; 16])
 }
 
-fn member(cluster: u8) -> NodeState {
-    NodeState::Member { cluster: id(cluster), gives_ids: true }
+fn member(cluster: u8) -> SeedNodeState {
+    SeedNodeState::Member { cluster: id(cluster), gives_ids: true }
 }
 
 /// Returns the state of an empty node with the id `node`, the directory of that number, and the `founder` that it
 /// expects.
-fn empty(node: u8, founder: Option<u8>) -> NodeState {
-    NodeState::Empty { id: Some(BrokerId(node.into())), directory: id(node), founder: founder.map(id) }
+fn empty(node: u8, founder: Option<u8>) -> SeedNodeState {
+    SeedNodeState::Empty { id: Some(BrokerId(node.into())), directory: id(node), founder: founder.map(id) }
 }
 
-fn unreachable_node() -> NodeState {
-    NodeState::Unreachable("connection refused".to_owned())
+fn unreachable_node() -> SeedNodeState {
+    SeedNodeState::Unreachable("connection refused".to_owned())
 }
 
 /// Returns the node 1 with the directory 1, which names the nodes `a:1`, `b:1` and so on with these states.
-fn node(stored: Option<Membership>, roles: ProcessRoles, states: &[NodeState]) -> BootstrapFacts {
+fn node(stored: Option<StoredClusterMembership>, roles: ProcessRoles, states: &[SeedNodeState]) -> BootstrapFacts {
     let named = states.iter().zip(["a:1", "b:1", "c:1"]);
     BootstrapFacts {
         stored,
@@ -53,7 +53,7 @@ fn outcome(starting: &BootstrapFacts) -> String {
 
 #[test]
 fn an_empty_node_founds_a_cluster_only_if_no_other_node_has_one() {
-    use NodeState::Itself;
+    use SeedNodeState::Itself;
     for (states, expected) in [
         (vec![], "found"),
         (vec![Itself], "found"),
@@ -77,14 +77,14 @@ fn an_empty_node_founds_a_cluster_only_if_no_other_node_has_one() {
         let outcome = outcome(&node(None, BOTH, &states));
         assert!(outcome.starts_with(expected), "{states:?}: {outcome}");
     }
-    let broker = node(None, BROKER, &[NodeState::Itself, empty(2, Some(2))]);
+    let broker = node(None, BROKER, &[SeedNodeState::Itself, empty(2, Some(2))]);
     assert_eq!(outcome(&broker), "waiting for b:1 to found a cluster", "a node without the role controller");
     assert_eq!(outcome(&node(None, BROKER, &[])), "found", "somebody must, if the node is alone");
 }
 
 #[test]
 fn a_node_with_data_continues_in_its_cluster_or_is_refused() {
-    let stored = Some(Membership { cluster: id(9), node: BrokerId(1) });
+    let stored = Some(StoredClusterMembership { cluster: id(9), node: BrokerId(1) });
     for (states, expected) in [
         (vec![], "continue"),
         (vec![unreachable_node()], "continue"),
@@ -110,12 +110,12 @@ fn a_node_with_data_continues_in_its_cluster_or_is_refused() {
 fn contradictory_settings_are_refused_with_advice() {
     let two_clusters = node(None, BOTH, &[member(8), unreachable_node(), member(9)]);
     assert!(outcome(&two_clusters).starts_with("refused: a:1 and c:1 belong to different clusters"));
-    let same = NodeState::Empty { id: Some(BrokerId(1)), directory: id(2), founder: None };
+    let same = SeedNodeState::Empty { id: Some(BrokerId(1)), directory: id(2), founder: None };
     assert!(outcome(&node(None, BOTH, &[same])).starts_with("refused: this node and a:1 both have node.id=1"));
     let mut wrong_voter = node(None, BOTH, &[empty(2, None)]);
     wrong_voter.named[0].id = Some(BrokerId(3));
     assert!(outcome(&wrong_voter).starts_with("refused: a:1 has node.id=2, but controller.quorum.voters has 3@a:1"));
-    let kafka = NodeState::Member { cluster: id(9), gives_ids: false };
+    let kafka = SeedNodeState::Member { cluster: id(9), gives_ids: false };
     assert_eq!(outcome(&node(None, BROKER, std::slice::from_ref(&kafka))), "join a:1");
     let without_id = BootstrapFacts { node_id: None, ..node(None, BROKER, &[kafka]) };
     assert!(outcome(&without_id).contains("set node.id to one that no other node has"));
@@ -125,7 +125,7 @@ fn contradictory_settings_are_refused_with_advice() {
 
 #[test]
 fn the_voters_give_a_node_its_id() {
-    let mut starting = BootstrapFacts { node_id: None, ..node(None, BOTH, &[empty(2, None), NodeState::Itself]) };
+    let mut starting = BootstrapFacts { node_id: None, ..node(None, BOTH, &[empty(2, None), SeedNodeState::Itself]) };
     assert_eq!(starting.own_id(), None);
     starting.named[1].id = Some(BrokerId(5));
     assert_eq!(starting.own_id(), Some(BrokerId(5)));
@@ -144,10 +144,10 @@ struct Peer {
 }
 
 impl Peer {
-    fn state(&self) -> NodeState {
+    fn state(&self) -> SeedNodeState {
         match self.cluster {
-            Some(cluster) => NodeState::Member { cluster, gives_ids: true },
-            None => NodeState::Empty {
+            Some(cluster) => SeedNodeState::Member { cluster, gives_ids: true },
+            None => SeedNodeState::Empty {
                 id: self.starting.node_id,
                 directory: self.starting.directory,
                 founder: self.founder,
@@ -156,7 +156,7 @@ impl Peer {
     }
 
     /// Takes the answer of the node that was asked. Decides when all have answered in this round.
-    fn learn(&mut self, state: NodeState) {
+    fn learn(&mut self, state: SeedNodeState) {
         self.starting.named[self.next].state = state;
         self.next = (self.next + 1) % self.starting.named.len();
         if self.next > 0 || self.cluster.is_some() {

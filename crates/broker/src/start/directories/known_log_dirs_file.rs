@@ -18,27 +18,27 @@ use host::{Disk, absolute};
 use record::Uuid;
 
 use crate::start::error::StartError;
-use crate::start::meta_properties::IdentityError;
+use crate::start::meta_properties::DataDirIdentityError;
 
 const FILE: &str = ".ottla-log-dirs";
 const VERSION: &str = "0";
 
 /// The list of the log directories that the node has used, with the path of the file that stores the list.
 #[derive(Debug, Default)]
-pub struct KnownDirs {
+pub struct KnownLogDirs {
     file: PathBuf,
     /// The `directory.id` of each log directory that the node has used, with the absolute path at which the directory
     /// was last found.
     dirs: Vec<(Uuid, String)>,
 }
 
-impl KnownDirs {
+impl KnownLogDirs {
     /// Reads the list of log directories in `metadata_dir`. Without a file the list is empty.
     ///
     /// # Errors
     /// The file cannot be read, or has an invalid line: without that line, nobody would notice that the directory is
     /// missing.
-    pub fn read(disk: &Disk, metadata_dir: &Path) -> Result<KnownDirs, StartError> {
+    pub fn read(disk: &Disk, metadata_dir: &Path) -> Result<KnownLogDirs, StartError> {
         let file = metadata_dir.join(FILE);
         let dirs = match disk.read(&file) {
             Ok(bytes) => parse(&bytes),
@@ -46,18 +46,20 @@ impl KnownDirs {
             Err(error) => return Err(StartError::in_dir(metadata_dir, error)),
         };
         match dirs {
-            Ok(dirs) => Ok(KnownDirs { file, dirs }),
-            Err((line, expected)) => Err(IdentityError::Unknown { file, line, expected }.into()),
+            Ok(dirs) => Ok(KnownLogDirs { file, dirs }),
+            Err((line, expected)) => Err(DataDirIdentityError::Unknown { file, line, expected }.into()),
         }
     }
 
     /// Refuses the new directory `dir` if the node last found one of its log directories at this path, and the
     /// `directory.id` of that one is not among those `found` elsewhere now. The disk of the old directory may not be
     /// mounted.
-    pub fn refuse_lost(&self, dir: &Path, found: &[Uuid]) -> Result<(), IdentityError> {
+    pub fn refuse_lost(&self, dir: &Path, found: &[Uuid]) -> Result<(), DataDirIdentityError> {
         let here = absolute(dir);
         match self.dirs.iter().find(|(id, was)| *was == here && !found.contains(id)) {
-            Some((id, _)) => Err(IdentityError::Lost { dir: dir.to_path_buf(), id: *id, file: self.file.clone() }),
+            Some((id, _)) => {
+                Err(DataDirIdentityError::Lost { dir: dir.to_path_buf(), id: *id, file: self.file.clone() })
+            }
             None => Ok(()),
         }
     }
@@ -134,9 +136,9 @@ mod tests {
         let disk = Disk::sim(host::SimDisk::new());
         let dir = Path::new("/meta");
         disk.create_dir_all(dir).unwrap();
-        assert_eq!(KnownDirs::read(&disk, dir).unwrap().dirs, []);
+        assert_eq!(KnownLogDirs::read(&disk, dir).unwrap().dirs, []);
         disk.write_atomic(&dir.join(FILE), b"0\ngarbage\n").unwrap();
-        let error = KnownDirs::read(&disk, dir).unwrap_err().to_string();
+        let error = KnownLogDirs::read(&disk, dir).unwrap_err().to_string();
         assert!(error.contains("/meta/.ottla-log-dirs: line 2 is not a directory.id"), "{error}");
         assert_eq!(disk.read(&dir.join(FILE)).unwrap(), b"0\ngarbage\n");
     }

@@ -11,9 +11,9 @@ use cluster::membership::advertised_addresses::OwnAddresses;
 use config::Config;
 use host::{Clock, Disk};
 use net::outgoing::{Address, ClientSecurity, Tls};
-use security::authentication::{NodeLogin, login_to};
+use security::authentication::{InterNodeCredentials, login_to};
 use security::encryption::{
-    DIR, EncryptionError, ServeCertificateOptions, SignedCertificate, SigningError, ask_for_certificate,
+    CertificateSigningError, DIR, EncryptionError, ServeCertificateOptions, SignedCertificate, ask_for_certificate,
     certificate_names, configured, connect_options, has_keystore,
 };
 use tls::{Authority, AuthorityError, CertificateRequest, IssuedNodeCertificate, inviting_authority};
@@ -38,7 +38,7 @@ pub struct CertificateRequestOptions<'a> {
     /// The file with the invitation (`--cert`); `None` without the option.
     pub invitation: Option<&'a Path>,
     /// The login of this node at others (`--as`); `None` without the option.
-    pub login: Option<&'a NodeLogin>,
+    pub login: Option<&'a InterNodeCredentials>,
     /// `true` if the node must join a cluster (`--join`), and trusts no other authority than that of the cluster.
     pub must_join: bool,
 }
@@ -152,8 +152,8 @@ async fn ask_until_signed(
         for address in others {
             match ask_for_certificate(address, &options, &request).await {
                 Ok(signed) => return Ok(signed),
-                Err(SigningError::Refused(reason)) => return Err(StartError::Certificate(reason)),
-                Err(SigningError::Unavailable(reason)) => reasons.push(format!("{address} ({reason})")),
+                Err(CertificateSigningError::Refused(reason)) => return Err(StartError::Certificate(reason)),
+                Err(CertificateSigningError::Unavailable(reason)) => reasons.push(format!("{address} ({reason})")),
             }
         }
         let reason = reasons.join(", ");

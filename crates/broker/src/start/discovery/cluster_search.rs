@@ -19,17 +19,17 @@ use metadata::VoterEndpoint;
 use net::outgoing::{Address, ClientSecurity};
 use quorum::{OpenError, Quorum, Roster};
 use record::{BrokerId, Uuid};
-use security::authentication::{Authentication, AuthenticationSources, NodeLogin};
-use security::encryption::{Encryption, EncryptionSources, ListenerConfigs, ServeCertificateOptions};
+use security::authentication::{Authentication, AuthenticationSources, InterNodeCredentials};
+use security::encryption::{Encryption, ListenerConfigs, ListenerTlsSources, ServeCertificateOptions};
 use tokio::time::sleep;
 
 use super::peer_requests::JoinResult;
-use super::pre_join_service::{PreClusterServer, PreClusterService};
+use super::pre_join_service::{AwaitingClusterServer, AwaitingClusterService};
 use super::rejoin::{PATIENCE_OF_MEMBER, ReturningNode};
 use super::seed_node_credentials::protection_to_named;
-use super::seed_nodes::{JoinRefusals, PATIENCE, SeedQueryContext, address, ask_all, follow, join};
+use super::seed_nodes::{ClusterJoinRefusals, PATIENCE, SeedQueryContext, address, ask_all, follow, join};
 use crate::start::bootstrap_decision::{
-    BootstrapFacts, BootstrapStep, IdentityConflictError, Membership, NodeState, SeedNode, decide,
+    BootstrapFacts, BootstrapStep, IdentityConflictError, SeedNode, SeedNodeState, StoredClusterMembership, decide,
 };
 use crate::start::directories::DataDirectories;
 use crate::start::error::StartError;
@@ -80,7 +80,7 @@ pub struct ClusterDiscoveryContext<'a> {
     /// `true` if the node continues the metadata of Apache Kafka's controllers.
     pub continues_kafka: bool,
     /// The login of this node at others, if options of `ottla serve` name one.
-    pub login: Option<&'a NodeLogin>,
+    pub login: Option<&'a InterNodeCredentials>,
 }
 
 impl ClusterPlacement {
@@ -98,8 +98,12 @@ impl ClusterPlacement {
         }
     }
 
-    fn member(membership: Membership, controllers: Vec<Address>, starting: &BootstrapFacts) -> ClusterPlacement {
-        let Membership { cluster, node } = membership;
+    fn member(
+        membership: StoredClusterMembership,
+        controllers: Vec<Address>,
+        starting: &BootstrapFacts,
+    ) -> ClusterPlacement {
+        let StoredClusterMembership { cluster, node } = membership;
         let (directory, names_others) = (starting.directory, starting.names_others());
         ClusterPlacement {
             node,
@@ -142,7 +146,7 @@ pub fn find(search: ClusterDiscoveryContext<'_>) -> Result<ClusterPlacement, Sta
     let roster = stored_id.filter(|_| !only_follows && !continues_kafka).and_then(|id| stored_roster(&search, id));
     let knows_others = roster.as_ref().is_some_and(|roster| knows_others(&search, roster));
     // A single node has nobody to ask, and starts without the network.
-    if !knows_others && starting.named.iter().all(|named| named.state == NodeState::Itself) {
+    if !knows_others && starting.named.iter().all(|named| named.state == SeedNodeState::Itself) {
         return Ok(match decide(&starting)? {
             BootstrapStep::Continue(_) if only_follows => {
                 return Err(IdentityConflictError::NoController { dir: starting.data_dir }.into());
@@ -155,7 +159,7 @@ pub fn find(search: ClusterDiscoveryContext<'_>) -> Result<ClusterPlacement, Sta
     }
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(StartError::Threads)?;
     // The certificates are needed now: to connect to other nodes, and to answer them.
-    let encryption = Encryption::open(&EncryptionSources {
+    let encryption = Encryption::open(&ListenerTlsSources {
         disk: search.disk,
         config,
         serve: search.serve,
@@ -189,8 +193,8 @@ fn named_nodes(config: &Config, own: &OwnAddresses) -> Vec<SeedNode> {
         address: node.address.to_string(),
         id: node.id,
         state: match has_own_id(node) || own.has(&node.address) {
-            true => NodeState::Itself,
-            false => NodeState::Unreachable("not asked yet".to_owned()),
+            true => SeedNodeState::Itself,
+            false => SeedNodeState::Unreachable("not asked yet".to_owned()),
         },
     };
     config.cluster.named.iter().map(named).collect()
@@ -250,12 +254,12 @@ fn overlook_lost_members(starting: &mut BootstrapFacts, roster: &Roster) {
         .collect();
     let own = starting.stored.map(|stored| stored.cluster);
     for named in starting.named.iter_mut().filter(|named| listed.contains(&named.address)) {
-        if matches!(named.state, NodeState::Member { cluster, .. } if Some(cluster) != own) {
+        if matches!(named.state, SeedNodeState::Member { cluster, .. } if Some(cluster) != own) {
             tracing::warn!(
                 address = named.address,
                 "a node of another cluster has the address of a member of this one"
             );
-            named.state = NodeState::Unreachable("it belongs to another cluster".to_owned());
+            named.state = SeedNodeState::Unreachable("it belongs to another cluster".to_owned());
         }
     }
 }
@@ -276,11 +280,11 @@ async fn wait_for_cluster(
         rng: &Rng::os(),
         image: Arc::default(),
     })?;
-    let waiting = Arc::new(PreClusterService::new(starting.own_id(), starting.directory, logins, clock.clone()));
+    let waiting = Arc::new(AwaitingClusterService::new(starting.own_id(), starting.directory, logins, clock.clone()));
     let tls = encryption.listeners.iter().map(|listener| listener.as_ref().map(|listener| Arc::clone(&listener.tls)));
     let listeners = search.listeners.into_iter().zip(tls).map(|(listener, tls)| net::Listener { tls, ..listener });
-    let mut interim_server = PreClusterServer::new(Arc::clone(&waiting), listeners.collect());
-    let (mut pause, mut last_reason, mut refusals) = (FIRST_PAUSE, String::new(), JoinRefusals::default());
+    let mut interim_server = AwaitingClusterServer::new(Arc::clone(&waiting), listeners.collect());
+    let (mut pause, mut last_reason, mut refusals) = (FIRST_PAUSE, String::new(), ClusterJoinRefusals::default());
     loop {
         interim_server.resume().map_err(StartError::Threads)?;
         ask_all(seed_query, &mut starting, PATIENCE).await;
@@ -338,7 +342,7 @@ pub fn open_quorum(
     directories: &mut DataDirectories,
     endpoints: Vec<VoterEndpoint>,
 ) -> Result<(Quorum, Uuid), StartError> {
-    let mut options = quorum::Options::new(placement.node, endpoints);
+    let mut options = quorum::QuorumOptions::new(placement.node, endpoints);
     options.compact_after_bytes = config.cluster.checkpoint_after_bytes;
     options.named_voters = config.cluster.named.iter().filter_map(|node| node.id).collect();
     if options.named_voters.len() > quorum::VOTERS_MAX {
@@ -380,7 +384,7 @@ pub fn open_quorum(
 fn open_files(
     disk: &Disk,
     config: &Config,
-    options: &quorum::Options,
+    options: &quorum::QuorumOptions,
     new_id: impl FnMut() -> Uuid,
 ) -> Result<Quorum, StartError> {
     let opened = Quorum::open(&disk.private(), &config.metadata_dir.join(meta_properties::METADATA), options, new_id);

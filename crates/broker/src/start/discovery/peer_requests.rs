@@ -11,7 +11,7 @@ use wire::messages::describe_cluster::{DescribeClusterRequest, DescribeClusterRe
 use wire::messages::join_cluster::{JoinClusterRequest, JoinClusterResponse};
 use wire::messages::node_state::{Controller, NodeStateRequest, NodeStateResponse};
 
-use crate::start::bootstrap_decision::{Membership, NO_ANSWER, NodeState};
+use crate::start::bootstrap_decision::{NO_ANSWER, SeedNodeState, StoredClusterMembership};
 
 /// The size of the largest response that another node may send at a start, in bytes.
 const RESPONSE_BYTES_MAX: usize = 1 << 20;
@@ -22,7 +22,7 @@ pub enum JoinResult {
     /// The cluster takes the node.
     Taken {
         /// The cluster, and the id that the node has in it.
-        membership: Membership,
+        membership: StoredClusterMembership,
         /// The addresses of the cluster's controllers.
         controllers: Vec<Address>,
     },
@@ -50,7 +50,7 @@ pub fn connect_options(protection: ClientSecurity, patience: Duration) -> Connec
 }
 
 /// Returns the state of the node at `address`.
-pub async fn ask_state(address: Address, options: ConnectOptions, request: NodeStateRequest<'_>) -> NodeState {
+pub async fn ask_state(address: Address, options: ConnectOptions, request: NodeStateRequest<'_>) -> SeedNodeState {
     let answer = async {
         let connection = Connection::open(&address, &options).await?;
         if is_kafkas_controller(&connection) {
@@ -63,11 +63,11 @@ pub async fn ask_state(address: Address, options: ConnectOptions, request: NodeS
         Ok(Some(state)) => state,
         // A broker of Apache Kafka closes the connection, because it doesn't know the request.
         Ok(None) | Err(CallError::Closed { .. }) => match kafkas_cluster(&address, &options).await {
-            Ok(Ok(cluster)) => NodeState::Member { cluster, gives_ids: false },
-            Ok(Err(reason)) => NodeState::Unreachable(reason.to_owned()),
-            Err(error) => NodeState::Unreachable(short(&error)),
+            Ok(Ok(cluster)) => SeedNodeState::Member { cluster, gives_ids: false },
+            Ok(Err(reason)) => SeedNodeState::Unreachable(reason.to_owned()),
+            Err(error) => SeedNodeState::Unreachable(short(&error)),
         },
-        Err(error) => NodeState::Unreachable(short(&error)),
+        Err(error) => SeedNodeState::Unreachable(short(&error)),
     }
 }
 
@@ -81,17 +81,17 @@ pub async fn ask_to_join(address: &Address, options: &ConnectOptions, request: &
     answer.await.unwrap_or_else(|error| JoinResult::Nothing(error.to_string()))
 }
 
-fn state_in(response: &NodeStateResponse<'_>) -> NodeState {
+fn state_in(response: &NodeStateResponse<'_>) -> SeedNodeState {
     if !response.error_code.is_none() {
-        return NodeState::Unreachable(refusal(response.error_message, response.error_code));
+        return SeedNodeState::Unreachable(refusal(response.error_message, response.error_code));
     }
     if response.max_protocol_version < *PROTOCOL_VERSIONS.start() {
-        return NodeState::Unreachable("its ottla is too old for this one: upgrade it first".to_owned());
+        return SeedNodeState::Unreachable("its ottla is too old for this one: upgrade it first".to_owned());
     }
     let id = |id: Uuid| (id != Uuid::ZERO).then_some(id);
     match id(response.cluster_id) {
-        Some(cluster) => NodeState::Member { cluster, gives_ids: true },
-        None => NodeState::Empty {
+        Some(cluster) => SeedNodeState::Member { cluster, gives_ids: true },
+        None => SeedNodeState::Empty {
             id: Some(BrokerId(response.node_id)).filter(|node| *node != BrokerId::NONE),
             directory: response.directory_id,
             founder: id(response.founder_directory_id),
@@ -104,7 +104,7 @@ fn join_answer(response: &JoinClusterResponse<'_>) -> JoinResult {
         let reason = refusal(response.error_message, response.error_code);
         return JoinResult::Refused { reason, is_retriable: response.is_retriable };
     }
-    let membership = Membership { cluster: response.cluster_id, node: BrokerId(response.node_id) };
+    let membership = StoredClusterMembership { cluster: response.cluster_id, node: BrokerId(response.node_id) };
     JoinResult::Taken {
         membership,
         controllers: response.controllers.iter().flat_map(|node| addresses(&node)).collect(),

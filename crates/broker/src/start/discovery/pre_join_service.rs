@@ -16,9 +16,9 @@ use api::table;
 use cluster::membership::join_decision::PROTOCOL_VERSIONS;
 use host::Clock;
 use metadata::Image;
-use net::{Frames, Outbox, Peer, Server, Service, TurnResult};
+use net::{ConnectedClient, Frames, Outbox, RequestHandlingResult, Server, Service};
 use record::{BrokerId, Uuid};
-use security::authentication::{Authentication, LoginContext, LoginGateDecision, LoginState, SaslListener};
+use security::authentication::{Authentication, LoginContext, LoginState, RequestAuthenticationCheck, SaslListener};
 use wire::messages::api_versions::{ApiVersion, ApiVersionsRequest, ApiVersionsResponse};
 use wire::messages::node_state::{NodeStateRequest, NodeStateResponse};
 use wire::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
@@ -26,7 +26,7 @@ use wire::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse
 use wire::{Api as _, ApiKey, Array, ErrorCode, Reader, RequestHeader};
 
 /// A node without a cluster, as other nodes see it.
-pub struct PreClusterService {
+pub struct AwaitingClusterService {
     id: Option<BrokerId>,
     directory: Uuid,
     /// The `directory.id` of the node that this one expects to found the cluster; `None` while it doesn't know.
@@ -37,15 +37,15 @@ pub struct PreClusterService {
 }
 
 /// The state of one connection to a node without a cluster.
-pub struct PreClusterSession {
+pub struct AwaitingClusterSession {
     listener: usize,
     login: LoginState,
 }
 
-impl PreClusterService {
+impl AwaitingClusterService {
     /// Creates a node with the `directory.id` `directory`, and with the id that the operator set.
-    pub fn new(id: Option<BrokerId>, directory: Uuid, logins: Authentication, clock: Clock) -> PreClusterService {
-        PreClusterService { id, directory, founder: Mutex::default(), logins, clock }
+    pub fn new(id: Option<BrokerId>, directory: Uuid, logins: Authentication, clock: Clock) -> AwaitingClusterService {
+        AwaitingClusterService { id, directory, founder: Mutex::default(), logins, clock }
     }
 
     /// Sets the node that this one expects to found the cluster, by its `directory.id`.
@@ -68,16 +68,16 @@ impl PreClusterService {
 }
 
 /// The server that answers other nodes while this one waits.
-pub struct PreClusterServer {
-    node: Arc<PreClusterService>,
+pub struct AwaitingClusterServer {
+    node: Arc<AwaitingClusterService>,
     listeners: Vec<net::Listener>,
     server: Option<Server>,
 }
 
-impl PreClusterServer {
+impl AwaitingClusterServer {
     /// Prepares answers for `node` on these listeners.
-    pub fn new(node: Arc<PreClusterService>, listeners: Vec<net::Listener>) -> PreClusterServer {
-        PreClusterServer { node, listeners, server: None }
+    pub fn new(node: Arc<AwaitingClusterService>, listeners: Vec<net::Listener>) -> AwaitingClusterServer {
+        AwaitingClusterServer { node, listeners, server: None }
     }
 
     /// Answers other nodes from now on.
@@ -100,28 +100,33 @@ impl PreClusterServer {
     }
 }
 
-impl Service for PreClusterService {
-    type Session = PreClusterSession;
+impl Service for AwaitingClusterService {
+    type Session = AwaitingClusterSession;
 
-    fn connect(&self, peer: Peer) -> PreClusterSession {
+    fn connect(&self, peer: ConnectedClient) -> AwaitingClusterSession {
         let login = if self.logins.at(peer.listener).is_some() { LoginState::Expected } else { LoginState::Unneeded };
-        PreClusterSession { listener: peer.listener, login }
+        AwaitingClusterSession { listener: peer.listener, login }
     }
 
-    fn is_trusted(&self, session: &PreClusterSession) -> bool {
+    fn is_trusted(&self, session: &AwaitingClusterSession) -> bool {
         session.login.is_trusted()
     }
 
-    fn turn(&self, session: &mut PreClusterSession, frames: &mut Frames<'_>, outbox: &mut Outbox) -> TurnResult {
+    fn turn(
+        &self,
+        session: &mut AwaitingClusterSession,
+        frames: &mut Frames<'_>,
+        outbox: &mut Outbox,
+    ) -> RequestHandlingResult {
         while let Some(frame) = frames.next() {
             let (header, body) = match wire::decode_request_header(frame) {
                 Ok(decoded) => decoded,
-                Err(error) => return TurnResult::Close(invalid_header(frame, &error)),
+                Err(error) => return RequestHandlingResult::Close(invalid_header(frame, &error)),
             };
             match session.login.admit(|| Some(header.api_key), self.clock.monotonic()) {
-                Ok(LoginGateDecision::Serve) => {}
-                Ok(LoginGateDecision::Message) => return TurnResult::Parked(Box::pin(pending())),
-                Err(reason) => return TurnResult::Close(reason),
+                Ok(RequestAuthenticationCheck::Serve) => {}
+                Ok(RequestAuthenticationCheck::Message) => return RequestHandlingResult::Parked(Box::pin(pending())),
+                Err(reason) => return RequestHandlingResult::Close(reason),
             }
             let logins = self.logins.at(session.listener);
             let ended = match (ApiKey(header.api_key), logins) {
@@ -141,17 +146,17 @@ impl Service for PreClusterService {
                 }
                 // A client gets no error to give up on. It waits until this server closes the connection, and connects
                 // again.
-                _ => Some(TurnResult::Parked(Box::pin(pending()))),
+                _ => Some(RequestHandlingResult::Parked(Box::pin(pending()))),
             };
             if let Some(ended) = ended {
                 return ended;
             }
         }
-        TurnResult::Done
+        RequestHandlingResult::Done
     }
 }
 
-impl PreClusterService {
+impl AwaitingClusterService {
     /// Handles a message of another node that logs in. Returns the end of the turn if the login failed, or has to wait:
     /// a client may be a user of the cluster to which this node will belong, so all of them wait.
     fn log_in(
@@ -160,13 +165,13 @@ impl PreClusterService {
         login: &mut LoginState,
         (header, body): (&RequestHeader<'_>, Reader<'_>),
         outbox: &mut Outbox,
-    ) -> Option<TurnResult> {
+    ) -> Option<RequestHandlingResult> {
         let Ok(request) = wire::decode_request::<SaslAuthenticateRequest<'_>>(body, header.api_version) else {
-            return Some(TurnResult::Close("invalid SaslAuthenticate request".into()));
+            return Some(RequestHandlingResult::Close("invalid SaslAuthenticate request".into()));
         };
         let (image, now_ms) = (Image::default(), self.clock.now_ms());
         if !is_from_node(header) || logins.until_keys(login, request.auth_bytes, now_ms).is_some() {
-            return Some(TurnResult::Parked(Box::pin(pending())));
+            return Some(RequestHandlingResult::Parked(Box::pin(pending())));
         }
         let facts = LoginContext { image: &image, delegation: None, now_ms, now: self.clock.monotonic() };
         match logins.accept(login, request.auth_bytes, facts) {
@@ -179,7 +184,7 @@ impl PreClusterService {
                 let (error_code, error_message) = (ErrorCode::SASL_AUTHENTICATION_FAILED, Some(refusal.text.as_str()));
                 let response = SaslAuthenticateResponse { error_code, error_message, ..Default::default() };
                 Responder::new(header).respond(outbox, &response);
-                Some(TurnResult::Close(refusal.reason.into()))
+                Some(RequestHandlingResult::Close(refusal.reason.into()))
             }
         }
     }
@@ -191,18 +196,18 @@ fn begin_login(
     login: &mut LoginState,
     (header, body): (&RequestHeader<'_>, Reader<'_>),
     outbox: &mut Outbox,
-) -> Option<TurnResult> {
+) -> Option<RequestHandlingResult> {
     let Ok(request) = wire::decode_request::<SaslHandshakeRequest<'_>>(body, header.api_version) else {
-        return Some(TurnResult::Close("invalid SaslHandshake request".into()));
+        return Some(RequestHandlingResult::Close("invalid SaslHandshake request".into()));
     };
     if !matches!(login, LoginState::Expected) {
-        return Some(TurnResult::Close("another node began to log in twice".into()));
+        return Some(RequestHandlingResult::Close("another node began to log in twice".into()));
     }
     let has_begun = logins.begin(login, request.mechanism, header.api_version == 0);
     let error_code = if has_begun { ErrorCode::NONE } else { ErrorCode::UNSUPPORTED_SASL_MECHANISM };
     let names = logins.names();
     Responder::new(header).respond(outbox, &SaslHandshakeResponse { error_code, mechanisms: Array::Slice(&names) });
-    (!has_begun).then(|| TurnResult::Close("the listener lacks the mechanism of another node".into()))
+    (!has_begun).then(|| RequestHandlingResult::Close("the listener lacks the mechanism of another node".into()))
 }
 
 /// Responds with the versions of ApiVersions alone, because this node serves no other API to clients yet.

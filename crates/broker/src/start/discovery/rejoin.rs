@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cluster::membership::fatal_error::ClusterError;
-use cluster::membership::quorum_roster_request::{self, RosterAnswer};
+use cluster::membership::quorum_roster_request::{self, QuorumRosterAnswer};
 use cluster::membership::stale_node_marker_file;
 use controller::MetadataLog;
 use host::Disk;
@@ -21,8 +21,8 @@ use tokio::time::{Instant, sleep};
 
 use super::peer_requests::{JoinResult, connect_options};
 use super::rejoin_decision::{RejoinStep, decide};
-use super::seed_nodes::{JoinRefusals, PATIENCE, SeedQueryContext, address, is_own, join};
-use crate::start::bootstrap_decision::{BootstrapFacts, Membership};
+use super::seed_nodes::{ClusterJoinRefusals, PATIENCE, SeedQueryContext, address, is_own, join};
+use crate::start::bootstrap_decision::{BootstrapFacts, StoredClusterMembership};
 use crate::start::error::StartError;
 use crate::start::meta_properties::METADATA;
 
@@ -41,7 +41,7 @@ pub struct ReturningNode<'a> {
     /// The disk with the data directories.
     pub disk: &'a Disk,
     /// The cluster and the id of the node.
-    pub membership: Membership,
+    pub membership: StoredClusterMembership,
     /// The roster that the node has stored.
     pub own: &'a Roster,
     /// The addresses that the node tells other nodes, the preferred one first.
@@ -50,7 +50,7 @@ pub struct ReturningNode<'a> {
 
 /// The result of asking all nodes once.
 #[derive(Default)]
-struct CollectedRosters {
+struct CollectedQuorumRosters {
     rosters: Vec<(Address, Roster)>,
     /// The addresses at which nobody answered.
     missing: Vec<Address>,
@@ -63,7 +63,7 @@ impl ReturningNode<'_> {
         let (dir, member) = (&self.seed_query.config.metadata_dir, self.own.own.directory);
         let in_dir = |error| StartError::in_dir(dir, error);
         let mut remembered = stale_node_marker_file::read(self.disk, dir, member).map_err(in_dir)?;
-        let (begun, mut refusals, mut last_reason) = (Instant::now(), JoinRefusals::default(), String::new());
+        let (begun, mut refusals, mut last_reason) = (Instant::now(), ClusterJoinRefusals::default(), String::new());
         loop {
             let answers = self.ask(remembered.as_deref().unwrap_or_default()).await;
             let step = decide(self.own, &answers.rosters, remembered.is_some());
@@ -107,12 +107,12 @@ impl ReturningNode<'_> {
 
     /// Asks the nodes in the settings, in the stored roster and in `remembered`, and then those that their answers
     /// name.
-    async fn ask(&self, remembered: &[Address]) -> CollectedRosters {
+    async fn ask(&self, remembered: &[Address]) -> CollectedQuorumRosters {
         let listener = self.endpoints.first().map_or("", |endpoint| &endpoint.listener);
         let named = self.seed_query.config.cluster.named.iter().map(|node| address(&node.address));
         let mut due: Vec<Address> = named.chain(remembered.iter().cloned()).collect();
         due.extend(quorum_roster_request::worth_asking(self.own, self.own, listener));
-        let (mut asked, mut calls, mut answers) = (Vec::new(), JoinSet::new(), CollectedRosters::default());
+        let (mut asked, mut calls, mut answers) = (Vec::new(), JoinSet::new(), CollectedQuorumRosters::default());
         loop {
             for address in due.drain(..) {
                 if !asked.contains(&address) {
@@ -121,11 +121,11 @@ impl ReturningNode<'_> {
                 }
             }
             match calls.join_next().await {
-                Some(Ok((address, Some(RosterAnswer::Roster(theirs) | RosterAnswer::Sketch(theirs))))) => {
+                Some(Ok((address, Some(QuorumRosterAnswer::Roster(theirs) | QuorumRosterAnswer::Sketch(theirs))))) => {
                     due = quorum_roster_request::worth_asking(self.own, &theirs, listener);
                     answers.rosters.push((address, *theirs));
                 }
-                Some(Ok((address, Some(RosterAnswer::Vacant | RosterAnswer::Unknown)))) => {
+                Some(Ok((address, Some(QuorumRosterAnswer::Vacant | QuorumRosterAnswer::Unknown)))) => {
                     answers.missing.push(address)
                 }
                 Some(_) => {}
@@ -139,7 +139,7 @@ impl ReturningNode<'_> {
         &self,
         address: Address,
         is_outdated: bool,
-    ) -> impl Future<Output = (Address, Option<RosterAnswer>)> + use<> {
+    ) -> impl Future<Output = (Address, Option<QuorumRosterAnswer>)> + use<> {
         let patience = match self.own.votes_alone() {
             true => PATIENCE_OF_SOLE_VOTER,
             false if is_outdated || self.own.former_self().is_some() => PATIENCE,
@@ -160,12 +160,12 @@ impl ReturningNode<'_> {
 
     /// Returns whether the node looks like a backup from the time when it was alone, and nobody has told otherwise: the
     /// settings name nodes, and the metadata know none.
-    fn may_be_backup(&self, answers: &CollectedRosters) -> bool {
+    fn may_be_backup(&self, answers: &CollectedQuorumRosters) -> bool {
         let is_alone = self.own.votes_alone() && self.own.learners.is_empty() && !self.own.is_renewed();
         is_alone && answers.rosters.is_empty() && !answers.missing.is_empty()
     }
 
-    fn reason_to_wait(&self, answers: &CollectedRosters) -> String {
+    fn reason_to_wait(&self, answers: &CollectedQuorumRosters) -> String {
         let file = stale_node_marker_file::path(&self.seed_query.config.metadata_dir);
         let running: Vec<Address> = answers.rosters.iter().map(|(address, _)| address.clone()).collect();
         match running.is_empty() {
@@ -186,7 +186,7 @@ impl ReturningNode<'_> {
     /// Sets the metadata of this node aside, after the cluster has taken it as a new member. After a crash before that,
     /// the next start joins again.
     fn begin_anew(&self, starting: &BootstrapFacts) -> Result<(), StartError> {
-        let Membership { cluster, node } = self.membership;
+        let StoredClusterMembership { cluster, node } = self.membership;
         tracing::warn!(
             %cluster,
             "the cluster has gone on without this node: it joins again, and keeps the logs of its partitions"

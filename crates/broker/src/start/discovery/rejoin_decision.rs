@@ -3,7 +3,7 @@
 //! ([`rejoin`](super::rejoin)).
 
 use net::outgoing::Address;
-use quorum::{Roster, RosterVerdict};
+use quorum::{Roster, RosterComparisonResult};
 
 /// The next step of a starting node that has metadata of its own.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -22,16 +22,17 @@ pub enum RejoinStep {
 /// Returns the next step of the node with the roster `own`. `answers` are the rosters of other nodes of its cluster.
 /// `was_outdated` says that an earlier process of the node has found it outdated.
 pub fn decide(own: &Roster, answers: &[(Address, Roster)], was_outdated: bool) -> RejoinStep {
-    if let Some((address, _)) = answers.iter().find(|(_, theirs)| own.judge(theirs) == RosterVerdict::Copy) {
+    if let Some((address, _)) = answers.iter().find(|(_, theirs)| own.judge(theirs) == RosterComparisonResult::Copy) {
         return RejoinStep::Refuse(address.clone());
     }
-    let confirms = |theirs: &Roster| theirs.member(own.id()).is_some() && own.judge(theirs) == RosterVerdict::Current;
+    let confirms =
+        |theirs: &Roster| theirs.member(own.id()).is_some() && own.judge(theirs) == RosterComparisonResult::Current;
     // Two leaders answer while one of them is deposed, or runs on an old backup.
     let is_backed = answers.iter().any(|(_, theirs)| theirs.standing.is_active && confirms(theirs));
     let objects = |theirs: &Roster| match own.judge(theirs) {
-        RosterVerdict::Outdated => true,
-        RosterVerdict::Forgotten => !is_backed,
-        RosterVerdict::Current | RosterVerdict::Displaced | RosterVerdict::Copy => false,
+        RosterComparisonResult::Outdated => true,
+        RosterComparisonResult::Forgotten => !is_backed,
+        RosterComparisonResult::Current | RosterComparisonResult::Displaced | RosterComparisonResult::Copy => false,
     };
     let objecting: Vec<_> = answers.iter().filter(|(_, theirs)| objects(theirs)).collect();
     // Only an active controller can take the node again.

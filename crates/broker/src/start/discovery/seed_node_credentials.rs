@@ -6,7 +6,7 @@ use std::sync::Arc;
 use cluster::membership::advertised_addresses::listener_for_nodes;
 use config::Config;
 use net::outgoing::{ClientSecurity, Tls};
-use security::authentication::{NodeLogin, login_to};
+use security::authentication::{InterNodeCredentials, login_to};
 use security::encryption::{EncryptedListener, Encryption, configured, has_keystore};
 
 use crate::start::error::StartError;
@@ -17,7 +17,7 @@ pub fn protection_to_named(
     config: &Config,
     authority: Option<&Path>,
     encryption: &Encryption,
-    login: Option<&NodeLogin>,
+    login: Option<&InterNodeCredentials>,
 ) -> Result<ClientSecurity, StartError> {
     let (cluster, tls) = (&config.cluster, tls_to_named(config, authority, encryption)?);
     Ok(login_to(config, &cluster.named_listener, cluster.named_protocol.has_sasl(), login, tls)?)

@@ -18,7 +18,7 @@ use wire::messages::join_cluster::JoinClusterRequest;
 use wire::messages::node_state::NodeStateRequest;
 
 use super::peer_requests::{JoinResult, ask_state, ask_to_join, connect_options};
-use crate::start::bootstrap_decision::{BootstrapFacts, Membership, NodeState};
+use crate::start::bootstrap_decision::{BootstrapFacts, SeedNodeState, StoredClusterMembership};
 use crate::start::error::StartError;
 
 /// The longest time that a node which has no cluster waits for each answer.
@@ -39,11 +39,11 @@ pub struct SeedQueryContext<'a> {
 
 /// The refusals of a cluster to take this node, which may pass.
 #[derive(Default)]
-pub struct JoinRefusals {
+pub struct ClusterJoinRefusals {
     since: Option<Instant>,
 }
 
-impl JoinRefusals {
+impl ClusterJoinRefusals {
     /// Takes a refusal. Returns a sentence for the log if the node is to ask again, or the error with which it gives
     /// up.
     pub fn endure(&mut self, config: &Config, reason: String, is_retriable: bool) -> Result<String, StartError> {
@@ -70,12 +70,12 @@ pub async fn ask_all(seed_query: &SeedQueryContext<'_>, starting: &mut Bootstrap
     };
     let mut answers = JoinSet::new();
     for (at, node) in seed_query.config.cluster.named.iter().enumerate() {
-        if starting.named[at].state != NodeState::Itself {
+        if starting.named[at].state != SeedNodeState::Itself {
             let options = connect_options(seed_query.protection.clone(), patience);
             let (own, address, request) = (Arc::clone(&seed_query.own), address(&node.address), request.clone());
             answers.spawn(async move {
                 match is_own(own, address.clone(), patience).await {
-                    true => (at, NodeState::Itself),
+                    true => (at, SeedNodeState::Itself),
                     false => (at, ask_state(address, options, request).await),
                 }
             });
@@ -107,7 +107,7 @@ pub fn follow(
     };
     tracing::info!(%cluster, %node, controllers, "{role}");
     let controllers = seed_query.config.cluster.named.iter().map(|node| address(&node.address)).collect();
-    JoinResult::Taken { membership: Membership { cluster, node }, controllers }
+    JoinResult::Taken { membership: StoredClusterMembership { cluster, node }, controllers }
 }
 
 /// Asks the members of the cluster, one after the other, to take this node. Returns the first answer.

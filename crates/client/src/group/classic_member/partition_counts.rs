@@ -7,7 +7,7 @@ use tokio::time::sleep;
 
 use super::ClassicMember;
 use crate::group::assignor::SubscribedMember;
-use crate::group::coordinator_connection::MembershipEnd;
+use crate::group::coordinator_connection::LeaveGroupCause;
 use crate::{Client, ErrorCode, Refusal, RequestError};
 
 /// The number of partitions of each topic.
@@ -19,7 +19,10 @@ const UNSETTLED_MAX_AGE: Duration = Duration::from_secs(1);
 impl ClassicMember {
     /// Returns the number of partitions of each topic that `members` subscribe to, from which this member computes the
     /// assignment for all. Retries as long as necessary, and sends heartbeats meanwhile.
-    pub(super) async fn count(&mut self, members: &[SubscribedMember]) -> Result<BTreeMap<String, i32>, MembershipEnd> {
+    pub(super) async fn count(
+        &mut self,
+        members: &[SubscribedMember],
+    ) -> Result<BTreeMap<String, i32>, LeaveGroupCause> {
         let topics: BTreeSet<&str> =
             members.iter().flat_map(|member| member.subscription.topics.iter().map(String::as_str)).collect();
         let topics: Vec<&str> = topics.into_iter().collect();
@@ -33,7 +36,7 @@ impl ClassicMember {
                     return Ok(counts);
                 }
                 Err(error) if error.is_retriable() => self.link.pause().await?,
-                Err(error) => return Err(MembershipEnd::fatal(error)),
+                Err(error) => return Err(LeaveGroupCause::fatal(error)),
             }
         }
     }

@@ -113,7 +113,7 @@ fn the_same_subscription_is_no_change() {
 
 #[test]
 fn a_commit_with_a_wrong_generation_is_repeated_only_while_another_begins() {
-    let of = |generation| Membership { member_id: "m".to_owned(), instance_id: None, generation };
+    let of = |generation| CommitMemberIdentity { member_id: "m".to_owned(), instance_id: None, generation };
     let mut state = MemberState { membership: Some(of(4)), ..MemberState::default() };
     assert!(!state.is_between_generations(&of(4)));
     assert!(state.is_between_generations(&of(3)), "a newer generation has begun");

@@ -6,15 +6,15 @@ use crate::producer::delivery_result::DeliveredBatchMetadata;
 const IDENTITY: ProducerIdentity =
     ProducerIdentity { id: ProducerId(9), epoch: ProducerEpoch(0), is_transactional: false };
 
-fn settings() -> QueueSettings {
-    QueueSettings::of(&ProducerConfig { batch_bytes: 300, ..ProducerConfig::default() })
+fn settings() -> PartitionQueueSettings {
+    PartitionQueueSettings::of(&ProducerConfig { batch_bytes: 300, ..ProducerConfig::default() })
 }
 
 /// A queue of one partition for tests, whose batches hold one record each.
 struct Bench {
     queue: PartitionQueue,
     now: Instant,
-    settings: QueueSettings,
+    settings: PartitionQueueSettings,
 }
 
 impl Bench {

@@ -3,20 +3,20 @@ use std::time::Duration;
 use super::*;
 use crate::{Adaptive, ProducerConfig};
 
-const FREE: PartitionLoad = PartitionLoad { waiting: 0, available: true };
+const FREE: PartitionQueueLoad = PartitionQueueLoad { waiting: 0, available: true };
 
 fn adaptive(by_load: bool) -> Partitioner {
     Partitioner::Adaptive(Adaptive { by_load, ..Adaptive::default() })
 }
 
-fn settings(batch_bytes: usize) -> QueueSettings {
-    QueueSettings::of(&ProducerConfig { batch_bytes, ..ProducerConfig::default() })
+fn settings(batch_bytes: usize) -> PartitionQueueSettings {
+    PartitionQueueSettings::of(&ProducerConfig { batch_bytes, ..ProducerConfig::default() })
 }
 
 #[test]
 fn round_robin_takes_partitions_in_turn_and_skips_those_without_a_leader() {
     let mut choice = StickyPartition::default();
-    let load = |index| PartitionLoad { available: index != 2, ..FREE };
+    let load = |index| PartitionQueueLoad { available: index != 2, ..FREE };
     let chosen: Vec<usize> = (0..6).map(|_| choice.choose(&Partitioner::RoundRobin, 4, false, load, || 0)).collect();
     assert_eq!(chosen, [0, 1, 3, 0, 1, 3]);
 }
@@ -51,7 +51,7 @@ fn uniform_sticky_switches_by_bytes_and_at_the_end_of_a_batch() {
 #[test]
 fn shorter_queues_are_taken_more_often_in_proportion() {
     // In the example of KIP-794, queues of 0, 3 and 1 batches have the weights 4, 1 and 3.
-    let load = |index| PartitionLoad { waiting: [0, 3, 1][index], available: true };
+    let load = |index| PartitionQueueLoad { waiting: [0, 3, 1][index], available: true };
     let mut counts = [0; 3];
     for random in 0..800 {
         let mut choice = StickyPartition::default();
@@ -62,13 +62,13 @@ fn shorter_queues_are_taken_more_often_in_proportion() {
 
 #[test]
 fn unavailable_partitions_are_skipped_unless_all_are_unavailable() {
-    let load = |index| PartitionLoad { available: index == 1, ..FREE };
+    let load = |index| PartitionQueueLoad { available: index == 1, ..FREE };
     for random in 0..10 {
         for partitioner in [adaptive(true), adaptive(false), Partitioner::Sticky] {
             assert_eq!(StickyPartition::default().choose(&partitioner, 3, false, load, || random), 1);
         }
     }
-    let none = |_| PartitionLoad { available: false, ..FREE };
+    let none = |_| PartitionQueueLoad { available: false, ..FREE };
     let chosen: Vec<usize> =
         (0..3).map(|random| StickyPartition::default().choose(&adaptive(true), 3, false, none, || random)).collect();
     assert_eq!(chosen, [0, 1, 2]);
@@ -83,7 +83,7 @@ fn a_partition_is_stuck_after_the_availability_timeout() {
     partition.has_leader = true;
     let record = crate::ProducerRecord::to("t").value(b"x");
     partition.push(&record, (record::Timestamp(0), 40, now), &settings);
-    let available = |at| PartitionLoad::of(&partition, &partitioner, at, &settings).available;
+    let available = |at| PartitionQueueLoad::of(&partition, &partitioner, at, &settings).available;
     assert!(available(now + timeout));
     assert!(!available(now + timeout + settings.linger + Duration::from_millis(1)));
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use metadata::records::RegisterControllerRecord;
-use metadata::{Image, Intent};
+use metadata::{Image, MetadataOp};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 use wire::messages::controller_registration::{ControllerRegistrationRequest, ControllerRegistrationResponse};
@@ -39,7 +39,7 @@ impl Peers {
 
     async fn is_controller_registered(&self, registration: &RegisterControllerRecord) -> bool {
         if self.0.quorum.borrow().is_active {
-            return self.control().ask(Intent::RegisterController(registration.clone())).await.is_ok();
+            return self.control().ask(MetadataOp::RegisterController(registration.clone())).await.is_ok();
         }
         let request = ControllerRegistrationRequest {
             controller_id: registration.controller_id.0,

@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use controller::{Heartbeat, HeartbeatReply};
 use metadata::decide::{BrokerEpoch, RegisterBroker, ReportLogDirs};
-use metadata::{Intent, Reply};
+use metadata::{MetadataOp, Reply};
 use net::outgoing::Connection;
-use observer::{LifecycleAction, LifecycleResponse, LifecycleStateMachine, Registration};
+use observer::{BrokerLifecycleAction, BrokerLifecycleResponse, BrokerLifecycleStateMachine, Registration};
 use tokio::time::{Instant, sleep, timeout_at};
 use wire::messages::broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
 use wire::messages::broker_registration::{BrokerRegistrationRequest, BrokerRegistrationResponse};
@@ -25,7 +25,7 @@ const QUICK_INTERVAL: Duration = Duration::from_millis(500);
 const QUICK_LEASE: Duration = Duration::from_secs(2);
 
 struct HeartbeatResult {
-    answer: LifecycleResponse,
+    answer: BrokerLifecycleResponse,
     /// `true` if the broker is in service, and its metadata show all leaderships that it has lost.
     renews_lease: bool,
     /// The connection over which the answer came; `None` if the controller is that of this node.
@@ -37,8 +37,13 @@ struct HeartbeatResult {
 pub async fn keep_alive(peers: &Peers, mut lifecycle: BrokerLifecycleContext) -> LifecycleEnd {
     let (id, incarnation) = (lifecycle.registration.id, lifecycle.registration.incarnation);
     let previous_epoch = lifecycle.registration.previous_epoch;
-    let mut manager =
-        LifecycleStateMachine::new(id, incarnation, previous_epoch, lifecycle.timing, lifecycle.clock.monotonic());
+    let mut manager = BrokerLifecycleStateMachine::new(
+        id,
+        incarnation,
+        previous_epoch,
+        lifecycle.timing,
+        lifecycle.clock.monotonic(),
+    );
     let dirs = Arc::clone(&lifecycle.replicas.dirs);
     let mut stopping = peers.0.stopping.subscribe();
     let (mut active, mut connection) = (peers.0.active.subscribe(), None);
@@ -59,8 +64,8 @@ pub async fn keep_alive(peers: &Peers, mut lifecycle: BrokerLifecycleContext) ->
             manager.stop(now);
         }
         let answer = match manager.next(now) {
-            LifecycleAction::Register(attempt) => register(peers, &lifecycle.registration, attempt).await,
-            LifecycleAction::Heartbeat(heartbeat) => {
+            BrokerLifecycleAction::Register(attempt) => register(peers, &lifecycle.registration, attempt).await,
+            BrokerLifecycleAction::Heartbeat(heartbeat) => {
                 // Before the heartbeat, so that a change of the controller during it still ends the lease.
                 active.mark_unchanged();
                 let beat = beat(peers, &lifecycle.registration, heartbeat).await;
@@ -72,13 +77,13 @@ pub async fn keep_alive(peers: &Peers, mut lifecycle: BrokerLifecycleContext) ->
                 } else {
                     peers.0.lease.end()
                 }
-                is_behind =
-                    !beat.renews_lease && matches!(beat.answer, LifecycleResponse::Heartbeat { is_fenced: false, .. });
+                is_behind = !beat.renews_lease
+                    && matches!(beat.answer, BrokerLifecycleResponse::Heartbeat { is_fenced: false, .. });
                 connection = beat.connection;
                 beat.answer
             }
-            LifecycleAction::End(end) => return end,
-            LifecycleAction::Wait(until) => {
+            BrokerLifecycleAction::End(end) => return end,
+            BrokerLifecycleAction::Wait(until) => {
                 let needs_lease = tokio::select! {
                     () = sleep(until.saturating_sub(now).min(DIRS_CHECK)) => false,
                     _ = lifecycle.images.changed() => is_behind,
@@ -118,7 +123,7 @@ fn interval_and_lease(peers: &Peers, lifecycle: &BrokerLifecycleContext) -> (Dur
     }
 }
 
-async fn register(peers: &Peers, registration: &RegisterBroker, attempt: Registration) -> LifecycleResponse {
+async fn register(peers: &Peers, registration: &RegisterBroker, attempt: Registration) -> BrokerLifecycleResponse {
     let registration = RegisterBroker {
         incarnation: attempt.incarnation,
         previous_epoch: attempt.previous_epoch,
@@ -127,10 +132,12 @@ async fn register(peers: &Peers, registration: &RegisterBroker, attempt: Registr
     if peers.0.quorum.borrow().is_active {
         // The lock on the data directories proves that the previous process is gone.
         let registration = RegisterBroker { previous_is_gone: true, ..registration };
-        return match peers.control().ask(Intent::RegisterBroker(registration)).await {
-            Ok(Reply::RegisterBroker(BrokerEpoch(epoch))) => LifecycleResponse::Registration { error_code: 0, epoch },
+        return match peers.control().ask(MetadataOp::RegisterBroker(registration)).await {
+            Ok(Reply::RegisterBroker(BrokerEpoch(epoch))) => {
+                BrokerLifecycleResponse::Registration { error_code: 0, epoch }
+            }
             Ok(other) => unreachable!("the reply does not match the request: {other:?}"),
-            Err(error) => LifecycleResponse::Registration { error_code: error.code().0, epoch: -1 },
+            Err(error) => BrokerLifecycleResponse::Registration { error_code: error.code().0, epoch: -1 },
         };
     }
     let cluster = registration.cluster_id.to_string();
@@ -147,12 +154,12 @@ async fn register(peers: &Peers, registration: &RegisterBroker, attempt: Registr
         continued_broker_epoch: registration.continued_epoch,
     };
     let response = peers.call_active(&request, deadline(peers)).await;
-    let Some(response) = response else { return LifecycleResponse::Nothing };
+    let Some(response) = response else { return BrokerLifecycleResponse::Nothing };
     match response.read::<BrokerRegistrationResponse>() {
         Ok(response) => {
-            LifecycleResponse::Registration { error_code: response.error_code.0, epoch: response.broker_epoch }
+            BrokerLifecycleResponse::Registration { error_code: response.error_code.0, epoch: response.broker_epoch }
         }
-        Err(_) => LifecycleResponse::Nothing,
+        Err(_) => BrokerLifecycleResponse::Nothing,
     }
 }
 
@@ -164,9 +171,9 @@ async fn beat(peers: &Peers, registration: &RegisterBroker, heartbeat: observer:
         false => beat_there(peers, registration, heartbeat).await.unzip(),
     };
     let Some(BrokerHeartbeatResponse { error_code, is_caught_up, is_fenced, should_shut_down, .. }) = response else {
-        return HeartbeatResult { answer: LifecycleResponse::Nothing, renews_lease: false, connection };
+        return HeartbeatResult { answer: BrokerLifecycleResponse::Nothing, renews_lease: false, connection };
     };
-    let answer = LifecycleResponse::Heartbeat { epoch, error_code: error_code.0, is_fenced, should_shut_down };
+    let answer = BrokerLifecycleResponse::Heartbeat { epoch, error_code: error_code.0, is_fenced, should_shut_down };
     HeartbeatResult { answer, renews_lease: error_code.is_none() && is_caught_up && !is_fenced, connection }
 }
 
@@ -183,7 +190,7 @@ async fn beat_here(
         cordoned: heartbeat.cordoned_log_dirs,
     };
     // A refusal is that of the heartbeat, too.
-    let _ = peers.control().ask(Intent::ReportLogDirs(report)).await;
+    let _ = peers.control().ask(MetadataOp::ReportLogDirs(report)).await;
     let heartbeat = Heartbeat {
         broker: registration.id,
         epoch: heartbeat.epoch,

@@ -23,7 +23,7 @@ const ENDLESS: u64 = u64::MAX;
 
 /// The lease of this node's broker, which accepted heartbeats renew.
 #[derive(Debug)]
-pub struct Lease {
+pub struct BrokerLease {
     /// The end of the lease, in milliseconds on the monotonic clock.
     until_ms: AtomicU64,
     renewals: Notify,
@@ -43,13 +43,13 @@ pub struct LeaderLogEnds {
     pub log_end: Offset,
 }
 
-impl Default for Lease {
-    fn default() -> Lease {
-        Lease { until_ms: AtomicU64::new(ENDLESS), renewals: Notify::new(), unconfirmed: Mutex::default() }
+impl Default for BrokerLease {
+    fn default() -> BrokerLease {
+        BrokerLease { until_ms: AtomicU64::new(ENDLESS), renewals: Notify::new(), unconfirmed: Mutex::default() }
     }
 }
 
-impl Lease {
+impl BrokerLease {
     /// Returns whether the broker has a lease now. A single node doesn't read the clock for that.
     pub fn is_held(&self, clock: &Clock) -> bool {
         let until_ms = self.until_ms.load(Relaxed);
@@ -103,7 +103,7 @@ mod tests {
 
     #[test]
     fn a_partition_takes_records_as_long_as_its_followers_copy_them() {
-        let lease = Lease::default();
+        let lease = BrokerLease::default();
         for (ms, copied, log_end, expected) in [
             (0, 5, 5, true),
             (60_000, 6, 6, true),

@@ -5,22 +5,22 @@ use std::sync::Arc;
 use host::Clock;
 use metadata::Image;
 use metadata::decide::RegisterBroker;
-use observer::{LifecycleOutcome, LifecycleTimeouts};
-use partitions::hosting::DoubtfulReplicas;
+use observer::{BrokerLifecycleOutcome, BrokerLifecycleTimeouts};
+use partitions::hosting::PossiblyIncompleteReplicas;
 use tokio::sync::watch;
 
-use crate::peers::replica_reports::alter_partition::LedPartitions;
+use crate::peers::replica_reports::alter_partition::IsrUpdateContext;
 use crate::peers::replica_reports::replica_dirs::ReplicaDirs;
 
 /// The end of a broker's lifecycle.
-pub type LifecycleEnd = LifecycleOutcome;
+pub type LifecycleEnd = BrokerLifecycleOutcome;
 
 /// The inputs that the lifecycle of a broker depends on.
 pub struct BrokerLifecycleContext {
     /// The registration, without the fields that each attempt sets itself.
     pub registration: RegisterBroker,
     /// The times of heartbeats, sessions and attempts to register.
-    pub timing: LifecycleTimeouts,
+    pub timing: BrokerLifecycleTimeouts,
     /// The clock for heartbeats.
     pub clock: Clock,
     /// The newest cluster metadata that this node has applied. There is a new version, too, when a view with them is
@@ -31,7 +31,7 @@ pub struct BrokerLifecycleContext {
     /// The replicas of the broker, and its log directories.
     pub replicas: ReplicaDirs,
     /// The partitions that the broker leads.
-    pub led: LedPartitions,
+    pub led: IsrUpdateContext,
     /// The replicas of the broker that may have lost records.
-    pub doubts: DoubtfulReplicas,
+    pub doubts: PossiblyIncompleteReplicas,
 }

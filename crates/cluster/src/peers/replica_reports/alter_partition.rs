@@ -14,7 +14,7 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use host::Clock;
 use metadata::decide::MAX_PARTITIONS_PER_BATCH;
-use metadata::{Image, Intent, Reply};
+use metadata::{Image, MetadataOp, Reply};
 use partitions::partition::{IsrChangeQueue, Partition};
 use partitions::view::View;
 use tokio::sync::watch;
@@ -29,7 +29,7 @@ const PAUSE: Duration = Duration::from_millis(200);
 
 /// The partitions of this node, and the rule by which their followers are in sync.
 #[derive(Clone)]
-pub struct LedPartitions {
+pub struct IsrUpdateContext {
     /// The partitions with followers that may join the in-sync set.
     pub queue: IsrChangeQueue<Partition>,
     /// The latest view of the cluster, with all open partitions.
@@ -43,7 +43,7 @@ pub struct LedPartitions {
 impl Peers {
     /// Requests the changes of in-sync sets until the node stops. `images` has a new version after each change of the
     /// published view.
-    pub(in crate::peers) async fn keep_in_sync(self, led: LedPartitions, mut images: watch::Receiver<Arc<Image>>) {
+    pub(in crate::peers) async fn keep_in_sync(self, led: IsrUpdateContext, mut images: watch::Receiver<Arc<Image>>) {
         let mut next_look = Instant::now();
         loop {
             let partitions = tokio::select! {
@@ -81,7 +81,7 @@ impl Peers {
             return IsrChangeResults::new();
         };
         if self.0.quorum.borrow().is_active {
-            let intent = Intent::AlterPartitions(isr_changes::intent(wanted, broker, broker_epoch));
+            let intent = MetadataOp::AlterPartitions(isr_changes::intent(wanted, broker, broker_epoch));
             return match self.control().ask(intent).await {
                 Ok(Reply::AlterPartitions(results)) => isr_changes::outcomes_of_reply(results, wanted),
                 _ => IsrChangeResults::new(),
@@ -94,7 +94,7 @@ impl Peers {
     }
 }
 
-impl LedPartitions {
+impl IsrUpdateContext {
     /// Returns the partitions that this node may lead, because it has their logs open.
     fn all(&self) -> Vec<Arc<Partition>> {
         let view = self.published.load();

@@ -5,7 +5,7 @@ use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 use metadata::decide::{AssignReplicasToDirs, DirAssignment};
-use metadata::{Image, Intent};
+use metadata::{Image, MetadataOp};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 use wire::messages::assign_replicas_to_dirs::AssignReplicasToDirsRequest;
@@ -68,7 +68,7 @@ impl Peers {
         let Some(broker_epoch) = epoch else { return };
         if self.0.quorum.borrow().is_active {
             let intent = AssignReplicasToDirs { broker, broker_epoch, assignments: assignments.to_vec() };
-            let _ = self.control().ask(Intent::AssignReplicasToDirs(intent)).await;
+            let _ = self.control().ask(MetadataOp::AssignReplicasToDirs(intent)).await;
             return;
         }
         let directories = by_directory(assignments).into();

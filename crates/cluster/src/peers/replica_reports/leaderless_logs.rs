@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use metadata::decide::{RecoverPartitions, ReplicaLog, ReplicaLogs};
-use metadata::{Image, Intent};
-use partitions::hosting::DoubtfulReplicas;
+use metadata::{Image, MetadataOp};
+use partitions::hosting::PossiblyIncompleteReplicas;
 use partitions::view::View;
 use record::{PartitionIndex, TopicId};
 use tokio::sync::watch;
@@ -27,7 +27,7 @@ impl Peers {
     pub(in crate::peers) async fn report_logs(
         self,
         published: Arc<ArcSwap<View>>,
-        doubts: DoubtfulReplicas,
+        doubts: PossiblyIncompleteReplicas,
         mut images: watch::Receiver<Arc<Image>>,
     ) {
         loop {
@@ -65,7 +65,7 @@ impl Peers {
             let logs: ReplicaLogs = rest.by_ref().take(RecoverPartitions::LOGS_MAX).collect();
             if self.0.quorum.borrow().is_active {
                 let recovery = RecoverPartitions { logs, starting: Vec::new() };
-                let _ = self.control().ask(Intent::RecoverPartitions(recovery)).await;
+                let _ = self.control().ask(MetadataOp::RecoverPartitions(recovery)).await;
             } else {
                 let _ = self.call_active(&request(&logs), Instant::now() + self.0.connect.request_timeout).await;
             }

@@ -8,7 +8,7 @@ use client::{
 use serde_json::json;
 
 use super::node_statuses::NodeStatuses;
-use crate::command_error::{CommandError, FailureKind};
+use crate::command_error::{CommandError, CommandFailureKind};
 use crate::output::OutputFormat;
 use crate::output::formatting::plural;
 use crate::partition_reassignment::placement::{CORDONED, ReplicaPlacer};
@@ -51,7 +51,7 @@ pub async fn run(
     let id = BrokerId(args.node);
     let known = admin.list_registered_brokers().await?.into_iter().find(|registered| registered.broker.id == id);
     let Some(mut node) = known else {
-        return Err(CommandError::of(FailureKind::Existence, format!("the cluster has no node {id}")));
+        return Err(CommandError::of(CommandFailureKind::Existence, format!("the cluster has no node {id}")));
     };
     // A dead node is fenced only when its session has ended.
     node.is_fenced |= answers.is_silent(id);
@@ -76,7 +76,7 @@ async fn drain(
             start_and_progress::wait(admin, &partitions, output.json).await?;
         }
         let unfinished = Some("the drain has begun: run the command again to finish it, or with --cancel");
-        let rest = async { DrainPlan::new(id, admin).await?.carry_out(admin).await };
+        let rest = async { NodeDrainPlan::new(id, admin).await?.carry_out(admin).await };
         partitions = rest.await.map_err(|failure| failure.with_hint(unfinished))?;
         if partitions.is_empty() {
             let text =
@@ -92,7 +92,7 @@ async fn drain(
 /// Cordons the node and begins the moves, and returns the partitions that leave it. After a refusal nothing is changed.
 async fn begin(node: &RegisteredBroker, admin: &Admin) -> Result<Vec<TopicPartition>, CommandError> {
     let id = node.broker.id;
-    let plan = DrainPlan::new(id, admin).await?;
+    let plan = NodeDrainPlan::new(id, admin).await?;
     // A fenced node cannot change its configs.
     if node.is_fenced {
         return plan.carry_out(admin).await;
@@ -113,17 +113,17 @@ async fn begin(node: &RegisteredBroker, admin: &Admin) -> Result<Vec<TopicPartit
 }
 
 /// The moves that empty a node.
-struct DrainPlan {
+struct NodeDrainPlan {
     /// The partitions that are leaving the node already.
     leaving: Vec<TopicPartition>,
     /// The other partitions of the node, each with another broker in the node's place.
     targets: Vec<(TopicPartition, Vec<BrokerId>)>,
 }
 
-impl DrainPlan {
+impl NodeDrainPlan {
     /// Chooses brokers for the partitions of node `id`, and changes nothing. Fails if there are too few brokers, or if
     /// only partitions without a leader are left. Those don't keep the others from getting their replicas back.
-    async fn new(id: BrokerId, admin: &Admin) -> Result<DrainPlan, CommandError> {
+    async fn new(id: BrokerId, admin: &Admin) -> Result<NodeDrainPlan, CommandError> {
         let leaving = leaving(id, admin).await?;
         let is_leaving: HashSet<&TopicPartition> = leaving.iter().collect();
         let mut placement = ReplicaPlacer::load(admin).await?;
@@ -158,7 +158,7 @@ impl DrainPlan {
             );
             return Err(CommandError::failed(text));
         }
-        Ok(DrainPlan { leaving, targets })
+        Ok(NodeDrainPlan { leaving, targets })
     }
 
     /// Begins the moves, and returns all partitions that are leaving the node.

@@ -3,7 +3,7 @@
 use client::{Admin, BrokerId, ErrorCode, TopicPartition};
 use serde_json::json;
 
-use crate::command_error::{CommandError, FailureKind};
+use crate::command_error::{CommandError, CommandFailureKind};
 use crate::input::confirmation::confirm;
 use crate::output::OutputFormat;
 use crate::output::formatting::plural;
@@ -72,7 +72,7 @@ pub async fn run(args: &UncleanElectionArgs, admin: &Admin, output: OutputFormat
 async fn leaderless(args: &UncleanElectionArgs, admin: &Admin) -> Result<Vec<TopicPartition>, CommandError> {
     let topics = admin.list_topics().await?;
     if let Some(unknown) = args.topics.iter().find(|name| topics.iter().all(|topic| topic.name != **name)) {
-        return Err(CommandError::of(FailureKind::Existence, format!("the cluster has no topic {unknown:?}")));
+        return Err(CommandError::of(CommandFailureKind::Existence, format!("the cluster has no topic {unknown:?}")));
     }
     let mut leaderless = Vec::new();
     for topic in topics.iter().filter(|topic| args.topics.is_empty() || args.topics.contains(&topic.name)) {

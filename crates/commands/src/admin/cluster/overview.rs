@@ -22,7 +22,7 @@ pub struct ClusterOverview {
     nodes: Vec<NodeSummary>,
     topics: usize,
     /// The state of the partitions; `None` without a quorum, because nobody notes their failures then.
-    health: Option<PartitionHealth>,
+    health: Option<PartitionHealthCounts>,
     partitions: usize,
     /// The time since the node that has told all this was in contact with an active controller; `None` if unknown.
     metadata_age: Option<Duration>,
@@ -36,18 +36,18 @@ pub struct ClusterOverview {
 
 /// The numbers of partitions without a leader, with a replica that isn't in sync, and with too few in sync.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct PartitionHealth {
+struct PartitionHealthCounts {
     without_leader: usize,
     under_replicated: usize,
     too_few_in_sync: usize,
 }
 
-impl PartitionHealth {
-    fn of(topics: &[Topic], replication: &ReplicationSummary) -> PartitionHealth {
+impl PartitionHealthCounts {
+    fn of(topics: &[Topic], replication: &ReplicationSummary) -> PartitionHealthCounts {
         let count = |is_counted: fn(&Partition) -> bool| {
             topics.iter().flat_map(|topic| &topic.partitions).filter(|partition| is_counted(partition)).count()
         };
-        PartitionHealth {
+        PartitionHealthCounts {
             without_leader: count(|partition| partition.leader == BrokerId::NONE),
             under_replicated: count(|partition| partition.isr.len() < partition.replicas.len()),
             too_few_in_sync: replication.too_few_in_sync,
@@ -95,7 +95,7 @@ impl ClusterOverview {
             setting: setting(&nodes, &controllers),
             controller,
             topics: topics.len(),
-            health: outage.is_none().then(|| PartitionHealth::of(&topics, &replication)),
+            health: outage.is_none().then(|| PartitionHealthCounts::of(&topics, &replication)),
             partitions: topics.iter().map(|topic| topic.partitions.len()).sum(),
             metadata_age: status.map(|status| status.metadata_age),
             not_in_force,
@@ -118,7 +118,7 @@ impl ClusterOverview {
         let head = format!("cluster {} ({}, {controller})", self.cluster, plural(running as u64, "broker"));
         output.line(&head, &Value::Null)?;
         self.print_nodes(output)?;
-        let Some(PartitionHealth { without_leader, under_replicated, too_few_in_sync }) = self.health else {
+        let Some(PartitionHealthCounts { without_leader, under_replicated, too_few_in_sync }) = self.health else {
             return Ok(output.line("the state of the partitions is unknown, because there is no quorum", &Value::Null)?);
         };
         let summary = format!(

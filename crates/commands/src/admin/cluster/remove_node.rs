@@ -4,7 +4,7 @@ use client::{Admin, BrokerId};
 use serde_json::json;
 
 use super::node_statuses::NodeStatuses;
-use crate::command_error::{CommandError, FailureKind};
+use crate::command_error::{CommandError, CommandFailureKind};
 use crate::output::OutputFormat;
 use crate::output::formatting::plural;
 
@@ -41,7 +41,9 @@ pub async fn run(
             admin.remove_voter(id, voter.directory).await?;
             return removed(id, output);
         }
-        (None, None) => return Err(CommandError::of(FailureKind::Existence, format!("the cluster has no node {id}"))),
+        (None, None) => {
+            return Err(CommandError::of(CommandFailureKind::Existence, format!("the cluster has no node {id}")));
+        }
     };
     let topics = admin.list_topics().await?;
     let partitions = topics.iter().flat_map(|topic| &topic.partitions);

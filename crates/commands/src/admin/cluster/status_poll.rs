@@ -50,7 +50,7 @@ impl ClusterStatus {
         let (sender, mut received) = mpsc::channel(16);
         let (answers, tasks) = (NodeStatuses::default(), JoinSet::new());
         let mut asking =
-            StatusPoller { admin: admin.clone(), cluster: first.cluster_id.clone(), answers, tasks, sender };
+            NodeStatusPoller { admin: admin.clone(), cluster: first.cluster_id.clone(), answers, tasks, sender };
         asking.begin(&address, &first);
         let verdict = loop {
             match asking.answers.verdict(begun.elapsed()) {
@@ -82,7 +82,7 @@ impl ClusterStatus {
 }
 
 /// The questions that are under way. Dropping the value ends them.
-struct StatusPoller {
+struct NodeStatusPoller {
     admin: Admin,
     /// The id of the cluster that the first node has named.
     cluster: String,
@@ -91,7 +91,7 @@ struct StatusPoller {
     sender: Sender<(BrokerId, NodeStatusPollResult)>,
 }
 
-impl StatusPoller {
+impl NodeStatusPoller {
     /// Begins with the description that the node at `address` has given. The command may reach that node only there.
     fn begin(&mut self, address: &Address, first: &NodeDescription) {
         let at_address = first.brokers.iter().map(|one| &one.broker).find(|broker| broker.address == *address);

@@ -22,7 +22,7 @@ pub struct GroupLagArgs {
 }
 
 /// The position of a group in one partition.
-struct LagRow {
+struct GroupLagRow {
     offsets: PartitionLag,
     /// The number of records that the group has not read; `None` if the partition has no leader that could tell.
     unread: Option<i64>,
@@ -55,7 +55,7 @@ async fn show(
 ) -> Result<(), CommandError> {
     let readers = readers(described);
     let rows = rows(group, readers.keys().map(|&partition| partition.clone()).collect(), admin).await?;
-    let reader = |row: &LagRow| readers.get(&row.offsets.partition).map_or("", String::as_str);
+    let reader = |row: &GroupLagRow| readers.get(&row.offsets.partition).map_or("", String::as_str);
     if output.json {
         return Ok(rows.iter().try_for_each(|row| output.line("", &line(group, row, reader(row))))?);
     }
@@ -78,7 +78,7 @@ async fn show(
 
 /// Returns a row for each partition of the topics in which the group has committed an offset, or which are `assigned`
 /// to its members.
-async fn rows(group: &str, assigned: Vec<TopicPartition>, admin: &Admin) -> Result<Vec<LagRow>, CommandError> {
+async fn rows(group: &str, assigned: Vec<TopicPartition>, admin: &Admin) -> Result<Vec<GroupLagRow>, CommandError> {
     let mut lags = admin.group_lag(group, &assigned).await?;
     let topics: HashSet<&str> = lags.iter().map(|lag| lag.partition.topic.as_str()).collect();
     let mut all: HashSet<TopicPartition> = lags.iter().map(|lag| lag.partition.clone()).collect();
@@ -96,13 +96,13 @@ async fn rows(group: &str, assigned: Vec<TopicPartition>, admin: &Admin) -> Resu
         found.filter_map(|(partition, found)| Some((partition, found.ok()?.offset?))).collect();
     let row = |offsets: PartitionLag| {
         let all_records = || Some((offsets.end? - *starts.get(&offsets.partition)?).max(0));
-        LagRow { unread: offsets.lag().or_else(all_records), offsets }
+        GroupLagRow { unread: offsets.lag().or_else(all_records), offsets }
     };
     Ok(lags.into_iter().map(row).collect())
 }
 
 /// Describes the lag in all partitions together, such as `1,200 behind`.
-fn total(rows: &[LagRow]) -> String {
+fn total(rows: &[GroupLagRow]) -> String {
     let known = count(rows.iter().filter_map(|row| row.unread).sum::<i64>().unsigned_abs());
     match rows.iter().filter(|row| row.unread.is_none()).count() {
         0 => format!("{known} behind"),
@@ -123,7 +123,7 @@ fn readers(group: &GroupDescription) -> HashMap<&TopicPartition, String> {
     pairs.collect()
 }
 
-fn line(group: &str, LagRow { offsets: lag, unread }: &LagRow, reader: &str) -> Value {
+fn line(group: &str, GroupLagRow { offsets: lag, unread }: &GroupLagRow, reader: &str) -> Value {
     json!({
         "group": group,
         "topic": lag.partition.topic,

@@ -12,7 +12,7 @@ use config::text_encoding::decode;
 use serde_json::{Value, json};
 
 use super::reset_plan::{
-    OffsetResetTarget, PartitionOffsets, TopicPartitions, from_file, new_offset, topic_partitions,
+    OffsetResetTarget, PartitionOffsets, TopicPartitionSelection, from_file, new_offset, topic_partitions,
 };
 use crate::command_error::CommandError;
 use crate::input::datetime;
@@ -36,7 +36,7 @@ pub struct GroupResetArgs {
     group: String,
     /// Topic to change, with all partitions or some of them; can be repeated
     #[arg(long, value_name = "TOPIC[:P,..]", value_parser = topic_partitions)]
-    topic: Vec<TopicPartitions>,
+    topic: Vec<TopicPartitionSelection>,
     /// Change all topics for which the group has committed offsets
     #[arg(long, conflicts_with = "topic")]
     all_topics: bool,
@@ -140,10 +140,10 @@ async fn chosen_partitions(
                 args.group
             )));
         }
-        let mut topics: Vec<TopicPartitions> = Vec::new();
+        let mut topics: Vec<TopicPartitionSelection> = Vec::new();
         for partition in committed.keys() {
             if topics.last().is_none_or(|last| last.topic != partition.topic) {
-                topics.push(TopicPartitions { topic: partition.topic.clone(), partitions: Vec::new() });
+                topics.push(TopicPartitionSelection { topic: partition.topic.clone(), partitions: Vec::new() });
             }
         }
         return partitions(&topics, admin).await;
@@ -155,13 +155,13 @@ async fn chosen_partitions(
 }
 
 async fn partitions(
-    topics: &[TopicPartitions],
+    topics: &[TopicPartitionSelection],
     admin: &Admin,
 ) -> Result<BTreeMap<TopicPartition, Option<Offset>>, CommandError> {
     let names: Vec<&str> = topics.iter().map(|chosen| chosen.topic.as_str()).collect();
     let mut described: HashMap<String, _> = admin.describe_topics(&names).await?.into_iter().collect();
     let mut chosen = BTreeMap::new();
-    for TopicPartitions { topic, partitions } in topics {
+    for TopicPartitionSelection { topic, partitions } in topics {
         // A topic may be given twice, with different partitions.
         let all: Vec<PartitionIndex> = match described.get_mut(topic) {
             Some(Ok(topic)) => topic.partitions.iter().map(|partition| partition.index).collect(),

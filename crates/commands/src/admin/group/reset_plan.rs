@@ -9,7 +9,7 @@ use crate::input::error::InvalidInput;
 
 /// The partitions of a topic that the user chose: `orders` for all of them, or `orders:0,3`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct TopicPartitions {
+pub struct TopicPartitionSelection {
     /// The name of the topic.
     pub topic: String,
     /// The chosen partitions of the topic; empty for all.
@@ -17,7 +17,7 @@ pub struct TopicPartitions {
 }
 
 /// Parses the value of `--topic`: `TOPIC` or `TOPIC:PARTITION,..`.
-pub fn topic_partitions(text: &str) -> Result<TopicPartitions, InvalidInput> {
+pub fn topic_partitions(text: &str) -> Result<TopicPartitionSelection, InvalidInput> {
     let wrong = || InvalidInput::new("expected TOPIC or TOPIC:PARTITION[,PARTITION..]");
     // The names of topics contain no colon.
     let (topic, partitions) = match text.split_once(':') {
@@ -27,7 +27,7 @@ pub fn topic_partitions(text: &str) -> Result<TopicPartitions, InvalidInput> {
             (topic, numbers.ok_or_else(wrong)?)
         }
     };
-    if topic.is_empty() { Err(wrong()) } else { Ok(TopicPartitions { topic: topic.to_owned(), partitions }) }
+    if topic.is_empty() { Err(wrong()) } else { Ok(TopicPartitionSelection { topic: topic.to_owned(), partitions }) }
 }
 
 fn partition(text: &str) -> Option<PartitionIndex> {
@@ -175,7 +175,7 @@ mod tests {
 
     #[test]
     fn topics_are_read_with_and_without_partitions() {
-        let of = |topic: &str, partitions: &[i32]| TopicPartitions {
+        let of = |topic: &str, partitions: &[i32]| TopicPartitionSelection {
             topic: topic.to_owned(),
             partitions: partitions.iter().copied().map(PartitionIndex).collect(),
         };

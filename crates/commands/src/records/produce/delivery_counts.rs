@@ -9,7 +9,7 @@ use tokio::time::timeout;
 
 use super::args::ProduceArgs;
 use super::progress::ProduceProgress;
-use crate::command_error::{CommandError, FailureKind};
+use crate::command_error::{CommandError, CommandFailureKind};
 use crate::input::signals::StopSignal;
 use crate::output::formatting::{count, plural};
 
@@ -19,7 +19,7 @@ const LISTED_MAX: u32 = 10;
 const REPORT_AFTER: Duration = Duration::from_secs(10);
 
 /// A line of the input, with the pending delivery of its record or the reason why it wasn't sent.
-pub struct SentLine {
+pub struct ProducedInputLine {
     /// The number of the line, from 1.
     pub number: u64,
     /// The length of the line in bytes, without its line end.
@@ -39,13 +39,13 @@ pub struct DeliveryCounts {
     /// stored.
     unknown: u64,
     /// The number of the first line that wasn't delivered, with the kind of its failure, which decides the exit code.
-    first_failed: Option<(u64, FailureKind)>,
+    first_failed: Option<(u64, CommandFailureKind)>,
     /// The number of lines after the first failed one whose records are stored.
     stored_after_failure: u64,
     /// The number of the last line that was sent.
     last: u64,
     /// Consecutive lines that failed for the same reason and aren't reported yet.
-    unreported: Option<FailedLines>,
+    unreported: Option<UndeliveredInputLines>,
     /// The number of failures that were reported on stderr.
     listed: u32,
     progress: ProduceProgress,
@@ -62,7 +62,7 @@ pub struct DeliveryCounts {
 
 /// Consecutive input lines whose records weren't delivered for the same reason.
 #[derive(Debug, PartialEq, Eq)]
-struct FailedLines {
+struct UndeliveredInputLines {
     first: u64,
     last: u64,
     reason: String,
@@ -96,7 +96,7 @@ impl DeliveryCounts {
     }
 
     /// Waits for the result of each line's record, in order, and counts it, until no more lines are sent.
-    pub async fn count(mut self, mut lines: mpsc::Receiver<SentLine>) -> DeliveryCounts {
+    pub async fn count(mut self, mut lines: mpsc::Receiver<ProducedInputLine>) -> DeliveryCounts {
         loop {
             let line = match lines.try_recv() {
                 Ok(line) => line,
@@ -176,14 +176,14 @@ impl DeliveryCounts {
 
     /// Counts a line whose record wasn't delivered, and stops the sending of further lines unless `--keep-going` is
     /// set.
-    fn fail(&mut self, number: u64, kind: FailureKind, reason: String) {
+    fn fail(&mut self, number: u64, kind: CommandFailureKind, reason: String) {
         self.failed += 1;
         self.first_failed.get_or_insert((number, kind));
         match &mut self.unreported {
             Some(failed) if failed.last + 1 == number && failed.reason == reason => failed.last = number,
             _ => {
                 self.report();
-                self.unreported = Some(FailedLines { first: number, last: number, reason });
+                self.unreported = Some(UndeliveredInputLines { first: number, last: number, reason });
             }
         }
         if let Some(stop) = &self.stop {
@@ -193,7 +193,7 @@ impl DeliveryCounts {
 
     /// Reports the collected failed lines on stderr, with their reason.
     fn report(&mut self) {
-        let Some(FailedLines { first, last, reason }) = self.unreported.take() else { return };
+        let Some(UndeliveredInputLines { first, last, reason }) = self.unreported.take() else { return };
         self.listed += 1;
         if self.stop.is_none() || self.listed <= LISTED_MAX {
             let lines =
@@ -207,8 +207,8 @@ impl DeliveryCounts {
     pub fn verdict(&self, signal: Option<StopSignal>) -> Result<(), CommandError> {
         let message = self.summary(signal.is_some());
         match (signal, self.first_failed) {
-            (Some(StopSignal::Interrupt), _) => Err(CommandError::of(FailureKind::Interrupted, message)),
-            (Some(StopSignal::Terminate), _) => Err(CommandError::of(FailureKind::Terminated, message)),
+            (Some(StopSignal::Interrupt), _) => Err(CommandError::of(CommandFailureKind::Interrupted, message)),
+            (Some(StopSignal::Terminate), _) => Err(CommandError::of(CommandFailureKind::Terminated, message)),
             (None, Some((_, kind))) => Err(CommandError::of(kind, message)),
             (None, None) => Ok(()),
         }

@@ -23,7 +23,7 @@ const UTF_8: &[u8] = b"\xef\xbb\xbf";
 const UTF_16: [&[u8]; 2] = [b"\xff\xfe", b"\xfe\xff"];
 
 /// The input of `ottla produce`, in chunks of whole lines. Only the last line of the input may lack its line end.
-pub struct InputLines {
+pub struct ProduceInputLines {
     chunks: mpsc::Receiver<io::Result<Vec<u8>>>,
     /// The length of the input file in bytes; `None` for stdin.
     len: Option<u64>,
@@ -33,10 +33,10 @@ pub struct InputLines {
     begun: bool,
 }
 
-impl InputLines {
+impl ProduceInputLines {
     /// Starts to read the file `path`, or stdin without one. `raw` keeps the CR of lines that end with CRLF, and a
     /// byte-order mark.
-    pub fn open(path: Option<&Path>, raw: bool) -> Result<InputLines, CommandError> {
+    pub fn open(path: Option<&Path>, raw: bool) -> Result<ProduceInputLines, CommandError> {
         let (sender, chunks) = mpsc::channel(CHUNKS_AHEAD);
         let len = match path {
             None => {
@@ -49,7 +49,7 @@ impl InputLines {
                 Some(len)
             }
         };
-        Ok(InputLines { chunks, len, raw, begun: false })
+        Ok(ProduceInputLines { chunks, len, raw, begun: false })
     }
 
     /// Returns the length of the input file in bytes; `None` for stdin.
@@ -82,7 +82,7 @@ impl InputLines {
         Ok(Some(chunk))
     }
 
-    /// Returns the lines of a chunk that [`InputLines::next`] returned, without their line ends.
+    /// Returns the lines of a chunk that [`ProduceInputLines::next`] returned, without their line ends.
     pub fn lines_of<'c>(&self, chunk: &'c [u8]) -> impl Iterator<Item = &'c [u8]> + use<'c> {
         split(chunk, self.raw)
     }
@@ -140,9 +140,9 @@ mod tests {
     use super::*;
 
     /// An input for tests that returns at most this number of bytes per read.
-    struct ShortReads<'a>(&'a [u8], usize);
+    struct ShortReadTestInput<'a>(&'a [u8], usize);
 
-    impl Read for ShortReads<'_> {
+    impl Read for ShortReadTestInput<'_> {
         fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
             let len = self.1.min(self.0.len()).min(buffer.len());
             buffer[..len].copy_from_slice(&self.0[..len]);
@@ -152,7 +152,7 @@ mod tests {
     }
 
     fn lines(text: &[u8], at_a_time: usize, raw: bool) -> Vec<Vec<u8>> {
-        let (mut input, mut rest, mut lines) = (ShortReads(text, at_a_time), Vec::new(), Vec::new());
+        let (mut input, mut rest, mut lines) = (ShortReadTestInput(text, at_a_time), Vec::new(), Vec::new());
         while let Some(chunk) = read_chunk(&mut input, &mut rest).unwrap() {
             lines.extend(split(&chunk, raw).map(<[u8]>::to_vec));
         }

@@ -8,7 +8,7 @@ use record::{
 };
 use serde_json::{Map, Value, json};
 
-use super::damage::FileDamage;
+use super::damage::SegmentFileCorruption;
 use crate::output::formatting::{insert_bytes, time};
 
 /// Writes a line for each batch of a segment file, and with `records` also for their records. Returns the first damage.
@@ -20,7 +20,7 @@ pub fn dump(
     records: bool,
     json: bool,
     out: &mut impl Write,
-) -> io::Result<Option<FileDamage>> {
+) -> io::Result<Option<SegmentFileCorruption>> {
     let mut segment = SegmentReader { input, position: 0, len, bytes: Vec::new() };
     let mut printer = BatchPrinter { json, records, scratch: Vec::new() };
     if !json {
@@ -35,9 +35,9 @@ pub fn dump(
                 let verdict = BatchCheckResult::of(&batch, next_offset, &mut printer.scratch);
                 next_offset = batch.header().next_offset();
                 printer.write_batch(out, position, &batch, &verdict)?;
-                damage = damage.or(verdict.reason.map(|reason| FileDamage { position, reason }));
+                damage = damage.or(verdict.reason.map(|reason| SegmentFileCorruption { position, reason }));
             }
-            Err(error) => return Ok(damage.or(Some(FileDamage { position, reason: error.to_string() }))),
+            Err(error) => return Ok(damage.or(Some(SegmentFileCorruption { position, reason: error.to_string() }))),
         }
     }
 }

@@ -2,7 +2,7 @@
 
 /// The first damage in a segment or index file.
 #[derive(Debug, PartialEq, Eq)]
-pub struct FileDamage {
+pub struct SegmentFileCorruption {
     /// The number of intact bytes in the file before the damage.
     pub position: u64,
     /// The reason why the dumped file counts as damaged, as text for the error message, such as

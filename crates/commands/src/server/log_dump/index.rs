@@ -13,12 +13,17 @@ use std::io::{self, Read, Write};
 use client::Timestamp;
 use serde_json::json;
 
-use super::damage::FileDamage;
+use super::damage::SegmentFileCorruption;
 use crate::output::formatting::time;
 
 /// Writes a line for each entry of an `.index` file. `base` is the offset in the name of the file. Returns the first
 /// damage.
-pub fn dump_offsets(input: impl Read, base: i64, json: bool, out: &mut impl Write) -> io::Result<Option<FileDamage>> {
+pub fn dump_offsets(
+    input: impl Read,
+    base: i64,
+    json: bool,
+    out: &mut impl Write,
+) -> io::Result<Option<SegmentFileCorruption>> {
     if !json {
         writeln!(out, "{:>12} {:>12}", "OFFSET", "POSITION")?;
     }
@@ -39,7 +44,12 @@ pub fn dump_offsets(input: impl Read, base: i64, json: bool, out: &mut impl Writ
 
 /// Writes a line for each entry of a `.timeindex` file. `base` is the offset in the name of the file. Returns the first
 /// damage.
-pub fn dump_times(input: impl Read, base: i64, json: bool, out: &mut impl Write) -> io::Result<Option<FileDamage>> {
+pub fn dump_times(
+    input: impl Read,
+    base: i64,
+    json: bool,
+    out: &mut impl Write,
+) -> io::Result<Option<SegmentFileCorruption>> {
     if !json {
         writeln!(out, "{:>12} {:>15} TIME", "OFFSET", "TIMESTAMP")?;
     }
@@ -63,13 +73,13 @@ pub fn dump_times(input: impl Read, base: i64, json: bool, out: &mut impl Write)
 fn each_entry<const LEN: usize>(
     mut input: impl Read,
     mut entry: impl FnMut(&[u8; LEN]) -> io::Result<bool>,
-) -> io::Result<Option<FileDamage>> {
+) -> io::Result<Option<SegmentFileCorruption>> {
     let (mut position, mut damage) = (0, None);
     loop {
         let mut bytes = Vec::with_capacity(LEN);
         (&mut input).take(LEN as u64).read_to_end(&mut bytes)?;
         let Some(bytes) = bytes.first_chunk::<LEN>() else {
-            let torn = FileDamage { position, reason: "the last entry is incomplete".to_owned() };
+            let torn = SegmentFileCorruption { position, reason: "the last entry is incomplete".to_owned() };
             return Ok(damage.or((!bytes.is_empty()).then_some(torn)));
         };
         // Only the first entry can be all zeros; later ones must grow.
@@ -78,7 +88,7 @@ fn each_entry<const LEN: usize>(
         }
         if !entry(bytes)? {
             let reason = "the entry is not greater than the one before it".to_owned();
-            damage.get_or_insert(FileDamage { position, reason });
+            damage.get_or_insert(SegmentFileCorruption { position, reason });
         }
         position += LEN as u64;
     }

@@ -3,13 +3,13 @@
 use record::BrokerId;
 
 use super::*;
-use crate::settings::consumer_group_bounds::ValueRange;
+use crate::settings::consumer_group_bounds::GroupSettingRange;
 
 const RULES: DynamicConfigValidator = DynamicConfigValidator {
     bounds: ConsumerGroupBounds {
-        session_timeout: ValueRange { least: 40_000, most: 50_000 },
-        heartbeat_interval: ValueRange { least: 1, most: 2 },
-        assignment_interval: ValueRange { least: 0, most: 0 },
+        session_timeout: GroupSettingRange { least: 40_000, most: 50_000 },
+        heartbeat_interval: GroupSettingRange { least: 1, most: 2 },
+        assignment_interval: GroupSettingRange { least: 0, most: 0 },
     },
     log_dirs: Vec::new(),
 };

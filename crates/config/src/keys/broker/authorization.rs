@@ -1,20 +1,20 @@
 //! Lists the configuration keys of authorization and delegation tokens.
 
-use crate::definition::key::{ConfigKey, UpdateMode, class, long, password, text};
+use crate::definition::key::{ConfigKey, ConfigUpdateMode, class, long, password, text};
 use crate::definition::unsupported_reasons::{EXPIRED_TOKENS, NO_POLICIES};
 use crate::definition::value_parsers::{number, put};
 use crate::settings::Config;
-use crate::settings::authorization::Authorization;
+use crate::settings::authorization::AuthorizerMode;
 
 /// All configuration keys of authorization and delegation tokens, with Kafka's defaults.
 pub const KEYS: &[ConfigKey<Config>] = &[
     text("authorizer.class.name")
         .default("")
-        .obeyed(|c: &mut Config, v| put(&mut c.authorization, Authorization::parse(v)))
+        .obeyed(|c: &mut Config, v| put(&mut c.authorization, AuthorizerMode::parse(v)))
         .doc("The Java class that decides which principal may do what. Ottla has its own code in place of Kafka's StandardAuthorizer."),
     class("principal.builder.class")
         .default("org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder")
-        .scope(UpdateMode::PerBroker)
+        .scope(ConfigUpdateMode::PerBroker)
         .only_default(NO_POLICIES)
         .doc("The Java class that derives a client's principal from its authentication."),
     text("security.providers").only_default(NO_POLICIES).doc("Java classes that provide security algorithms."),

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use crate::definition::key::{ConfigKey, UpdateMode, int, list, long, short, text};
+use crate::definition::key::{ConfigKey, ConfigUpdateMode, int, list, long, short, text};
 use crate::definition::unsupported_reasons::{LOAD_BUFFER, NO_GROUP_BUFFERS, NO_GROUP_THREADS, NO_LINGER};
-use crate::definition::validator::Validator;
+use crate::definition::validator::ConfigValueValidator;
 use crate::definition::value_parsers::{millis, number, put};
-use crate::error::InvalidValue;
+use crate::error::InvalidConfigValue;
 use crate::settings::Config;
 use crate::settings::group_coordinator::{assignors, codec, migration_policy, serves_consumer_protocol};
 
@@ -41,7 +41,7 @@ pub const KEYS: &[ConfigKey<Config>] = &[
     int("group.coordinator.cached.buffer.max.bytes")
         .default("1048588")
         .at_least(524_288)
-        .scope(UpdateMode::ClusterWide)
+        .scope(ConfigUpdateMode::ClusterWide)
         .no_effect(NO_GROUP_BUFFERS)
         .doc("The size of the largest write buffer that the coordinator keeps."),
     list("group.coordinator.rebalance.protocols")
@@ -57,7 +57,7 @@ pub const KEYS: &[ConfigKey<Config>] = &[
     int("group.consumer.assignment.interval.ms")
         .default("1000")
         .at_least(0)
-        .scope(UpdateMode::ClusterWide)
+        .scope(ConfigUpdateMode::ClusterWide)
         .obeyed(|c: &mut Config, v| put(&mut c.groups.settings.consumer.assignment_interval, millis(v)))
         .doc("The shortest time between two assignments of a consumer group's partitions."),
     int("group.consumer.max.assignment.interval.ms")
@@ -111,7 +111,7 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .doc("The largest number of members of a consumer group."),
     text("group.consumer.migration.policy")
         .default("bidirectional")
-        .valid(Validator::OneOfAnyCase(&["DISABLED", "DOWNGRADE", "UPGRADE", "BIDIRECTIONAL"]))
+        .valid(ConfigValueValidator::OneOfAnyCase(&["DISABLED", "DOWNGRADE", "UPGRADE", "BIDIRECTIONAL"]))
         .obeyed(|c: &mut Config, v| put(&mut c.groups.settings.consumer.migration, migration_policy(v)))
         .doc("The directions in which a group may change between the classic and the consumer protocol."),
     int("group.consumer.regex.refresh.interval.ms")
@@ -166,6 +166,6 @@ pub const KEYS: &[ConfigKey<Config>] = &[
 ];
 
 /// Parses a number of minutes, the value of a configuration key.
-fn minutes(value: &str) -> Result<Duration, InvalidValue> {
+fn minutes(value: &str) -> Result<Duration, InvalidConfigValue> {
     number(value).map(|minutes: u64| Duration::from_secs(minutes.saturating_mul(60)))
 }

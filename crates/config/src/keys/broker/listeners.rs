@@ -1,7 +1,7 @@
 //! Lists the configuration keys of listeners, connections and requests.
 
 use super::value_parsers::{by_listeners, limits_of_ips, max_idle, protocol, request_budget};
-use crate::definition::key::{ConfigKey, UpdateMode, int, list, long, text};
+use crate::definition::key::{ConfigKey, ConfigUpdateMode, int, list, long, text};
 use crate::definition::unsupported_reasons::{
     NO_PURGATORY, OWN_CONNECTIONS, PARTITION_LIMIT, SYSTEM_BACKLOG, SYSTEM_BUFFERS, TELEMETRY,
 };
@@ -14,7 +14,7 @@ pub const KEYS: &[ConfigKey<Config>] = &[
     list("listeners")
         .default("PLAINTEXT://:9092")
         .own_default(|| "PLAINTEXT://127.0.0.1:9092".to_owned())
-        .scope(UpdateMode::PerBroker)
+        .scope(ConfigUpdateMode::PerBroker)
         .obeyed(|c: &mut Config, v| put(&mut c.unresolved.listeners.listeners, Ok(Some(v.to_owned()))))
         .doc(
             "The addresses on which the node listens: NAME://HOST:PORT entries. Port 0 stands for any free \
@@ -25,7 +25,7 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .doc("The addresses that clients get to connect to, each with the name of its listener."),
     text("listener.security.protocol.map")
         .default("SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT")
-        .scope(UpdateMode::PerBroker)
+        .scope(ConfigUpdateMode::PerBroker)
         .obeyed(|c: &mut Config, v| put(&mut c.unresolved.listeners.protocol_map, Ok(Some(v.to_owned()))))
         .doc("The security protocol of each listener name."),
     list("controller.listener.names")
@@ -62,25 +62,25 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .default("2147483647")
         .own_default(|| "10000".to_owned())
         .at_least(0)
-        .scope(UpdateMode::ClusterWide)
+        .scope(ConfigUpdateMode::ClusterWide)
         .obeyed(|c: &mut Config, v| put(&mut c.connections.max, number(v)))
         .doc("The largest number of open connections."),
     int(connection_limits::OF_EACH_ADDRESS)
         .default("2147483647")
         .own_default(|| "10000".to_owned())
         .at_least(0)
-        .scope(UpdateMode::ClusterWide)
+        .scope(ConfigUpdateMode::ClusterWide)
         .obeyed(|c: &mut Config, v| put(&mut c.connections.max_per_ip, number(v)))
         .doc("The largest number of open connections from one address."),
     text(connection_limits::OF_ADDRESSES)
         .default("")
-        .scope(UpdateMode::ClusterWide)
+        .scope(ConfigUpdateMode::ClusterWide)
         .obeyed(|c: &mut Config, v| put(&mut c.connections.max_of_ip, limits_of_ips(v)))
         .doc("Other limits than max.connections.per.ip for single addresses."),
     int(connection_limits::RATE)
         .default("2147483647")
         .at_least(0)
-        .scope(UpdateMode::ClusterWide)
+        .scope(ConfigUpdateMode::ClusterWide)
         .obeyed(|c: &mut Config, v| put(&mut c.connections.rate, number(v)))
         .doc("The largest number of new connections per second."),
     long("queued.max.request.bytes")

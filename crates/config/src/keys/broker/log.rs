@@ -2,14 +2,14 @@
 //! topics are described in `topic.rs`.
 
 use super::value_parsers::{HOUR_MS, MINUTE_MS, hours, optional, retention};
-use crate::definition::key::{ConfigKey, UpdateMode, double, flag, int, long};
+use crate::definition::key::{ConfigKey, ConfigUpdateMode, double, flag, int, long};
 use crate::definition::value_parsers::{boolean, decimal, millis, number, put};
 use crate::settings::Config;
 
 /// All configuration keys of logs, with Kafka's defaults, except those that `topic.rs` describes.
 pub const KEYS: &[ConfigKey<Config>] = &[
     long("log.flush.interval.ms")
-        .scope(UpdateMode::ClusterWide)
+        .scope(ConfigUpdateMode::ClusterWide)
         .obeyed(|c: &mut Config, v| put(&mut c.unresolved.times.flush_ms, optional(v, 0)))
         .doc("The longest time until a record is flushed to disk. The default of flush.ms for topics."),
     long("log.flush.scheduler.interval.ms")
@@ -45,7 +45,7 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .obeyed(|c: &mut Config, v| put(&mut c.unresolved.times.retention_minutes, retention(v, MINUTE_MS)))
         .doc("The time for which records are kept, if log.retention.ms isn't set."),
     long("log.retention.ms")
-        .scope(UpdateMode::ClusterWide)
+        .scope(ConfigUpdateMode::ClusterWide)
         .obeyed(|c: &mut Config, v| put(&mut c.unresolved.times.retention_ms, retention(v, 1)))
         .doc("The time for which records are kept; -1 for no limit. The default of retention.ms for topics."),
     int("log.roll.hours")
@@ -54,7 +54,7 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .obeyed(|c: &mut Config, v| put(&mut c.unresolved.times.roll_hours, hours(v)))
         .doc("The age at which a segment ends, if log.roll.ms isn't set."),
     long("log.roll.ms")
-        .scope(UpdateMode::ClusterWide)
+        .scope(ConfigUpdateMode::ClusterWide)
         .obeyed(|c: &mut Config, v| put(&mut c.unresolved.times.roll_ms, optional(v, 1)))
         .doc("The age at which a segment ends, even if it isn't full. The default of segment.ms for topics."),
     int("log.roll.jitter.hours")
@@ -63,7 +63,7 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .obeyed(|c: &mut Config, v| put(&mut c.unresolved.times.jitter_hours, hours(v)))
         .doc("The largest random time by which a segment ends earlier, if log.roll.jitter.ms isn't set."),
     long("log.roll.jitter.ms")
-        .scope(UpdateMode::ClusterWide)
+        .scope(ConfigUpdateMode::ClusterWide)
         .obeyed(|c: &mut Config, v| put(&mut c.unresolved.times.jitter_ms, optional(v, 0)))
         .doc(
             "The largest random time by which a segment ends earlier. The default of segment.jitter.ms for \
@@ -72,7 +72,7 @@ pub const KEYS: &[ConfigKey<Config>] = &[
     int("producer.id.expiration.ms")
         .default("86400000")
         .at_least(1)
-        .scope(UpdateMode::ClusterWide)
+        .scope(ConfigUpdateMode::ClusterWide)
         .obeyed(|c: &mut Config, v| put(&mut c.topic_defaults.producer_id_expiration_ms, number(v)))
         .doc("The time after which a log forgets an inactive idempotent producer."),
     int("producer.id.expiration.check.interval.ms")
@@ -91,34 +91,34 @@ pub const KEYS: &[ConfigKey<Config>] = &[
     long("log.cleaner.backoff.ms")
         .default("15000")
         .at_least(0)
-        .scope(UpdateMode::ClusterWide)
+        .scope(ConfigUpdateMode::ClusterWide)
         .obeyed(|c: &mut Config, v| put(&mut c.cleaner.backoff, millis(v)))
         .doc("The time for which the log cleaner sleeps when no log needs it."),
     long("log.cleaner.dedupe.buffer.size")
         .default("134217728")
-        .scope(UpdateMode::ClusterWide)
+        .scope(ConfigUpdateMode::ClusterWide)
         .obeyed(|c: &mut Config, v| put(&mut c.cleaner.dedupe_bytes, number(v)))
         .doc("The memory of the log cleaner for keys. With more keys, a log takes several compactions."),
     double("log.cleaner.io.buffer.load.factor")
         .default("0.9")
-        .scope(UpdateMode::ClusterWide)
+        .scope(ConfigUpdateMode::ClusterWide)
         .obeyed(|c: &mut Config, v| put(&mut c.cleaner.load_factor, decimal(v)))
         .doc("The part of the memory for keys that the log cleaner fills."),
     int("log.cleaner.io.buffer.size")
         .default("524288")
         .at_least(0)
-        .scope(UpdateMode::ClusterWide)
+        .scope(ConfigUpdateMode::ClusterWide)
         .obeyed(|c: &mut Config, v| put(&mut c.cleaner.buffer_bytes, number(v)))
         .doc("The memory of the log cleaner for records."),
     double("log.cleaner.io.max.bytes.per.second")
         .default("1.7976931348623157E308")
-        .scope(UpdateMode::ClusterWide)
+        .scope(ConfigUpdateMode::ClusterWide)
         .obeyed(|c: &mut Config, v| put(&mut c.cleaner.bytes_per_second, decimal(v)))
         .doc("The largest number of bytes per second that the log cleaner reads and writes."),
     int("log.cleaner.threads")
         .default("1")
         .at_least(0)
-        .scope(UpdateMode::ClusterWide)
+        .scope(ConfigUpdateMode::ClusterWide)
         .obeyed(|c: &mut Config, v| put(&mut c.cleaner.threads, number(v)))
         .doc("The number of threads of the log cleaner."),
 ];

@@ -1,6 +1,6 @@
 //! Lists the configuration keys of metrics and quotas.
 
-use crate::definition::key::{ConfigKey, UpdateMode, class, int, list, long, text};
+use crate::definition::key::{ConfigKey, ConfigUpdateMode, class, int, list, long, text};
 use crate::definition::unsupported_reasons::{NO_JVM, NO_POLICIES, ONE_MOVE, ONE_RATE_WINDOW};
 use crate::definition::value_parsers::{number, put};
 use crate::settings::Config;
@@ -19,7 +19,7 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .doc("Java classes that report the broker's older metrics."),
     list("metric.reporters")
         .default("org.apache.kafka.common.metrics.JmxReporter")
-        .scope(UpdateMode::ClusterWide)
+        .scope(ConfigUpdateMode::ClusterWide)
         .no_effect(NO_JVM)
         .doc("Java classes that report metrics."),
     int("metrics.num.samples")
@@ -80,21 +80,21 @@ pub const KEYS: &[ConfigKey<Config>] = &[
     long(LEADER_RATE)
         .default("9223372036854775807")
         .at_least(0)
-        .scope(UpdateMode::RunTime)
+        .scope(ConfigUpdateMode::RunTime)
         .internal()
         .obeyed(|c: &mut Config, v| put(&mut c.replication.rates.leader, number(v)))
         .doc("The largest number of bytes per second that leaders on this broker send to throttled replicas."),
     long(FOLLOWER_RATE)
         .default("9223372036854775807")
         .at_least(0)
-        .scope(UpdateMode::RunTime)
+        .scope(ConfigUpdateMode::RunTime)
         .internal()
         .obeyed(|c: &mut Config, v| put(&mut c.replication.rates.follower, number(v)))
         .doc("The largest number of bytes per second that throttled replicas on this broker fetch."),
     long("replica.alter.log.dirs.io.max.bytes.per.second")
         .default("9223372036854775807")
         .at_least(0)
-        .scope(UpdateMode::RunTime)
+        .scope(ConfigUpdateMode::RunTime)
         .internal()
         .no_effect(ONE_MOVE)
         .doc("The largest number of bytes per second that moves between log directories copy."),

@@ -3,7 +3,7 @@
 use record::BrokerId;
 
 use super::value_parsers::{cores_text, directories, directory, loops, older_id};
-use crate::definition::key::{ConfigKey, UpdateMode, flag, int, list, long, text};
+use crate::definition::key::{ConfigKey, ConfigUpdateMode, flag, int, list, long, text};
 use crate::definition::unsupported_reasons::{LOOPS, NO_STAGES, NO_UNSTABLE, ONE_MOVE, OWN_METADATA};
 use crate::definition::value_parsers::{number, put};
 use crate::settings::Config;
@@ -39,7 +39,7 @@ pub const KEYS: &[ConfigKey<Config>] = &[
     ),
     list("cordoned.log.dirs")
         .default("")
-        .scope(UpdateMode::PerBroker)
+        .scope(ConfigUpdateMode::PerBroker)
         .obeyed(|c: &mut Config, v| put(&mut c.cordoned_log_dirs, Ok(entries(v))))
         .doc("The directories that get no new partitions; * for all of them."),
     text("metadata.log.dir")
@@ -48,20 +48,20 @@ pub const KEYS: &[ConfigKey<Config>] = &[
     int("background.threads")
         .default("10")
         .at_least(1)
-        .scope(UpdateMode::ClusterWide)
+        .scope(ConfigUpdateMode::ClusterWide)
         .no_effect(LOOPS)
         .doc("The number of threads for background tasks."),
     int("num.io.threads")
         .default("8")
         .at_least(1)
-        .scope(UpdateMode::ClusterWide)
+        .scope(ConfigUpdateMode::ClusterWide)
         .no_effect(LOOPS)
         .doc("The number of threads that process requests."),
     int("num.network.threads")
         .default("3")
         .own_default(cores_text)
         .at_least(1)
-        .scope(UpdateMode::ClusterWide)
+        .scope(ConfigUpdateMode::ClusterWide)
         .obeyed(|c: &mut Config, v| put(&mut c.loops, loops(v)))
         .doc(
             "The number of event loops. Each is a thread that reads requests, processes them and sends the \
@@ -71,7 +71,7 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .default("2")
         .own_default(cores_text)
         .at_least(1)
-        .scope(UpdateMode::ClusterWide)
+        .scope(ConfigUpdateMode::ClusterWide)
         .obeyed(|c: &mut Config, v| put(&mut c.recovery_threads, number(v)))
         .doc("The number of threads that open logs at startup."),
     int("num.replica.alter.log.dirs.threads")
@@ -119,7 +119,7 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .doc("Allows feature levels that may still change."),
     list("config.providers")
         .default("")
-        .scope(UpdateMode::ClusterWide)
+        .scope(ConfigUpdateMode::ClusterWide)
         .obeyed(|_: &mut Config, _| Ok(()))
         .doc("The names of Java classes that fill in values from other sources, such as secret stores."),
 ];

@@ -3,9 +3,9 @@
 
 use metadata::decide::AlterConfigs;
 
-use crate::definition::key::{ConfigKey, UpdateMode, flag, long, text};
+use crate::definition::key::{ConfigKey, ConfigUpdateMode, flag, long, text};
 use crate::definition::value_parsers::{millis, number, put};
-use crate::error::InvalidValue;
+use crate::error::InvalidConfigValue;
 use crate::settings::Config;
 
 /// The name of the configuration key for the time in which each old segment is checked once.
@@ -39,14 +39,14 @@ pub const KEYS: &[ConfigKey<Config>] = &[
              defaults for new topics. Empty: there is none.",
         ),
     // `effective_settings::flag` reads the value.
-    flag(AlterConfigs::AUTO_MIN_IN_SYNC).default("true").scope(UpdateMode::ClusterWide).internal().obeyed(|_, _| Ok(())).doc(
+    flag(AlterConfigs::AUTO_MIN_IN_SYNC).default("true").scope(ConfigUpdateMode::ClusterWide).internal().obeyed(|_, _| Ok(())).doc(
         "Gives a new topic with three or more replicas min.insync.replicas=2 as its own config, unless somebody has set \
          that key for the topic or for the brokers. Setting min.insync.replicas=1 for all brokers at run time turns this off.",
     ),
     long(SCRUB_INTERVAL)
         .default("1209600000")
         .at_least(0)
-        .scope(UpdateMode::ClusterWide)
+        .scope(ConfigUpdateMode::ClusterWide)
         .internal()
         .obeyed(|c: &mut Config, v| put(&mut c.scrub_interval, millis(v)))
         .doc(
@@ -65,12 +65,14 @@ pub const KEYS: &[ConfigKey<Config>] = &[
 ];
 
 /// Reads the name of a topic that isn't internal; an empty text stands for none.
-fn topic_name(value: &str) -> Result<Option<String>, InvalidValue> {
+fn topic_name(value: &str) -> Result<Option<String>, InvalidConfigValue> {
     let name = value.trim();
     match metadata::check_topic_name(name) {
         _ if name.is_empty() => Ok(None),
-        Ok(()) if name.starts_with("__") => Err(InvalidValue::new("The topics whose names begin with __ are internal")),
+        Ok(()) if name.starts_with("__") => {
+            Err(InvalidConfigValue::new("The topics whose names begin with __ are internal"))
+        }
         Ok(()) => Ok(Some(name.to_owned())),
-        Err(error) => Err(InvalidValue::new(error.told(name))),
+        Err(error) => Err(InvalidConfigValue::new(error.told(name))),
     }
 }

@@ -1,6 +1,6 @@
 //! Lists the configuration keys of replication and leadership between brokers.
 
-use crate::definition::key::{ConfigKey, UpdateMode, flag, int, long, text};
+use crate::definition::key::{ConfigKey, ConfigUpdateMode, flag, int, long, text};
 use crate::definition::unsupported_reasons::{NO_CALLS, OTHER_CHECKPOINTS, SYSTEM_BUFFERS, UNCLEAN_AT_ONCE};
 use crate::definition::value_parsers::{boolean, millis, number, put};
 use crate::settings::Config;
@@ -31,7 +31,7 @@ pub const KEYS: &[ConfigKey<Config>] = &[
     int("num.replica.fetchers")
         .default("1")
         .at_least(1)
-        .scope(UpdateMode::ClusterWide)
+        .scope(ConfigUpdateMode::ClusterWide)
         .obeyed(|c: &mut Config, v| put(&mut c.replication.threads, number(v)))
         .doc("The number of threads per log directory that fetch from other brokers, each with its own connections."),
     int("replica.fetch.backoff.ms")

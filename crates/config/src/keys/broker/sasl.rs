@@ -2,13 +2,15 @@
 //! key sets the value for one mechanism of one listener.
 
 use super::value_parsers::by_listeners;
-use crate::definition::key::{ConfigKey, UpdateMode, class, double, flag, int, list, long, password, short, text};
+use crate::definition::key::{
+    ConfigKey, ConfigUpdateMode, class, double, flag, int, list, long, password, short, text,
+};
 use crate::definition::unsupported_reasons::{
     NO_KERBEROS, NO_POLICIES, NO_REFRESH, NO_SCOPES, NO_TOKEN_LOGINS, OWN_PAUSES,
 };
-use crate::definition::validator::Validator;
+use crate::definition::validator::ConfigValueValidator;
 use crate::definition::value_parsers::{number, put};
-use crate::error::InvalidValue;
+use crate::error::InvalidConfigValue;
 use crate::settings::Config;
 
 /// The mechanisms that Ottla serves.
@@ -19,33 +21,33 @@ const KERBEROS: &str = "GSSAPI";
 const TOKEN_CHECKER: &str = "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler";
 
 /// Checks a list of mechanisms. Accepts Kafka's default alone, which matters only where clients log in.
-fn mechanisms(value: &str) -> Result<(), InvalidValue> {
+fn mechanisms(value: &str) -> Result<(), InvalidConfigValue> {
     let names: Vec<&str> = value.split(',').map(str::trim).collect();
     if names == [KERBEROS] { Ok(()) } else { names.into_iter().try_for_each(served) }
 }
 
-fn mechanism(value: &str) -> Result<(), InvalidValue> {
+fn mechanism(value: &str) -> Result<(), InvalidConfigValue> {
     match value.trim() {
         KERBEROS => Ok(()),
-        "OAUTHBEARER" => Err(InvalidValue::new(NO_TOKEN_LOGINS)),
+        "OAUTHBEARER" => Err(InvalidConfigValue::new(NO_TOKEN_LOGINS)),
         name => served(name),
     }
 }
 
-fn served(name: &str) -> Result<(), InvalidValue> {
+fn served(name: &str) -> Result<(), InvalidConfigValue> {
     match name {
-        KERBEROS => Err(InvalidValue::new(NO_KERBEROS)),
-        "" => Err(InvalidValue::new(format!("a listener with logins needs some of {}", SERVED.join(", ")))),
+        KERBEROS => Err(InvalidConfigValue::new(NO_KERBEROS)),
+        "" => Err(InvalidConfigValue::new(format!("a listener with logins needs some of {}", SERVED.join(", ")))),
         _ if SERVED.contains(&name) => Ok(()),
-        _ => Err(InvalidValue::new(format!("{name} is none of {}", SERVED.join(", ")))),
+        _ => Err(InvalidConfigValue::new(format!("{name} is none of {}", SERVED.join(", ")))),
     }
 }
 
 /// Accepts Kafka's class that checks signed tokens, because Ottla always does that.
-fn token_checker(class: &str) -> Result<(), InvalidValue> {
+fn token_checker(class: &str) -> Result<(), InvalidConfigValue> {
     match class.trim() {
         "" | TOKEN_CHECKER => Ok(()),
-        _ => Err(InvalidValue::new(format!("{NO_POLICIES}. For OAUTHBEARER it does what {TOKEN_CHECKER} does"))),
+        _ => Err(InvalidConfigValue::new(format!("{NO_POLICIES}. For OAUTHBEARER it does what {TOKEN_CHECKER} does"))),
     }
 }
 
@@ -56,41 +58,41 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .doc("The Java class that gives a SASL client its credentials."),
     list("sasl.enabled.mechanisms")
         .default("GSSAPI")
-        .scope(UpdateMode::PerBroker)
+        .scope(ConfigUpdateMode::PerBroker)
         .own_default(|| "SCRAM-SHA-256,SCRAM-SHA-512".to_owned())
         .obeyed(|_: &mut Config, v| mechanisms(v))
         .doc("The SASL mechanisms that clients may use."),
     password("sasl.jaas.config")
-        .scope(UpdateMode::PerBroker)
+        .scope(ConfigUpdateMode::PerBroker)
         .obeyed(by_listeners)
         .doc("The login configuration for SASL, in the format of JAAS."),
     text("sasl.kerberos.kinit.cmd")
         .default("/usr/bin/kinit")
-        .scope(UpdateMode::PerBroker)
+        .scope(ConfigUpdateMode::PerBroker)
         .no_effect(NO_KERBEROS)
         .doc("The path of the program kinit."),
     long("sasl.kerberos.min.time.before.relogin")
         .default("60000")
-        .scope(UpdateMode::PerBroker)
+        .scope(ConfigUpdateMode::PerBroker)
         .no_effect(NO_KERBEROS)
         .doc("The shortest time in milliseconds between two Kerberos logins."),
     list("sasl.kerberos.principal.to.local.rules")
         .default("DEFAULT")
-        .scope(UpdateMode::PerBroker)
+        .scope(ConfigUpdateMode::PerBroker)
         .no_effect(NO_KERBEROS)
         .doc("Rules that shorten a Kerberos principal to a user name."),
     text("sasl.kerberos.service.name")
-        .scope(UpdateMode::PerBroker)
+        .scope(ConfigUpdateMode::PerBroker)
         .no_effect(NO_KERBEROS)
         .doc("The Kerberos name of the broker's service."),
     double("sasl.kerberos.ticket.renew.jitter")
         .default("0.05")
-        .scope(UpdateMode::PerBroker)
+        .scope(ConfigUpdateMode::PerBroker)
         .no_effect(NO_KERBEROS)
         .doc("The random part of the time until a Kerberos ticket is renewed."),
     double("sasl.kerberos.ticket.renew.window.factor")
         .default("0.8")
-        .scope(UpdateMode::PerBroker)
+        .scope(ConfigUpdateMode::PerBroker)
         .no_effect(NO_KERBEROS)
         .doc("The part of a Kerberos ticket's lifetime after which it is renewed."),
     class("sasl.login.callback.handler.class")
@@ -105,22 +107,22 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .doc("The longest time until the authentication provider responds."),
     short("sasl.login.refresh.buffer.seconds")
         .default("300")
-        .scope(UpdateMode::PerBroker)
+        .scope(ConfigUpdateMode::PerBroker)
         .no_effect(NO_REFRESH)
         .doc("The time before a credential expires in which it isn't refreshed by choice."),
     short("sasl.login.refresh.min.period.seconds")
         .default("60")
-        .scope(UpdateMode::PerBroker)
+        .scope(ConfigUpdateMode::PerBroker)
         .no_effect(NO_REFRESH)
         .doc("The shortest time between two refreshes of a credential."),
     double("sasl.login.refresh.window.factor")
         .default("0.8")
-        .scope(UpdateMode::PerBroker)
+        .scope(ConfigUpdateMode::PerBroker)
         .no_effect(NO_REFRESH)
         .doc("The part of a credential's lifetime after which it is refreshed."),
     double("sasl.login.refresh.window.jitter")
         .default("0.05")
-        .scope(UpdateMode::PerBroker)
+        .scope(ConfigUpdateMode::PerBroker)
         .no_effect(NO_REFRESH)
         .doc("The random part of the time until a credential is refreshed."),
     long("sasl.login.retry.backoff.max.ms")
@@ -138,13 +140,13 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .doc("The SASL mechanism for connections to controllers."),
     text("sasl.mechanism.inter.broker.protocol")
         .default("GSSAPI")
-        .scope(UpdateMode::PerBroker)
+        .scope(ConfigUpdateMode::PerBroker)
         .own_default(|| "SCRAM-SHA-512".to_owned())
         .obeyed(|_: &mut Config, v| mechanism(v))
         .doc("The SASL mechanism for connections between brokers."),
     text("sasl.oauthbearer.assertion.algorithm")
         .default("RS256")
-        .valid(Validator::OneOfAnyCase(&["ES256", "RS256"]))
+        .valid(ConfigValueValidator::OneOfAnyCase(&["ES256", "RS256"]))
         .no_effect(NO_TOKEN_LOGINS)
         .doc("The algorithm that signs OAuth assertions."),
     text("sasl.oauthbearer.assertion.claim.aud").no_effect(NO_TOKEN_LOGINS).doc("The audience in an OAuth assertion."),

@@ -1,6 +1,6 @@
 //! Lists the configuration keys of share groups (KIP-932), which Ottla doesn't have yet.
 
-use crate::definition::key::{ConfigKey, UpdateMode, int, list, short, text};
+use crate::definition::key::{ConfigKey, ConfigUpdateMode, int, list, short, text};
 use crate::definition::unsupported_reasons::NO_SHARE;
 use crate::settings::Config;
 
@@ -13,7 +13,7 @@ pub const KEYS: &[ConfigKey<Config>] = &[
     int("group.share.assignment.interval.ms")
         .default("1000")
         .at_least(0)
-        .scope(UpdateMode::ClusterWide)
+        .scope(ConfigUpdateMode::ClusterWide)
         .no_effect(NO_SHARE)
         .doc("The shortest time between two assignments of a share group's partitions."),
     int("group.share.max.assignment.interval.ms")
@@ -129,7 +129,7 @@ pub const KEYS: &[ConfigKey<Config>] = &[
     int("share.coordinator.cached.buffer.max.bytes")
         .default("1048588")
         .at_least(524_288)
-        .scope(UpdateMode::ClusterWide)
+        .scope(ConfigUpdateMode::ClusterWide)
         .no_effect(NO_SHARE)
         .doc("The size of the largest write buffer that the coordinator keeps."),
     int("share.coordinator.cold.partition.snapshot.interval.ms")

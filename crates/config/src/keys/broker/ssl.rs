@@ -2,7 +2,7 @@
 //! a single listener.
 
 use super::value_parsers::by_listeners;
-use crate::definition::key::{ConfigKey, UpdateMode, class, flag, list, password, text};
+use crate::definition::key::{ConfigKey, ConfigUpdateMode, class, flag, list, password, text};
 use crate::definition::unsupported_reasons::{ENABLED_PROTOCOLS, NO_ENGINES, STORE_FORMAT};
 use crate::settings::Config;
 
@@ -18,57 +18,57 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .doc("Allows a new certificate with other alternative names."),
     list("ssl.cipher.suites")
         .default("")
-        .scope(UpdateMode::PerBroker)
+        .scope(ConfigUpdateMode::PerBroker)
         .obeyed(by_listeners)
         .doc("The cipher suites that connections may use."),
     text("ssl.client.auth")
         .default("none")
         .one_of(&["required", "requested", "none"])
-        .scope(UpdateMode::PerBroker)
+        .scope(ConfigUpdateMode::PerBroker)
         .obeyed(by_listeners)
         .doc("The authentication of clients by certificate: required, requested, or none."),
     list("ssl.enabled.protocols")
         .default("TLSv1.2,TLSv1.3")
-        .scope(UpdateMode::PerBroker)
+        .scope(ConfigUpdateMode::PerBroker)
         .obeyed(by_listeners)
         .doc("The versions of TLS that connections may use."),
     text("ssl.endpoint.identification.algorithm")
         .default("https")
-        .scope(UpdateMode::PerBroker)
+        .scope(ConfigUpdateMode::PerBroker)
         .obeyed(by_listeners)
         .doc("The check of the host names in the certificates of other nodes; empty turns it off."),
     class("ssl.engine.factory.class")
-        .scope(UpdateMode::PerBroker)
+        .scope(ConfigUpdateMode::PerBroker)
         .only_default(NO_ENGINES)
         .doc("A Java class that creates TLS connections."),
     password("ssl.key.password")
-        .scope(UpdateMode::PerBroker)
+        .scope(ConfigUpdateMode::PerBroker)
         .obeyed(by_listeners)
         .doc("The password of the private key."),
     text("ssl.keymanager.algorithm")
         .default("SunX509")
-        .scope(UpdateMode::PerBroker)
+        .scope(ConfigUpdateMode::PerBroker)
         .no_effect(NO_ENGINES)
         .doc("The algorithm of Java's key manager."),
     password("ssl.keystore.certificate.chain")
-        .scope(UpdateMode::PerBroker)
+        .scope(ConfigUpdateMode::PerBroker)
         .obeyed(by_listeners)
         .doc("The certificate chain of this broker, in PEM."),
     password("ssl.keystore.key")
-        .scope(UpdateMode::PerBroker)
+        .scope(ConfigUpdateMode::PerBroker)
         .obeyed(by_listeners)
         .doc("The private key of this broker, in PEM."),
     text("ssl.keystore.location")
-        .scope(UpdateMode::PerBroker)
+        .scope(ConfigUpdateMode::PerBroker)
         .obeyed(by_listeners)
         .doc("The path of the file with the private key and the certificate chain."),
     password("ssl.keystore.password")
-        .scope(UpdateMode::PerBroker)
+        .scope(ConfigUpdateMode::PerBroker)
         .obeyed(by_listeners)
         .doc("The password of the file in ssl.keystore.location."),
     text("ssl.keystore.type")
         .default("JKS")
-        .scope(UpdateMode::PerBroker)
+        .scope(ConfigUpdateMode::PerBroker)
         .no_effect(STORE_FORMAT)
         .doc("The format of the file in ssl.keystore.location."),
     text("ssl.principal.mapping.rules")
@@ -77,37 +77,37 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .doc("Rules that shorten the distinguished name of a client's certificate to a principal."),
     text("ssl.protocol")
         .default("TLSv1.3")
-        .scope(UpdateMode::PerBroker)
+        .scope(ConfigUpdateMode::PerBroker)
         .no_effect(ENABLED_PROTOCOLS)
         .doc("The version of TLS that connections use by default."),
     text("ssl.provider")
-        .scope(UpdateMode::PerBroker)
+        .scope(ConfigUpdateMode::PerBroker)
         .no_effect(NO_ENGINES)
         .doc("The name of the Java security provider for TLS."),
     text("ssl.secure.random.implementation")
-        .scope(UpdateMode::PerBroker)
+        .scope(ConfigUpdateMode::PerBroker)
         .no_effect(NO_ENGINES)
         .doc("The name of Java's random number generator for TLS."),
     text("ssl.trustmanager.algorithm")
         .default("PKIX")
-        .scope(UpdateMode::PerBroker)
+        .scope(ConfigUpdateMode::PerBroker)
         .no_effect(NO_ENGINES)
         .doc("The algorithm of Java's trust manager."),
     password("ssl.truststore.certificates")
-        .scope(UpdateMode::PerBroker)
+        .scope(ConfigUpdateMode::PerBroker)
         .obeyed(by_listeners)
         .doc("The trusted certificates, in PEM."),
     text("ssl.truststore.location")
-        .scope(UpdateMode::PerBroker)
+        .scope(ConfigUpdateMode::PerBroker)
         .obeyed(by_listeners)
         .doc("The path of the file with the trusted certificates."),
     password("ssl.truststore.password")
-        .scope(UpdateMode::PerBroker)
+        .scope(ConfigUpdateMode::PerBroker)
         .obeyed(by_listeners)
         .doc("The password of the file in ssl.truststore.location."),
     text("ssl.truststore.type")
         .default("JKS")
-        .scope(UpdateMode::PerBroker)
+        .scope(ConfigUpdateMode::PerBroker)
         .no_effect(STORE_FORMAT)
         .doc("The format of the file in ssl.truststore.location."),
 ];

@@ -1,6 +1,6 @@
 //! Lists the configuration keys of streams groups (KIP-1071), which Ottla doesn't have yet.
 
-use crate::definition::key::{ConfigKey, UpdateMode, int};
+use crate::definition::key::{ConfigKey, ConfigUpdateMode, int};
 use crate::definition::unsupported_reasons::NO_STREAMS;
 use crate::settings::Config;
 
@@ -9,7 +9,7 @@ pub const KEYS: &[ConfigKey<Config>] = &[
     int("group.streams.assignment.interval.ms")
         .default("1000")
         .at_least(0)
-        .scope(UpdateMode::ClusterWide)
+        .scope(ConfigUpdateMode::ClusterWide)
         .no_effect(NO_STREAMS)
         .doc("The shortest time between two assignments of a streams group's tasks."),
     int("group.streams.max.assignment.interval.ms")

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::*;
-use crate::definition::validator::{ConfigType, Validator};
+use crate::definition::validator::{ConfigType, ConfigValueValidator};
 use crate::keys::{client_metrics, group};
 
 /// The names of the configuration keys with another default than Kafka's: Ottla listens on loopback only, keeps its
@@ -48,10 +48,10 @@ fn ours(info: &ConfigKeyInfo) -> (String, String, String) {
         Some(default) => default,
     };
     let scope = match info.scope {
-        UpdateMode::ReadOnly => "read-only",
-        UpdateMode::PerBroker => "per-broker",
-        UpdateMode::ClusterWide => "cluster-wide",
-        UpdateMode::RunTime => "dynamic",
+        ConfigUpdateMode::ReadOnly => "read-only",
+        ConfigUpdateMode::PerBroker => "per-broker",
+        ConfigUpdateMode::ClusterWide => "cluster-wide",
+        ConfigUpdateMode::RunTime => "dynamic",
     };
     let scope = format!("{}{scope}", if info.internal { "internal " } else { "" });
     (info.kind.name().to_owned(), default.to_owned(), scope)
@@ -68,9 +68,9 @@ fn compare(resource: &str, info: impl Iterator<Item = ConfigKeyInfo>) {
 
 #[test]
 fn all_keys_have_kafkas_names_types_defaults_and_scopes() {
-    let is_kafkas = |info: &ConfigKeyInfo| info.scope != UpdateMode::RunTime && !info.name.starts_with(OWN);
+    let is_kafkas = |info: &ConfigKeyInfo| info.scope != ConfigUpdateMode::RunTime && !info.name.starts_with(OWN);
     compare("broker", all().map(|key| key.info()).filter(is_kafkas));
-    compare("topic", topic::KEYS.iter().map(|key| ConfigKeyInfo { scope: UpdateMode::RunTime, ..key.info }));
+    compare("topic", topic::KEYS.iter().map(|key| ConfigKeyInfo { scope: ConfigUpdateMode::RunTime, ..key.info }));
     compare("group", group::KEYS.iter().map(|key| key.info));
     compare("metrics", client_metrics::KEYS.iter().map(|key| key.info));
 }
@@ -95,11 +95,11 @@ fn every_key_refuses_values_of_another_type_or_out_of_bounds() {
             }
             _ => continue,
         };
-        if let Validator::AtLeast(least) | Validator::Between(least, _) = info.valid {
+        if let ConfigValueValidator::AtLeast(least) | ConfigValueValidator::Between(least, _) = info.valid {
             refuses(&(least - 1).to_string());
             assert!(info.check(&least.to_string()).is_ok(), "{}", info.name);
         }
-        if let Validator::Between(_, most) = info.valid {
+        if let ConfigValueValidator::Between(_, most) = info.valid {
             refuses(&(most + 1).to_string());
             assert!(info.check(&most.to_string()).is_ok(), "{}", info.name);
         }

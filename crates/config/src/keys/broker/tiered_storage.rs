@@ -1,33 +1,33 @@
 //! Lists the configuration keys of tiered storage, which Ottla doesn't have yet.
 
-use crate::definition::key::{ConfigKey, UpdateMode, double, flag, int, long, text};
+use crate::definition::key::{ConfigKey, ConfigUpdateMode, double, flag, int, long, text};
 use crate::definition::unsupported_reasons::NO_REMOTE;
-use crate::definition::validator::Validator;
+use crate::definition::validator::ConfigValueValidator;
 use crate::settings::Config;
 
 /// All configuration keys of tiered storage, with Kafka's defaults.
 pub const KEYS: &[ConfigKey<Config>] = &[
     flag("follower.fetch.last.tiered.offset.enable")
         .default("false")
-        .scope(UpdateMode::ClusterWide)
+        .scope(ConfigUpdateMode::ClusterWide)
         .no_effect(NO_REMOTE)
         .doc("Lets a new replica begin after the records that are in remote storage."),
     int("remote.fetch.max.wait.ms")
         .default("500")
         .at_least(1)
-        .scope(UpdateMode::ClusterWide)
+        .scope(ConfigUpdateMode::ClusterWide)
         .no_effect(NO_REMOTE)
         .doc("The longest time that a fetch waits for remote storage."),
     long("remote.list.offsets.request.timeout.ms")
         .default("30000")
         .at_least(1)
-        .scope(UpdateMode::ClusterWide)
+        .scope(ConfigUpdateMode::ClusterWide)
         .no_effect(NO_REMOTE)
         .doc("The longest time that a lookup of an offset waits for remote storage."),
     long("remote.log.index.file.cache.total.size.bytes")
         .default("1073741824")
         .at_least(1)
-        .scope(UpdateMode::ClusterWide)
+        .scope(ConfigUpdateMode::ClusterWide)
         .no_effect(NO_REMOTE)
         .doc("The disk space for copies of remote indexes."),
     long("remote.log.index.file.cache.ttl.ms")
@@ -39,13 +39,13 @@ pub const KEYS: &[ConfigKey<Config>] = &[
     int("remote.log.manager.copier.thread.pool.size")
         .default("10")
         .at_least(1)
-        .scope(UpdateMode::ClusterWide)
+        .scope(ConfigUpdateMode::ClusterWide)
         .no_effect(NO_REMOTE)
         .doc("The number of threads that copy segments to remote storage."),
     long("remote.log.manager.copy.max.bytes.per.second")
         .default("9223372036854775807")
         .at_least(1)
-        .scope(UpdateMode::ClusterWide)
+        .scope(ConfigUpdateMode::ClusterWide)
         .no_effect(NO_REMOTE)
         .doc("The largest number of bytes per second that are copied to remote storage."),
     int("remote.log.manager.copy.quota.window.num")
@@ -61,13 +61,13 @@ pub const KEYS: &[ConfigKey<Config>] = &[
     int("remote.log.manager.expiration.thread.pool.size")
         .default("10")
         .at_least(1)
-        .scope(UpdateMode::ClusterWide)
+        .scope(ConfigUpdateMode::ClusterWide)
         .no_effect(NO_REMOTE)
         .doc("The number of threads that delete expired segments in remote storage."),
     long("remote.log.manager.fetch.max.bytes.per.second")
         .default("9223372036854775807")
         .at_least(1)
-        .scope(UpdateMode::ClusterWide)
+        .scope(ConfigUpdateMode::ClusterWide)
         .no_effect(NO_REMOTE)
         .doc("The largest number of bytes per second that are read from remote storage."),
     int("remote.log.manager.fetch.quota.window.num")
@@ -83,7 +83,7 @@ pub const KEYS: &[ConfigKey<Config>] = &[
     int("remote.log.manager.follower.thread.pool.size")
         .default("2")
         .at_least(1)
-        .scope(UpdateMode::ClusterWide)
+        .scope(ConfigUpdateMode::ClusterWide)
         .no_effect(NO_REMOTE)
         .doc("The number of threads for followers of partitions with tiered storage."),
     long("remote.log.manager.task.interval.ms")
@@ -105,7 +105,7 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .doc("The longest time between a failure of a task of tiered storage and its repetition."),
     double("remote.log.manager.task.retry.jitter")
         .default("0.2")
-        .valid(Validator::UpTo(0.5))
+        .valid(ConfigValueValidator::UpTo(0.5))
         .internal()
         .no_effect(NO_REMOTE)
         .doc("The random part of the times between repetitions of a task of tiered storage."),
@@ -121,7 +121,7 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .doc("The size of the largest metadata that a storage plug-in adds to a remote segment."),
     text("remote.log.metadata.manager.class.name")
         .default("org.apache.kafka.server.log.remote.metadata.storage.TopicBasedRemoteLogMetadataManager")
-        .valid(Validator::NotEmpty)
+        .valid(ConfigValueValidator::NotEmpty)
         .no_effect(NO_REMOTE)
         .doc("The Java class that stores the metadata of remote segments."),
     text("remote.log.metadata.manager.class.path")
@@ -129,11 +129,11 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .doc("The class path of the class in remote.log.metadata.manager.class.name."),
     text("remote.log.metadata.manager.impl.prefix")
         .default("rlmm.config.")
-        .valid(Validator::NotEmpty)
+        .valid(ConfigValueValidator::NotEmpty)
         .no_effect(NO_REMOTE)
         .doc("The prefix of the keys that are passed to the class in remote.log.metadata.manager.class.name."),
     text("remote.log.metadata.manager.listener.name")
-        .valid(Validator::NotEmpty)
+        .valid(ConfigValueValidator::NotEmpty)
         .no_effect(NO_REMOTE)
         .doc("The listener that the class in remote.log.metadata.manager.class.name connects to."),
     int("remote.log.reader.max.pending.tasks")
@@ -144,11 +144,11 @@ pub const KEYS: &[ConfigKey<Config>] = &[
     int("remote.log.reader.threads")
         .default("10")
         .at_least(1)
-        .scope(UpdateMode::ClusterWide)
+        .scope(ConfigUpdateMode::ClusterWide)
         .no_effect(NO_REMOTE)
         .doc("The number of threads that read from remote storage."),
     text("remote.log.storage.manager.class.name")
-        .valid(Validator::NotEmpty)
+        .valid(ConfigValueValidator::NotEmpty)
         .no_effect(NO_REMOTE)
         .doc("The Java class that copies segments to remote storage."),
     text("remote.log.storage.manager.class.path")
@@ -156,7 +156,7 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .doc("The class path of the class in remote.log.storage.manager.class.name."),
     text("remote.log.storage.manager.impl.prefix")
         .default("rsm.config.")
-        .valid(Validator::NotEmpty)
+        .valid(ConfigValueValidator::NotEmpty)
         .no_effect(NO_REMOTE)
         .doc("The prefix of the keys that are passed to the class in remote.log.storage.manager.class.name."),
     flag("remote.log.storage.system.enable")

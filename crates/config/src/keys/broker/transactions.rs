@@ -1,6 +1,6 @@
 //! Lists the configuration keys of transactions.
 
-use crate::definition::key::{ConfigKey, UpdateMode, flag, int, short};
+use crate::definition::key::{ConfigKey, ConfigUpdateMode, flag, int, short};
 use crate::definition::unsupported_reasons::{ALWAYS_VERIFIED, LOAD_BUFFER, NO_TWO_PHASE_COMMIT, TIMERS};
 use crate::definition::value_parsers::{millis, number, put};
 use crate::settings::Config;
@@ -24,7 +24,7 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .doc("The longest transaction timeout that a producer may have."),
     flag("transaction.partition.verification.enable")
         .default("true")
-        .scope(UpdateMode::ClusterWide)
+        .scope(ConfigUpdateMode::ClusterWide)
         .no_effect(ALWAYS_VERIFIED)
         .doc(
             "Lets a partition check with the coordinator that a transaction is open before it takes its \

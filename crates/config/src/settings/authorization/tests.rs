@@ -14,7 +14,7 @@ fn load(lines: &str) -> Result<LoadedConfig, ConfigError> {
 fn the_class_of_kafka_switches_the_authorizer_on() {
     let on = format!("authorizer.class.name={STANDARD_AUTHORIZER}\n");
     let settings = |more: &str| match load(&(on.clone() + more)).unwrap().config.authorization {
-        Authorization::On(settings) => settings,
+        AuthorizerMode::On(settings) => settings,
         other => panic!("{other:?}"),
     };
     assert!(settings("").super_users.is_empty() && !settings("").allows_everyone_without_acl);
@@ -25,9 +25,9 @@ fn the_class_of_kafka_switches_the_authorizer_on() {
 
 #[test]
 fn a_cluster_without_the_authorizer_is_open_only_on_purpose() {
-    assert!(matches!(load("").unwrap().config.authorization, Authorization::Unset));
+    assert!(matches!(load("").unwrap().config.authorization, AuthorizerMode::Unset));
     let off = load("authorizer.class.name=\nsuper.users=User:a").unwrap();
-    assert!(matches!(off.config.authorization, Authorization::Off));
+    assert!(matches!(off.config.authorization, AuthorizerMode::Off));
     assert!(off.warnings.iter().any(|warning| warning.starts_with("super.users has no effect")), "{:?}", off.warnings);
 }
 

@@ -9,14 +9,14 @@ use crate::describe::ConfigLayers;
 use crate::load::LoadedConfig;
 use crate::settings::Config;
 use crate::sources::StartupConfigSources;
-use crate::sources::file_reader::FileReader;
+use crate::sources::file_reader::ConfigFileReader;
 
 /// Returns the sources of a container with `variables`, each `NAME=VALUE`, and with `files`.
 fn container(variables: &[&str], files: &[(&str, &str)]) -> StartupConfigSources {
     let owned = |(name, value): (&str, &str)| (name.to_owned(), value.to_owned());
     let environment = variables.iter().map(|variable| owned(variable.split_once('=').unwrap())).collect();
     let files: Vec<(String, String)> = files.iter().copied().map(owned).collect();
-    let files = FileReader::new(move |path| {
+    let files = ConfigFileReader::new(move |path| {
         let found = files.iter().find(|(name, _)| Path::new(name) == path);
         found.map(|(_, text)| text.clone().into_bytes()).ok_or(io::ErrorKind::NotFound.into())
     });

@@ -12,7 +12,9 @@ use quorum::{MembershipChange, Quorum, QuorumBootstrapMode};
 use record::{Offset, PartitionIndex, Uuid};
 
 use super::*;
-use crate::{Heartbeat, HeartbeatReply, Options, PROBE_INTERVAL, PartitionUpkeepOptions, RequestTicket};
+use crate::{
+    ControllerRequestId, ControllerSettings, Heartbeat, HeartbeatReply, PROBE_INTERVAL, PartitionMaintenanceOptions,
+};
 
 const STEP: Duration = Duration::from_millis(10);
 const VOTERS: [i32; 3] = [1, 2, 3];
@@ -27,7 +29,7 @@ struct Cluster {
     /// The nodes that answer probes, but whose controller does no work.
     stuck: BTreeSet<i32>,
     in_transit: Vec<RaftMessage>,
-    now: Now,
+    now: CurrentTime,
 }
 
 impl Cluster {
@@ -43,7 +45,7 @@ impl Cluster {
         }
         for id in 1..=count {
             let cluster_id = cluster.active().quorum().image().cluster_id();
-            cluster.ask(Request::Change(Intent::RegisterBroker(registration(id, cluster_id, plain != Some(id)))));
+            cluster.ask(Request::Change(MetadataOp::RegisterBroker(registration(id, cluster_id, plain != Some(id)))));
             cluster.brokers.push(id);
         }
         cluster.run_for(4000);
@@ -60,10 +62,11 @@ impl Cluster {
         self.controllers.get_mut(&leader).unwrap()
     }
 
-    fn ask(&mut self, request: Request) -> Answer {
+    fn ask(&mut self, request: Request) -> ControllerResponse {
         self.step();
-        self.active().request(RequestTicket(1), request);
-        let answer = (0..500).find_map(|_| self.step().into_iter().find(|(ticket, _)| *ticket == RequestTicket(1)));
+        self.active().request(ControllerRequestId(1), request);
+        let answer =
+            (0..500).find_map(|_| self.step().into_iter().find(|(ticket, _)| *ticket == ControllerRequestId(1)));
         answer.expect("the controller answers").1.unwrap()
     }
 
@@ -73,14 +76,14 @@ impl Cluster {
         Heartbeat { broker: BrokerId(id), epoch, applied, wants_fence: false, wants_shut_down: false }
     }
 
-    fn step(&mut self) -> Vec<(RequestTicket, Result<Answer, RequestError>)> {
+    fn step(&mut self) -> Vec<(ControllerRequestId, Result<ControllerResponse, RequestError>)> {
         self.now.monotonic += STEP;
         let (now, is_due) = (self.now, |every: u128| self.now.monotonic.as_millis().is_multiple_of(every));
         let (probes, beats) = (is_due(PROBE_INTERVAL.as_millis()), is_due(500) && self.leader().is_some());
         for id in self.brokers.clone() {
             if beats && !self.silent.contains(&id) {
                 let heartbeat = self.heartbeat(id);
-                self.active().request(RequestTicket(0), Request::Heartbeat(heartbeat));
+                self.active().request(ControllerRequestId(0), Request::Heartbeat(heartbeat));
             }
         }
         let (arrived, mut answers) = (std::mem::take(&mut self.in_transit), Vec::new());
@@ -160,7 +163,7 @@ impl Cluster {
             leader_recovery_state: 0,
         };
         let intent = AlterPartitions { broker: leader.broker, broker_epoch: leader.epoch, partitions: vec![wanted] };
-        self.ask(Request::Change(Intent::AlterPartitions(intent)));
+        self.ask(Request::Change(MetadataOp::AlterPartitions(intent)));
     }
 }
 
@@ -168,11 +171,16 @@ fn open(node: i32, suspects_silent: bool) -> Controller {
     let (disk, data) = (Disk::sim(SimDisk::new()), Path::new("/data"));
     disk.create_dir_all(data).unwrap();
     let start = if node == 1 { QuorumBootstrapMode::Bootstrap } else { QuorumBootstrapMode::Join };
-    let options = quorum::Options { start, ..quorum::Options::new(BrokerId(node), Vec::new()) };
+    let options = quorum::QuorumOptions { start, ..quorum::QuorumOptions::new(BrokerId(node), Vec::new()) };
     let quorum = Quorum::open(&disk, &data.join("cluster-metadata"), &options, || Uuid([node as u8; 16])).unwrap();
-    let upkeep = PartitionUpkeepOptions { suspects_silent, returns_leaders: true, ..PartitionUpkeepOptions::default() };
-    let options = Options { session_timeout: Duration::from_secs(9), upkeep, ..Options::default() };
-    Controller::open(&disk, data, quorum, BrokerId(node), &options, Now::default()).unwrap()
+    let upkeep = PartitionMaintenanceOptions {
+        suspects_silent,
+        returns_leaders: true,
+        ..PartitionMaintenanceOptions::default()
+    };
+    let options =
+        ControllerSettings { session_timeout: Duration::from_secs(9), upkeep, ..ControllerSettings::default() };
+    Controller::open(&disk, data, quorum, BrokerId(node), &options, CurrentTime::default()).unwrap()
 }
 
 fn registration(id: i32, cluster_id: Uuid, is_self_healing: bool) -> RegisterBroker {
@@ -203,7 +211,7 @@ fn creation(partitions: &[&[i32]], validate_only: bool) -> Request {
     };
     let defaults = TopicDefaults { num_partitions: 1, replication_factor: 1 };
     let creation = CreateTopics { topics: vec![topic], validate_only, defaults, check_configs: |_| Ok(()) };
-    Request::Change(Intent::CreateTopics(creation))
+    Request::Change(MetadataOp::CreateTopics(creation))
 }
 
 #[test]
@@ -264,8 +272,9 @@ fn a_heartbeat_ends_a_wrong_suspicion_but_gives_no_lease_before_the_broker_knows
     let unaware = cluster.heartbeat(4);
     cluster.kill(4);
     cluster.run_for(300);
-    let reply =
-        |is_caught_up| Answer::Heartbeat(HeartbeatReply { is_caught_up, is_fenced: false, should_shut_down: false });
+    let reply = |is_caught_up| {
+        ControllerResponse::Heartbeat(HeartbeatReply { is_caught_up, is_fenced: false, should_shut_down: false })
+    };
     assert_eq!(cluster.ask(Request::Heartbeat(unaware)), reply(false));
     let aware = cluster.heartbeat(4);
     assert_eq!(cluster.ask(Request::Heartbeat(aware)), reply(true));
@@ -345,11 +354,11 @@ fn heartbeats_overtake_clients_and_a_decision_that_is_being_committed() {
     let (heartbeat, now) = (cluster.heartbeat(4), cluster.now);
     let active = cluster.active();
     let tickets = |effects: ControllerEffects| effects.answers.iter().map(|(ticket, _)| ticket.0).collect::<Vec<_>>();
-    active.request(RequestTicket(1), creation(&[&[1]], true));
-    active.request(RequestTicket(2), creation(&[&[1]], false));
-    active.request(RequestTicket(3), Request::Heartbeat(heartbeat.clone()));
+    active.request(ControllerRequestId(1), creation(&[&[1]], true));
+    active.request(ControllerRequestId(2), creation(&[&[1]], false));
+    active.request(ControllerRequestId(3), Request::Heartbeat(heartbeat.clone()));
     assert_eq!(tickets(active.work_briefly(now, 0).unwrap()), [3]);
     assert_eq!(tickets(active.work(now).unwrap()), [1]);
-    active.request(RequestTicket(4), Request::Heartbeat(heartbeat));
+    active.request(ControllerRequestId(4), Request::Heartbeat(heartbeat));
     assert_eq!(tickets(active.work(now).unwrap()), [4]);
 }

@@ -15,7 +15,8 @@ use wire::messages::sync_group::{SyncGroupRequest, SyncGroupRequestAssignment};
 
 use crate::shard::Group;
 use crate::{
-    ClientIdentity, CoordinatorStep, GroupEvent, LeaveResponse, Now, Record, RequestTicket, Response, Settings, Shard,
+    ClientIdentity, CoordinatorStep, GroupEvent, JoinOrSyncRequestId, LeaveResponse, Now, Record, Response, Settings,
+    Shard,
 };
 
 /// The beginning of the UUID in all member ids of these tests, which ends with the member's number.
@@ -27,7 +28,7 @@ pub(super) struct Fixture {
     seconds: f64,
     ids: u16,
     /// The name of the client that sent each parked request.
-    waiting: BTreeMap<RequestTicket, String>,
+    waiting: BTreeMap<JoinOrSyncRequestId, String>,
     tickets: u64,
     responses: Vec<String>,
     pub(super) records: Vec<Record>,
@@ -221,10 +222,10 @@ impl Fixture {
         assert_eq!(known, group.record(&"g".into()).batch_bytes());
     }
 
-    fn ticket(&mut self, whose: &str) -> RequestTicket {
+    fn ticket(&mut self, whose: &str) -> JoinOrSyncRequestId {
         self.tickets += 1;
-        self.waiting.insert(RequestTicket(self.tickets), whose.to_owned());
-        RequestTicket(self.tickets)
+        self.waiting.insert(JoinOrSyncRequestId(self.tickets), whose.to_owned());
+        JoinOrSyncRequestId(self.tickets)
     }
 
     pub(super) fn join(&mut self, join: Join<'_>) -> &mut Fixture {

@@ -3,7 +3,7 @@
 use wire::ErrorCode;
 
 use super::fixture::{Fixture, known, long, new};
-use crate::{DepartureReason, GroupEvent};
+use crate::{GroupEvent, MemberDepartureReason};
 
 #[test]
 fn a_heartbeat_reports_errors_and_rebalances() {
@@ -41,7 +41,7 @@ fn an_expired_session_begins_a_rebalance() {
     fixture.responses(&["a: a-1 in 2 with range under a-1: a-1="]);
     let left =
         fixture.shard.history().of("g").find(|entry| matches!(entry.event, GroupEvent::Left { .. })).expect("one left");
-    let cause = DepartureReason::SessionTimeout(std::time::Duration::from_secs(10));
+    let cause = MemberDepartureReason::SessionTimeout(std::time::Duration::from_secs(10));
     assert_eq!(left.event, GroupEvent::Left { member: long("b-2").into(), cause });
 }
 

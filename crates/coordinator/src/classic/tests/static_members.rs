@@ -3,7 +3,7 @@
 use wire::ErrorCode;
 
 use super::fixture::{Fixture, Join, known, long, named, new};
-use crate::{DepartureReason, GroupEvent};
+use crate::{GroupEvent, MemberDepartureReason};
 
 /// Returns a group with the static members `i` and `j`, whose member ids are `i-1` and `j-2`. The first one leads.
 fn two() -> Fixture {
@@ -128,7 +128,7 @@ fn a_replaced_member_is_in_the_history() {
     let mut fixture = two();
     fixture.join(named("b", "j"));
     let entries = fixture.shard.history().of("g");
-    let replaced = GroupEvent::Left { member: long("j-2").into(), cause: DepartureReason::Replaced };
+    let replaced = GroupEvent::Left { member: long("j-2").into(), cause: MemberDepartureReason::Replaced };
     assert_eq!(entries.filter(|entry| entry.event == replaced).count(), 1);
 }
 

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use super::*;
-use crate::group_history::DepartureReason;
+use crate::group_history::MemberDepartureReason;
 
 const fn seconds(seconds: u64) -> Duration {
     Duration::from_secs(seconds)
@@ -108,7 +108,7 @@ fn a_member_is_removed_when_its_session_expires() {
     fixture.heartbeat(&heartbeat_of("m2", 3));
     fixture.after(seconds(16));
     assert_eq!(fixture.members().keys().collect::<Vec<_>>(), ["m2"]);
-    let left = GroupEvent::Left { member: "m1".into(), cause: DepartureReason::SessionTimeout(seconds(45)) };
+    let left = GroupEvent::Left { member: "m1".into(), cause: MemberDepartureReason::SessionTimeout(seconds(45)) };
     assert!(fixture.events().contains(&left), "{:?}", fixture.events());
     assert_eq!(fixture.refused(&heartbeat_of("m1", 2)).0, ErrorCode::UNKNOWN_MEMBER_ID);
 }
@@ -139,7 +139,7 @@ fn a_member_that_does_not_revoke_in_time_is_removed() {
     assert_eq!(fixture.members().len(), 2);
     fixture.after(seconds(6));
     assert_eq!(fixture.members().keys().collect::<Vec<_>>(), ["m2"]);
-    let left = GroupEvent::Left { member: "m1".into(), cause: DepartureReason::RevocationTimeout(seconds(60)) };
+    let left = GroupEvent::Left { member: "m1".into(), cause: MemberDepartureReason::RevocationTimeout(seconds(60)) };
     assert!(fixture.events().contains(&left), "{:?}", fixture.events());
 }
 

@@ -10,7 +10,9 @@ use wire::messages::sync_group::{SyncGroupRequest, SyncGroupRequestAssignment};
 
 use super::*;
 use crate::consumer_protocol::{self, Assignment, Subscription};
-use crate::{DepartureReason, JoinResponse, LeaveResponse, MigrationPolicy, RequestTicket, Response, SyncResponse};
+use crate::{
+    JoinOrSyncRequestId, JoinResponse, LeaveResponse, MemberDepartureReason, MigrationPolicy, Response, SyncResponse,
+};
 
 fn blob(topics: &[&str], has: &[(&str, &[i32])]) -> Vec<u8> {
     let owned = has
@@ -48,9 +50,9 @@ impl Fixture {
     fn join_group(&mut self, version: i16, request: &JoinGroupRequest<'_>) -> Option<JoinResponse> {
         let hidden = self.hidden.clone();
         let client = ClientIdentity { id: "c", host: "/127.0.0.1", may_describe: &|topic| !hidden.contains(&topic) };
-        self.step(|shard, step| shard.join_group(step, RequestTicket(1), client, version, request));
+        self.step(|shard, step| shard.join_group(step, JoinOrSyncRequestId(1), client, version, request));
         self.responses.iter().find_map(|(ticket, response)| match response {
-            Response::Join(response) if *ticket == RequestTicket(1) => Some(response.clone()),
+            Response::Join(response) if *ticket == JoinOrSyncRequestId(1) => Some(response.clone()),
             _ => None,
         })
     }
@@ -69,9 +71,9 @@ impl Fixture {
     }
 
     fn sync_group(&mut self, request: &SyncGroupRequest<'_>) -> SyncResponse {
-        self.step(|shard, step| shard.sync_group(step, RequestTicket(2), 5, request));
+        self.step(|shard, step| shard.sync_group(step, JoinOrSyncRequestId(2), 5, request));
         match &self.responses[..] {
-            [(RequestTicket(2), Response::Sync(response))] => response.clone(),
+            [(JoinOrSyncRequestId(2), Response::Sync(response))] => response.clone(),
             responses => panic!("{responses:?}"),
         }
     }
@@ -125,7 +127,7 @@ impl Fixture {
         for (place, _) in members.iter().enumerate() {
             let client = ClientIdentity { id: "c", host: "/127.0.0.1", may_describe: &|_| true };
             fixture.step(|shard, step| {
-                shard.join_group(step, RequestTicket(10 + place as u64), client, 3, &joins("", None, &metadata))
+                shard.join_group(step, JoinOrSyncRequestId(10 + place as u64), client, 3, &joins("", None, &metadata))
             });
         }
         let mut leader = Arc::from("");
@@ -269,8 +271,10 @@ fn a_classic_member_that_does_not_rejoin_in_time_is_removed() {
         fixture.after(Duration::from_secs(5));
     }
     assert_eq!(fixture.classic_heartbeat("k1", generation), ErrorCode::UNKNOWN_MEMBER_ID);
-    let left =
-        GroupEvent::Left { member: "k1".into(), cause: DepartureReason::RebalanceTimeout(Duration::from_secs(30)) };
+    let left = GroupEvent::Left {
+        member: "k1".into(),
+        cause: MemberDepartureReason::RebalanceTimeout(Duration::from_secs(30)),
+    };
     assert!(fixture.events().contains(&left), "{:?}", fixture.events());
 }
 
@@ -284,7 +288,8 @@ fn a_classic_member_that_does_not_sync_in_time_is_removed() {
         assert_eq!(fixture.classic_heartbeat("k1", generation), ErrorCode::NONE);
         fixture.after(Duration::from_secs(5));
     }
-    let left = GroupEvent::Left { member: "k1".into(), cause: DepartureReason::SyncTimeout(Duration::from_secs(30)) };
+    let left =
+        GroupEvent::Left { member: "k1".into(), cause: MemberDepartureReason::SyncTimeout(Duration::from_secs(30)) };
     assert!(fixture.events().contains(&left), "{:?}", fixture.events());
 }
 
@@ -359,7 +364,7 @@ fn members_of_both_protocols_leave_by_leave_group() {
     assert!(
         fixture
             .events()
-            .contains(&GroupEvent::Left { member: "m1".into(), cause: DepartureReason::Removed("done".into()) })
+            .contains(&GroupEvent::Left { member: "m1".into(), cause: MemberDepartureReason::Removed("done".into()) })
     );
     fixture.assert_replays();
 }
@@ -474,7 +479,7 @@ fn a_classic_group_of_another_protocol_type_cannot_become_a_consumer_group() {
     let mut fixture = Fixture::new(&[("a", 2)]);
     let client = ClientIdentity { id: "c", host: "/127.0.0.1", may_describe: &|_| true };
     let request = JoinGroupRequest { protocol_type: "connect", ..joins("", None, &[1, 2, 3]) };
-    fixture.step(|shard, step| shard.join_group(step, RequestTicket(1), client, 3, &request));
+    fixture.step(|shard, step| shard.join_group(step, JoinOrSyncRequestId(1), client, 3, &request));
     let text = "Cannot upgrade classic group g to consumer group because the group does not use the consumer embedded protocol.";
     assert_eq!(fixture.refused(&join("m", &["a"])), (ErrorCode::GROUP_ID_NOT_FOUND, text.into()));
     assert_eq!(
@@ -489,7 +494,8 @@ fn a_classic_group_of_another_protocol_type_cannot_become_a_consumer_group() {
 fn a_classic_group_with_an_invalid_subscription_is_not_converted() {
     let mut fixture = Fixture::new(&[("a", 2)]);
     let client = ClientIdentity { id: "c", host: "/127.0.0.1", may_describe: &|_| true };
-    fixture.step(|shard, step| shard.join_group(step, RequestTicket(1), client, 3, &joins("", None, &[0, 1, 0xff])));
+    fixture
+        .step(|shard, step| shard.join_group(step, JoinOrSyncRequestId(1), client, 3, &joins("", None, &[0, 1, 0xff])));
     let text = "Cannot upgrade classic group g to consumer group because the embedded consumer protocol is malformed.";
     assert_eq!(fixture.refused(&join("m", &["a"])), (ErrorCode::GROUP_ID_NOT_FOUND, text.into()));
 }
@@ -499,10 +505,10 @@ fn a_parked_join_is_refused_when_the_group_is_converted() {
     let mut fixture = Fixture::new(&[("a", 2)]);
     let client = ClientIdentity { id: "c", host: "/127.0.0.1", may_describe: &|_| true };
     let metadata = blob(&["a"], &[]);
-    fixture.step(|shard, step| shard.join_group(step, RequestTicket(5), client, 3, &joins("", None, &metadata)));
+    fixture.step(|shard, step| shard.join_group(step, JoinOrSyncRequestId(5), client, 3, &joins("", None, &metadata)));
     assert_eq!(fixture.responses, []);
     fixture.heartbeat(&join("m", &["a"]));
-    let Some((RequestTicket(5), Response::Join(response))) = fixture.responses.first() else {
+    let Some((JoinOrSyncRequestId(5), Response::Join(response))) = fixture.responses.first() else {
         panic!("{:?}", fixture.responses)
     };
     assert_eq!(response.error, ErrorCode::REBALANCE_IN_PROGRESS);

@@ -8,7 +8,7 @@ use wire::messages::sync_group::{SyncGroupRequest, SyncGroupRequestAssignment};
 
 use super::*;
 use crate::consumer_protocol::{self, Assignment, Subscription};
-use crate::{JoinResponse, RequestTicket, Response};
+use crate::{JoinOrSyncRequestId, JoinResponse, Response};
 
 struct Random(u64);
 
@@ -31,7 +31,7 @@ enum Phase {
 #[derive(Debug)]
 struct ClassicConsumer {
     id: String,
-    ticket: RequestTicket,
+    ticket: JoinOrSyncRequestId,
     phase: Phase,
     generation: i32,
     leads: Vec<Arc<str>>,
@@ -57,7 +57,7 @@ impl Simulation {
         match self.random.below(16) {
             0 if classic < 4 => self.classic.push(ClassicConsumer {
                 id: String::new(),
-                ticket: RequestTicket(self.born * 10),
+                ticket: JoinOrSyncRequestId(self.born * 10),
                 phase: Phase::Out,
                 generation: -1,
                 leads: Vec::new(),

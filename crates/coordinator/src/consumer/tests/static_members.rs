@@ -1,7 +1,7 @@
 //! Static members of consumer groups keep their partitions while they restart (KIP-848).
 
 use super::*;
-use crate::group_history::DepartureReason;
+use crate::group_history::MemberDepartureReason;
 
 fn static_join<'a>(member: &'a str, instance: &'a str) -> ConsumerGroupHeartbeatRequest<'a> {
     ConsumerGroupHeartbeatRequest { instance_id: Some(instance), ..join(member, &["a"]) }
@@ -26,7 +26,7 @@ fn a_static_member_that_returns_in_time_keeps_its_assignment() {
     assert_eq!(fixture.accepted(&static_beat("m2", "j", 3)), (3, None));
     assert_eq!(fixture.accepted(&static_join("m3", "i")), (3, Some(parts(&[("a", &[0])]))));
     assert_eq!((fixture.describe().state, fixture.describe().epoch), ("Stable", 3));
-    let left = GroupEvent::Left { member: "m1".into(), cause: DepartureReason::Replaced };
+    let left = GroupEvent::Left { member: "m1".into(), cause: MemberDepartureReason::Replaced };
     assert!(fixture.events().contains(&left));
     fixture.assert_replays();
 }

@@ -1,19 +1,19 @@
 //! OffsetFetch returns the committed offsets of a group to members and tools.
 
 use super::*;
-use crate::CommittedPartition;
+use crate::PartitionCommittedOffset;
 
 fn fetch(
     fixture: &mut Fixture,
     group: &str,
     member: Option<(&str, i32)>,
     partitions: &[(&str, i32)],
-) -> Result<Vec<CommittedPartition>, ErrorCode> {
+) -> Result<Vec<PartitionCommittedOffset>, ErrorCode> {
     fixture.call(|shard, step| shard.offset_fetch(step, group, member, Some(partitions), false)).0
 }
 
-fn none(topic: &str, id: TopicId, partition: i32) -> CommittedPartition {
-    CommittedPartition {
+fn none(topic: &str, id: TopicId, partition: i32) -> PartitionCommittedOffset {
+    PartitionCommittedOffset {
         topic: topic.into(),
         topic_id: id,
         partition,
@@ -29,7 +29,7 @@ fn partitions_without_an_offset_and_missing_groups_return_minus_one() {
     let mut fixture = given([offset("g", "t1", 0, 7, 0)]);
     let asked = [("t1", 0), ("t1", 1), ("gone", 0)];
     let (id, zero) = (topic_id(1), TopicId::ZERO);
-    let found = CommittedPartition { offset: 7, ..none("t1", id, 0) };
+    let found = PartitionCommittedOffset { offset: 7, ..none("t1", id, 0) };
     assert_eq!(fetch(&mut fixture, "g", None, &asked), Ok(vec![found, none("t1", id, 1), none("gone", zero, 0)]));
     let nothing = vec![none("t1", id, 0), none("t1", id, 1), none("gone", zero, 0)];
     assert_eq!(fetch(&mut fixture, "missing", Some(("m", 5)), &asked), Ok(nothing));

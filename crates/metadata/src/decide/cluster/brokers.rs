@@ -6,7 +6,7 @@ use std::sync::Arc;
 use record::{BrokerId, Uuid};
 
 use crate::decide::broker_epoch::check_epoch;
-use crate::decide::decision::Decision;
+use crate::decide::decision::ControllerDecision;
 use crate::decide::leadership::elections::RestartedBrokerLogState;
 use crate::decide::leadership::partition_change;
 use crate::decide::leadership::partition_change::{PartitionChangeRules, TopicReplicationDefaults};
@@ -97,7 +97,7 @@ pub(crate) fn register(
     image: &Image,
     defaults: &TopicReplicationDefaults,
     intent: &RegisterBroker,
-) -> Result<Decision<BrokerEpoch>, Refusal> {
+) -> Result<ControllerDecision<BrokerEpoch>, Refusal> {
     check_identity(image, intent)?;
     check_log_dirs(image, intent)?;
     check_features(image, intent)?;
@@ -119,7 +119,7 @@ pub(crate) fn register(
             record.cordoned_log_dirs.clone_from(&known.cordoned_log_dirs);
             let reply = BrokerEpoch(known.epoch);
             let records = if Broker::from(&record) == **known { Vec::new() } else { vec![record.into()] };
-            Ok(Decision { records, reply })
+            Ok(ControllerDecision { records, reply })
         }
         None => {
             let reply = BrokerEpoch(record.broker_epoch);
@@ -132,7 +132,7 @@ pub(crate) fn register(
             let restart =
                 restart.unwrap_or(RestartedBrokerLogState { is_clean: true, ..RestartedBrokerLogState::default() });
             records.extend(elections::after_restart(rules, image, intent.id, restart));
-            Ok(Decision { records, reply })
+            Ok(ControllerDecision { records, reply })
         }
     }
 }
@@ -221,7 +221,7 @@ pub(crate) fn unfence(
     image: &Image,
     defaults: &TopicReplicationDefaults,
     intent: &UnfenceBroker,
-) -> Result<Decision<()>, Refusal> {
+) -> Result<ControllerDecision<()>, Refusal> {
     let broker = check_epoch(image, intent.id, intent.epoch)?;
     let mut records = Vec::new();
     if broker.fenced {
@@ -229,7 +229,7 @@ pub(crate) fn unfence(
         // In the same batch, so that its partitions don't wait for another decision.
         records.extend(elections::after_unfencing(PartitionChangeRules::new(image, defaults), image, intent.id));
     }
-    Ok(Decision { records, reply: () })
+    Ok(ControllerDecision { records, reply: () })
 }
 
 /// Fences a broker, so that it leads no partitions. The broker also leaves the in-sync replicas of every partition that
@@ -238,7 +238,7 @@ pub(crate) fn fence(
     image: &Image,
     defaults: &TopicReplicationDefaults,
     intent: &FenceBroker,
-) -> Result<Decision<()>, Refusal> {
+) -> Result<ControllerDecision<()>, Refusal> {
     let broker = check_epoch(image, intent.id, intent.epoch)?;
     let mut records = Vec::new();
     if !broker.fenced {
@@ -246,7 +246,7 @@ pub(crate) fn fence(
         // In the same batch, so that no image has a fenced broker as a leader.
         records.extend(elections::after_fencing(PartitionChangeRules::new(image, defaults), image, intent.id));
     }
-    Ok(Decision { records, reply: () })
+    Ok(ControllerDecision { records, reply: () })
 }
 
 /// Moves the leaderships of a broker that is about to stop to other brokers, and gives it no new ones. A repeated
@@ -255,7 +255,7 @@ pub(crate) fn shut_down(
     image: &Image,
     defaults: &TopicReplicationDefaults,
     intent: &ShutDownBroker,
-) -> Result<Decision<()>, Refusal> {
+) -> Result<ControllerDecision<()>, Refusal> {
     let broker = check_epoch(image, intent.id, intent.epoch)?;
     let mut records = Vec::new();
     if !broker.in_controlled_shutdown {
@@ -263,11 +263,11 @@ pub(crate) fn shut_down(
     }
     // The broker stays unfenced, so that clients can reach it until they know the new leaders.
     records.extend(elections::after_fencing(PartitionChangeRules::new(image, defaults), image, intent.id));
-    Ok(Decision { records, reply: () })
+    Ok(ControllerDecision { records, reply: () })
 }
 
 /// Removes a broker that holds no partitions. Apache Kafka also removes others, whose partitions then lack a replica.
-pub(crate) fn unregister(image: &Image, intent: &UnregisterBroker) -> Result<Decision<()>, Refusal> {
+pub(crate) fn unregister(image: &Image, intent: &UnregisterBroker) -> Result<ControllerDecision<()>, Refusal> {
     let id = intent.id;
     let broker = image.broker(id).ok_or(Refusal::BrokerIdNotRegistered(id))?;
     let mut held = partition_change::partitions(image).filter(|known| known.partition.replicas.contains(&id));
@@ -284,7 +284,7 @@ pub(crate) fn unregister(image: &Image, intent: &UnregisterBroker) -> Result<Dec
     let cordon = image.broker_configs(id).and_then(|configs| configs.value(CORDONED));
     let uncordon = cordon.map(|_| ConfigRecord::new(&ConfigResource::Broker(id), CORDONED, None).into());
     let record = UnregisterBrokerRecord { broker_id: id, broker_epoch: broker.epoch };
-    Ok(Decision { records: uncordon.into_iter().chain([record.into()]).collect(), reply: () })
+    Ok(ControllerDecision { records: uncordon.into_iter().chain([record.into()]).collect(), reply: () })
 }
 
 /// Returns the record that changes the registration of `broker` as `set` says.

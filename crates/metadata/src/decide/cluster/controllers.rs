@@ -2,14 +2,14 @@
 //! quorum itself doesn't need them.
 
 use crate::Image;
-use crate::decide::decision::Decision;
+use crate::decide::decision::ControllerDecision;
 use crate::records::{RegisterControllerRecord, UnregisterBrokerRecord};
 
 /// Registers a controller that has started. The latest registration under a node id counts.
 ///
 /// A node that has given up the role of a broker repeats its registration. That removes its broker once it is fenced
 /// and has no partitions. The broker would otherwise look like a node that is down.
-pub(crate) fn register(image: &Image, intent: &RegisterControllerRecord) -> Decision<()> {
+pub(crate) fn register(image: &Image, intent: &RegisterControllerRecord) -> ControllerDecision<()> {
     let is_known = image.controllers().any(|known| **known == *intent);
     let mut records = if is_known { Vec::new() } else { vec![intent.clone().into()] };
     let id = intent.controller_id;
@@ -19,7 +19,7 @@ pub(crate) fn register(image: &Image, intent: &RegisterControllerRecord) -> Deci
     {
         records.push(UnregisterBrokerRecord { broker_id: id, broker_epoch: broker.epoch }.into());
     }
-    Decision { records, reply: () }
+    ControllerDecision { records, reply: () }
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use record::BrokerId;
 
-use crate::decide::decision::Decision;
+use crate::decide::decision::ControllerDecision;
 use crate::decide::leadership::eligible_leaders;
 use crate::decide::leadership::partition_change::{ELR_FEATURE, TopicReplicationDefaults};
 use crate::records::{FeatureLevelRecord, FeatureRange};
@@ -63,7 +63,7 @@ pub(crate) fn decide(
     image: &Image,
     defaults: &TopicReplicationDefaults,
     intent: &UpdateFeatures,
-) -> Result<Decision<()>, Refusal> {
+) -> Result<ControllerDecision<()>, Refusal> {
     let mut records = Vec::new();
     for update in &intent.updates {
         let current = check(image, intent, update).map_err(|reason| {
@@ -83,7 +83,7 @@ pub(crate) fn decide(
     if intent.validate_only {
         records.clear();
     }
-    Ok(Decision { records, reply: () })
+    Ok(ControllerDecision { records, reply: () })
 }
 
 /// The reason why a feature can't get the requested level, in the words of Apache Kafka.

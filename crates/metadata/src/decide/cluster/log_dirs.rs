@@ -4,7 +4,7 @@ use record::{BrokerId, PartitionIndex, TopicId, Uuid};
 
 use super::brokers;
 use crate::decide::broker_epoch::check_epoch;
-use crate::decide::decision::Decision;
+use crate::decide::decision::ControllerDecision;
 use crate::decide::leadership::partition_change::{
     PartitionChangeRules, PartitionRef, TargetPartitionState, TopicReplicationDefaults, partitions, without,
 };
@@ -52,12 +52,12 @@ pub(crate) fn assign(
     image: &Image,
     defaults: &TopicReplicationDefaults,
     intent: &AssignReplicasToDirs,
-) -> Result<Decision<Vec<Result<(), Refusal>>>, Refusal> {
+) -> Result<ControllerDecision<Vec<Result<(), Refusal>>>, Refusal> {
     let broker = check_epoch(image, intent.broker, intent.broker_epoch)?;
     let (mut records, rules) = (Vec::new(), PartitionChangeRules::new(image, defaults));
     let results = intent.assignments.iter().map(|assignment| assign_one(image, &rules, broker, assignment));
     let reply = results.map(|result| result.map(|record| records.extend(record))).collect();
-    Ok(Decision { records, reply })
+    Ok(ControllerDecision { records, reply })
 }
 
 /// Returns the record that stores the directory of one replica; `None` if it is known. The partition may have waited
@@ -107,7 +107,7 @@ pub(crate) fn report(
     image: &Image,
     defaults: &TopicReplicationDefaults,
     intent: &ReportLogDirs,
-) -> Result<Decision<()>, Refusal> {
+) -> Result<ControllerDecision<()>, Refusal> {
     let broker = check_epoch(image, intent.broker, intent.broker_epoch)?;
     let mut records = Vec::new();
     let (failed, working): (Vec<Uuid>, Vec<Uuid>) = broker.log_dirs.iter().partition(|id| intent.offline.contains(id));
@@ -131,7 +131,7 @@ pub(crate) fn report(
             .filter_map(|known| replacement(&rules, known, broker.id, TargetPartitionState::present(known.partition)));
         records.extend(changes.map(Record::from));
     }
-    Ok(Decision { records, reply: () })
+    Ok(ControllerDecision { records, reply: () })
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 use record::{BrokerId, ProducerId};
 
 use crate::decide::broker_epoch::check_epoch;
-use crate::decide::decision::Decision;
+use crate::decide::decision::ControllerDecision;
 use crate::records::ProducerIdsRecord;
 use crate::{Image, Refusal};
 
@@ -28,14 +28,17 @@ pub struct ProducerIdBlock {
     pub len: i32,
 }
 
-pub(crate) fn decide(image: &Image, intent: &AllocateProducerIds) -> Result<Decision<ProducerIdBlock>, Refusal> {
+pub(crate) fn decide(
+    image: &Image,
+    intent: &AllocateProducerIds,
+) -> Result<ControllerDecision<ProducerIdBlock>, Refusal> {
     check_epoch(image, intent.broker, intent.broker_epoch)?;
     let block = ProducerIdBlock { first: image.next_producer_id(), len: PRODUCER_ID_BLOCK_LEN };
     let next = block.first.0.checked_add(i64::from(block.len)).ok_or(Refusal::ProducerIdsExhausted)?;
     let AllocateProducerIds { broker: broker_id, broker_epoch } = *intent;
     // The broker gets the block only when this is committed, so no later controller gives it out again (KIP-730).
     let record = ProducerIdsRecord { broker_id, broker_epoch, next_producer_id: ProducerId(next) };
-    Ok(Decision { records: vec![record.into()], reply: block })
+    Ok(ControllerDecision { records: vec![record.into()], reply: block })
 }
 
 #[cfg(test)]

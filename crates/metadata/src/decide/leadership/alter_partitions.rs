@@ -10,7 +10,7 @@ use record::{BrokerId, LeaderEpoch, PartitionIndex, TopicId};
 
 use super::partition_change::{PartitionChangeRules, PartitionRef, TargetPartitionState, TopicReplicationDefaults};
 use crate::decide::broker_epoch::check_epoch;
-use crate::decide::decision::Decision;
+use crate::decide::decision::ControllerDecision;
 use crate::records::PartitionChangeRecord;
 use crate::{Image, Partition, Record, Refusal};
 
@@ -64,7 +64,7 @@ pub(crate) fn decide(
     image: &Image,
     defaults: &TopicReplicationDefaults,
     intent: &AlterPartitions,
-) -> Result<Decision<Vec<Result<AlteredPartition, Refusal>>>, Refusal> {
+) -> Result<ControllerDecision<Vec<Result<AlteredPartition, Refusal>>>, Refusal> {
     check_epoch(image, intent.broker, intent.broker_epoch)?;
     let rules = PartitionChangeRules::new(image, defaults);
     let (mut records, mut seen) = (Vec::new(), HashSet::new());
@@ -78,7 +78,7 @@ pub(crate) fn decide(
         result
     };
     let reply = intent.partitions.iter().map(alter).collect();
-    Ok(Decision { records, reply })
+    Ok(ControllerDecision { records, reply })
 }
 
 /// Returns the change of one partition, if its state differs from the wanted one, and the result for its leader.

@@ -9,7 +9,7 @@ use super::partition_change::{
 };
 use super::unclean_recovery;
 use super::unclean_recovery::ReplicaLogs;
-use crate::decide::decision::Decision;
+use crate::decide::decision::ControllerDecision;
 use crate::{Image, MAX_TOPIC_NAME_LEN, Record, Refusal};
 
 /// A request to elect leaders of partitions.
@@ -18,7 +18,7 @@ pub struct ElectLeaders {
     /// The permitted candidates of the elections: only preferred leaders, or any replica.
     pub election_type: ElectionType,
     /// The partitions to elect leaders for; `None` for all partitions.
-    pub partitions: Option<Vec<ElectionTarget>>,
+    pub partitions: Option<Vec<PartitionToElect>>,
     /// The logs of the replicas of partitions without a leader, for unclean elections. The controller fills this in.
     pub logs: ReplicaLogs,
 }
@@ -35,7 +35,7 @@ pub enum ElectionType {
 
 /// A partition to elect a leader for.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ElectionTarget {
+pub struct PartitionToElect {
     /// The name of the topic that the partition belongs to.
     pub topic: Arc<str>,
     /// The number of the partition in its topic, from 0.
@@ -46,7 +46,7 @@ pub struct ElectionTarget {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ElectionOutcome {
     /// The partition whose leader was to be elected.
-    pub election: ElectionTarget,
+    pub election: PartitionToElect,
     /// Success, or the reason why no leader was elected.
     pub result: Result<(), Refusal>,
 }
@@ -76,10 +76,10 @@ pub(crate) fn decide(
     image: &Image,
     defaults: &TopicReplicationDefaults,
     intent: &ElectLeaders,
-) -> Decision<Vec<ElectionOutcome>> {
+) -> ControllerDecision<Vec<ElectionOutcome>> {
     let rules = PartitionChangeRules::new(image, defaults);
     let mut records = Vec::new();
-    let mut hold = |election: ElectionTarget| {
+    let mut hold = |election: PartitionToElect| {
         let elected = find(image, &election).and_then(|known| elect(&rules, known, intent));
         ElectionOutcome { election, result: elected.map(|record| records.push(record)) }
     };
@@ -87,16 +87,16 @@ pub(crate) fn decide(
         Some(elections) => elections.iter().cloned().map(hold).collect(),
         None => {
             let election =
-                |known: PartitionRef<'_>| ElectionTarget { topic: Arc::clone(&known.topic.name), index: known.index };
+                |known: PartitionRef<'_>| PartitionToElect { topic: Arc::clone(&known.topic.name), index: known.index };
             let all = partitions(image).map(election).map(&mut hold);
             all.filter(|outcome| outcome.result != Err(Refusal::ElectionNotNeeded)).collect()
         }
     };
-    Decision { records, reply }
+    ControllerDecision { records, reply }
 }
 
-fn find<'a>(image: &'a Image, election: &ElectionTarget) -> Result<PartitionRef<'a>, Refusal> {
-    let ElectionTarget { topic: name, index } = election;
+fn find<'a>(image: &'a Image, election: &PartitionToElect) -> Result<PartitionRef<'a>, Refusal> {
+    let PartitionToElect { topic: name, index } = election;
     // A request may contain the same long name many times. The messages contain at most as many bytes as a valid name
     // has.
     let shown = || &name[..name.floor_char_boundary(MAX_TOPIC_NAME_LEN)];
@@ -131,7 +131,11 @@ fn elect(rules: &PartitionChangeRules<'_>, known: PartitionRef<'_>, intent: &Ele
 
 /// Elects the leaders that partitions lack. Returns `true` if there may be more partitions than `elections_max` that
 /// need this.
-pub(crate) fn balance(image: &Image, defaults: &TopicReplicationDefaults, intent: &BalanceLeaders) -> Decision<bool> {
+pub(crate) fn balance(
+    image: &Image,
+    defaults: &TopicReplicationDefaults,
+    intent: &BalanceLeaders,
+) -> ControllerDecision<bool> {
     let rules = PartitionChangeRules::new(image, defaults);
     let needs_leader = |known: &PartitionRef<'_>| match intent.imbalance {
         ElectionReason::NoLeader => known.partition.leader.is_none(),
@@ -145,7 +149,7 @@ pub(crate) fn balance(image: &Image, defaults: &TopicReplicationDefaults, intent
         rules.change(known, wanted).filter(|record| record.leader.0 >= 0)
     });
     let records: Vec<Record> = elected.take(intent.elections_max).map(Record::from).collect();
-    Decision { reply: records.len() == intent.elections_max, records }
+    ControllerDecision { reply: records.len() == intent.elections_max, records }
 }
 
 fn has_preferred_leader(known: PartitionRef<'_>) -> bool {
@@ -225,7 +229,7 @@ fn serves(known: &PartitionRef<'_>, broker: BrokerId) -> bool {
 
 /// Returns the partitions for which `records` declare replicas to be in sync that may lack committed records: unclean
 /// elections, and cancelled reassignments whose old replicas are out of sync. The records were decided from `image`.
-pub fn unclean_elections<'a>(image: &'a Image, records: &'a [Record]) -> impl Iterator<Item = ElectionTarget> + 'a {
+pub fn unclean_elections<'a>(image: &'a Image, records: &'a [Record]) -> impl Iterator<Item = PartitionToElect> + 'a {
     records.iter().filter_map(|record| {
         let Record::PartitionChange(change) = record else { return None };
         let topic = image.topic_by_id(change.topic_id)?;
@@ -233,7 +237,7 @@ pub fn unclean_elections<'a>(image: &'a Image, records: &'a [Record]) -> impl It
         let recovers = partition.after(change).leader_recovery_state() == 1;
         let may_lack_records = |id: &BrokerId| !partition.isr.contains(id) && !partition.elr().contains(id);
         let is_unclean = recovers && change.isr.as_ref()?.iter().any(may_lack_records);
-        is_unclean.then(|| ElectionTarget { topic: Arc::clone(&topic.name), index: change.partition_id })
+        is_unclean.then(|| PartitionToElect { topic: Arc::clone(&topic.name), index: change.partition_id })
     })
 }
 

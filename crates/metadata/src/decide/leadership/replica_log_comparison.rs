@@ -23,7 +23,7 @@ pub struct ReplicaLog {
     /// The high watermark as the replica knows it, which may be lower than the last leader's.
     pub high_watermark: Offset,
     /// The leader epochs of the records, the latest first, and at most [`ReplicaLog::EPOCHS_MAX`] of them.
-    pub epochs: Vec<EpochRange>,
+    pub epochs: Vec<LeaderEpochOffsetRange>,
     /// `true` if the broker knows of no loss of records since the replica was in sync. A restored snapshot of a disk
     /// says so, too.
     pub is_intact: bool,
@@ -33,7 +33,7 @@ pub struct ReplicaLog {
 
 /// The records of one leader epoch in a log. They end where the next epoch begins, or with the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct EpochRange {
+pub struct LeaderEpochOffsetRange {
     /// The leader epoch in which the records were written.
     pub epoch: LeaderEpoch,
     /// The offset of the first record that the log still has.

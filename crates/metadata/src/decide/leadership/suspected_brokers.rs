@@ -9,7 +9,7 @@ use super::alter_partitions::AlterPartitions;
 use super::partition_change::{
     PartitionChangeRules, PartitionRef, TargetPartitionState, TopicReplicationDefaults, partitions, without,
 };
-use crate::decide::decision::Decision;
+use crate::decide::decision::ControllerDecision;
 use crate::records::PartitionChangeRecord;
 use crate::{Image, Record};
 
@@ -29,11 +29,11 @@ pub(crate) fn decide(
     image: &Image,
     defaults: &TopicReplicationDefaults,
     intent: &ReplaceSuspectedBrokers,
-) -> Decision<usize> {
+) -> ControllerDecision<usize> {
     let rules = PartitionChangeRules::new(image, defaults);
     let changes = partitions(image).filter_map(|known| without_suspects(&rules, known, &intent.suspects));
     let records: Vec<Record> = changes.map(Record::from).collect();
-    Decision { reply: records.len(), records }
+    ControllerDecision { reply: records.len(), records }
 }
 
 fn without_suspects(

@@ -22,7 +22,7 @@ use super::partition_change::{
     ElectedLeader, PartitionChangeRules, PartitionRef, TargetPartitionState, TopicReplicationDefaults,
 };
 use super::replica_log_comparison::ReplicaLog;
-use crate::decide::decision::Decision;
+use crate::decide::decision::ControllerDecision;
 use crate::records::PartitionChangeRecord;
 use crate::{Image, Record};
 
@@ -45,7 +45,11 @@ impl RecoverPartitions {
 }
 
 /// Elects a leader for each partition whose logs allow it. The other partitions stay as they are.
-pub(crate) fn decide(image: &Image, defaults: &TopicReplicationDefaults, intent: &RecoverPartitions) -> Decision<()> {
+pub(crate) fn decide(
+    image: &Image,
+    defaults: &TopicReplicationDefaults,
+    intent: &RecoverPartitions,
+) -> ControllerDecision<()> {
     let rules = PartitionChangeRules::new(image, defaults);
     let recover = |((topic_id, index), logs): (&(TopicId, PartitionIndex), &Vec<ReplicaLog>)| {
         let topic = image.topic_by_id(*topic_id)?;
@@ -55,7 +59,7 @@ pub(crate) fn decide(image: &Image, defaults: &TopicReplicationDefaults, intent:
         let accepts_loss = rules.permits_unclean_election(topic) && !comparison.lacks_any(&intent.starting);
         comparison.elect(&intent.starting, accepts_loss)
     };
-    Decision { records: intent.logs.iter().filter_map(recover).map(Record::from).collect(), reply: () }
+    ControllerDecision { records: intent.logs.iter().filter_map(recover).map(Record::from).collect(), reply: () }
 }
 
 /// Returns the change that elects the best of the live replicas, without waiting for absent ones; `None` if there is

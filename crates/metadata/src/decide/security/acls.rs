@@ -6,7 +6,7 @@ use std::sync::Arc;
 use access::{Acl, AclFilter};
 use record::Uuid;
 
-use crate::decide::decision::Decision;
+use crate::decide::decision::ControllerDecision;
 use crate::records::{AccessControlEntryRecord, RemoveAccessControlEntryRecord};
 use crate::{Image, Refusal};
 
@@ -28,17 +28,17 @@ pub struct DeleteAcls {
     pub filters: Vec<AclFilter>,
 }
 
-pub(crate) fn create(image: &Image, intent: &CreateAcls) -> Result<Decision<()>, Refusal> {
+pub(crate) fn create(image: &Image, intent: &CreateAcls) -> Result<ControllerDecision<()>, Refusal> {
     // Also drops an ACL that the request has twice.
     let mut known: HashSet<&Acl> = image.acls().iter().map(|(_, acl)| &**acl).collect();
     let new = intent.acls.iter().filter(|(_, acl)| known.insert(acl));
     let records: Vec<_> = new.map(|(id, acl)| AccessControlEntryRecord::new(*id, acl).into()).collect();
     check_size(records.len())?;
-    Ok(Decision { records, reply: () })
+    Ok(ControllerDecision { records, reply: () })
 }
 
 /// Returns for each filter the ACLs that it matches, even if another filter matches them too.
-pub(crate) fn delete(image: &Image, intent: &DeleteAcls) -> Result<Decision<Vec<Vec<Arc<Acl>>>>, Refusal> {
+pub(crate) fn delete(image: &Image, intent: &DeleteAcls) -> Result<ControllerDecision<Vec<Vec<Arc<Acl>>>>, Refusal> {
     check_size(intent.filters.len())?;
     let (mut removed, mut reply, mut matches) = (BTreeSet::new(), Vec::with_capacity(intent.filters.len()), 0);
     for filter in &intent.filters {
@@ -50,7 +50,7 @@ pub(crate) fn delete(image: &Image, intent: &DeleteAcls) -> Result<Decision<Vec<
         reply.push(matching.into_iter().map(|(_, acl)| Arc::clone(acl)).collect());
     }
     let records = removed.into_iter().map(|id| RemoveAccessControlEntryRecord { id }.into()).collect();
-    Ok(Decision { records, reply })
+    Ok(ControllerDecision { records, reply })
 }
 
 fn check_size(acls: usize) -> Result<(), Refusal> {

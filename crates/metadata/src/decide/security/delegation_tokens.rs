@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::decide::decision::Decision;
+use crate::decide::decision::ControllerDecision;
 use crate::records::{DelegationTokenRecord, RemoveDelegationTokenRecord};
 use crate::{Image, Record, Refusal};
 
@@ -42,7 +42,7 @@ pub enum DelegationTokenChange {
 }
 
 /// Returns the time at which the token ends now, in milliseconds since 1970. New tokens take the place of expired ones.
-pub(crate) fn decide(image: &Image, intent: &AlterDelegationToken) -> Result<Decision<i64>, Refusal> {
+pub(crate) fn decide(image: &Image, intent: &AlterDelegationToken) -> Result<ControllerDecision<i64>, Refusal> {
     let now_ms = intent.now_ms;
     match &intent.change {
         DelegationTokenChange::Create(token) => create(image, token, now_ms),
@@ -53,19 +53,19 @@ pub(crate) fn decide(image: &Image, intent: &AlterDelegationToken) -> Result<Dec
             }
             // Before the check of the expiry: an expired token can still be removed.
             let Some(to_ms) = to_ms else {
-                return Ok(Decision { records: vec![removal(&token.token_id)], reply: now_ms });
+                return Ok(ControllerDecision { records: vec![removal(&token.token_id)], reply: now_ms });
             };
             if token.expiration_timestamp < now_ms {
                 return Err(Refusal::ExpiredToken);
             }
             let expiration_timestamp = token.max_timestamp.min(*to_ms);
             let record = DelegationTokenRecord { expiration_timestamp, ..(**token).clone() };
-            Ok(Decision { records: vec![record.into()], reply: expiration_timestamp })
+            Ok(ControllerDecision { records: vec![record.into()], reply: expiration_timestamp })
         }
     }
 }
 
-fn create(image: &Image, token: &DelegationTokenRecord, now_ms: i64) -> Result<Decision<i64>, Refusal> {
+fn create(image: &Image, token: &DelegationTokenRecord, now_ms: i64) -> Result<ControllerDecision<i64>, Refusal> {
     let refused = |reason: String| Err(Refusal::PolicyViolation(reason));
     if token.renewers.iter().map(|renewer| renewer.len()).sum::<usize>() > RENEWERS_BYTES_MAX {
         return refused(format!("the names of the renewers have more than {RENEWERS_BYTES_MAX} bytes"));
@@ -82,7 +82,7 @@ fn create(image: &Image, token: &DelegationTokenRecord, now_ms: i64) -> Result<D
         return refused(format!("{} has {TOKENS_OF_OWNER_MAX} delegation tokens already", token.owner));
     }
     records.push(token.clone().into());
-    Ok(Decision { records, reply: token.expiration_timestamp })
+    Ok(ControllerDecision { records, reply: token.expiration_timestamp })
 }
 
 fn removal(id: &Arc<str>) -> Record {

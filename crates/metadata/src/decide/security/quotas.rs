@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, HashSet};
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use crate::decide::decision::Decision;
+use crate::decide::decision::ControllerDecision;
 use crate::image::{CLIENT_ID, IP, QuotaOwner, USER, quota_owner};
 use crate::records::{ClientQuotaRecord, QuotaEntity};
 use crate::{Image, Record, Refusal};
@@ -43,7 +43,10 @@ pub struct QuotaChange {
 }
 
 /// Returns for each change success or the reason why it was refused. A refused entry changes none of its quotas.
-pub(crate) fn decide(image: &Image, intent: &AlterClientQuotas) -> Result<Decision<Vec<Result<(), Refusal>>>, Refusal> {
+pub(crate) fn decide(
+    image: &Image,
+    intent: &AlterClientQuotas,
+) -> Result<ControllerDecision<Vec<Result<(), Refusal>>>, Refusal> {
     let size: usize = intent.changes.iter().map(|change| change.limits.len()).sum();
     if size > MAX_QUOTAS_PER_BATCH {
         let text = format!("the request changes {size} quotas; at most {MAX_QUOTAS_PER_BATCH} are changed at once");
@@ -64,7 +67,7 @@ pub(crate) fn decide(image: &Image, intent: &AlterClientQuotas) -> Result<Decisi
     if intent.only_checks {
         records.clear();
     }
-    Ok(Decision { records, reply })
+    Ok(ControllerDecision { records, reply })
 }
 
 /// Returns a record for each quota whose limit differs from the present one.

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::ops::RangeInclusive;
 
-use crate::decide::decision::Decision;
+use crate::decide::decision::ControllerDecision;
 use crate::records::{RemoveUserScramCredentialRecord, UserScramCredentialRecord};
 use crate::{Image, Record, Refusal};
 
@@ -28,7 +28,7 @@ pub type ScramAlteration = (String, Result<(), Refusal>);
 
 /// Returns one result for each user, in the order of the request. If one change of a user is refused, none of that user
 /// is made.
-pub(crate) fn decide(image: &Image, intent: &AlterScramCredentials) -> Decision<Vec<ScramAlteration>> {
+pub(crate) fn decide(image: &Image, intent: &AlterScramCredentials) -> ControllerDecision<Vec<ScramAlteration>> {
     let mut changes: HashMap<(&str, i8), usize> = HashMap::new();
     let deleted = intent.deletions.iter().map(|(name, mechanism)| (name.as_str(), *mechanism));
     let upserted = intent.upsertions.iter().map(|upsertion| (&*upsertion.name, upsertion.mechanism));
@@ -70,7 +70,7 @@ pub(crate) fn decide(image: &Image, intent: &AlterScramCredentials) -> Decision<
     let reply =
         users.into_iter().map(|(name, result)| (name.to_owned(), result.map(|of_user| records.extend(of_user))));
     let reply = reply.collect();
-    Decision { records, reply }
+    ControllerDecision { records, reply }
 }
 
 fn check(name: &str, mechanism: i8) -> Result<(), Refusal> {

@@ -8,21 +8,21 @@ use record::{BrokerId, PartitionIndex};
 use super::create_topics::MAX_PARTITIONS_PER_BATCH;
 use super::replica_placement;
 use super::replica_placement::{NewPartitionAssignment, ReplicaPlacer, bad_assignment};
-use crate::decide::decision::Decision;
+use crate::decide::decision::ControllerDecision;
 use crate::{Image, Record, Refusal, Topic};
 
 /// A request to add partitions to topics.
 #[derive(Debug, Clone)]
 pub struct CreatePartitions {
     /// The topics to add partitions to, with their new numbers of partitions.
-    pub topics: Vec<PartitionIncrease>,
+    pub topics: Vec<PartitionCountIncrease>,
     /// If set, the controller only validates the request and changes nothing.
     pub validate_only: bool,
 }
 
 /// A topic that is to get more partitions, with their total number.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct PartitionIncrease {
+pub struct PartitionCountIncrease {
     /// The name of the topic.
     pub name: String,
     /// The total number of partitions that the topic shall have, the existing ones included.
@@ -43,7 +43,7 @@ pub struct PartitionCreationResult {
 pub(crate) fn decide(
     image: &Image,
     intent: &CreatePartitions,
-) -> Result<Decision<Vec<PartitionCreationResult>>, Refusal> {
+) -> Result<ControllerDecision<Vec<PartitionCreationResult>>, Refusal> {
     check_total(image, intent)?;
     let mut occurrences: HashMap<&str, usize> = HashMap::new();
     for topic in &intent.topics {
@@ -65,13 +65,13 @@ pub(crate) fn decide(
     if intent.validate_only {
         records.clear();
     }
-    Ok(Decision { records, reply })
+    Ok(ControllerDecision { records, reply })
 }
 
 /// Refuses a request that would add more than `MAX_PARTITIONS_PER_BATCH` partitions in all, before any record is
 /// created.
 fn check_total(image: &Image, intent: &CreatePartitions) -> Result<(), Refusal> {
-    let more = |wanted: &PartitionIncrease| {
+    let more = |wanted: &PartitionCountIncrease| {
         let there = image.topic(&wanted.name).map_or(0, |topic| topic.partitions.len());
         usize::try_from(wanted.count).unwrap_or(0).saturating_sub(there)
     };
@@ -88,7 +88,7 @@ fn check_total(image: &Image, intent: &CreatePartitions) -> Result<(), Refusal> 
 fn enlarge(
     image: &Image,
     placement: &mut ReplicaPlacer<'_>,
-    wanted: &PartitionIncrease,
+    wanted: &PartitionCountIncrease,
 ) -> Result<Vec<Record>, Refusal> {
     let topic = image.topic(&wanted.name).ok_or_else(|| Refusal::UnknownTopic(wanted.name.clone()))?;
     let there = topic.partitions.len();
@@ -106,7 +106,7 @@ fn enlarge(
     Ok(indexes.map(PartitionIndex).zip(new).map(|(index, assigned)| assigned.record(topic.id, index)).collect())
 }
 
-fn check_count(wanted: &PartitionIncrease, there: usize) -> Result<usize, Refusal> {
+fn check_count(wanted: &PartitionCountIncrease, there: usize) -> Result<usize, Refusal> {
     let text = match usize::try_from(wanted.count) {
         Ok(count) if count > there => return Ok(count),
         Ok(count) if count == there => format!("Topic already has {there} partition(s)."),

@@ -7,7 +7,7 @@ use record::{BrokerId, PartitionIndex, TopicId, Uuid};
 
 use super::replica_placement;
 use super::replica_placement::{NewPartitionAssignment, ReplicaPlacer, bad_assignment};
-use crate::decide::decision::Decision;
+use crate::decide::decision::ControllerDecision;
 use crate::records::{ConfigRecord, ConfigResource, TopicRecord};
 use crate::topic_name::collision_form;
 use crate::{Image, Record, Refusal, check_topic_name};
@@ -94,7 +94,10 @@ pub struct CreatedTopic {
     pub configs: BTreeMap<String, String>,
 }
 
-pub(crate) fn decide(image: &Image, intent: &CreateTopics) -> Result<Decision<Vec<TopicCreationResult>>, Refusal> {
+pub(crate) fn decide(
+    image: &Image,
+    intent: &CreateTopics,
+) -> Result<ControllerDecision<Vec<TopicCreationResult>>, Refusal> {
     check_total(intent)?;
     let mut request = TopicCreator::new(image, intent);
     let mut reply = Vec::new();
@@ -104,7 +107,7 @@ pub(crate) fn decide(image: &Image, intent: &CreateTopics) -> Result<Decision<Ve
         }
     }
     let records = if intent.validate_only { Vec::new() } else { request.records };
-    Ok(Decision { records, reply })
+    Ok(ControllerDecision { records, reply })
 }
 
 /// Refuses a request that would create more than `MAX_PARTITIONS_PER_BATCH` partitions in all, before any record is

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use record::{TopicId, Uuid};
 
-use crate::decide::decision::Decision;
+use crate::decide::decision::ControllerDecision;
 use crate::records::RemoveTopicRecord;
 use crate::{Image, Refusal, Topic};
 
@@ -27,7 +27,7 @@ pub struct TopicSelector {
 
 /// The result of deleting one topic.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct TopicDeletion {
+pub struct TopicDeletionResult {
     /// The name or id by which the request selects the topic.
     pub selector: TopicSelector,
     /// The deleted topic, or the reason why the topic was not deleted.
@@ -43,7 +43,7 @@ pub struct DeletedTopic {
     pub id: TopicId,
 }
 
-pub(crate) fn decide(image: &Image, intent: &DeleteTopics) -> Decision<Vec<TopicDeletion>> {
+pub(crate) fn decide(image: &Image, intent: &DeleteTopics) -> ControllerDecision<Vec<TopicDeletionResult>> {
     let mut occurrences: BTreeMap<&TopicSelector, usize> = BTreeMap::new();
     intent.topics.iter().for_each(|selector| *occurrences.entry(selector).or_default() += 1);
     let mut taken = HashSet::new();
@@ -51,12 +51,12 @@ pub(crate) fn decide(image: &Image, intent: &DeleteTopics) -> Decision<Vec<Topic
         let result = once(selector, count).and_then(|()| find(image, selector));
         // A name and an id may select one topic, and a second removal could not be applied.
         let result = result.and_then(|topic| take_once(&mut taken, topic));
-        TopicDeletion { selector: selector.clone(), result }
+        TopicDeletionResult { selector: selector.clone(), result }
     });
     let reply: Vec<_> = results.collect();
     let deleted = reply.iter().filter_map(|deletion| deletion.result.as_ref().ok());
     let records = deleted.map(|topic| RemoveTopicRecord { topic_id: topic.id }.into()).collect();
-    Decision { records, reply }
+    ControllerDecision { records, reply }
 }
 
 /// Refuses the deletion of a topic that the request names more than once. `count` is the number of times that it does.

@@ -17,7 +17,7 @@ use record::{BrokerId, PartitionIndex};
 
 use super::replica_placement;
 use super::replica_placement::bad_assignment;
-use crate::decide::decision::Decision;
+use crate::decide::decision::ControllerDecision;
 use crate::decide::leadership::partition_change::{
     PartitionChangeRules, PartitionRef, TargetPartitionState, TopicReplicationDefaults, without,
 };
@@ -59,7 +59,7 @@ pub(crate) fn decide(
     image: &Image,
     defaults: &TopicReplicationDefaults,
     intent: &ReassignReplicas,
-) -> Decision<Vec<ReassignmentOutcome>> {
+) -> ControllerDecision<Vec<ReassignmentOutcome>> {
     let rules = PartitionChangeRules::new(image, defaults);
     let (mut records, mut seen) = (Vec::new(), HashSet::new());
     let reassign = |wanted: &Reassignment| {
@@ -79,7 +79,7 @@ pub(crate) fn decide(
         ReassignmentOutcome { topic: Arc::clone(&wanted.topic), index: wanted.index, result }
     };
     let reply = intent.partitions.iter().map(reassign).collect();
-    Decision { records, reply }
+    ControllerDecision { records, reply }
 }
 
 fn find<'a>(image: &'a Image, wanted: &Reassignment) -> Result<PartitionRef<'a>, Refusal> {

@@ -28,7 +28,7 @@ pub(crate) struct ReplicaPlacer<'a> {
 
 /// The reason why replicas can't be placed, in the words of Apache Kafka.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum PlacementError {
+pub(crate) enum ReplicaPlacementError {
     #[error("All brokers are currently fenced, or have all their log directories cordoned.")]
     NoActiveBroker,
     #[error(
@@ -87,13 +87,13 @@ impl<'a> ReplicaPlacer<'a> {
         partitions: Range<usize>,
         factor: usize,
         id: TopicId,
-    ) -> Result<Vec<Vec<BrokerId>>, PlacementError> {
+    ) -> Result<Vec<Vec<BrokerId>>, ReplicaPlacementError> {
         if self.active.is_empty() {
-            return Err(PlacementError::NoActiveBroker);
+            return Err(ReplicaPlacementError::NoActiveBroker);
         }
         let brokers = self.active.len() + self.fenced.len();
         if factor > brokers {
-            return Err(PlacementError::TooFewBrokers { factor, brokers });
+            return Err(ReplicaPlacementError::TooFewBrokers { factor, brokers });
         }
         // The id is random, so topics begin at different brokers although a decision draws no random number.
         let start = (u128::from_le_bytes(id.0) % self.active.len() as u128) as usize;

@@ -9,7 +9,7 @@ use record::BrokerId;
 
 use super::reassignment::toward;
 use super::replica_placement::ReplicaPlacer;
-use crate::decide::decision::Decision;
+use crate::decide::decision::ControllerDecision;
 use crate::decide::leadership::partition_change::{PartitionChangeRules, PartitionRef, TopicReplicationDefaults};
 use crate::{Broker, Image, Record};
 
@@ -26,9 +26,13 @@ pub struct RaiseReplication {
 
 /// Adds replicas to partitions that have too few, as far as there are active brokers for them. Returns the number of
 /// partitions that still get replicas.
-pub(crate) fn decide(image: &Image, defaults: &TopicReplicationDefaults, intent: &RaiseReplication) -> Decision<usize> {
+pub(crate) fn decide(
+    image: &Image,
+    defaults: &TopicReplicationDefaults,
+    intent: &RaiseReplication,
+) -> ControllerDecision<usize> {
     let mut records = Vec::new();
-    let Some(topic) = image.topic(&intent.topic) else { return Decision { records, reply: 0 } };
+    let Some(topic) = image.topic(&intent.topic) else { return ControllerDecision { records, reply: 0 } };
     let all = topic.partitions().map(|(index, partition)| PartitionRef { topic, index, partition });
     let (moving, settled): (Vec<_>, Vec<_>) = all.partition(|known| known.partition.is_reassigning());
     let takers: Vec<BrokerId> = image.brokers().filter(|broker| can_take(broker)).map(|broker| broker.id).collect();
@@ -52,7 +56,7 @@ pub(crate) fn decide(image: &Image, defaults: &TopicReplicationDefaults, intent:
             records.extend(rules.change(known, toward(known.partition, &target)).map(Record::from));
         }
     }
-    Decision { reply: moving.len() + records.len(), records }
+    ControllerDecision { reply: moving.len() + records.len(), records }
 }
 
 fn can_take(broker: &Broker) -> bool {

@@ -17,19 +17,19 @@ impl StdWake for WakeCount {
 
 /// A request frame for tests that reserves memory and counts its wake-ups.
 struct Frame {
-    age: FrameAge,
+    age: FrameArrivalOrder,
     wakes: Arc<WakeCount>,
     waker: Waker,
 }
 
 impl Frame {
-    fn new(share: &BudgetShare) -> Frame {
+    fn new(share: &MemoryShare) -> Frame {
         let wakes = Arc::new(WakeCount::default());
         Frame { age: share.next_age(), waker: Arc::clone(&wakes).into(), wakes }
     }
 
     /// Returns whether the frame gets `bytes` now, without waiting.
-    fn reserves(&self, share: &BudgetShare, bytes: usize) -> bool {
+    fn reserves(&self, share: &MemoryShare, bytes: usize) -> bool {
         share.poll_reserve(self.age, bytes, &Context::from_waker(&self.waker)).is_ready()
     }
 
@@ -40,7 +40,7 @@ impl Frame {
 
 #[test]
 fn released_memory_can_be_reserved_again() {
-    let share = BudgetShare::new(100);
+    let share = MemoryShare::new(100);
     let (a, b) = (Frame::new(&share), Frame::new(&share));
     assert!(a.reserves(&share, 60));
     assert!(b.reserves(&share, 40));
@@ -51,7 +51,7 @@ fn released_memory_can_be_reserved_again() {
 
 #[test]
 fn only_the_oldest_frame_exceeds_the_share() {
-    let share = BudgetShare::new(100);
+    let share = MemoryShare::new(100);
     let [oldest, middle, youngest] = [(); 3].map(|()| Frame::new(&share));
     share.charge(90);
     assert!(oldest.reserves(&share, 50), "no other frame has the overdraft");
@@ -73,7 +73,7 @@ fn only_the_oldest_frame_exceeds_the_share() {
 
 #[test]
 fn released_memory_wakes_the_queue_one_by_one() {
-    let share = BudgetShare::new(100);
+    let share = MemoryShare::new(100);
     let [holder, a, b] = [(); 3].map(|()| Frame::new(&share));
     share.charge(100);
     assert!(holder.reserves(&share, 10));
@@ -88,7 +88,7 @@ fn released_memory_wakes_the_queue_one_by_one() {
 
 #[test]
 fn a_frame_that_is_given_up_leaves_the_queue() {
-    let share = BudgetShare::new(10);
+    let share = MemoryShare::new(10);
     let [holder, gone, next] = [(); 3].map(|()| Frame::new(&share));
     assert!(holder.reserves(&share, 20));
     assert!(!gone.reserves(&share, 20));
@@ -101,7 +101,7 @@ fn a_frame_that_is_given_up_leaves_the_queue() {
 
 #[test]
 fn a_shortage_lasts_while_the_oldest_frame_waits_for_the_same_number_of_bytes() {
-    let share = BudgetShare::new(100);
+    let share = MemoryShare::new(100);
     let start = Instant::now();
     let shortage_at = |seconds| share.shortage(start + Duration::from_secs(seconds));
     let seconds = Duration::from_secs;

@@ -16,7 +16,7 @@ fn buffer() -> (ReceiveBuffer, Arc<MemoryBudget>) {
 
 /// Returns the number of bytes charged to the memory budget for request frames.
 fn charged(budget: &MemoryBudget) -> usize {
-    let frames = [MemoryUse::SmallFrames, MemoryUse::LargeFrames];
+    let frames = [MemoryPurpose::SmallFrames, MemoryPurpose::LargeFrames];
     let free: i64 = frames.map(|purpose| budget.share(purpose).free()).iter().sum();
     usize::try_from(BUDGET_BYTES as i64 - free).unwrap()
 }

@@ -46,7 +46,13 @@ fn dirs() -> LogDirs {
 
 /// Creates the log `name` in the log directory with this index, and renames it as `kind` says: as a deleted log, an
 /// unfinished copy or a stray.
-fn leftover(dirs: &LogDirs, index: usize, name: &str, topic: Uuid, kind: LeftoverKind) -> (usize, LeftoverDir) {
+fn leftover(
+    dirs: &LogDirs,
+    index: usize,
+    name: &str,
+    topic: Uuid,
+    kind: LeftoverPartitionDirKind,
+) -> (usize, LeftoverPartitionDir) {
     let dir = &dirs.all()[index];
     Log::create(dir, name, topic, LogConfig::default()).unwrap().close().unwrap();
     (index, dir.set_all_aside(&[name], kind).unwrap().remove(0))
@@ -57,13 +63,13 @@ fn only_a_recorded_deletion_or_move_deletes() {
     let image = image();
     let known = known(&image, [OTHER]);
     let table = [
-        ("orders-1", ORDERS, LogOwnership::Partition),
-        ("orders-2", ORDERS, LogOwnership::OtherBrokers),
-        ("orders-3", ORDERS, LogOwnership::Unknown),
-        ("renamed-0", ORDERS, LogOwnership::Unknown),
-        ("other-0", OTHER, LogOwnership::DeletedTopic),
-        ("other-0", Uuid([9; 16]), LogOwnership::Unknown),
-        ("orders-0", Uuid([9; 16]), LogOwnership::Unknown),
+        ("orders-1", ORDERS, LogMetadataMatch::Partition),
+        ("orders-2", ORDERS, LogMetadataMatch::OtherBrokers),
+        ("orders-3", ORDERS, LogMetadataMatch::Unknown),
+        ("renamed-0", ORDERS, LogMetadataMatch::Unknown),
+        ("other-0", OTHER, LogMetadataMatch::DeletedTopic),
+        ("other-0", Uuid([9; 16]), LogMetadataMatch::Unknown),
+        ("orders-0", Uuid([9; 16]), LogMetadataMatch::Unknown),
     ];
     for (name, id, owner) in table {
         assert_eq!(known.owner(name, id), owner, "{name} of {id}");
@@ -74,7 +80,7 @@ fn only_a_recorded_deletion_or_move_deletes() {
 fn a_stray_is_kept_until_its_topic_exists_again_or_was_deleted() {
     let (dirs, image) = (dirs(), image());
     let nothing = Image::restore(Uuid::ZERO, LogEnd::START, &[registration()]).unwrap();
-    let stray = || leftover(&dirs, 1, "orders-0", ORDERS, LeftoverKind::Stray);
+    let stray = || leftover(&dirs, 1, "orders-0", ORDERS, LeftoverPartitionDirKind::Stray);
     let first = stray();
     assert_eq!(handle_leftovers(&dirs, &known(&nothing, []), vec![first.clone()]), (vec![], 1));
     assert_eq!(handle_leftovers(&dirs, &known(&image, []), vec![first]), (vec![], 0));
@@ -87,7 +93,7 @@ fn a_stray_is_kept_until_its_topic_exists_again_or_was_deleted() {
 
 #[test]
 fn the_only_log_of_a_partition_is_restored_whatever_its_kind() {
-    for kind in [LeftoverKind::Stray, LeftoverKind::Deleted, LeftoverKind::Future] {
+    for kind in [LeftoverPartitionDirKind::Stray, LeftoverPartitionDirKind::Deleted, LeftoverPartitionDirKind::Future] {
         let (dirs, image) = (dirs(), image());
         let known = known(&image, []);
         let only = leftover(&dirs, 1, "orders-1", ORDERS, kind);
@@ -95,14 +101,14 @@ fn the_only_log_of_a_partition_is_restored_whatever_its_kind() {
         assert!(dirs.all()[1].has("orders-1").unwrap(), "{kind:?}");
         // The partition has a log now, so another leftover is the older one.
         let (removed, strays) = handle_leftovers(&dirs, &known, vec![leftover(&dirs, 0, "orders-1", ORDERS, kind)]);
-        assert_eq!((removed.len(), strays), if kind == LeftoverKind::Stray { (0, 1) } else { (1, 0) });
+        assert_eq!((removed.len(), strays), if kind == LeftoverPartitionDirKind::Stray { (0, 1) } else { (1, 0) });
     }
 }
 
 #[test]
 fn while_a_directory_is_missing_no_log_is_restored() {
     let (all, image) = (dirs(), image());
-    let leftover = leftover(&all, 1, "orders-1", ORDERS, LeftoverKind::Future);
+    let leftover = leftover(&all, 1, "orders-1", ORDERS, LeftoverPartitionDirKind::Future);
     let incomplete = LogDirs::new(all.all().to_vec(), Some(0), true);
     assert_eq!(handle_leftovers(&incomplete, &known(&image, []), vec![leftover.clone()]), (vec![], 0));
     assert_eq!(incomplete.all()[1].contents().unwrap().leftovers, [leftover.1]);
@@ -110,9 +116,11 @@ fn while_a_directory_is_missing_no_log_is_restored() {
 
 #[test]
 fn a_leftover_of_a_partition_on_other_brokers_is_removed_unless_it_is_a_stray() {
-    for (kind, expected) in
-        [(LeftoverKind::Stray, (0, 1)), (LeftoverKind::Deleted, (1, 0)), (LeftoverKind::Future, (1, 0))]
-    {
+    for (kind, expected) in [
+        (LeftoverPartitionDirKind::Stray, (0, 1)),
+        (LeftoverPartitionDirKind::Deleted, (1, 0)),
+        (LeftoverPartitionDirKind::Future, (1, 0)),
+    ] {
         let (dirs, image) = (dirs(), image());
         let moved = leftover(&dirs, 1, "orders-2", ORDERS, kind);
         let (removed, strays) = handle_leftovers(&dirs, &known(&image, []), vec![moved]);

@@ -10,10 +10,10 @@ pub type SegmentKey = (TopicId, PartitionIndex, Offset);
 
 /// The damaged segments whose last repair has failed.
 #[derive(Debug, Default)]
-pub struct FailedRepairs(HashMap<SegmentKey, FailedRepair>);
+pub struct FailedSegmentRepairs(HashMap<SegmentKey, FailedSegmentRepair>);
 
 #[derive(Debug)]
-struct FailedRepair {
+struct FailedSegmentRepair {
     reason: String,
     /// The number of failures in a row.
     count: u32,
@@ -26,13 +26,13 @@ const FIRST_PAUSE: Duration = Duration::from_secs(10);
 /// The longest pause. A repair reads the whole segment.
 const LONGEST_PAUSE: Duration = Duration::from_secs(3600);
 
-impl FailedRepairs {
+impl FailedSegmentRepairs {
     /// Notes a failure at `now` on the monotonic clock. Returns whether the reason is another one than the last time.
     pub fn note(&mut self, key: SegmentKey, reason: &str, now: Duration) -> bool {
         let before = self.0.remove(&key);
         let count = before.as_ref().map_or(0, |before| before.count) + 1;
         let is_news = before.is_none_or(|before| before.reason != reason);
-        self.0.insert(key, FailedRepair { reason: reason.to_owned(), count, at: now });
+        self.0.insert(key, FailedSegmentRepair { reason: reason.to_owned(), count, at: now });
         is_news
     }
 
@@ -62,7 +62,7 @@ mod tests {
 
     #[test]
     fn a_repair_is_tried_ever_more_seldom_and_each_reason_reported_once() {
-        let (mut failures, key) = (FailedRepairs::default(), (TopicId::default(), PartitionIndex(0), Offset(7)));
+        let (mut failures, key) = (FailedSegmentRepairs::default(), (TopicId::default(), PartitionIndex(0), Offset(7)));
         let (mut now, week) = (Duration::ZERO, Duration::from_secs(7 * 24 * 3600));
         let mut pauses = Vec::new();
         for attempt in 0..12 {

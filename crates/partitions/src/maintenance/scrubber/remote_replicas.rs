@@ -8,7 +8,7 @@ use std::io;
 use std::time::Duration;
 
 use record::{BrokerId, Offset, ProducerId};
-use storage::{AbortedTransaction, ReplicaRecords};
+use storage::{AbortedTransaction, RepairSourceRecords};
 use tokio::runtime::{Builder, Runtime};
 use tokio::time::sleep;
 use wire::ErrorCode;
@@ -20,7 +20,7 @@ use crate::maintenance::stop_signal::StopSignal;
 use crate::replica_fetcher::PartitionKey;
 
 /// The connections to other brokers for one repair. They open with the first read.
-pub struct RemoteReplicas<'a> {
+pub struct RepairReplicas<'a> {
     links: BrokerConnections,
     runtime: Runtime,
     stop: &'a StopSignal,
@@ -33,18 +33,23 @@ const WAIT_MS: i32 = 500;
 /// The time between two looks at the signal that ends the thread.
 const STOP_CHECK: Duration = Duration::from_millis(50);
 
-impl RemoteReplicas<'_> {
+impl RepairReplicas<'_> {
     /// Prepares connections along `route`. Reads end when `stop` is set.
-    pub fn new<'a>(route: &BrokerConnectOptions, stop: &'a StopSignal) -> io::Result<RemoteReplicas<'a>> {
+    pub fn new<'a>(route: &BrokerConnectOptions, stop: &'a StopSignal) -> io::Result<RepairReplicas<'a>> {
         let runtime = Builder::new_current_thread().enable_all().build()?;
-        Ok(RemoteReplicas { links: BrokerConnections::new(runtime.handle(), route.clone()), runtime, stop })
+        Ok(RepairReplicas { links: BrokerConnections::new(runtime.handle(), route.clone()), runtime, stop })
     }
 
     /// Reads the records that `broker` has of a partition from an offset on.
     ///
     /// # Errors
     /// `Interrupted` if the node stops. Any other error is the reason why the broker can't help.
-    pub fn read(&self, broker: BrokerId, (topic_id, index): PartitionKey, from: Offset) -> io::Result<ReplicaRecords> {
+    pub fn read(
+        &self,
+        broker: BrokerId,
+        (topic_id, index): PartitionKey,
+        from: Offset,
+    ) -> io::Result<RepairSourceRecords> {
         let partition = FetchPartition {
             partition: index.0,
             fetch_offset: from.0,
@@ -78,7 +83,7 @@ impl RemoteReplicas<'_> {
 }
 
 /// Returns the records in the response to a fetch of one partition.
-fn records(response: &FetchResponse<'_>) -> io::Result<ReplicaRecords> {
+fn records(response: &FetchResponse<'_>) -> io::Result<RepairSourceRecords> {
     let data = response.responses.iter().find_map(|topic| topic.partitions.iter().next());
     let code = data.as_ref().map_or(response.error_code, |data| data.error_code);
     let Some(data) = data.filter(|_| code == ErrorCode::NONE) else {
@@ -91,7 +96,7 @@ fn records(response: &FetchResponse<'_>) -> io::Result<ReplicaRecords> {
         last_offset: Offset(i64::MAX),
         last_stable_offset: Offset(data.last_stable_offset),
     };
-    Ok(ReplicaRecords {
+    Ok(RepairSourceRecords {
         batches: data.records.and_then(|records| records.bytes()).unwrap_or_default().to_vec(),
         aborted: data.aborted_transactions.iter().flatten().map(aborted).collect(),
         end: Offset(data.last_stable_offset),

@@ -2,7 +2,7 @@ use std::path::Path;
 use std::sync::mpsc;
 
 use config::TopicConfig;
-use host::sim::{DiskOperationKind, Fault, InjectedFailure};
+use host::sim::{DiskFault, DiskOperationKind, InjectedDiskFailure};
 use host::{Disk, OpenMode, Pool, SimDisk};
 use storage::LastShutdown;
 
@@ -16,7 +16,7 @@ fn bounds(leader: &TestReplica) -> LeaderOffsets {
 }
 
 /// Copies everything from `leader` that the follower lacks.
-fn copy(follower: &TestReplica, leader: &TestReplica) -> Result<RemovedFiles, FollowerAppendError> {
+fn copy(follower: &TestReplica, leader: &TestReplica) -> Result<RemovedSegmentFiles, FollowerAppendError> {
     let from = follower.fetch_from().expect("the node follows");
     follower.append_copies(&from, &leader.records(from.end), bounds(leader), NOW)
 }
@@ -100,7 +100,7 @@ fn a_full_disk_changes_nothing_and_the_copying_continues_later() {
     let leader = TestReplica::leading(&[1]);
     copy(&follower, &leader).unwrap();
     leader.append(3);
-    sim.inject(Fault::next(DiskOperationKind::Write, InjectedFailure::NoSpace));
+    sim.inject(DiskFault::next(DiskOperationKind::Write, InjectedDiskFailure::NoSpace));
     assert!(matches!(copy(&follower, &leader), Err(FollowerAppendError::Log(AppendError::StorageFull))));
     assert_eq!(follower.end(), Offset(2));
     copy(&follower, &leader).unwrap();

@@ -12,13 +12,13 @@ use std::path::PathBuf;
 use record::planted::{self, Bug};
 use record::{LeaderEpoch, Offset, ReplicatedBatches, Timestamp};
 use replica::{InitialReplicaCopy, has_gap};
-use storage::{AppendError, CompactionSettings, Log, PreviousSegments};
+use storage::{AppendError, CompactionSettings, Log, SegmentsBeforeRecopy};
 
 use crate::partition::replication::FollowerState;
 
 /// The files that leave a follower's log by one change.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct RemovedFiles {
+pub struct RemovedSegmentFiles {
     /// The renamed files of whole segments, which the caller removes after `file.delete.delay.ms`.
     pub files: Vec<PathBuf>,
     /// The directory that has got records which may be committed, and which the leader lacks.
@@ -27,9 +27,9 @@ pub struct RemovedFiles {
     pub is_copied_anew: bool,
 }
 
-impl RemovedFiles {
-    pub(super) fn deleted(files: Vec<PathBuf>) -> RemovedFiles {
-        RemovedFiles { files, ..RemovedFiles::default() }
+impl RemovedSegmentFiles {
+    pub(super) fn deleted(files: Vec<PathBuf>) -> RemovedSegmentFiles {
+        RemovedSegmentFiles { files, ..RemovedSegmentFiles::default() }
     }
 }
 
@@ -39,7 +39,7 @@ pub fn truncate(
     copy: &mut FollowerState,
     to: Offset,
     high_watermark: Offset,
-) -> Result<RemovedFiles, AppendError> {
+) -> Result<RemovedSegmentFiles, AppendError> {
     let (reader, noted) = (log.reader(), log.may_be_committed()?);
     let (start, end) = (reader.log_start_offset(), reader.end().offset);
     // The high watermark alone may be too low: after a crash it comes from an old checkpoint.
@@ -48,9 +48,9 @@ pub fn truncate(
     // Records that may have been acknowledged are never deleted: this replica may have their last copy.
     let mut removed = if (to.max(start) < committed || was_compacted) && !planted::is(Bug::NothingIsQuarantined) {
         let (dir, files) = log.truncate_to_quarantine(to)?;
-        RemovedFiles { files, quarantined: Some(dir), is_copied_anew: false }
+        RemovedSegmentFiles { files, quarantined: Some(dir), is_copied_anew: false }
     } else {
-        RemovedFiles::deleted(log.truncate_to(to)?)
+        RemovedSegmentFiles::deleted(log.truncate_to(to)?)
     };
     let end = reader.end().offset;
     (copy.may_be_committed, copy.is_noted) = (copy.may_be_committed.min(end), false);
@@ -90,26 +90,28 @@ pub fn may_miss_deletions(
 }
 
 /// Empties the log, so that the follower copies it again from `start` on.
-pub fn copy_anew(log: &mut Log, copy: &mut FollowerState, start: Offset) -> Result<RemovedFiles, AppendError> {
+pub fn copy_anew(log: &mut Log, copy: &mut FollowerState, start: Offset) -> Result<RemovedSegmentFiles, AppendError> {
     // Set first, because a failure may leave old segments behind.
     copy.may_have_previous = true;
     let files = log.copy_anew(start)?;
     // The replica lacks committed records, whatever its cluster metadata says so far.
     *copy = FollowerState::new(Offset(0));
-    Ok(RemovedFiles { files, quarantined: None, is_copied_anew: true })
+    Ok(RemovedSegmentFiles { files, quarantined: None, is_copied_anew: true })
 }
 
 /// Gives up the old segments of a log that is copied again, if they are no longer needed. `has_all` says that the
 /// leader has no more records.
-pub fn settle(log: &mut Log, copy: &mut FollowerState, has_all: bool) -> Result<RemovedFiles, AppendError> {
+pub fn settle(log: &mut Log, copy: &mut FollowerState, has_all: bool) -> Result<RemovedSegmentFiles, AppendError> {
     if !copy.may_have_previous {
-        return Ok(RemovedFiles::default());
+        return Ok(RemovedSegmentFiles::default());
     }
     let previous = log.settle_previous(has_all)?;
-    copy.may_have_previous = previous == PreviousSegments::Needed;
+    copy.may_have_previous = previous == SegmentsBeforeRecopy::Needed;
     Ok(match previous {
-        PreviousSegments::Needed => RemovedFiles::default(),
-        PreviousSegments::Gone(files) => RemovedFiles::deleted(files),
-        PreviousSegments::Quarantined(dir) => RemovedFiles { quarantined: Some(dir), ..RemovedFiles::default() },
+        SegmentsBeforeRecopy::Needed => RemovedSegmentFiles::default(),
+        SegmentsBeforeRecopy::Gone(files) => RemovedSegmentFiles::deleted(files),
+        SegmentsBeforeRecopy::Quarantined(dir) => {
+            RemovedSegmentFiles { quarantined: Some(dir), ..RemovedSegmentFiles::default() }
+        }
     })
 }

@@ -12,10 +12,10 @@ use storage::{AppendOutcomes, LastShutdown, Log, LogDir};
 
 use super::*;
 use crate::partition::ChangedPartitions;
-use crate::partition::ack_point::AckPoint;
+use crate::partition::ack_point::AckCondition;
 use crate::partition::errors::PartitionAppendError;
 use crate::partition::flush_queue::FlushQueue;
-use crate::partition::log_lock::RetiredLog;
+use crate::partition::log_lock::OutOfServiceLog;
 use crate::partition::testing::{THIS, assignment, fetched, follow, led_alone, without_role};
 
 const NOW: Timestamp = Timestamp(1_000_000);
@@ -50,7 +50,7 @@ fn all_fetched(partition: &Arc<Partition>, offset: i64, epoch: i32) {
 /// Stops the partition as a node does, and returns what the next start makes of its files. It has no role yet.
 fn restarted(partition: &Partition) -> Arc<Partition> {
     partition.note_high_watermark();
-    let RetiredLog::Log(log) = partition.retire() else { panic!("the partition has its log") };
+    let OutOfServiceLog::Log(log) = partition.retire() else { panic!("the partition has its log") };
     let dir = Arc::clone(log.dir());
     log.close().unwrap();
     let topic = TopicConfig::default();
@@ -59,7 +59,7 @@ fn restarted(partition: &Partition) -> Arc<Partition> {
 }
 
 /// Appends one record to the partition. Returns the state that the partition must reach before the acknowledgement.
-fn append(partition: &Arc<Partition>) -> AckPoint {
+fn append(partition: &Arc<Partition>) -> AckCondition {
     let mut builder = BatchBuilder::new(Compression::None);
     builder.append(NOW, None, Some(b"value"), &[]);
     let bytes = builder.build();
@@ -72,7 +72,7 @@ fn high_watermark(partition: &Partition) -> i64 {
 }
 
 /// Returns whether the partition has reached `point`; `None` while that is not decided.
-fn is_safe(partition: &Partition, point: &AckPoint) -> Option<bool> {
+fn is_safe(partition: &Partition, point: &AckCondition) -> Option<bool> {
     partition.acknowledgement(point).map(|reached| reached.is_ok())
 }
 

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use config::TopicConfig;
-use host::sim::{DiskOperationKind, Fault, InjectedFailure};
+use host::sim::{DiskFault, DiskOperationKind, InjectedDiskFailure};
 use host::{Disk, Pool, SimDisk};
 use metrics::Metrics;
 use record::{BatchBuilder, Compression, Uuid};
@@ -106,7 +106,7 @@ fn clients_learn_of_a_higher_start_although_the_segments_could_not_be_removed() 
     let batch = record::validate(&bytes, &partition.rules(NOW)).unwrap();
     partition.append(&[batch], NOW, &mut storage::AppendOutcomes::new()).unwrap();
     partition.report_next_change(ReadUpperBound::HighWatermark, &changes, 7).unwrap();
-    sim.inject(Fault::next(DiskOperationKind::Open, InjectedFailure::NoDescriptors).times(u64::MAX));
+    sim.inject(DiskFault::next(DiskOperationKind::Open, InjectedDiskFailure::NoDescriptors).times(u64::MAX));
     partition.advance_start(Offset(2), NOW).unwrap_err();
     let mut changed = Vec::new();
     changes.take(|number, _| changed.push(number));

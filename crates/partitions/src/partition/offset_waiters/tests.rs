@@ -20,7 +20,7 @@ impl CountingWaker {
     }
 }
 
-fn park(waiters: &Waiters, beyond: i64) -> (Arc<CountingWaker>, WaiterId) {
+fn park(waiters: &Waiters, beyond: i64) -> (Arc<CountingWaker>, OffsetWaiterId) {
     let count = Arc::new(CountingWaker::default());
     let waker = Arc::clone(&count).into();
     (Arc::clone(&count), waiters.register(Offset(beyond), Wake::of(&Context::from_waker(&waker))))

@@ -38,7 +38,7 @@ fn roster(text: &str) -> Roster {
 
 #[test]
 fn the_side_that_went_back_in_time_gives_way() {
-    use RosterVerdict::*;
+    use RosterComparisonResult::*;
     for (case, one, other, verdicts) in [
         ("in step", "1|1 2 3||9..20|leads", "2|1 2 3||9..19|follows", [Current, Current]),
         ("behind", "1|1 2 3||9..20|leads", "2|1|2 3|1..5", [Current, Current]),

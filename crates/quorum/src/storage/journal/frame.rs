@@ -22,7 +22,7 @@ pub(super) fn encode(sequence: u64, payload: &[u8]) -> Vec<u8> {
 }
 
 /// Returns the payloads of all valid frames in a journal file. The last frame may be incomplete and is then omitted.
-pub(super) fn scan(bytes: &[u8]) -> Result<Vec<&[u8]>, JournalDamage> {
+pub(super) fn scan(bytes: &[u8]) -> Result<Vec<&[u8]>, RaftJournalCorruption> {
     let mut payloads = Vec::new();
     let mut at = 0;
     // The sequence number shows a frame that is missing or repeated, which its checksum can't.
@@ -31,10 +31,10 @@ pub(super) fn scan(bytes: &[u8]) -> Result<Vec<&[u8]>, JournalDamage> {
         at += HEADER_LEN + frame.payload.len();
     }
     if payloads.is_empty() {
-        return Err(JournalDamage::NoFrame);
+        return Err(RaftJournalCorruption::NoFrame);
     }
     if at < bytes.len() && follows_a_frame(&bytes[at..]) {
-        return Err(JournalDamage::Broken { position: at });
+        return Err(RaftJournalCorruption::Broken { position: at });
     }
     Ok(payloads)
 }
@@ -46,7 +46,7 @@ pub(super) fn total_len(payloads: &[&[u8]]) -> usize {
 
 /// The place at which a journal file is damaged.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
-pub(super) enum JournalDamage {
+pub(super) enum RaftJournalCorruption {
     /// The first frame is invalid. It was durable before the file got its name, so this cannot be an interrupted write.
     #[error("its first frame is invalid")]
     NoFrame,
@@ -58,12 +58,12 @@ pub(super) enum JournalDamage {
     },
 }
 
-struct JournalFrame<'a> {
+struct RaftJournalFrame<'a> {
     sequence: u64,
     payload: &'a [u8],
 }
 
-fn parse(bytes: &[u8]) -> Option<JournalFrame<'_>> {
+fn parse(bytes: &[u8]) -> Option<RaftJournalFrame<'_>> {
     let (magic, rest) = bytes.split_first_chunk::<4>()?;
     let (crc, rest) = rest.split_first_chunk::<4>()?;
     let (len, rest) = rest.split_first_chunk::<4>()?;
@@ -71,7 +71,7 @@ fn parse(bytes: &[u8]) -> Option<JournalFrame<'_>> {
     let payload = rest.get(..usize::try_from(u32::from_be_bytes(*len)).ok()?)?;
     let covered = &bytes[COVERED_FROM..HEADER_LEN + payload.len()];
     let whole = *magic == MAGIC && u32::from_be_bytes(*crc) == record::crc32c(covered);
-    whole.then_some(JournalFrame { sequence: u64::from_be_bytes(*sequence), payload })
+    whole.then_some(RaftJournalFrame { sequence: u64::from_be_bytes(*sequence), payload })
 }
 
 /// Returns whether a valid frame begins anywhere in `bytes`, which follow an invalid one. Tries every position, because

@@ -8,8 +8,8 @@ fn entry(index: u64, term: u64) -> Entry {
     Entry { index, term, ..Entry::default() }
 }
 
-fn update(term: Option<u64>, entries: &[(u64, u64)]) -> JournalUpdate {
-    JournalUpdate {
+fn update(term: Option<u64>, entries: &[(u64, u64)]) -> RaftJournalUpdate {
+    RaftJournalUpdate {
         hard_state: term.map(|term| HardState { term, ..HardState::default() }),
         entries: entries.iter().map(|(index, term)| entry(*index, *term)).collect(),
     }
@@ -40,7 +40,7 @@ fn later_updates_win() {
 fn what_was_appended_is_read_again() {
     let disk = Disk::sim(SimDisk::new());
     let path = Path::new("/log");
-    let mut journal = Journal::rewrite(&disk, path, &update(Some(1), &[])).unwrap();
+    let mut journal = RaftJournal::rewrite(&disk, path, &update(Some(1), &[])).unwrap();
     journal.append(&update(None, &[(1, 1), (2, 1)])).unwrap();
     journal.append(&update(Some(2), &[(2, 2), (3, 2)])).unwrap();
     assert_eq!(read(&disk, path).unwrap(), update(Some(2), &[(1, 1), (2, 2), (3, 2)]));
@@ -54,7 +54,7 @@ fn what_was_appended_is_read_again() {
 fn a_gap_is_damage() {
     let disk = Disk::sim(SimDisk::new());
     let path = Path::new("/log");
-    let mut journal = Journal::rewrite(&disk, path, &update(Some(1), &[(1, 1)])).unwrap();
+    let mut journal = RaftJournal::rewrite(&disk, path, &update(Some(1), &[(1, 1)])).unwrap();
     journal.append(&update(None, &[(3, 1)])).unwrap();
     assert!(matches!(read(&disk, path), Err(OpenError::Damaged { .. })));
 }

@@ -15,7 +15,7 @@ const NOW: Timestamp = Timestamp(1_700_000_000_000);
 /// Checks a batch record by record without the fast check, whose result must be the same.
 fn check_slowly(batch: &[u8], rules: &ProduceRules) -> Result<Timestamp, InvalidBatch> {
     let header = BatchHeader::decode(batch.first_chunk().unwrap());
-    let mut checks = RecordChecks::new(&header, rules);
+    let mut checks = RecordValidator::new(&header, rules);
     let mut cursor = ByteCursor::new(&batch[HEADER_LEN..]);
     for index in 0..header.record_count {
         let fields = RecordFields::read(&mut cursor).map_err(|reason| InvalidBatch::Record { index, reason })?;
@@ -35,7 +35,7 @@ fn check(batch: &[u8], rules: &ProduceRules) -> Result<Timestamp, InvalidBatch> 
 /// Returns the number of records in `batch` that the fast check leaves to the slow one.
 fn unchecked(batch: &[u8]) -> i32 {
     let header = BatchHeader::decode(batch.first_chunk().unwrap());
-    let mut checks = RecordChecks::new(&header, &ProduceRules::lenient(NOW));
+    let mut checks = RecordValidator::new(&header, &ProduceRules::lenient(NOW));
     let rest = UncheckedRecords { index: 0, bytes: &batch[HEADER_LEN..] };
     header.record_count - check_fast(&mut checks, rest, header.record_count).index
 }

@@ -8,20 +8,20 @@ use crate::{IsrAlteration, IsrAlterationOutcome, PartitionState};
 
 /// The cluster metadata after one change.
 #[derive(Clone, Debug)]
-pub(super) struct Metadata {
+pub(super) struct ModelMetadata {
     pub(super) term: PartitionState,
     pub(super) leader: Option<BrokerId>,
     elr: Vec<BrokerId>,
-    brokers: Vec<Registration>,
+    brokers: Vec<ModelBrokerRegistration>,
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Registration {
+struct ModelBrokerRegistration {
     epoch: i64,
     is_fenced: bool,
 }
 
-impl Metadata {
+impl ModelMetadata {
     /// Returns the epoch of a broker that is not fenced.
     pub(super) fn active(&self, id: BrokerId) -> Option<i64> {
         let registration = self.brokers[id.0 as usize];
@@ -34,16 +34,16 @@ impl Metadata {
 }
 
 #[derive(Debug)]
-pub(super) struct Controller {
+pub(super) struct ModelController {
     /// All states of the metadata, of which each node applies one after the other.
-    pub(super) history: Vec<Metadata>,
+    pub(super) history: Vec<ModelMetadata>,
     min_in_sync: usize,
     broken: Option<SafetyRule>,
 }
 
-impl Controller {
+impl ModelController {
     /// Returns the controller of a partition that has all brokers as replicas, with broker 0 as leader.
-    pub(super) fn new(brokers: usize, min_in_sync: usize, broken: Option<SafetyRule>) -> Controller {
+    pub(super) fn new(brokers: usize, min_in_sync: usize, broken: Option<SafetyRule>) -> ModelController {
         let replicas: Vec<BrokerId> = (0..brokers as i32).map(BrokerId).collect();
         let term = PartitionState {
             adding: Vec::new(),
@@ -52,12 +52,12 @@ impl Controller {
             isr: replicas.clone(),
             replicas: replicas.clone(),
         };
-        let brokers = vec![Registration { epoch: 0, is_fenced: false }; brokers];
-        let first = Metadata { term, leader: Some(BrokerId(0)), elr: Vec::new(), brokers };
-        Controller { history: vec![first], min_in_sync, broken }
+        let brokers = vec![ModelBrokerRegistration { epoch: 0, is_fenced: false }; brokers];
+        let first = ModelMetadata { term, leader: Some(BrokerId(0)), elr: Vec::new(), brokers };
+        ModelController { history: vec![first], min_in_sync, broken }
     }
 
-    pub(super) fn newest(&self) -> &Metadata {
+    pub(super) fn newest(&self) -> &ModelMetadata {
         &self.history[self.history.len() - 1]
     }
 
@@ -79,7 +79,7 @@ impl Controller {
     /// records.
     pub(super) fn register(&mut self, id: BrokerId, is_clean: bool) {
         let mut next = self.newest().clone();
-        next.brokers[id.0 as usize] = Registration { epoch: self.history.len() as i64, is_fenced: true };
+        next.brokers[id.0 as usize] = ModelBrokerRegistration { epoch: self.history.len() as i64, is_fenced: true };
         self.remove(&mut next, id);
         if !is_clean && self.broken != Some(SafetyRule::UncleanReplicasAreNotEligible) {
             next.elr.retain(|member| *member != id);
@@ -123,7 +123,7 @@ impl Controller {
 
     /// Removes a replica from the in-sync set. It remains eligible if the others were too few to commit anything
     /// without it.
-    fn remove(&self, next: &mut Metadata, id: BrokerId) {
+    fn remove(&self, next: &mut ModelMetadata, id: BrokerId) {
         let Some(index) = next.term.isr.iter().position(|member| *member == id) else { return };
         next.term.isr.remove(index);
         if next.term.isr.len() < self.min_in_sync {
@@ -132,7 +132,7 @@ impl Controller {
     }
 
     /// Elects a leader if necessary, and publishes the metadata.
-    fn publish(&mut self, mut next: Metadata) {
+    fn publish(&mut self, mut next: ModelMetadata) {
         next.elr.retain(|id| !next.term.isr.contains(id));
         let is_valid = |id: &BrokerId| next.term.isr.contains(id) && next.active(*id).is_some();
         if !next.leader.as_ref().is_some_and(is_valid) {

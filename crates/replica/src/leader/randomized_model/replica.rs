@@ -5,14 +5,14 @@ use std::time::Duration;
 use record::{BrokerId, LeaderEpoch, Offset};
 use storage::LogPosition;
 
-use super::controller::Metadata;
+use super::controller::ModelMetadata;
 use super::safety_rules::SafetyRule;
 use crate::leader::{Leader, PendingIsrAlteration};
 use crate::{EpochEnd, FollowerFetch, IsrAlteration, divergence, truncation};
 
 /// A record with its leader epoch. Its offset is its index in the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Record {
+pub(super) struct ModelRecord {
     pub(super) epoch: LeaderEpoch,
     pub(super) value: u32,
 }
@@ -31,7 +31,7 @@ pub(super) struct Fetch {
 #[derive(Clone, Debug)]
 pub(super) struct FetchResponse {
     number: u32,
-    records: Vec<Record>,
+    records: Vec<ModelRecord>,
     diverging: Option<EpochEnd>,
     high_watermark: usize,
 }
@@ -39,7 +39,7 @@ pub(super) struct FetchResponse {
 #[derive(Debug)]
 pub(super) struct ModelReplica {
     pub(super) id: BrokerId,
-    pub(super) log: Vec<Record>,
+    pub(super) log: Vec<ModelRecord>,
     /// The number of records on disk.
     pub(super) synced: usize,
     pub(super) high_watermark: usize,
@@ -78,7 +78,7 @@ impl ModelReplica {
         }
     }
 
-    pub(super) fn apply(&mut self, number: usize, metadata: &Metadata, now: Duration) {
+    pub(super) fn apply(&mut self, number: usize, metadata: &ModelMetadata, now: Duration) {
         self.applied = number;
         let term = metadata.term.clone();
         if term.leader_epoch == self.leader_epoch {
@@ -130,7 +130,7 @@ impl ModelReplica {
     /// Returns the request for another in-sync set, if the leader wants one.
     pub(super) fn alteration(
         &mut self,
-        metadata: &Metadata,
+        metadata: &ModelMetadata,
         max_lag: Duration,
         now: Duration,
     ) -> Option<IsrAlteration> {
@@ -212,13 +212,13 @@ fn position(offset: usize) -> LogPosition {
     LogPosition { offset: Offset(offset as i64), ..LogPosition::default() }
 }
 
-fn latest(log: &[Record]) -> EpochEnd {
+fn latest(log: &[ModelRecord]) -> EpochEnd {
     let epoch = log.last().map_or(LeaderEpoch::NONE, |record| record.epoch);
     EpochEnd { epoch, end: Offset(log.len() as i64) }
 }
 
 /// Returns the end of the largest epoch up to `epoch`, as `storage::Log::end_of_epoch` does.
-fn end_of_epoch(log: &[Record], epoch: LeaderEpoch) -> Option<EpochEnd> {
+fn end_of_epoch(log: &[ModelRecord], epoch: LeaderEpoch) -> Option<EpochEnd> {
     let after = log.partition_point(|record| record.epoch <= epoch);
     let floor = log[..after].last().map(|record| record.epoch);
     let end = Offset(after as i64);

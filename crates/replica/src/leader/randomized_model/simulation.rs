@@ -4,15 +4,15 @@ use std::time::Duration;
 
 use record::BrokerId;
 
-use super::controller::Controller;
-use super::replica::{Fetch, FetchResponse, ModelReplica, Record};
+use super::controller::ModelController;
+use super::replica::{Fetch, FetchResponse, ModelRecord, ModelReplica};
 use super::safety_rules::SafetyRule;
 use crate::{IsrAlteration, IsrAlterationOutcome};
 
 const MAX_LAG: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Debug)]
-enum Message {
+enum ModelMessage {
     Fetch(Fetch),
     Fetched(BrokerId, FetchResponse),
     Alter { from: BrokerId, broker_epoch: i64, alteration: IsrAlteration },
@@ -20,7 +20,7 @@ enum Message {
 }
 
 #[derive(Clone, Copy, Debug)]
-enum Event {
+enum ModelEvent {
     Deliver,
     Fetch,
     Apply,
@@ -36,51 +36,51 @@ enum Event {
 }
 
 /// The events with their usual weights.
-const EVENTS: [(Event, usize); 12] = [
-    (Event::Deliver, 35),
-    (Event::Fetch, 20),
-    (Event::Apply, 10),
-    (Event::Produce, 10),
-    (Event::Alter, 8),
-    (Event::GiveUp, 2),
-    (Event::Sync, 3),
-    (Event::Wait, 4),
-    (Event::Stop, 1),
-    (Event::Start, 2),
-    (Event::Fence, 1),
-    (Event::Unfence, 3),
+const EVENTS: [(ModelEvent, usize); 12] = [
+    (ModelEvent::Deliver, 35),
+    (ModelEvent::Fetch, 20),
+    (ModelEvent::Apply, 10),
+    (ModelEvent::Produce, 10),
+    (ModelEvent::Alter, 8),
+    (ModelEvent::GiveUp, 2),
+    (ModelEvent::Sync, 3),
+    (ModelEvent::Wait, 4),
+    (ModelEvent::Stop, 1),
+    (ModelEvent::Start, 2),
+    (ModelEvent::Fence, 1),
+    (ModelEvent::Unfence, 3),
 ];
 
 /// The description of a state that KIP-966 forbids.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
-pub(super) struct Violation(String);
+pub(super) struct SafetyViolation(String);
 
-pub(super) struct Simulation {
+pub(super) struct ReplicationSimulation {
     random: u64,
     /// The events with their weights for this seed: each seed has events that are rare or frequent.
-    events: Vec<(Event, usize)>,
+    events: Vec<(ModelEvent, usize)>,
     now: Duration,
     min_in_sync: usize,
-    controller: Controller,
+    controller: ModelController,
     nodes: Vec<ModelReplica>,
-    messages: Vec<Message>,
+    messages: Vec<ModelMessage>,
     /// The committed records: those below the highest high watermark of any leader.
-    committed: Vec<Record>,
+    committed: Vec<ModelRecord>,
     /// The replicas that have lost records and are not in sync again.
     damaged: Vec<BrokerId>,
     values: u32,
     broken: Option<SafetyRule>,
 }
 
-impl Simulation {
-    pub(super) fn new(seed: u64, broken: Option<SafetyRule>) -> Simulation {
+impl ReplicationSimulation {
+    pub(super) fn new(seed: u64, broken: Option<SafetyRule>) -> ReplicationSimulation {
         let (brokers, min_in_sync) = if seed.is_multiple_of(4) { (5, 3) } else { (3, 2) };
-        let controller = Controller::new(brokers, min_in_sync, broken);
+        let controller = ModelController::new(brokers, min_in_sync, broken);
         let mut nodes: Vec<ModelReplica> =
             (0..brokers as i32).map(|id| ModelReplica::new(BrokerId(id), broken)).collect();
         nodes.iter_mut().for_each(|node| node.apply(0, controller.newest(), Duration::ZERO));
-        let mut world = Simulation {
+        let mut world = ReplicationSimulation {
             random: seed,
             events: Vec::new(),
             now: Duration::ZERO,
@@ -105,9 +105,9 @@ impl Simulation {
         ((mixed ^ (mixed >> 31)) % limit as u64) as usize
     }
 
-    fn any_event(&mut self) -> Event {
+    fn any_event(&mut self) -> ModelEvent {
         let mut number = self.below(self.events.iter().map(|(_, weight)| weight).sum());
-        let is_chosen = |(_, weight): &&(Event, usize)| {
+        let is_chosen = |(_, weight): &&(ModelEvent, usize)| {
             let is_chosen = number < *weight;
             number = number.saturating_sub(*weight);
             is_chosen
@@ -116,31 +116,31 @@ impl Simulation {
     }
 
     /// Lets something happen, and checks what must hold.
-    pub(super) fn step(&mut self) -> Result<(), Violation> {
+    pub(super) fn step(&mut self) -> Result<(), SafetyViolation> {
         let index = self.below(self.nodes.len());
         match self.any_event() {
-            Event::Deliver => self.deliver_any(),
-            Event::Fetch => self.fetch(index),
-            Event::Apply => self.apply_next(index),
-            Event::Produce => self.produce(index),
-            Event::Alter => self.alter(index),
-            Event::GiveUp => self.give_up(index),
-            Event::Sync => self.nodes[index].synced = self.nodes[index].log.len(),
+            ModelEvent::Deliver => self.deliver_any(),
+            ModelEvent::Fetch => self.fetch(index),
+            ModelEvent::Apply => self.apply_next(index),
+            ModelEvent::Produce => self.produce(index),
+            ModelEvent::Alter => self.alter(index),
+            ModelEvent::GiveUp => self.give_up(index),
+            ModelEvent::Sync => self.nodes[index].synced = self.nodes[index].log.len(),
             // Sometimes longer than a follower may lag.
-            Event::Wait => {
+            ModelEvent::Wait => {
                 let seconds = [2, 2, 2, 12][self.below(4)];
                 self.now += Duration::from_secs(seconds);
             }
-            Event::Stop => self.stop(index),
-            Event::Start => self.start(index),
-            Event::Fence => self.controller.fence(BrokerId(index as i32)),
-            Event::Unfence => self.unfence(index),
+            ModelEvent::Stop => self.stop(index),
+            ModelEvent::Start => self.start(index),
+            ModelEvent::Fence => self.controller.fence(BrokerId(index as i32)),
+            ModelEvent::Unfence => self.unfence(index),
         }
         self.check()
     }
 
     /// Ends all faults. Returns the number of committed records once all replicas are in sync and equal.
-    pub(super) fn heal(&mut self) -> Result<usize, Violation> {
+    pub(super) fn heal(&mut self) -> Result<usize, SafetyViolation> {
         for _ in 0..100 {
             self.now += Duration::from_secs(1);
             for index in 0..self.nodes.len() {
@@ -163,7 +163,7 @@ impl Simulation {
         let metadata = self.controller.newest();
         match are_equal && metadata.term.isr.len() == self.nodes.len() {
             true => Ok(self.committed.len()),
-            false => Err(Violation(format!("the replicas don't recover: {metadata:?}, {:?}", self.nodes))),
+            false => Err(SafetyViolation(format!("the replicas don't recover: {metadata:?}, {:?}", self.nodes))),
         }
     }
 
@@ -181,24 +181,24 @@ impl Simulation {
         }
     }
 
-    fn deliver(&mut self, message: Message) {
+    fn deliver(&mut self, message: ModelMessage) {
         match message {
-            Message::Fetch(fetch) => {
+            ModelMessage::Fetch(fetch) => {
                 let registered = self.controller.newest().epoch_of(fetch.from);
                 for node in &mut self.nodes {
                     if let Some(fetched) = node.serve(&fetch, registered, self.now) {
-                        self.messages.push(Message::Fetched(fetch.from, fetched));
+                        self.messages.push(ModelMessage::Fetched(fetch.from, fetched));
                     }
                 }
             }
-            Message::Fetched(to, fetched) => self.nodes[to.0 as usize].receive(fetched),
-            Message::Alter { from, broker_epoch, alteration } => {
+            ModelMessage::Fetched(to, fetched) => self.nodes[to.0 as usize].receive(fetched),
+            ModelMessage::Alter { from, broker_epoch, alteration } => {
                 if self.controller.newest().epoch_of(from) == broker_epoch {
                     let outcome = self.controller.alter(from, &alteration);
-                    self.messages.push(Message::Altered(from, alteration, outcome));
+                    self.messages.push(ModelMessage::Altered(from, alteration, outcome));
                 }
             }
-            Message::Altered(to, alteration, outcome) => {
+            ModelMessage::Altered(to, alteration, outcome) => {
                 let is_broken = self.broken == Some(SafetyRule::UnclearRequestsStayOpen);
                 let node = &mut self.nodes[to.0 as usize];
                 // The node has given up on earlier requests.
@@ -216,7 +216,7 @@ impl Simulation {
     }
 
     fn fetch(&mut self, index: usize) {
-        self.messages.extend(self.nodes[index].fetch().map(Message::Fetch));
+        self.messages.extend(self.nodes[index].fetch().map(ModelMessage::Fetch));
     }
 
     /// Has a node apply the next change of the metadata.
@@ -232,7 +232,7 @@ impl Simulation {
         let node = &mut self.nodes[index];
         if node.is_running && node.leader.is_some() {
             self.values += 1;
-            node.log.push(Record { epoch: node.leader_epoch, value: self.values });
+            node.log.push(ModelRecord { epoch: node.leader_epoch, value: self.values });
         }
     }
 
@@ -244,7 +244,7 @@ impl Simulation {
         }
         let metadata = &self.controller.history[node.applied];
         if let Some(alteration) = node.alteration(metadata, MAX_LAG, self.now) {
-            self.messages.push(Message::Alter { from: node.id, broker_epoch: node.broker_epoch, alteration });
+            self.messages.push(ModelMessage::Alter { from: node.id, broker_epoch: node.broker_epoch, alteration });
         }
     }
 
@@ -300,19 +300,19 @@ impl Simulation {
         }
     }
 
-    fn check(&mut self) -> Result<(), Violation> {
+    fn check(&mut self) -> Result<(), SafetyViolation> {
         for node in &mut self.nodes {
             let before = (node.leader.is_some(), node.high_watermark);
             node.commit(self.min_in_sync);
             if before.0 && node.high_watermark < before.1 {
-                return Err(Violation(format!(
+                return Err(SafetyViolation(format!(
                     "the high watermark goes back from {} to {}",
                     before.1, node.high_watermark
                 )));
             }
             let known = node.high_watermark.min(self.committed.len());
             if node.log[..known] != self.committed[..known] {
-                return Err(Violation(format!(
+                return Err(SafetyViolation(format!(
                     "broker {} has other records below its high watermark: {node:?}",
                     node.id
                 )));
@@ -324,11 +324,11 @@ impl Simulation {
         let newest = self.controller.newest();
         // The controller elects from the in-sync set, and leaders wait for all of its members.
         if let Some(fenced) = newest.term.isr.iter().find(|id| newest.active(**id).is_none()) {
-            return Err(Violation(format!("the fenced broker {fenced} is in sync")));
+            return Err(SafetyViolation(format!("the fenced broker {fenced} is in sync")));
         }
         let members = newest.term.isr.iter().map(|id| &self.nodes[id.0 as usize]);
         if let Some(node) = members.filter(|node| node.is_running).find(|node| !node.log.starts_with(&self.committed)) {
-            return Err(Violation(format!(
+            return Err(SafetyViolation(format!(
                 "broker {} is in sync and lacks committed records: {:?}",
                 node.id, self.committed
             )));
@@ -337,7 +337,10 @@ impl Simulation {
         if let Some(leader) = self.nodes.iter().find(is_newest)
             && !leader.log.starts_with(&self.committed)
         {
-            return Err(Violation(format!("the leader {} lacks committed records: {:?}", leader.id, self.committed)));
+            return Err(SafetyViolation(format!(
+                "the leader {} lacks committed records: {:?}",
+                leader.id, self.committed
+            )));
         }
         self.damaged.retain(|id| !newest.term.isr.contains(id) || !self.nodes[id.0 as usize].is_running);
         Ok(())

@@ -1,5 +1,5 @@
 use host::SimDisk;
-use host::sim::{DiskOperationKind, Fault, InjectedFailure};
+use host::sim::{DiskFault, DiskOperationKind, InjectedDiskFailure};
 
 use super::*;
 
@@ -115,10 +115,10 @@ fn using_an_open_file_opens_nothing() {
 fn a_lack_of_descriptors_closes_other_files() {
     let fixture = bounded(100);
     let mut files = fixture.files(20);
-    fixture.sim.inject(Fault::next(DiskOperationKind::Open, InjectedFailure::NoDescriptors));
+    fixture.sim.inject(DiskFault::next(DiskOperationKind::Open, InjectedDiskFailure::NoDescriptors));
     files.push(fixture.file(20));
     assert_eq!(fixture.open_files.count(), 13);
-    fixture.sim.inject(Fault::next(DiskOperationKind::Open, InjectedFailure::NoDescriptors).times(2));
+    fixture.sim.inject(DiskFault::next(DiskOperationKind::Open, InjectedDiskFailure::NoDescriptors).times(2));
     let unopened = LazyFile::new(&fixture.log, Offset(3), SegmentFileKind::Log);
     assert!(is_out_of_descriptors(&unopened.file().unwrap_err()), "the file is tried only once more");
     assert_eq!(content(&unopened.file().unwrap()), 3);

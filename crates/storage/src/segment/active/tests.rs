@@ -1,4 +1,4 @@
-use host::sim::{DiskOperationKind, Fault, InjectedFailure};
+use host::sim::{DiskFault, DiskOperationKind, InjectedDiskFailure};
 use host::{Disk, SimDisk};
 use record::Compression;
 
@@ -89,7 +89,7 @@ fn the_age_of_a_segment_survives_a_restart() {
 #[test]
 fn index_entries_that_find_no_room_fail_no_append() {
     let config = LogConfig { index_interval_bytes: 1, ..LogConfig::default() };
-    for (failure, calls_left) in [(InjectedFailure::NoSpace, 1), (InjectedFailure::Short(5), 2)] {
+    for (failure, calls_left) in [(InjectedDiskFailure::NoSpace, 1), (InjectedDiskFailure::Short(5), 2)] {
         let sim = SimDisk::new();
         let mut log = create(&sim, config.clone());
         let batches: Vec<_> = (0..9).map(|time| batch(Compression::None, &[time], 50)).collect();
@@ -97,8 +97,10 @@ fn index_entries_that_find_no_room_fail_no_append() {
         assert_eq!(entries(&log), [(2, 2)]);
         // The first write of an append is the batch itself.
         for bytes in &batches[3..5] {
-            sim.inject(Fault::next(DiskOperationKind::Write, failure).after(1));
-            sim.inject(Fault::next(DiskOperationKind::Write, InjectedFailure::NoSpace).after(1).times(calls_left));
+            sim.inject(DiskFault::next(DiskOperationKind::Write, failure).after(1));
+            sim.inject(
+                DiskFault::next(DiskOperationKind::Write, InjectedDiskFailure::NoSpace).after(1).times(calls_left),
+            );
             append(&mut log, std::slice::from_ref(bytes));
         }
         assert_eq!(entries(&log), [(2, 2)], "{failure:?}");
@@ -117,7 +119,7 @@ fn closing_a_log_adds_a_missing_last_time_entry() {
     let sim = SimDisk::new();
     let mut log = create(&sim, LogConfig { index_interval_bytes: 1, ..LogConfig::default() });
     append(&mut log, &[batch(Compression::None, &[1], 50)]);
-    sim.inject(Fault::next(DiskOperationKind::Write, InjectedFailure::NoSpace).after(1).times(2));
+    sim.inject(DiskFault::next(DiskOperationKind::Write, InjectedDiskFailure::NoSpace).after(1).times(2));
     append(&mut log, &[batch(Compression::None, &[2], 50)]);
     assert_eq!(entries(&log), [(0, 0)]);
     log.close().unwrap();
@@ -149,7 +151,7 @@ fn an_append_without_descriptors_changes_nothing() {
     log.close().unwrap();
     let mut log = open(&sim, LogConfig::default(), LastShutdown::Clean);
     let before = sim.op_count();
-    sim.inject(Fault::next(DiskOperationKind::Open, InjectedFailure::NoDescriptors).times(2));
+    sim.inject(DiskFault::next(DiskOperationKind::Open, InjectedDiskFailure::NoDescriptors).times(2));
     let two = [sequenced(1, 0, 0, 1), sequenced(1, 0, 1, 1)];
     assert!(try_append(&mut log, &two).is_err());
     assert_eq!(sim.op_count(), before);

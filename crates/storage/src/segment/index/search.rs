@@ -13,7 +13,7 @@ const GUESSES: u32 = 3;
 
 /// The two entries of an offset index on either side of the offset that is looked up.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct NeighbourEntries {
+pub(crate) struct AdjacentIndexEntries {
     /// The last entry below the offset that is looked up. In a damaged file this may be another entry below it, or
     /// `None`.
     pub(crate) below: Option<OffsetIndexEntry>,
@@ -24,12 +24,12 @@ pub(crate) struct NeighbourEntries {
 const LEN: usize = OffsetIndexEntry::LEN;
 
 /// The index entries of one block and the first one after it, as one read returned them.
-struct EntryBlock {
+struct IndexEntryBlock {
     bytes: [u8; (PER_BLOCK as usize + 1) * LEN],
     count: usize,
 }
 
-impl EntryBlock {
+impl IndexEntryBlock {
     fn entry(&self, at: usize) -> OffsetIndexEntry {
         OffsetIndexEntry::decode(&self.bytes[at * LEN..])
     }
@@ -47,16 +47,16 @@ impl EntryBlock {
 
 impl SparseIndex<OffsetIndexEntry> {
     /// Returns the entries of the index on either side of `relative`, an offset relative to the segment's base offset.
-    pub(crate) fn neighbours(&self, relative: i64, mode: ReadMode) -> io::Result<NeighbourEntries> {
+    pub(crate) fn neighbours(&self, relative: i64, mode: ReadMode) -> io::Result<AdjacentIndexEntries> {
         let found = self.locate(relative, mode);
         unless_missing(found.map(Some)).map(Option::unwrap_or_default)
     }
 
-    fn locate(&self, relative: i64, mode: ReadMode) -> io::Result<NeighbourEntries> {
+    fn locate(&self, relative: i64, mode: ReadMode) -> io::Result<AdjacentIndexEntries> {
         let is_below = |entry: OffsetIndexEntry| i64::from(entry.relative_offset) < relative;
         let count = self.count();
         if count == 0 {
-            return Ok(NeighbourEntries::default());
+            return Ok(AdjacentIndexEntries::default());
         }
         let mut left = IndexSearchRange { blocks: 0..count.div_ceil(PER_BLOCK), offsets: 0..0 };
         // Most lookups are for entries that were appended lately, in the last block.
@@ -71,18 +71,18 @@ impl SparseIndex<OffsetIndexEntry> {
             } else {
                 let at = block.partition_point(is_below);
                 let below = at.checked_sub(1).map(|below| block.entry(below));
-                return Ok(NeighbourEntries { below, above: (at < block.count).then(|| block.entry(at)) });
+                return Ok(AdjacentIndexEntries { below, above: (at < block.count).then(|| block.entry(at)) });
             }
             at = if read <= GUESSES { left.guess(relative) } else { left.middle() };
         }
         unreachable!("each read leaves fewer blocks")
     }
 
-    fn block(&self, block: u32, count: u32, mode: ReadMode) -> io::Result<EntryBlock> {
+    fn block(&self, block: u32, count: u32, mode: ReadMode) -> io::Result<IndexEntryBlock> {
         let first = block * PER_BLOCK;
         // One entry more than a block, so that the last entry of the block has its neighbour.
         let count = (count - first).min(PER_BLOCK + 1) as usize;
-        let mut block = EntryBlock { bytes: [0; _], count };
+        let mut block = IndexEntryBlock { bytes: [0; _], count };
         self.file.read_exact_at(&mut block.bytes[..count * LEN], u64::from(first) * LEN as u64, mode)?;
         Ok(block)
     }

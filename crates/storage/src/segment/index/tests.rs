@@ -25,9 +25,9 @@ fn ascending() -> impl Strategy<Value = Vec<OffsetIndexEntry>> {
     })
 }
 
-fn beside(list: &[OffsetIndexEntry], target: u32) -> NeighbourEntries {
+fn beside(list: &[OffsetIndexEntry], target: u32) -> AdjacentIndexEntries {
     let at = list.partition_point(|entry| entry.relative_offset < target);
-    NeighbourEntries { below: at.checked_sub(1).map(|at| list[at]), above: list.get(at).copied() }
+    AdjacentIndexEntries { below: at.checked_sub(1).map(|at| list[at]), above: list.get(at).copied() }
 }
 
 #[test]

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use host::sim::{CrashModel, SurvivingChanges};
+use host::sim::{CrashModel, PowerLossOutcome};
 use host::{Disk, Rng, SimDisk};
 use record::{BatchBuilder, Compression, Offset, ProducerEpoch, ProducerId, Timestamp};
 
@@ -253,7 +253,7 @@ fn check_producers(found: &mut LogAfterCrash) -> Result<(), String> {
 fn visit(disk: &SimDisk, before: &ExpectedState, after: &ExpectedState, power: bool) -> Result<(), String> {
     let mut found = recovered(disk)?;
     if power {
-        let again = recovered(&disk.power_failure(SurvivingChanges::None))?;
+        let again = recovered(&disk.power_failure(PowerLossOutcome::None))?;
         // Torn batches at the end may go with the second recovery.
         let has_same_end = again.end == found.end || !found.log.damage().is_empty();
         if again.start != found.start || !has_same_end || again.batches != found.batches {
@@ -280,7 +280,7 @@ fn campaign(seed: u64) -> Result<usize, String> {
         let after = run.states.get(next).unwrap_or(before);
         let told = |cut: &str, wrong| format!("{wrong}\n{cut}: seed {seed}, {ops} operations, {script:?}");
         let subsets =
-            [SurvivingChanges::None, SurvivingChanges::All, SurvivingChanges::Random(seed * 1000 + ops as u64)];
+            [PowerLossOutcome::None, PowerLossOutcome::All, PowerLossOutcome::Random(seed * 1000 + ops as u64)];
         for subset in subsets {
             visit(&disk.power_failure(subset), before, after, true)
                 .map_err(|wrong| told(&format!("{subset:?}"), wrong))?;

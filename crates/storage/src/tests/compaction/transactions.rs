@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 
-use host::sim::SurvivingChanges;
+use host::sim::PowerLossOutcome;
 use host::{Disk, SimDisk};
 use proptest::prelude::*;
 use record::{BatchBuilder, Compression, Offset, ProducerEpoch, ProducerId, Timestamp, TransactionResult};
@@ -163,7 +163,7 @@ proptest! {
         }
         model.check(&open(&sim.fork_after_process_crash(), small(), LastShutdown::ProcessCrash).reader())?;
         log.flush().unwrap();
-        model.check(&open(&sim.power_failure(SurvivingChanges::None), small(), LastShutdown::PowerFailure).reader())?;
+        model.check(&open(&sim.power_failure(PowerLossOutcome::None), small(), LastShutdown::PowerFailure).reader())?;
         log.close().unwrap();
         model.check(&open(&sim, small(), LastShutdown::Clean).reader())?;
     }
@@ -174,11 +174,11 @@ proptest! {
 fn check_crashes(sim: &SimDisk, model: &TransactionModel) -> Result<(), TestCaseError> {
     let recovered = |disk: &SimDisk, stop| model.check(&open(disk, small(), stop).reader());
     for (ops, crashed) in sim.crash_points().enumerate() {
-        for subset in [SurvivingChanges::None, SurvivingChanges::All, SurvivingChanges::Random(ops as u64)] {
+        for subset in [PowerLossOutcome::None, PowerLossOutcome::All, PowerLossOutcome::Random(ops as u64)] {
             let disk = crashed.power_failure(subset);
             recovered(&disk, LastShutdown::PowerFailure)?;
             for (again, crashed) in disk.crash_points().enumerate().skip(ops % 16).step_by(16) {
-                recovered(&crashed.power_failure(SurvivingChanges::Random(again as u64)), LastShutdown::PowerFailure)?;
+                recovered(&crashed.power_failure(PowerLossOutcome::Random(again as u64)), LastShutdown::PowerFailure)?;
             }
         }
         recovered(&crashed, LastShutdown::ProcessCrash)?;

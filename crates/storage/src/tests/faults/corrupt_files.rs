@@ -204,7 +204,7 @@ fn no_flipped_bit_serves_a_wrong_record() {
             let sim = if round % 2 == 0 || closed {
                 written.sim.fork_after_process_crash()
             } else {
-                written.sim.power_failure(host::sim::SurvivingChanges::All)
+                written.sim.power_failure(host::sim::PowerLossOutcome::All)
             };
             let len = Disk::sim(sim.clone()).metadata_len(path).unwrap();
             if len == 0 {

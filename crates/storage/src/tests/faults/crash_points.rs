@@ -127,7 +127,7 @@ fn check_power_failure(promises: CrashModel) -> CheckResult {
             let cut = crashed.power_failure(subset);
             let found = recovered(&cut)?.ok_or("the log is gone")?;
             is_faithful(&found, &wanted, promised).map_err(|wrong| format!("{wrong}: {ops} operations, {subset:?}"))?;
-            for second in [host::sim::SurvivingChanges::None, host::sim::SurvivingChanges::Random(ops as u64)] {
+            for second in [host::sim::PowerLossOutcome::None, host::sim::PowerLossOutcome::Random(ops as u64)] {
                 let again = recovered(&cut.power_failure(second))?.ok_or("the log is gone")?;
                 if again != found {
                     return Err(format!(
@@ -186,7 +186,7 @@ fn the_mark_of_a_clean_stop_is_removed_before_anything_is_written() {
     log.close().unwrap();
     let dir = log_dir(&sim);
     dir.mark_clean_shutdown().unwrap();
-    let cut = || LogDir::new(Disk::sim(sim.power_failure(host::sim::SurvivingChanges::None)), "/data".into());
+    let cut = || LogDir::new(Disk::sim(sim.power_failure(host::sim::PowerLossOutcome::None)), "/data".into());
     assert_eq!(cut().begin_session().unwrap(), LastShutdown::Clean);
     assert_eq!(dir.begin_session().unwrap(), LastShutdown::Clean);
     assert_eq!(cut().begin_session().unwrap(), LastShutdown::PowerFailure);

@@ -4,7 +4,7 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use host::sim::{DiskOperationKind, Fault, InjectedFailure, SurvivingChanges};
+use host::sim::{DiskFault, DiskOperationKind, InjectedDiskFailure, PowerLossOutcome};
 use host::{Disk, SimDisk};
 use record::Offset;
 
@@ -55,7 +55,7 @@ fn appends_come_back(sim: &SimDisk, log: &mut Log, mut make_room: impl FnMut()) 
         assert_eq!(log.producers(), model.producers());
     }
     log.flush().unwrap();
-    let cut = open(&sim.power_failure(SurvivingChanges::None), small(), LastShutdown::PowerFailure);
+    let cut = open(&sim.power_failure(PowerLossOutcome::None), small(), LastShutdown::PowerFailure);
     assert_eq!(read_all(&cut.reader()).unwrap(), expected(&done, 0));
     refusals
 }
@@ -89,7 +89,7 @@ fn an_append_is_undone_whichever_call_finds_no_room() {
             let (dir, mut log) = reserving(&sim, 0, small());
             // Only the files of a new segment need room to be opened.
             let times = if kind == DiskOperationKind::Allocate { 2 } else { 1 };
-            sim.inject(Fault::next(kind, InjectedFailure::NoSpace).after(after).times(times));
+            sim.inject(DiskFault::next(kind, InjectedDiskFailure::NoSpace).after(after).times(times));
             appends_come_back(&sim, &mut log, || ());
             assert!(!dir.failed(), "{kind:?} after {after}");
         }
@@ -157,7 +157,7 @@ fn a_checkpoint_without_room_leaves_the_old_one() {
     let file = PathBuf::from("/data/log-start-offset-checkpoint");
     let before = dir.disk().read(&file).unwrap();
     log.expire_to(Offset(15), NOW).unwrap();
-    sim.inject(Fault::next(DiskOperationKind::Write, InjectedFailure::NoSpace));
+    sim.inject(DiskFault::next(DiskOperationKind::Write, InjectedDiskFailure::NoSpace));
     dir.write_checkpoints().unwrap_err();
     assert_eq!(dir.disk().read(&file).unwrap(), before);
     assert!(!dir.failed());

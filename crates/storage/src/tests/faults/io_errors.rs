@@ -2,7 +2,7 @@
 //! write.
 
 use host::SimDisk;
-use host::sim::{DiskOperationKind, Fault, InjectedFailure};
+use host::sim::{DiskFault, DiskOperationKind, InjectedDiskFailure};
 use record::Compression;
 
 use crate::tests::support::*;
@@ -18,7 +18,7 @@ fn after_a_failed_write_nothing_is_acknowledged_and_nothing_more_is_written() {
     let mut log = create(&sim, LogConfig::default());
     append(&mut log, &one());
     let (reader, before) = (log.reader(), log.reader().end());
-    sim.inject(Fault::next(DiskOperationKind::Write, InjectedFailure::Io));
+    sim.inject(DiskFault::next(DiskOperationKind::Write, InjectedDiskFailure::Io));
     assert!(matches!(try_append(&mut log, &one()), Err(AppendError::Io(_))));
     assert_eq!(reader.end(), before);
     let ops = sim.op_count();
@@ -46,7 +46,7 @@ fn a_failure_anywhere_in_a_roll_or_a_write_loses_nothing_acknowledged() {
         for after in 0..12 {
             let sim = SimDisk::new();
             let mut log = create(&sim, small());
-            sim.inject(Fault::next(kind, InjectedFailure::Io).after(after));
+            sim.inject(DiskFault::next(kind, InjectedDiskFailure::Io).after(after));
             let mut acknowledged = Vec::new();
             while acknowledged.len() < 20 && try_append(&mut log, &one()).is_ok() {
                 acknowledged.extend(one());
@@ -65,7 +65,7 @@ fn a_full_disk_refuses_an_append_and_takes_the_next_one_when_there_is_room() {
     let sim = SimDisk::new();
     let mut log = create(&sim, LogConfig::default());
     // The first call asks for more space than needed, the second one only for what is needed.
-    sim.inject(Fault::next(DiskOperationKind::Allocate, InjectedFailure::NoSpace).times(2));
+    sim.inject(DiskFault::next(DiskOperationKind::Allocate, InjectedDiskFailure::NoSpace).times(2));
     assert!(matches!(try_append(&mut log, &[sequenced(1, 0, 0, 2)]), Err(AppendError::StorageFull)));
     let outcomes = try_append(&mut log, &[sequenced(1, 0, 0, 2)]).unwrap();
     assert_eq!(outcomes, [AppendOutcome::Appended { base_offset: record::Offset(0) }]);
@@ -76,7 +76,7 @@ fn short_writes_are_continued() {
     let sim = SimDisk::new();
     let mut log = create(&sim, LogConfig::default());
     append(&mut log, &one());
-    sim.inject(Fault::next(DiskOperationKind::Write, InjectedFailure::Short(7)).times(5));
+    sim.inject(DiskFault::next(DiskOperationKind::Write, InjectedDiskFailure::Short(7)).times(5));
     append(&mut log, &one());
     assert_eq!(read_all(&log.reader()).unwrap(), expected(&[one(), one()].concat(), 0));
 }
@@ -86,7 +86,7 @@ fn a_failed_sync_is_not_tried_again() {
     let sim = SimDisk::new();
     let mut log = create(&sim, LogConfig::default());
     append(&mut log, &one());
-    sim.inject(Fault::next(DiskOperationKind::Sync, InjectedFailure::Io));
+    sim.inject(DiskFault::next(DiskOperationKind::Sync, InjectedDiskFailure::Io));
     assert!(matches!(log.flush(), Err(CloseError::Io(_))));
     assert!(matches!(log.flush(), Err(CloseError::Failed(_))));
 }

@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use host::sim::SurvivingChanges;
+use host::sim::PowerLossOutcome;
 use host::{Disk, OpenMode, SimDisk};
 use record::{BatchBuilder, BatchHeader, Compression, HEADER_LEN, Offset, Timestamp};
 
@@ -44,7 +44,7 @@ fn assert_ends_after(sim: &SimDisk, config: &LogConfig, kept: usize, what: &str)
         assert_eq!(log.damage(), [], "{what}");
         assert!(read_all(&log.reader()).unwrap() == wanted, "{what}: ends at {}", log.reader().end().offset);
         drop(log);
-        sim = sim.power_failure(SurvivingChanges::None);
+        sim = sim.power_failure(PowerLossOutcome::None);
     }
     let mut log = open(&sim, config.clone(), LastShutdown::PowerFailure);
     assert_eq!(append(&mut log, &batches(1)), Offset(kept as i64), "{what}");
@@ -111,7 +111,7 @@ fn ending_a_log_at_a_gap_survives_any_crash() {
     drop(open(&sim, small(), LastShutdown::PowerFailure));
     assert!(sim.op_count() > before + 9, "three segments of three files were removed");
     for (ops, crashed) in sim.crash_points().enumerate().skip(before) {
-        for subset in [SurvivingChanges::None, SurvivingChanges::All] {
+        for subset in [PowerLossOutcome::None, PowerLossOutcome::All] {
             assert_ends_after(
                 &crashed.power_failure(subset),
                 &small(),
@@ -366,7 +366,7 @@ fn flush_messages_1_syncs_a_segment_before_the_next_one_begins() {
     for flush_messages in [1, 2] {
         let config = LogConfig { flush_messages, ..small() };
         let sim = written(config.clone(), 12);
-        let cut = sim.power_failure(SurvivingChanges::None);
+        let cut = sim.power_failure(PowerLossOutcome::None);
         let log = open(&cut, config, LastShutdown::PowerFailure);
         let kept = if flush_messages == 1 { 9 } else { 2 };
         assert_eq!((log.damage(), log.reader().end().offset), (vec![], Offset(kept)), "{flush_messages}");

@@ -3,7 +3,7 @@
 //!
 //! `OTTLA_CRASH_STATES` sets how many states of the disk are recovered.
 
-use host::sim::{CrashModel, DiskOperationKind, Fault, InjectedFailure, SurvivingChanges};
+use host::sim::{CrashModel, DiskFault, DiskOperationKind, InjectedDiskFailure, PowerLossOutcome};
 use host::{Disk, Rng, SimDisk};
 use record::{Offset, Timestamp};
 
@@ -283,7 +283,7 @@ fn visit(disk: &SimDisk, before: &ExpectedState, after: &ExpectedState, power: b
         Some(mut found) => {
             check(&found, before, after, power)?;
             if power {
-                let again = recovered(&disk.power_failure(SurvivingChanges::None))?.ok_or("the log is gone")?;
+                let again = recovered(&disk.power_failure(PowerLossOutcome::None))?.ok_or("the log is gone")?;
                 let same = again.start == found.start && again.batches == found.batches;
                 return if same {
                     Ok(())
@@ -315,9 +315,9 @@ fn campaign(seed: u64) -> Result<usize, String> {
         let before = &run.states[next - 1];
         let after = run.states.get(next).unwrap_or(before);
         let told = |cut: &str, wrong| format!("{wrong}\n{cut}: seed {seed}, {ops} operations, {script:?}");
-        let subsets: Vec<_> = [SurvivingChanges::None, SurvivingChanges::All]
+        let subsets: Vec<_> = [PowerLossOutcome::None, PowerLossOutcome::All]
             .into_iter()
-            .chain((0..3).map(|index| SurvivingChanges::Random(seed * 1000 + ops as u64 * 3 + index)))
+            .chain((0..3).map(|index| PowerLossOutcome::Random(seed * 1000 + ops as u64 * 3 + index)))
             .collect();
         for subset in &subsets {
             visit(&disk.power_failure(*subset), before, after, true)
@@ -350,7 +350,7 @@ fn failing_script() -> Vec<ScriptStep> {
 
 /// Executes a script with every operation until the fault makes a step fail. Checks what the log has if the process is
 /// killed then, and after a power failure.
-fn fail(fault: Fault, label: &str) {
+fn fail(fault: DiskFault, label: &str) {
     let mut run = ScriptRun::new(CrashModel::Posix);
     run.sim.inject(fault);
     let mut after = None;
@@ -364,7 +364,7 @@ fn fail(fault: Fault, label: &str) {
     let (step, after) = after.unwrap_or((ScriptStep::Sweep, before.clone()));
     let killed = visit(&run.sim.fork_after_process_crash(), before, &after, false);
     assert_eq!(killed, Ok(()), "killed after {label} in {step:?}");
-    for subset in [SurvivingChanges::None, SurvivingChanges::All, SurvivingChanges::Random(7)] {
+    for subset in [PowerLossOutcome::None, PowerLossOutcome::All, PowerLossOutcome::Random(7)] {
         let cut = visit(&run.sim.power_failure(subset), before, &after, true);
         assert_eq!(cut, Ok(()), "power failure after {label} in {step:?}, {subset:?}");
     }
@@ -374,14 +374,14 @@ fn fail(fault: Fault, label: &str) {
 fn no_failing_call_loses_what_was_promised() {
     use DiskOperationKind::{Allocate, Open, Read, Remove, Rename, SetLen, Sync, SyncDir, Write};
     let kinds = [Open, Read, Write, SetLen, Sync, SyncDir, Allocate, Rename, Remove];
-    let errors = [InjectedFailure::Io, InjectedFailure::NoSpace]
+    let errors = [InjectedDiskFailure::Io, InjectedDiskFailure::NoSpace]
         .into_iter()
         .flat_map(|failure| kinds.map(|kind| (kind, failure)));
-    let transfers = [InjectedFailure::Interrupted, InjectedFailure::Short(1), InjectedFailure::Short(7)];
+    let transfers = [InjectedDiskFailure::Interrupted, InjectedDiskFailure::Short(1), InjectedDiskFailure::Short(7)];
     let transfers = transfers.into_iter().flat_map(|failure| [Read, Write].map(|kind| (kind, failure)));
     for (kind, failure) in errors.chain(transfers) {
         for after in 0..200 {
-            fail(Fault::next(kind, failure).after(after), &format!("{kind:?} {failure:?} {after}"));
+            fail(DiskFault::next(kind, failure).after(after), &format!("{kind:?} {failure:?} {after}"));
         }
     }
 }
@@ -393,7 +393,7 @@ fn flush_messages_1_shows_and_acknowledges_only_durable_records() {
             let sim = SimDisk::new();
             let config = crate::LogConfig { flush_messages: 1, ..small() };
             let mut log = create(&sim, config.clone());
-            sim.inject(Fault::next(kind, InjectedFailure::Io).after(after).times(u64::MAX));
+            sim.inject(DiskFault::next(kind, InjectedDiskFailure::Io).after(after).times(u64::MAX));
             let mut acknowledged = Vec::new();
             for index in 0..30 {
                 let bytes = sequenced(1, 0, index * 2, 2);
@@ -409,7 +409,7 @@ fn flush_messages_1_shows_and_acknowledges_only_durable_records() {
                 acknowledged.push(bytes);
             }
             let visible = log.reader().visible_end(&config).offset.0;
-            let found = recovered(&sim.power_failure(SurvivingChanges::None)).unwrap().unwrap();
+            let found = recovered(&sim.power_failure(PowerLossOutcome::None)).unwrap().unwrap();
             let wanted = expected(&acknowledged, 0);
             assert_eq!(found.batches[..wanted.len()], wanted);
             assert!(visible <= found.batches.last().map_or(0, |batch| batch.next), "{kind:?} {after}");

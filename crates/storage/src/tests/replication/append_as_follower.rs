@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use host::SimDisk;
-use host::sim::SurvivingChanges;
+use host::sim::PowerLossOutcome;
 use record::{Compression, LeaderEpoch, Offset, ReplicatedBatches, Timestamp};
 
 use crate::tests::support::*;
@@ -100,7 +100,7 @@ fn gaps_beyond_the_range_of_a_segment_are_kept() {
             let sim = SimDisk::new();
             let mut log = create(&sim, small());
             batches.chunks(pieces).for_each(|piece| copy(&mut log, piece).unwrap());
-            let cut = sim.power_failure(SurvivingChanges::All);
+            let cut = sim.power_failure(PowerLossOutcome::All);
             log.close().unwrap();
             for (sim, stop) in
                 [(&cut, LastShutdown::PowerFailure), (&sim, LastShutdown::ProcessCrash), (&sim, LastShutdown::Clean)]
@@ -157,7 +157,7 @@ fn a_log_that_restarts_where_its_leader_begins_may_begin_within_a_batch() {
         let batches = [at(100, 4), at(104, 1)];
         copy(&mut log, &batches).unwrap();
         log.flush().unwrap();
-        for log in [log, open(&sim.power_failure(SurvivingChanges::None), small(), LastShutdown::PowerFailure)] {
+        for log in [log, open(&sim.power_failure(PowerLossOutcome::None), small(), LastShutdown::PowerFailure)] {
             assert_eq!(ends(&log), (start, 105));
             assert_eq!(read_all(&log.reader()).unwrap(), batches);
             assert_eq!(log.end_of_epoch(EPOCH), Some((EPOCH, Offset(105))));
@@ -212,7 +212,7 @@ fn truncating_in_a_gap_leaves_the_end_of_the_batch_before() {
         // Behind a large gap, a segment without batches may be left.
         let found = log.reader().end().offset.0;
         assert!(found == end || found == 300 + 2 * FAR && end == 301, "truncated to {to}: {found}");
-        let cut = open(&sim.power_failure(SurvivingChanges::None), small(), LastShutdown::PowerFailure);
+        let cut = open(&sim.power_failure(PowerLossOutcome::None), small(), LastShutdown::PowerFailure);
         assert_eq!((ends(&cut), cut.damage()), ((0, found), vec![]), "{to}");
         copy(&mut log, &batches[kept.len()..]).unwrap();
         for log in [log, open(&sim.fork_after_process_crash(), small(), LastShutdown::PowerFailure)] {

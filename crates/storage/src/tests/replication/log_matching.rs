@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use host::sim::{CrashModel, SurvivingChanges};
+use host::sim::{CrashModel, PowerLossOutcome};
 use host::{Disk, Rng, SimDisk};
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -144,13 +144,13 @@ fn assert_state(log: &Log, batches: &[ExpectedBatch], what: &str) {
 }
 
 /// Returns some of the ways in which a power failure may lose writes, each as a whole.
-fn subsets(sim: &SimDisk, seed: usize) -> [SurvivingChanges; 4] {
+fn subsets(sim: &SimDisk, seed: usize) -> [PowerLossOutcome; 4] {
     let pending = sim.pending_count().max(1);
     [
-        SurvivingChanges::None,
-        SurvivingChanges::All,
-        SurvivingChanges::AllBut(seed % pending),
-        SurvivingChanges::Only(seed % pending),
+        PowerLossOutcome::None,
+        PowerLossOutcome::All,
+        PowerLossOutcome::AllBut(seed % pending),
+        PowerLossOutcome::Only(seed % pending),
     ]
 }
 
@@ -171,7 +171,7 @@ fn no_crash_costs_a_follower_more_than_what_was_not_durable() {
                 let again = cut.fork_after_process_crash();
                 let found = check_recovered(&again, &longer.batches, durable, &what(&format!("{subset:?}")));
                 drop(TestReplica::start(cut.clone()));
-                let second = cut.power_failure(SurvivingChanges::None);
+                let second = cut.power_failure(PowerLossOutcome::None);
                 let left = check_recovered(&second, &longer.batches, found, &what(&format!("twice, {subset:?}")));
                 assert_eq!(left, found);
             }

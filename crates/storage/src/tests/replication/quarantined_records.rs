@@ -7,7 +7,7 @@ use record::{Compression, LeaderEpoch, Offset, ReplicatedBatches};
 
 use crate::tests::compaction::{MEMORY, RULES, begin_segment, compact, keyed, records};
 use crate::tests::support::*;
-use crate::{AppendError, CompactionOptions, LastShutdown, Log, LogConfig, PreviousSegments};
+use crate::{AppendError, CompactionOptions, LastShutdown, Log, LogConfig, SegmentsBeforeRecopy};
 
 const QUARANTINE: &str = "/data/quarantine/orders-3";
 const PREVIOUS: &str = "/data/orders-3/previous";
@@ -93,11 +93,11 @@ fn old_segments_stay_once_until_the_log_has_their_records_again() {
         copy(&mut log, &batches[..7]);
         log.close().unwrap();
         log = open(&sim, small(), LastShutdown::Clean);
-        assert_eq!(log.settle_previous(false).unwrap(), PreviousSegments::Needed);
+        assert_eq!(log.settle_previous(false).unwrap(), SegmentsBeforeRecopy::Needed);
         assert!(bytes_in(&sim, PREVIOUS) == bytes_of(&batches));
     }
     copy(&mut log, &batches[7..]);
-    assert!(matches!(log.settle_previous(false).unwrap(), PreviousSegments::Gone(files) if !files.is_empty()));
+    assert!(matches!(log.settle_previous(false).unwrap(), SegmentsBeforeRecopy::Gone(files) if !files.is_empty()));
     assert_eq!((log.previous_dir(), bytes_in(&sim, QUARANTINE)), (None, Vec::new()));
 }
 
@@ -109,7 +109,7 @@ fn old_segments_that_the_leader_lacks_move_to_quarantine() {
         let (mut log, batches) = written(&sim);
         log.copy_anew(Offset(0)).unwrap();
         copy(&mut log, &[&batches[..3], &more].concat());
-        assert_eq!(log.settle_previous(has_all).unwrap(), PreviousSegments::Quarantined(QUARANTINE.into()));
+        assert_eq!(log.settle_previous(has_all).unwrap(), SegmentsBeforeRecopy::Quarantined(QUARANTINE.into()));
         assert!(log.previous_dir().is_none() && bytes_in(&sim, QUARANTINE) == bytes_of(&batches));
     }
 }
@@ -121,7 +121,7 @@ fn a_disk_that_is_short_of_room_keeps_only_the_old_segments_that_are_still_to_co
     log.copy_anew(Offset(0)).unwrap();
     copy(&mut log, &batches[..7]);
     sim.set_capacity(1 << 20);
-    assert_eq!(log.settle_previous(false).unwrap(), PreviousSegments::Needed);
+    assert_eq!(log.settle_previous(false).unwrap(), SegmentsBeforeRecopy::Needed);
     let kept = bytes_in(&sim, PREVIOUS);
     assert!(kept.len() < bytes_of(&batches).len() && kept.ends_with(&bytes_of(&batches[7..])));
 }

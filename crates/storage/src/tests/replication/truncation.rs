@@ -2,7 +2,7 @@
 //! their producers and leader epochs.
 
 use host::SimDisk;
-use host::sim::SurvivingChanges;
+use host::sim::PowerLossOutcome;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use record::{Compression, LeaderEpoch, Offset, Timestamp};
@@ -33,7 +33,7 @@ fn the_batch_that_holds_the_offset_goes_with_all_behind_it_and_appends_go_on_the
         assert_eq!((reader.end().offset, reader.durable_end().offset), (Offset(end), Offset(end)));
         let kept = batches((end / 3) as usize);
         assert_eq!(read_all(&reader).unwrap(), expected(&kept, 0), "{to}");
-        let cut = open(&sim.power_failure(SurvivingChanges::None), small(), LastShutdown::PowerFailure);
+        let cut = open(&sim.power_failure(PowerLossOutcome::None), small(), LastShutdown::PowerFailure);
         assert_eq!(read_all(&cut.reader()).unwrap(), expected(&kept, 0), "it is durable");
         let more = vec![batch(Compression::None, &[7, 8], 50); 9];
         assert_eq!(append(&mut log, &more), Offset(end));
@@ -65,7 +65,7 @@ fn truncating_after_a_process_crash_lowers_the_recovery_point() {
     assert_eq!(log.dir().recovery_point(NAME).unwrap(), Some(Offset(3)));
     append(&mut log, &batches(2));
     log.dir().write_checkpoints().unwrap();
-    let cut = open(&crashed.power_failure(SurvivingChanges::None), small(), LastShutdown::PowerFailure);
+    let cut = open(&crashed.power_failure(PowerLossOutcome::None), small(), LastShutdown::PowerFailure);
     assert!(cut.damage().is_empty());
 }
 
@@ -94,7 +94,7 @@ fn truncating_below_the_start_restarts_the_log() {
         log.flush().unwrap();
         let found = match stop {
             LastShutdown::ProcessCrash => sim.fork_after_process_crash(),
-            LastShutdown::PowerFailure | LastShutdown::Unknown => sim.power_failure(SurvivingChanges::None),
+            LastShutdown::PowerFailure | LastShutdown::Unknown => sim.power_failure(PowerLossOutcome::None),
             LastShutdown::Clean => {
                 log.close().unwrap();
                 sim
@@ -112,7 +112,7 @@ fn offsets_of_deleted_records_are_not_reused_after_a_power_failure() {
     log.flush().unwrap();
     append(&mut log, &batches(2));
     log.advance_start(Offset(9), NOW).unwrap();
-    let cut = sim.power_failure(SurvivingChanges::None);
+    let cut = sim.power_failure(PowerLossOutcome::None);
     for _ in 0..2 {
         let reader = open(&cut, small(), LastShutdown::PowerFailure).reader();
         assert_eq!((reader.log_start_offset(), reader.end().offset), (Offset(9), Offset(9)));
@@ -127,7 +127,7 @@ fn truncating_removes_the_epochs_above_the_end() {
         log.append(&[produced(bytes)], LeaderEpoch(epoch), NOW, &mut crate::AppendOutcomes::new()).unwrap();
     }
     log.truncate_to(Offset(12)).unwrap();
-    let crashed = open(&sim.power_failure(SurvivingChanges::None), small(), LastShutdown::PowerFailure);
+    let crashed = open(&sim.power_failure(PowerLossOutcome::None), small(), LastShutdown::PowerFailure);
     for log in [&log, &crashed] {
         let two = Some((LeaderEpoch(2), Offset(12)));
         assert_eq!([log.end_of_epoch(LeaderEpoch(2)), log.end_of_epoch(LeaderEpoch(5))], [two, None]);

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use host::sim::SurvivingChanges;
+use host::sim::PowerLossOutcome;
 use host::{Disk, OpenMode, SimDisk};
 use record::{Compression, Offset, ProduceRules, Timestamp, TimestampType, validate};
 
@@ -226,7 +226,7 @@ fn records_after_a_truncation_get_no_older_append_times() {
         truncate(&mut log);
         append(&mut log, &vec![batch(Compression::None, &[600], 10); 3]);
         log.flush().unwrap();
-        for mut log in [open(&sim.power_failure(SurvivingChanges::None), config(), LastShutdown::PowerFailure), log] {
+        for mut log in [open(&sim.power_failure(PowerLossOutcome::None), config(), LastShutdown::PowerFailure), log] {
             assert!(log.note_written(Timestamp(1071), 0).unwrap() <= Offset(known));
         }
     }
@@ -251,7 +251,7 @@ fn records_lost_in_a_power_failure_leave_no_append_times() {
     assert_eq!(log.reader().end().offset, Offset(4));
     append(&mut log, &vec![batch(Compression::None, &[650], 10); 2]);
     log.flush().unwrap();
-    for mut log in [open(&sim.power_failure(SurvivingChanges::None), config(), LastShutdown::PowerFailure), log] {
+    for mut log in [open(&sim.power_failure(PowerLossOutcome::None), config(), LastShutdown::PowerFailure), log] {
         assert_eq!(log.reader().end().offset, Offset(6));
         assert_eq!(log.note_written(Timestamp(1072), 0).unwrap(), Offset(4), "the last two batches came later");
     }

@@ -11,7 +11,7 @@ use super::{check_all, repair_run, replica};
 use crate::tests::compaction::{MEMORY, RULES, begin_segment, header, keyed, put, records_of, try_compact};
 use crate::tests::support::*;
 use crate::tests::transactions::{committed, end, verify_transaction};
-use crate::{Log, LogReader, RepairOptions};
+use crate::{Log, LogReader, SegmentRepairOptions};
 
 #[derive(Clone, Copy, Debug)]
 enum Action {
@@ -111,7 +111,7 @@ impl Replicas {
         let position = before + STAMP_LEN + at * 7 % (len - STAMP_LEN);
         file.write_all_at(&[!bytes[position]], position as u64).unwrap();
         let replica = replica(good.reader());
-        let run = RepairOptions { is_compacted: true, ..repair_run(damaged, &replica, Timestamp(self.now)) };
+        let run = SegmentRepairOptions { is_compacted: true, ..repair_run(damaged, &replica, Timestamp(self.now)) };
         for (base_offset, _) in check_all(damaged) {
             damaged.scrub().repair(base_offset, &run).unwrap();
         }

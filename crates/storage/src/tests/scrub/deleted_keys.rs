@@ -5,7 +5,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use host::sim::SurvivingChanges;
+use host::sim::PowerLossOutcome;
 use host::{Disk, OpenMode, SimDisk};
 use record::{Compression, Offset};
 
@@ -13,7 +13,7 @@ use super::compacted_logs::table;
 use super::{check_all, repair_run, replica};
 use crate::tests::compaction::{MEMORY, RULES, begin_segment, compact, keyed};
 use crate::tests::support::*;
-use crate::{CompactionMemory, LastShutdown, Log, ReadReplica, RepairError, RepairOptions};
+use crate::{CompactionMemory, LastShutdown, Log, ReadReplica, SegmentRepairError, SegmentRepairOptions};
 
 /// The batches of a log, each in a segment of its own. The last but one is damaged in the tests.
 const BATCHES: [&[(&str, Option<&str>)]; 4] = [
@@ -74,11 +74,11 @@ fn damaged(sim: &SimDisk) -> (Log, Offset) {
     (log, segment)
 }
 
-fn run<'a>(log: &Log, replica: ReadReplica<'a>) -> RepairOptions<'a> {
-    RepairOptions { is_compacted: true, ..repair_run(log, replica, NOW) }
+fn run<'a>(log: &Log, replica: ReadReplica<'a>) -> SegmentRepairOptions<'a> {
+    SegmentRepairOptions { is_compacted: true, ..repair_run(log, replica, NOW) }
 }
 
-fn repair(log: &Log, segment: Offset, from: &Log) -> Result<PathBuf, RepairError> {
+fn repair(log: &Log, segment: Offset, from: &Log) -> Result<PathBuf, SegmentRepairError> {
     log.scrub().repair(segment, &run(log, &replica(from.reader())))
 }
 
@@ -100,7 +100,7 @@ fn a_key_stays_deleted_although_no_replica_has_its_tombstone() {
         let (sim, other) = (SimDisk::new(), replica(forgetful().reader()));
         let (log, segment) = damaged(&sim);
         let before = kept_segments(&sim);
-        let run = RepairOptions { memory: CompactionMemory { map_bytes, ..MEMORY }, ..run(&log, &other) };
+        let run = SegmentRepairOptions { memory: CompactionMemory { map_bytes, ..MEMORY }, ..run(&log, &other) };
         log.scrub().repair(segment, &run).unwrap();
         assert_eq!(table(&log.reader()), wanted());
         assert_eq!(kept_segments(&sim) - before, 3, "the damaged segment and the two with old values");
@@ -129,7 +129,7 @@ fn no_crash_of_the_repair_brings_a_deleted_key_back() {
     sim.forget_history();
     repair(&log, segment, &other).unwrap();
     for (ops, crashed) in sim.crash_points().enumerate() {
-        for subset in [SurvivingChanges::None, SurvivingChanges::All, SurvivingChanges::Random(ops as u64)] {
+        for subset in [PowerLossOutcome::None, PowerLossOutcome::All, PowerLossOutcome::Random(ops as u64)] {
             let log = open(&crashed.power_failure(subset), small(), LastShutdown::PowerFailure);
             check_all(&log).into_iter().for_each(|(segment, _)| _ = repair(&log, segment, &other).unwrap());
             assert_eq!(table(&log.reader()), wanted(), "{ops} operations, {subset:?}");
@@ -172,7 +172,7 @@ fn damage_in_front_of_a_forgotten_tombstone_is_repaired_first() {
     let (log, segment) = damaged(&sim);
     let first = damage(&sim, &log, Offset(0));
     let refused = repair(&log, segment, &other).unwrap_err();
-    assert!(matches!(refused, RepairError::MoreDamage { segment, .. } if segment == first), "{refused}");
+    assert!(matches!(refused, SegmentRepairError::MoreDamage { segment, .. } if segment == first), "{refused}");
     check_all(&log).into_iter().for_each(|(segment, _)| _ = repair(&log, segment, &other).unwrap());
     assert_eq!(table(&log.reader()), wanted());
 }

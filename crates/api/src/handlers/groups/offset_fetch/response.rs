@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use access::{Operation, Resource};
-use coordinator::CommittedPartition;
+use coordinator::PartitionCommittedOffset;
 use metadata::Image;
 use net::Outbox;
 use record::Uuid;
@@ -28,10 +28,10 @@ pub const TOPIC_IDS_FROM: i16 = 10;
 pub type SeenPartitions<'r> = HashSet<(&'r str, Uuid, i32)>;
 
 /// The committed offsets of one group, or the error code of its coordinator.
-pub type CommittedOffsets = Result<Vec<CommittedPartition>, ErrorCode>;
+pub type CommittedOffsets = Result<Vec<PartitionCommittedOffset>, ErrorCode>;
 
 /// A group in an OffsetFetch request, with the topics whose offsets the client wants.
-pub struct RequestedGroup {
+pub struct OffsetFetchGroup {
     /// The name of the consumer group.
     pub name: Box<str>,
     /// The topics whose offsets the client wants; `None` for all topics with committed offsets.
@@ -83,7 +83,7 @@ impl RequestedTopic {
     }
 }
 
-impl RequestedGroup {
+impl OffsetFetchGroup {
     /// Returns the partitions whose offsets the coordinator must return, as topic name and index; `None` for all with
     /// offsets.
     pub fn known_partitions(&self) -> Option<Vec<(&str, i32)>> {
@@ -93,7 +93,7 @@ impl RequestedGroup {
 }
 
 /// One topic of an OffsetFetch response, in a form that all versions share.
-struct TopicOffsets<'r> {
+struct OffsetFetchTopicResponse<'r> {
     name: &'r str,
     id: Uuid,
     partitions: Vec<OffsetFetchResponsePartitions<'r>>,
@@ -102,7 +102,7 @@ struct TopicOffsets<'r> {
 /// Responds to an OffsetFetch request with the committed offsets of each group, or its error.
 pub fn respond(
     responder: &Responder,
-    groups: &[RequestedGroup],
+    groups: &[OffsetFetchGroup],
     results: &[Result<CommittedOffsets, ErrorCode>],
     outbox: &mut Outbox,
 ) {
@@ -130,11 +130,11 @@ pub fn respond(
     responder.respond(outbox, &response);
 }
 
-fn topic_of_many_groups<'r>(topic: TopicOffsets<'r>) -> OffsetFetchResponseTopics<'r> {
+fn topic_of_many_groups<'r>(topic: OffsetFetchTopicResponse<'r>) -> OffsetFetchResponseTopics<'r> {
     OffsetFetchResponseTopics { name: topic.name, topic_id: topic.id, partitions: topic.partitions.into() }
 }
 
-fn topic_of_only_group<'r>(topic: TopicOffsets<'r>) -> OffsetFetchResponseTopic<'r> {
+fn topic_of_only_group<'r>(topic: OffsetFetchTopicResponse<'r>) -> OffsetFetchResponseTopic<'r> {
     let partitions = topic.partitions.into_iter().map(|partition| OffsetFetchResponsePartition {
         partition_index: partition.partition_index,
         committed_offset: partition.committed_offset,
@@ -148,10 +148,10 @@ fn topic_of_only_group<'r>(topic: TopicOffsets<'r>) -> OffsetFetchResponseTopic<
 /// Returns the topics of one group for the OffsetFetch response. A group with an error has none, except in version 1,
 /// which reports the error for each partition.
 fn topics<'r>(
-    group: &'r RequestedGroup,
+    group: &'r OffsetFetchGroup,
     result: &'r Result<CommittedOffsets, ErrorCode>,
     version: i16,
-) -> Vec<TopicOffsets<'r>> {
+) -> Vec<OffsetFetchTopicResponse<'r>> {
     match (result, &group.topics) {
         (Ok(Ok(offsets)), Some(topics)) => requested_topics(topics, offsets),
         (Ok(Ok(offsets)), None) => all_topics(offsets, version),
@@ -163,40 +163,43 @@ fn topics<'r>(
 }
 
 /// Returns the requested topics with their committed `offsets`, which are in the order of
-/// [`RequestedGroup::known_partitions`].
-fn requested_topics<'r>(topics: &'r [RequestedTopic], offsets: &'r [CommittedPartition]) -> Vec<TopicOffsets<'r>> {
+/// [`OffsetFetchGroup::known_partitions`].
+fn requested_topics<'r>(
+    topics: &'r [RequestedTopic],
+    offsets: &'r [PartitionCommittedOffset],
+) -> Vec<OffsetFetchTopicResponse<'r>> {
     let mut offsets = offsets.iter();
     let mut with_offsets = |topic: &'r RequestedTopic| match topic.error {
         Some(error) => without_offsets(topic, error),
         None => {
             let partitions = offsets.by_ref().take(topic.partitions.len()).map(partition).collect();
-            TopicOffsets { name: &topic.name, id: topic.id, partitions }
+            OffsetFetchTopicResponse { name: &topic.name, id: topic.id, partitions }
         }
     };
     topics.iter().map(&mut with_offsets).collect()
 }
 
-fn all_topics<'r>(offsets: &'r [CommittedPartition], version: i16) -> Vec<TopicOffsets<'r>> {
+fn all_topics<'r>(offsets: &'r [PartitionCommittedOffset], version: i16) -> Vec<OffsetFetchTopicResponse<'r>> {
     let topics = offsets.chunk_by(|one, next| one.topic == next.topic).filter_map(|topic| {
         let first = topic.first()?;
         let partitions = topic.iter().map(partition).collect();
-        Some(TopicOffsets { name: &first.topic, id: first.topic_id, partitions })
+        Some(OffsetFetchTopicResponse { name: &first.topic, id: first.topic_id, partitions })
     });
     // A deleted topic has no id, so versions with ids leave it out.
     topics.filter(|topic| version < TOPIC_IDS_FROM || topic.id != Uuid::ZERO).collect()
 }
 
-fn without_offsets(topic: &RequestedTopic, error_code: ErrorCode) -> TopicOffsets<'_> {
+fn without_offsets(topic: &RequestedTopic, error_code: ErrorCode) -> OffsetFetchTopicResponse<'_> {
     let partitions = topic.partitions.iter().map(|index| OffsetFetchResponsePartitions {
         partition_index: *index,
         committed_offset: -1,
         error_code,
         ..Default::default()
     });
-    TopicOffsets { name: &topic.name, id: topic.id, partitions: partitions.collect() }
+    OffsetFetchTopicResponse { name: &topic.name, id: topic.id, partitions: partitions.collect() }
 }
 
-fn partition(committed: &CommittedPartition) -> OffsetFetchResponsePartitions<'_> {
+fn partition(committed: &PartitionCommittedOffset) -> OffsetFetchResponsePartitions<'_> {
     OffsetFetchResponsePartitions {
         partition_index: committed.partition,
         committed_offset: committed.offset,

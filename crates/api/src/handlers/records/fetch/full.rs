@@ -15,7 +15,7 @@ use wire::messages::fetch::{FetchRequest, FetchResponse, FetchableTopicResponse,
 use super::leader_hints;
 use super::park::{FetchAttemptResult, ParkableFetch};
 use crate::call::{Call, Responder};
-use crate::listener_view::ListenerView;
+use crate::listener_view::ListenerClusterView;
 use crate::node::Node;
 
 /// A full fetch with its partitions looked up, so that several read attempts can use them.
@@ -76,7 +76,7 @@ impl FullFetch {
             view = node.view();
             let topics = partitions.topics().flat_map(|(topic, len)| std::iter::repeat_n(topic, len));
             node_endpoints =
-                leader_hints::add(ListenerView::new(&view, node, self.listener), topics.zip(&mut responses));
+                leader_hints::add(ListenerClusterView::new(&view, node, self.listener), topics.zip(&mut responses));
         }
         let mut rest = &*responses;
         let topics = partitions.topics().map(|(topic, len)| {

@@ -6,7 +6,7 @@ use std::task::Context;
 
 use net::Outbox;
 use partitions::fetch::{
-    FetchLimits, FetchRequester, FetchSession, SessionPartitionChange, SessionPartitions, UpdatedSession,
+    FetchLimits, FetchRequester, FetchSession, SessionPartitionChange, SessionPartitions, UpdatedFetchSession,
 };
 use storage::ReadMode;
 use wire::messages::fetch::{FetchRequest, FetchResponse, FetchableTopicResponse, PartitionData};
@@ -15,7 +15,7 @@ use wire::{Array, ErrorCode};
 use super::leader_hints;
 use super::park::{FetchAttemptResult, ParkableFetch};
 use crate::call::{Call, Responder};
-use crate::listener_view::ListenerView;
+use crate::listener_view::ListenerClusterView;
 use crate::node::Node;
 
 /// A fetch of the partitions of a fetch session.
@@ -41,7 +41,7 @@ pub enum SessionFetchKind {
 }
 
 /// The content of the response to an incremental fetch.
-pub enum IncrementalResponse {
+pub enum IncrementalFetchResponse {
     /// The partitions of the fetch session that have changed since the latest response.
     Changes(Vec<SessionPartitionChange>),
     /// The error for a fetch that a later one of the same fetch session has overtaken.
@@ -61,7 +61,8 @@ pub fn resume(
     let session = sessions.find(request.session_id).ok_or(ErrorCode::FETCH_SESSION_ID_NOT_FOUND)?;
     let version = call.version();
     let update = |partitions: &mut SessionPartitions| partitions.update(call.view, version, request);
-    let Some(UpdatedSession { next_epoch, size }) = session.advance(request.session_epoch, version, update)? else {
+    let Some(UpdatedFetchSession { next_epoch, size }) = session.advance(request.session_epoch, version, update)?
+    else {
         sessions.close(session.id());
         return Ok(SessionFetchKind::Closed);
     };
@@ -87,13 +88,13 @@ impl IncrementalFetch {
         partitions: &mut SessionPartitions,
         is_expired: bool,
         mode: ReadMode,
-    ) -> FetchAttemptResult<IncrementalResponse> {
+    ) -> FetchAttemptResult<IncrementalFetchResponse> {
         let result = partitions.read(&self.node.view(), &self.sender, &self.limits, mode);
         match is_expired || result.is_response_due(&self.limits) {
             _ if result.needs_disk => FetchAttemptResult::NeedsDisk,
             true if !is_expired && result.has_only_offsets(&self.limits) => FetchAttemptResult::OnlyOffsets,
             // Only a completing attempt takes the changes: the session counts them as sent from then on.
-            true => FetchAttemptResult::Complete(IncrementalResponse::Changes(
+            true => FetchAttemptResult::Complete(IncrementalFetchResponse::Changes(
                 partitions.take_changes(result, &self.sender),
             )),
             false => FetchAttemptResult::Incomplete,
@@ -102,15 +103,15 @@ impl IncrementalFetch {
 }
 
 impl ParkableFetch for IncrementalFetch {
-    type Data = IncrementalResponse;
+    type Data = IncrementalFetchResponse;
     type Context = ();
 
     /// Makes one attempt to read the session's partitions: under the lock of the session, or with the partitions
     /// checked out if the read may block on the disk.
-    fn attempt(&self, is_expired: bool, mode: ReadMode) -> FetchAttemptResult<IncrementalResponse> {
+    fn attempt(&self, is_expired: bool, mode: ReadMode) -> FetchAttemptResult<IncrementalFetchResponse> {
         // Before the read, so that the session keeps its changes for a later fetch.
         if self.responder.is_in_debt() {
-            return FetchAttemptResult::Complete(IncrementalResponse::InDebt);
+            return FetchAttemptResult::Complete(IncrementalFetchResponse::InDebt);
         }
         let attempt = match mode {
             ReadMode::CachedOnly => {
@@ -123,7 +124,7 @@ impl ParkableFetch for IncrementalFetch {
                 checked_out.map(|mut checked_out| self.read(&mut checked_out.partitions, is_expired, mode))
             }
         };
-        attempt.unwrap_or(FetchAttemptResult::Complete(IncrementalResponse::Overtaken))
+        attempt.unwrap_or(FetchAttemptResult::Complete(IncrementalFetchResponse::Overtaken))
     }
 
     fn wake_on_change(&self, cx: &Context<'_>, responds_soon: bool) {
@@ -134,12 +135,12 @@ impl ParkableFetch for IncrementalFetch {
         }
     }
 
-    fn respond(&self, reply: IncrementalResponse, (): &(), outbox: &mut Outbox) {
+    fn respond(&self, reply: IncrementalFetchResponse, (): &(), outbox: &mut Outbox) {
         let session_id = self.session.id();
         let changes = match reply {
-            IncrementalResponse::Changes(changes) => changes,
-            IncrementalResponse::InDebt => return self.responder.respond_in_debt(session_id, outbox),
-            IncrementalResponse::Overtaken => {
+            IncrementalFetchResponse::Changes(changes) => changes,
+            IncrementalFetchResponse::InDebt => return self.responder.respond_in_debt(session_id, outbox),
+            IncrementalFetchResponse::Overtaken => {
                 let error_code = ErrorCode::INVALID_FETCH_SESSION_EPOCH;
                 let response = FetchResponse { error_code, session_id, ..Default::default() };
                 return self.responder.respond(outbox, &response);
@@ -155,7 +156,7 @@ impl ParkableFetch for IncrementalFetch {
         {
             view = self.node.view();
             let named = changes.iter().map(|one| &one.topic).zip(&mut partitions);
-            node_endpoints = leader_hints::add(ListenerView::new(&view, &self.node, self.listener), named);
+            node_endpoints = leader_hints::add(ListenerClusterView::new(&view, &self.node, self.listener), named);
         }
         let mut rest = &*partitions;
         let by_topic = changes.chunk_by(|one, next| one.topic.key == next.topic.key);

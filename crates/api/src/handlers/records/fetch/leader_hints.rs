@@ -7,7 +7,7 @@ use wire::messages::fetch::PartitionData;
 use wire::messages::produce::NodeEndpoint;
 use wire::{Array, ErrorCode};
 
-use crate::listener_view::{CurrentLeaders, ListenerView};
+use crate::listener_view::{CurrentLeaderHints, ListenerClusterView};
 
 /// The first version whose responses name present leaders, because it has their addresses, too.
 const FROM: i16 = 16;
@@ -20,10 +20,10 @@ pub fn is_named_beside(version: i16, error_code: ErrorCode) -> bool {
 /// Adds the present leader to each of `partitions` whose error says that the client asked the wrong broker, or knows an
 /// old leader. Each partition comes with its topic. Returns the addresses of these leaders for the response.
 pub fn add<'v, 'p, 'r: 'p>(
-    cluster: ListenerView<'v>,
+    cluster: ListenerClusterView<'v>,
     partitions: impl Iterator<Item = (&'p FetchedTopic, &'p mut PartitionData<'r>)>,
 ) -> Array<'v, NodeEndpoint<'v>> {
-    let mut leaders = CurrentLeaders::new(cluster);
+    let mut leaders = CurrentLeaderHints::new(cluster);
     for (topic, partition) in partitions.filter(|(_, partition)| is_named_beside(FROM, partition.error_code)) {
         partition.current_leader = leaders.find(topic.name(), topic.id(), PartitionIndex(partition.partition_index));
     }

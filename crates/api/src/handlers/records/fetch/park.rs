@@ -9,8 +9,8 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use metrics::requests::WaitingRequest;
-use net::{BlockingPool, BlockingWorkFailed, LateResponse, Outbox, Timer};
+use metrics::requests::WaitingRequestTimer;
+use net::{BlockingPool, BlockingWorkFailed, DeferredResponse, Outbox, Timer};
 use storage::ReadMode;
 use wire::ApiKey;
 
@@ -71,7 +71,7 @@ pub fn serve<F: ParkableFetch>(
     let (deadline, context, lookups) = (FetchDeadline::after(max_wait), context.clone(), lookups.clone());
     HandlerResult::Later(Box::pin(async move {
         match complete(fetch, first, deadline, lookups).await {
-            Ok((fetch, data)) => LateResponse::write(move |outbox| fetch.respond(data, &context, outbox)),
+            Ok((fetch, data)) => DeferredResponse::write(move |outbox| fetch.respond(data, &context, outbox)),
             Err(unfinished) => unfinished.close(),
         }
     }))
@@ -106,7 +106,7 @@ async fn complete<F: ParkableFetch>(
             FetchAttemptResult::Incomplete => false,
         };
         // The metric counts the fetch once, however often it waits.
-        parked.get_or_insert_with(|| WaitingRequest::begin(ApiKey::FETCH));
+        parked.get_or_insert_with(|| WaitingRequestTimer::begin(ApiKey::FETCH));
         if has_offsets {
             deadline.bring_forward();
         }

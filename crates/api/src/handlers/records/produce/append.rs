@@ -4,15 +4,15 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use partitions::error_codes::append_failure;
-use partitions::partition::{AckPoint, Partition, PartitionAppendError};
+use partitions::partition::{AckCondition, Partition, PartitionAppendError};
 use record::{Offset, ProduceRules, ProducedBatch, RecordErrorBudget, Timestamp};
 use smallvec::SmallVec;
 use storage::{AppendError, AppendOutcome, AppendOutcomes};
 
 use super::batch_error::BatchError;
 use super::batch_position::BatchPosition;
-use super::decompress::{self, DecompressionWork};
-use super::pending_verifications::TurnVerifications;
+use super::decompress::{self, DecompressionUsage};
+use super::pending_verifications::PendingTxnVerifications;
 use super::required_acks::RequiredAcks;
 
 /// The number of partitions in a turn up to which a linear search finds the batches of a partition.
@@ -21,8 +21,8 @@ const LINEAR_SEARCH_MAX: usize = 8;
 
 /// The batches from the Produce requests of one turn, grouped by partition, to be appended together.
 #[derive(Default)]
-pub struct TurnAppends<'f> {
-    partitions: SmallVec<[PartitionBatches<'f>; 1]>,
+pub struct BulkAppends<'f> {
+    partitions: SmallVec<[PartitionProduceBatches<'f>; 1]>,
     /// The index in `partitions` of each partition, by the partition's address in memory; empty up to
     /// [`LINEAR_SEARCH_MAX`] partitions.
     indexes: HashMap<usize, usize>,
@@ -30,15 +30,15 @@ pub struct TurnAppends<'f> {
     pub faults: RecordErrorBudget,
     /// The work of decompressing batches that the event loop has already done in this turn. Beyond a
     /// limit, threads of the pool decompress the batches.
-    loop_work: DecompressionWork,
+    loop_work: DecompressionUsage,
     /// The batches that still have to be decompressed and checked before the append, in order.
     unread: Vec<(BatchPosition, ProduceRules)>,
     /// The batches whose producers have to ask before they begin a transaction.
-    pub verifications: TurnVerifications,
+    pub verifications: PendingTxnVerifications,
 }
 
 /// The batches for one partition from all Produce requests of one turn.
-struct PartitionBatches<'f> {
+struct PartitionProduceBatches<'f> {
     partition: Arc<Partition>,
     /// The time at which the batches are appended, in milliseconds since 1970.
     now: Timestamp,
@@ -59,7 +59,7 @@ pub struct AppendedOffsetAndTime {
 }
 
 /// The result of appending batches from one or more Produce requests to one partition, with one write.
-pub struct PartitionAppend {
+pub struct PartitionAppendResult {
     /// The partition to which the batches were appended.
     pub partition: Arc<Partition>,
     /// The log's results for the batches that were not refused before the append, in order.
@@ -70,13 +70,13 @@ pub struct PartitionAppend {
     pool_append_time: Option<Timestamp>,
     /// The state that the partition must reach before any batch is acknowledged, or the reason why no batch is in the
     /// log.
-    ack_point: Result<AckPoint, PartitionAppendError>,
+    ack_point: Result<AckCondition, PartitionAppendError>,
 }
 
-impl<'f> TurnAppends<'f> {
-    /// Adds a batch that has passed [`record::validate`] to those that [`TurnAppends::append_all`] will append
+impl<'f> BulkAppends<'f> {
+    /// Adds a batch that has passed [`record::validate`] to those that [`BulkAppends::append_all`] will append
     /// together. If the `rules` of the topic demand that the batch is decompressed and checked, does so now and returns
-    /// the error if a check fails, or leaves it to [`TurnAppends::decompress_all`] if it would keep the event loop busy
+    /// the error if a check fails, or leaves it to [`BulkAppends::decompress_all`] if it would keep the event loop busy
     /// for too long.
     pub fn add(
         &mut self,
@@ -98,7 +98,7 @@ impl<'f> TurnAppends<'f> {
         Ok(position)
     }
 
-    /// Returns whether batches have to be decompressed and checked before [`TurnAppends::append_all`].
+    /// Returns whether batches have to be decompressed and checked before [`BulkAppends::append_all`].
     pub fn needs_decompression(&self) -> bool {
         !self.unread.is_empty()
     }
@@ -113,10 +113,10 @@ impl<'f> TurnAppends<'f> {
     }
 
     /// Copies the batches out of the received requests, so that they stay valid when the requests are gone.
-    pub fn into_owned(self) -> TurnAppends<'static> {
-        let partitions = self.partitions.into_iter().map(PartitionBatches::into_owned).collect();
-        let TurnAppends { indexes, faults, loop_work, unread, verifications, .. } = self;
-        TurnAppends { partitions, indexes, faults, loop_work, unread, verifications }
+    pub fn into_owned(self) -> BulkAppends<'static> {
+        let partitions = self.partitions.into_iter().map(PartitionProduceBatches::into_owned).collect();
+        let BulkAppends { indexes, faults, loop_work, unread, verifications, .. } = self;
+        BulkAppends { partitions, indexes, faults, loop_work, unread, verifications }
     }
 
     /// Returns the size of all batches that are to be appended together, in bytes.
@@ -132,7 +132,7 @@ impl<'f> TurnAppends<'f> {
             if !is_wanted() {
                 return false;
             }
-            let PartitionBatches { partition, batches, .. } = &mut self.partitions[position.append];
+            let PartitionProduceBatches { partition, batches, .. } = &mut self.partitions[position.append];
             let batch = &mut batches[position.batch];
             let decompressed =
                 decompress::decompress_fully(batch, &rules, &mut bytes_left, &mut self.faults, partition);
@@ -171,7 +171,7 @@ impl<'f> TurnAppends<'f> {
         };
         found.unwrap_or_else(|| {
             let index = self.partitions.len();
-            self.partitions.push(PartitionBatches::new(partition, now));
+            self.partitions.push(PartitionProduceBatches::new(partition, now));
             // When the limit is first passed, the map also gets all earlier partitions.
             let missing = if index < LINEAR_SEARCH_MAX { index..index } else { self.indexes.len()..index + 1 };
             self.indexes.extend(missing.map(|index| (address(&self.partitions[index].partition), index)));
@@ -180,8 +180,8 @@ impl<'f> TurnAppends<'f> {
     }
 
     /// Appends all batches to their partitions and leaves `self` empty. Returns one result for each partition.
-    pub fn append_all(&mut self) -> SmallVec<[PartitionAppend; 1]> {
-        let appended = self.partitions.iter_mut().map(PartitionBatches::append).collect();
+    pub fn append_all(&mut self) -> SmallVec<[PartitionAppendResult; 1]> {
+        let appended = self.partitions.iter_mut().map(PartitionProduceBatches::append).collect();
         self.partitions.clear();
         self.indexes.clear();
         (self.faults, self.loop_work) = Default::default();
@@ -189,16 +189,16 @@ impl<'f> TurnAppends<'f> {
     }
 }
 
-impl PartitionBatches<'_> {
+impl PartitionProduceBatches<'_> {
     fn new(partition: &Arc<Partition>, now: Timestamp) -> Self {
         let (batches, refused) = Default::default();
-        PartitionBatches { partition: Arc::clone(partition), now, batches, refused, pool_append_time: None }
+        PartitionProduceBatches { partition: Arc::clone(partition), now, batches, refused, pool_append_time: None }
     }
 
-    fn into_owned(self) -> PartitionBatches<'static> {
-        let PartitionBatches { partition, now, refused, pool_append_time, .. } = self;
+    fn into_owned(self) -> PartitionProduceBatches<'static> {
+        let PartitionProduceBatches { partition, now, refused, pool_append_time, .. } = self;
         let batches = self.batches.into_iter().map(ProducedBatch::into_owned).collect();
-        PartitionBatches { partition, now, batches, refused, pool_append_time }
+        PartitionProduceBatches { partition, now, batches, refused, pool_append_time }
     }
 
     fn refuse(&mut self, batch: usize, refusal: BatchError) {
@@ -208,7 +208,7 @@ impl PartitionBatches<'_> {
         }
     }
 
-    fn append(&mut self) -> PartitionAppend {
+    fn append(&mut self) -> PartitionAppendResult {
         let refused = std::mem::take(&mut self.refused);
         // Rejected batches stayed until now, because each `BatchPosition` is an index into `batches`.
         remove_all(&mut self.batches, refused.iter().map(|(index, _)| *index));
@@ -219,7 +219,7 @@ impl PartitionBatches<'_> {
             self.partition.needs_successor();
         }
         let (partition, pool_append_time) = (Arc::clone(&self.partition), self.pool_append_time);
-        PartitionAppend { partition, outcomes, refused, pool_append_time, ack_point }
+        PartitionAppendResult { partition, outcomes, refused, pool_append_time, ack_point }
     }
 }
 
@@ -233,7 +233,7 @@ where
     items.retain(|_| current.next().is_some_and(|current| indexes.next_if_eq(&current).is_none()));
 }
 
-impl PartitionAppend {
+impl PartitionAppendResult {
     /// Returns the offset and time of the batch at `position` in the log, or the reason why it isn't there.
     pub fn outcome(&self, position: BatchPosition) -> Result<AppendedOffsetAndTime, BatchError> {
         let refused_before = self.refused.partition_point(|(index, _)| *index < position.batch);
@@ -274,7 +274,7 @@ impl PartitionAppend {
 
     /// Returns the state that the partition must reach before the batches are acknowledged to a producer that needs
     /// this `required_acks`; `None` when the append failed.
-    pub fn ack_point(&self, required_acks: RequiredAcks) -> Option<AckPoint> {
+    pub fn ack_point(&self, required_acks: RequiredAcks) -> Option<AckCondition> {
         let point = self.ack_point.as_ref().ok()?;
         Some(required_acks.ack_point(*point, &self.partition))
     }

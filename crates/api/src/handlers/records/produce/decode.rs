@@ -9,15 +9,15 @@ use partitions::internal_topics::is_internal;
 use partitions::view::{HostedTopic, View};
 use record::{Attributes, Compression, PartitionIndex, ProduceRules, Timestamp};
 use security::authorization::ClientAuthorization;
-use security::quotas::ClientLimits;
+use security::quotas::ClientQuotaAllowances;
 use wire::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use wire::{DecodeError, ErrorCode, KafkaError, Reader, RequestHeader, Text};
 
-use super::append::TurnAppends;
+use super::append::BulkAppends;
 use super::batch_error::BatchError;
 use super::batch_position::BatchPosition;
 use super::pending_verifications::TransactionalProducer;
-use super::requests::{ProducedBatchState, TurnPartition, TurnRequest, TurnTopic};
+use super::requests::{PendingProducePartition, PendingProduceTopic, ProduceCall, ProducedBatchState};
 use super::required_acks::RequiredAcks;
 use super::transactional;
 use crate::call::Responder;
@@ -42,7 +42,7 @@ pub struct ProduceValidationContext<'t> {
     /// The authorization of the client that has sent the request.
     pub authorization: ClientAuthorization,
     /// The limits of the client; `None` without limits.
-    pub limits: Option<Arc<ClientLimits>>,
+    pub limits: Option<Arc<ClientQuotaAllowances>>,
 }
 
 /// Decodes a Produce request and adds its valid batches to `appends`. The result has the reason for each batch that was
@@ -51,8 +51,8 @@ pub fn request<'f>(
     context: &ProduceValidationContext<'_>,
     header: &RequestHeader<'f>,
     body: Reader<'f>,
-    appends: &mut TurnAppends<'f>,
-) -> Result<TurnRequest<'f>, DecodeError> {
+    appends: &mut BulkAppends<'f>,
+) -> Result<ProduceCall<'f>, DecodeError> {
     let version = header.api_version;
     let request: ProduceRequest<'f> = wire::decode_request(body, version)?;
     let transaction = transactional::check(&request, &context.authorization);
@@ -64,14 +64,14 @@ pub fn request<'f>(
         let partitions = data.partition_data.iter().map(|data| {
             let gathered = gather(context, &fields, &topic, &data, appends);
             let batch = gathered.map_or_else(ProducedBatchState::Refused, ProducedBatchState::Gathered);
-            TurnPartition { index: data.index, batch }
+            PendingProducePartition { index: data.index, batch }
         });
-        TurnTopic { partitions: partitions.collect(), name: Cow::Borrowed(data.name), id: data.topic_id }
+        PendingProduceTopic { partitions: partitions.collect(), name: Cow::Borrowed(data.name), id: data.topic_id }
     });
     let topics = topics.collect();
     let timeout = fields.required_acks.timeout(Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0)));
     let (responder, listener) = (Responder::new(header).limited(context.limits.clone()), context.listener);
-    Ok(TurnRequest { responder, listener, acks: request.acks, required_acks: fields.required_acks, timeout, topics })
+    Ok(ProduceCall { responder, listener, acks: request.acks, required_acks: fields.required_acks, timeout, topics })
 }
 
 fn gather<'f>(
@@ -79,7 +79,7 @@ fn gather<'f>(
     fields: &ProduceRequestFields<'_>,
     topic: &Result<&HostedTopic, KafkaError>,
     data: &PartitionProduceData<'f>,
-    appends: &mut TurnAppends<'f>,
+    appends: &mut BulkAppends<'f>,
 ) -> Result<BatchPosition, BatchError> {
     let partition = topic.as_ref().map_err(KafkaError::clone)?.partition(PartitionIndex(data.index))?;
     // Before the append, so that NOT_ENOUGH_REPLICAS means that nothing was written.

@@ -21,14 +21,14 @@ const LOOP_ZSTD_LEVEL_MAX: i32 = 9;
 /// The work that an event loop has spent on decompressing batches for one turn: the bytes that it
 /// recompressed, and an eighth of those that it only read.
 #[derive(Default)]
-pub struct DecompressionWork(usize);
+pub struct DecompressionUsage(usize);
 
 /// Decompresses and checks `batch` if `rules` demand that. Returns `false` and leaves the batch as it is when that
 /// would keep the event loop busy for too long, together with the `work` that it has done for the same turn already.
 pub fn decompress_on_loop(
     batch: &mut ProducedBatch<'_>,
     rules: &ProduceRules,
-    work: &mut DecompressionWork,
+    work: &mut DecompressionUsage,
     faults: &mut RecordErrorBudget,
     partition: &Partition,
 ) -> Result<bool, BatchError> {

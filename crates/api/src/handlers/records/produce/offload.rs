@@ -7,12 +7,12 @@
 
 use std::sync::Arc;
 
-use net::{CloseReason, LateResponse, PendingResponse};
+use net::{CloseReason, DeferredResponse, PendingResponse};
 use record::Timestamp;
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
-use super::append::TurnAppends;
-use super::requests::{ProduceRequests, TurnRequest, settle};
+use super::append::BulkAppends;
+use super::requests::{ProduceCall, ProduceRequests, settle};
 use super::wait_for_acks;
 use crate::node::Node;
 
@@ -24,7 +24,7 @@ use crate::node::Node;
 /// close.
 pub fn reserve_or_decompress(
     node: &Node,
-    appends: &mut TurnAppends<'_>,
+    appends: &mut BulkAppends<'_>,
 ) -> Result<Option<OwnedSemaphorePermit>, CloseReason> {
     let reserved = node.clients.recompression_budget.try_reserve(appends.bytes());
     if reserved.is_none() {
@@ -41,10 +41,10 @@ pub fn reserve_or_decompress(
 pub fn append_on_pool(
     node: &Arc<Node>,
     requests: ProduceRequests<'_>,
-    appends: TurnAppends<'_>,
+    appends: BulkAppends<'_>,
     reserved: OwnedSemaphorePermit,
 ) -> PendingResponse {
-    let mut requests: ProduceRequests<'static> = requests.into_iter().map(TurnRequest::into_owned).collect();
+    let mut requests: ProduceRequests<'static> = requests.into_iter().map(ProduceCall::into_owned).collect();
     // The batches borrow the connection's read buffer, which is reused after the turn.
     let mut appends = appends.into_owned();
     let (done, appended) = oneshot::channel();
@@ -68,7 +68,7 @@ pub fn append_on_pool(
         }));
     });
     Box::pin(async move {
-        let Ok(appended) = appended.await else { return LateResponse::Close("the node stops".into()) };
+        let Ok(appended) = appended.await else { return DeferredResponse::Close("the node stops".into()) };
         let close_reason = settle(&mut requests, &appended).close_reason;
         wait_for_acks::respond_when_safe(responding, requests, appended, close_reason).await
     })

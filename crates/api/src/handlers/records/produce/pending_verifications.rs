@@ -6,7 +6,7 @@ use coordinator::transactions::ProducerIdentity;
 use coordinator_runtime::transactions::{PartitionToVerify, TransactionVerification};
 use partitions::partition::Partition;
 use record::BatchHeader;
-use storage::VerificationGuard;
+use storage::TxnVerificationGuard;
 
 use super::batch_position::BatchPosition;
 
@@ -15,11 +15,11 @@ const ADDS_FROM: i16 = 12;
 /// The batches of a turn that wait until the transaction coordinator has added their partitions to a
 /// transaction. There is one item for each Produce request.
 #[derive(Default)]
-pub struct TurnVerifications(pub Vec<RequestVerifications>);
+pub struct PendingTxnVerifications(pub Vec<ProduceTxnVerifications>);
 
 /// The batches of a Produce request that wait until the transaction coordinator has added their partitions to the
 /// transaction.
-pub struct RequestVerifications {
+pub struct ProduceTxnVerifications {
     /// The request to the producer's coordinator.
     pub verification: TransactionVerification,
     /// The position of the batch for each partition in `verification`, in order.
@@ -45,7 +45,7 @@ impl TransactionalProducer<'_> {
     }
 }
 
-impl TurnVerifications {
+impl PendingTxnVerifications {
     /// Returns whether no batch has to wait for the coordinator of its producer.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
@@ -57,12 +57,12 @@ impl TurnVerifications {
         producer: TransactionalProducer<'_>,
         header: &BatchHeader,
         (topic, partition): (&Arc<str>, &Arc<Partition>),
-        verification_guard: VerificationGuard,
+        verification_guard: TxnVerificationGuard,
         batch: BatchPosition,
     ) {
         let TransactionalProducer { transactional_id, version } = producer;
         let identity = ProducerIdentity { id: header.producer_id, epoch: header.producer_epoch };
-        let is_same = |of: &&mut RequestVerifications| {
+        let is_same = |of: &&mut ProduceTxnVerifications| {
             of.version == version
                 && of.verification.producer == identity
                 && *of.verification.transactional_id == *transactional_id
@@ -80,7 +80,7 @@ impl TurnVerifications {
                 let (transactional_id, adds) = (transactional_id.into(), version >= ADDS_FROM);
                 let verification =
                     TransactionVerification { transactional_id, producer: identity, adds, partitions: vec![partition] };
-                self.0.push(RequestVerifications { verification, batches: vec![batch], version });
+                self.0.push(ProduceTxnVerifications { verification, batches: vec![batch], version });
             }
         }
     }

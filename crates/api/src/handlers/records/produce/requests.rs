@@ -10,21 +10,21 @@ use smallvec::SmallVec;
 use wire::messages::produce::{PartitionProduceResponse, ProduceResponse, TopicProduceResponse};
 use wire::{ApiKey, Array, ErrorCode, KafkaError};
 
-use super::append::{AppendedOffsetAndTime, PartitionAppend};
+use super::append::{AppendedOffsetAndTime, PartitionAppendResult};
 use super::batch_error::BatchError;
 use super::batch_position::BatchPosition;
 use super::required_acks::RequiredAcks;
 use crate::call::Responder;
-use crate::listener_view::{CurrentLeaders, ListenerView};
+use crate::listener_view::{CurrentLeaderHints, ListenerClusterView};
 use crate::node::Node;
 
 /// The Produce requests of a turn, in order. In the usual case, a few requests with one partition each, this type and
 /// all that it contains allocate no memory.
-pub type ProduceRequests<'f> = SmallVec<[TurnRequest<'f>; 4]>;
+pub type ProduceRequests<'f> = SmallVec<[ProduceCall<'f>; 4]>;
 
 /// One Produce request of a turn, without its records. It borrows names from the received request until it has to
 /// outlive the turn.
-pub struct TurnRequest<'n> {
+pub struct ProduceCall<'n> {
     /// The responder, which writes the response to this Produce request.
     pub responder: Responder,
     /// The index of the listener at which this Produce request arrived.
@@ -37,21 +37,21 @@ pub struct TurnRequest<'n> {
     /// The longest time that the producer wants to wait for the acknowledgement.
     pub timeout: Duration,
     /// The topics of the Produce request, in its order.
-    pub topics: SmallVec<[TurnTopic<'n>; 1]>,
+    pub topics: SmallVec<[PendingProduceTopic<'n>; 1]>,
 }
 
 /// One topic of a Produce request, with its partitions.
-pub struct TurnTopic<'n> {
+pub struct PendingProduceTopic<'n> {
     /// The name of the topic; empty when the request uses topic ids.
     pub name: Cow<'n, str>,
     /// The id of the topic; zero when the request uses names.
     pub id: Uuid,
     /// The partitions of the topic, in the order of the request.
-    pub partitions: SmallVec<[TurnPartition; 1]>,
+    pub partitions: SmallVec<[PendingProducePartition; 1]>,
 }
 
 /// One partition of a Produce request, with the state of its batch.
-pub struct TurnPartition {
+pub struct PendingProducePartition {
     /// The index of the partition that the client sent. There may be no such partition.
     pub index: i32,
     /// The state of the batch that the producer sent for the partition.
@@ -74,7 +74,7 @@ pub enum ProducedBatchState {
 }
 
 /// The state of the Produce requests of one turn after their batches were appended.
-pub struct StateAfterAppend {
+pub struct ProduceStateAfterAppend {
     /// `true` when no response has to wait until the records are safe: on the disk, or on other replicas.
     pub all_decided: bool,
     /// The reason to close the connection after the responses; `None` unless a request with `acks=0` has failed.
@@ -83,21 +83,21 @@ pub struct StateAfterAppend {
 
 /// Stores the results of the appends, one for each partition, in the state of each batch of `requests`. Returns whether
 /// the responses can be sent now, and whether the connection must close.
-pub fn settle(requests: &mut [TurnRequest<'_>], appended: &[PartitionAppend]) -> StateAfterAppend {
+pub fn settle(requests: &mut [ProduceCall<'_>], appended: &[PartitionAppendResult]) -> ProduceStateAfterAppend {
     for request in requests.iter_mut() {
         request.settle(appended);
     }
     let all_decided = refuse_unsafe(requests, appended, false);
     // As in Apache Kafka, a closed connection is what makes a producer with `acks=0` refresh its metadata.
-    let failed = requests.iter().find_map(TurnRequest::unanswerable_error);
+    let failed = requests.iter().find_map(ProduceCall::unanswerable_error);
     let close_reason = failed.map(|error| format!("a produce request with acks=0 failed: {error}").into());
-    StateAfterAppend { all_decided, close_reason }
+    ProduceStateAfterAppend { all_decided, close_reason }
 }
 
 /// Marks batches as refused that are in the log but will not become as safe as their producers want. With `is_over`,
 /// the wait for that has ended, and batches that may still become safe are refused, too. Returns whether no batch has
 /// to wait any longer.
-pub fn refuse_unsafe(requests: &mut [TurnRequest<'_>], appended: &[PartitionAppend], is_over: bool) -> bool {
+pub fn refuse_unsafe(requests: &mut [ProduceCall<'_>], appended: &[PartitionAppendResult], is_over: bool) -> bool {
     let mut all_decided = true;
     for request in requests {
         all_decided &= request.refuse_unsafe(appended, is_over);
@@ -105,8 +105,8 @@ pub fn refuse_unsafe(requests: &mut [TurnRequest<'_>], appended: &[PartitionAppe
     all_decided
 }
 
-impl TurnRequest<'_> {
-    fn settle(&mut self, appended: &[PartitionAppend]) {
+impl ProduceCall<'_> {
+    fn settle(&mut self, appended: &[PartitionAppendResult]) {
         for state in self.batches_mut() {
             if let ProducedBatchState::Gathered(position) = *state {
                 let append = position.append;
@@ -119,12 +119,12 @@ impl TurnRequest<'_> {
     }
 
     /// Refuses batches as [`refuse_unsafe`] does, for this Produce request only.
-    fn refuse_unsafe(&mut self, appended: &[PartitionAppend], is_over: bool) -> bool {
+    fn refuse_unsafe(&mut self, appended: &[PartitionAppendResult], is_over: bool) -> bool {
         let (required_acks, mut all_decided) = (self.required_acks, true);
         let timed_out = || is_over.then_some(Err(PartitionAppendError::TimedOut));
         for state in self.batches_mut() {
             let ProducedBatchState::Stored { append, batch } = state else { continue };
-            let PartitionAppend { partition, .. } = &appended[*append];
+            let PartitionAppendResult { partition, .. } = &appended[*append];
             match appended[*append].acknowledgement(required_acks).or_else(timed_out) {
                 Some(Ok(())) => {}
                 Some(Err(failure)) => {
@@ -153,7 +153,7 @@ impl TurnRequest<'_> {
     }
 
     /// Returns whether the response to this Produce request has to wait until the records are safe.
-    pub fn waits(&self, appended: &[PartitionAppend]) -> bool {
+    pub fn waits(&self, appended: &[PartitionAppendResult]) -> bool {
         self.appends().any(|append| appended[append].acknowledgement(self.required_acks).is_none())
     }
 
@@ -169,7 +169,7 @@ impl TurnRequest<'_> {
 
     /// Writes the response to this Produce request to the outbox, unless the request has `acks=0`. The response names
     /// the present leaders of partitions that `node` doesn't lead (KIP-951).
-    pub fn respond(&self, appended: &[PartitionAppend], node: &Node, outbox: &mut Outbox) {
+    pub fn respond(&self, appended: &[PartitionAppendResult], node: &Node, outbox: &mut Outbox) {
         if self.acks == 0 {
             return self.responder.leave_unanswered(ApiKey::PRODUCE, outbox);
         }
@@ -181,7 +181,7 @@ impl TurnRequest<'_> {
         // The latest view, because that of the turn may still name this node as the leader.
         if self.batches().any(ProducedBatchState::is_for_other_leader) {
             view = node.view();
-            let mut leaders = CurrentLeaders::new(ListenerView::new(&view, node, self.listener));
+            let mut leaders = CurrentLeaderHints::new(ListenerClusterView::new(&view, node, self.listener));
             topics().zip(&mut partitions).for_each(|(topic, responses)| topic.add_leaders(responses, &mut leaders));
             node_endpoints = leaders.into_endpoints();
         }
@@ -196,11 +196,12 @@ impl TurnRequest<'_> {
     }
 
     /// Copies the topic names out of the received request, so that the request can outlive the turn.
-    pub fn into_owned(self) -> TurnRequest<'static> {
-        let owned = |topic: TurnTopic<'_>| TurnTopic { name: Cow::Owned(topic.name.into_owned()), ..topic };
+    pub fn into_owned(self) -> ProduceCall<'static> {
+        let owned =
+            |topic: PendingProduceTopic<'_>| PendingProduceTopic { name: Cow::Owned(topic.name.into_owned()), ..topic };
         let topics = self.topics.into_iter().map(owned).collect();
-        let TurnRequest { responder, listener, acks, required_acks, timeout, .. } = self;
-        TurnRequest { responder, listener, acks, required_acks, timeout, topics }
+        let ProduceCall { responder, listener, acks, required_acks, timeout, .. } = self;
+        ProduceCall { responder, listener, acks, required_acks, timeout, topics }
     }
 
     fn batches(&self) -> impl Iterator<Item = &ProducedBatchState> {
@@ -212,13 +213,13 @@ impl TurnRequest<'_> {
     }
 }
 
-impl TurnTopic<'_> {
-    fn responses(&self, appended: &[PartitionAppend]) -> SmallVec<[PartitionProduceResponse<'_>; 1]> {
+impl PendingProduceTopic<'_> {
+    fn responses(&self, appended: &[PartitionAppendResult]) -> SmallVec<[PartitionProduceResponse<'_>; 1]> {
         self.partitions.iter().map(|partition| partition.response(appended)).collect()
     }
 
     /// Adds the present leader to each response of the topic that says that this node doesn't lead the partition.
-    fn add_leaders(&self, responses: &mut [PartitionProduceResponse<'_>], leaders: &mut CurrentLeaders<'_>) {
+    fn add_leaders(&self, responses: &mut [PartitionProduceResponse<'_>], leaders: &mut CurrentLeaderHints<'_>) {
         for response in responses.iter_mut().filter(|one| one.error_code == ErrorCode::NOT_LEADER_OR_FOLLOWER) {
             response.current_leader = leaders.find(&self.name, self.id, PartitionIndex(response.index));
         }
@@ -232,8 +233,8 @@ impl ProducedBatchState {
     }
 }
 
-impl TurnPartition {
-    fn response(&self, appended: &[PartitionAppend]) -> PartitionProduceResponse<'_> {
+impl PendingProducePartition {
+    fn response(&self, appended: &[PartitionAppendResult]) -> PartitionProduceResponse<'_> {
         match &self.batch {
             ProducedBatchState::Stored { batch, append } => PartitionProduceResponse {
                 index: self.index,

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use cluster::peers::LeaderLogEnds;
 use metadata::Image;
-use partitions::partition::{AckPoint, Partition};
+use partitions::partition::{AckCondition, Partition};
 use record::Offset;
 use wire::{ErrorCode, KafkaError};
 
@@ -44,13 +44,15 @@ impl RequiredAcks {
 
     /// Returns the state that `partition` must reach for this requirement. `committed` is the state in which all
     /// replicas in sync have the records.
-    pub fn ack_point(self, committed: AckPoint, partition: &Partition) -> AckPoint {
+    pub fn ack_point(self, committed: AckCondition, partition: &Partition) -> AckCondition {
         match self {
             RequiredAcks::Leader => committed.of_leader(),
             RequiredAcks::InSync => committed,
             // The high watermark stands still while too few replicas are in sync.
             RequiredAcks::Followers if partition.check_in_sync().is_ok() => committed,
-            RequiredAcks::Followers | RequiredAcks::SameLeader => AckPoint { committed: Some(Offset(0)), ..committed },
+            RequiredAcks::Followers | RequiredAcks::SameLeader => {
+                AckCondition { committed: Some(Offset(0)), ..committed }
+            }
         }
     }
 

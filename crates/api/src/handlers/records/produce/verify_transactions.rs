@@ -3,12 +3,12 @@
 
 use std::sync::Arc;
 
-use net::{LateResponse, PendingResponse};
+use net::{DeferredResponse, PendingResponse};
 use wire::{ErrorCode, KafkaError};
 
-use super::append::TurnAppends;
-use super::pending_verifications::RequestVerifications;
-use super::requests::{ProduceRequests, TurnRequest, settle};
+use super::append::BulkAppends;
+use super::pending_verifications::ProduceTxnVerifications;
+use super::requests::{ProduceCall, ProduceRequests, settle};
 use super::{offload, wait_for_acks};
 use crate::node::Node;
 
@@ -16,7 +16,7 @@ use crate::node::Node;
 const ABORTABLE_FROM: i16 = 11;
 
 /// Asks the coordinators that are on this node and answer at once. Returns whether all batches may be appended now.
-pub fn complete_verification_at_once(node: &Node, appends: &mut TurnAppends<'_>) -> bool {
+pub fn complete_verification_at_once(node: &Node, appends: &mut BulkAppends<'_>) -> bool {
     let mut waiting = std::mem::take(&mut appends.verifications);
     waiting.0.retain(|request| {
         match node.coordinators.transactions.complete_verification_at_once(&request.verification) {
@@ -35,9 +35,9 @@ pub fn complete_verification_at_once(node: &Node, appends: &mut TurnAppends<'_>)
 pub fn append_when_verified(
     node: &Arc<Node>,
     requests: ProduceRequests<'_>,
-    appends: TurnAppends<'_>,
+    appends: BulkAppends<'_>,
 ) -> PendingResponse {
-    let mut requests: ProduceRequests<'static> = requests.into_iter().map(TurnRequest::into_owned).collect();
+    let mut requests: ProduceRequests<'static> = requests.into_iter().map(ProduceCall::into_owned).collect();
     let (node, mut appends) = (Arc::clone(node), appends.into_owned());
     Box::pin(async move {
         for request in std::mem::take(&mut appends.verifications).0 {
@@ -48,7 +48,7 @@ pub fn append_when_verified(
             match offload::reserve_or_decompress(&node, &mut appends) {
                 Ok(None) => {}
                 Ok(Some(reserved)) => return offload::append_on_pool(&node, requests, appends, reserved).await,
-                Err(reason) => return LateResponse::Close(reason),
+                Err(reason) => return DeferredResponse::Close(reason),
             }
         }
         let appended = appends.append_all();
@@ -58,7 +58,7 @@ pub fn append_when_verified(
 }
 
 /// Refuses the batches of a request whose producer may not begin a transaction.
-fn apply(request: &RequestVerifications, answers: &[Result<(), ErrorCode>], appends: &mut TurnAppends<'_>) {
+fn apply(request: &ProduceTxnVerifications, answers: &[Result<(), ErrorCode>], appends: &mut BulkAppends<'_>) {
     for (batch, answer) in request.batches.iter().zip(answers) {
         if let Err(code) = answer {
             appends.refuse(*batch, refusal(request, *code).into());
@@ -67,7 +67,7 @@ fn apply(request: &RequestVerifications, answers: &[Result<(), ErrorCode>], appe
 }
 
 /// Converts the error code of a coordinator to one after which the producer does the right thing.
-fn refusal(request: &RequestVerifications, code: ErrorCode) -> KafkaError {
+fn refusal(request: &ProduceTxnVerifications, code: ErrorCode) -> KafkaError {
     match code {
         // Producers retry after it, and don't look for another leader.
         ErrorCode::NETWORK_EXCEPTION

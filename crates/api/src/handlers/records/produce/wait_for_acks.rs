@@ -6,13 +6,13 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
-use metrics::requests::WaitingRequest;
-use net::{CloseReason, LateResponse, Outbox, Timer};
-use partitions::partition::{AckPoint, AckWaiter};
+use metrics::requests::WaitingRequestTimer;
+use net::{CloseReason, DeferredResponse, Outbox, Timer};
+use partitions::partition::{AckCondition, AckWaiter};
 use smallvec::SmallVec;
 use wire::ApiKey;
 
-use super::append::PartitionAppend;
+use super::append::PartitionAppendResult;
 use super::requests::{ProduceRequests, refuse_unsafe};
 use super::required_acks::RequiredAcks;
 use crate::node::Node;
@@ -23,7 +23,7 @@ use crate::node::Node;
 pub fn respond_when_safe(
     node: Arc<Node>,
     mut requests: ProduceRequests<'static>,
-    appended: SmallVec<[PartitionAppend; 1]>,
+    appended: SmallVec<[PartitionAppendResult; 1]>,
     close_reason: Option<CloseReason>,
 ) -> net::PendingResponse {
     let timeout = requests.iter().map(|request| request.timeout).max().unwrap_or_default();
@@ -32,7 +32,7 @@ pub fn respond_when_safe(
         appended,
         deadline: Timer::after(timeout),
         registrations: Vec::new(),
-        _waiting: WaitingRequest::begin(ApiKey::PRODUCE),
+        _waiting: WaitingRequestTimer::begin(ApiKey::PRODUCE),
     };
     Box::pin(async move {
         let lacks_lease = requests.iter().any(|request| request.required_acks == RequiredAcks::Followers);
@@ -54,14 +54,14 @@ pub fn respond_when_safe(
             requests.iter().for_each(|request| request.respond(&appended, &node, outbox));
         });
         match close_reason {
-            Some(reason) => LateResponse::WriteAndClose(write, reason),
-            None => LateResponse::Write(write),
+            Some(reason) => DeferredResponse::WriteAndClose(write, reason),
+            None => DeferredResponse::Write(write),
         }
     })
 }
 
 /// Returns the states for which the responses have to wait, each once, with the index of the partition in `appended`.
-fn ack_points(requests: &ProduceRequests<'_>, appended: &[PartitionAppend]) -> Vec<(usize, AckPoint)> {
+fn ack_points(requests: &ProduceRequests<'_>, appended: &[PartitionAppendResult]) -> Vec<(usize, AckCondition)> {
     let mut points = Vec::new();
     for request in requests {
         for append in request.appends() {
@@ -75,17 +75,17 @@ fn ack_points(requests: &ProduceRequests<'_>, appended: &[PartitionAppend]) -> V
 /// A future that completes when all batches that were appended together are safe or have failed, or at the deadline.
 struct AcksFuture {
     /// The results of the appends, one for each partition; empty after completion.
-    appended: SmallVec<[PartitionAppend; 1]>,
+    appended: SmallVec<[PartitionAppendResult; 1]>,
     /// The states that partitions have not reached yet, each with the partition's index in `appended`.
-    missing: Vec<(usize, AckPoint)>,
+    missing: Vec<(usize, AckCondition)>,
     deadline: Timer,
     /// The active registrations with partitions, each with the partition's index in `appended`.
     registrations: Vec<(usize, AckWaiter)>,
-    _waiting: WaitingRequest,
+    _waiting: WaitingRequestTimer,
 }
 
 impl Future for AcksFuture {
-    type Output = SmallVec<[PartitionAppend; 1]>;
+    type Output = SmallVec<[PartitionAppendResult; 1]>;
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
         let is_expired = Pin::new(&mut self.deadline).poll(cx).is_ready();
@@ -107,7 +107,8 @@ impl Future for AcksFuture {
 impl AcksFuture {
     fn register(&mut self, cx: &Context<'_>) {
         let AcksFuture { appended, missing, registrations, .. } = self;
-        let register = |(append, point): &(usize, AckPoint)| (*append, appended[*append].partition.wake_at(point, cx));
+        let register =
+            |(append, point): &(usize, AckCondition)| (*append, appended[*append].partition.wake_at(point, cx));
         registrations.extend(missing.iter().map(register));
     }
 

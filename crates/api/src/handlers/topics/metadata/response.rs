@@ -12,7 +12,7 @@ use wire::messages::metadata::{
 use wire::{Array, ErrorCode, KafkaError};
 
 use crate::call::{Call, Responder};
-use crate::listener_view::ListenerView;
+use crate::listener_view::ListenerClusterView;
 use crate::node::Node;
 
 /// A topic that a Metadata request names, by its name or its id.
@@ -88,7 +88,7 @@ impl MetadataQuery {
     /// Responds with the brokers and the requested topics in `view`. `failures` are the topics that could not be
     /// created.
     pub fn respond(&self, node: &Node, view: &View, failures: &[AutoTopicCreationFailure], outbox: &mut Outbox) {
-        let cluster = ListenerView::new(view, node, self.listener);
+        let cluster = ListenerClusterView::new(view, node, self.listener);
         let cluster_id = view.image().cluster_id().to_string();
         let response = MetadataResponse {
             brokers: brokers(cluster),
@@ -103,7 +103,7 @@ impl MetadataQuery {
 
     fn topics<'v>(
         &'v self,
-        cluster: ListenerView<'v>,
+        cluster: ListenerClusterView<'v>,
         failures: &'v [AutoTopicCreationFailure],
     ) -> Array<'v, MetadataResponseTopic<'v>> {
         match &self.topics {
@@ -121,7 +121,7 @@ impl MetadataQuery {
     /// error that it exists.
     fn requested_topic<'v>(
         &'v self,
-        cluster: ListenerView<'v>,
+        cluster: ListenerClusterView<'v>,
         requested: &'v RequestedTopic,
         failures: &[AutoTopicCreationFailure],
     ) -> MetadataResponseTopic<'v> {
@@ -148,7 +148,11 @@ impl MetadataQuery {
         self.authorization.operations(self.has_topic_operations, Resource::topic(name))
     }
 
-    fn existing_topic<'v>(&self, cluster: ListenerView<'v>, topic: &'v metadata::Topic) -> MetadataResponseTopic<'v> {
+    fn existing_topic<'v>(
+        &self,
+        cluster: ListenerClusterView<'v>,
+        topic: &'v metadata::Topic,
+    ) -> MetadataResponseTopic<'v> {
         let hosted = cluster.view().topic_by_id(topic.id);
         let partitions = topic.partitions().map(|(index, partition)| {
             let leader = cluster.leader(hosted, index, partition);
@@ -172,7 +176,7 @@ impl MetadataQuery {
     }
 }
 
-fn brokers(cluster: ListenerView<'_>) -> Array<'_, MetadataResponseBroker<'_>> {
+fn brokers(cluster: ListenerClusterView<'_>) -> Array<'_, MetadataResponseBroker<'_>> {
     let alive = cluster.brokers().filter(|(broker, _)| !broker.fenced);
     let brokers = alive.map(|(broker, endpoint)| MetadataResponseBroker {
         node_id: broker.id.0,

@@ -6,13 +6,13 @@ use clap::Parser;
 use super::*;
 
 #[derive(Parser)]
-struct SentLine {
+struct ProducedInputLine {
     #[command(flatten)]
     args: ProduceArgs,
 }
 
 fn args(arguments: &[&str]) -> ProduceArgs {
-    SentLine::try_parse_from([&["produce", "topic"], arguments].concat()).unwrap().args
+    ProducedInputLine::try_parse_from([&["produce", "topic"], arguments].concat()).unwrap().args
 }
 
 #[test]

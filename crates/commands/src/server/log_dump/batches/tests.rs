@@ -18,7 +18,7 @@ fn segment() -> Vec<Vec<u8>> {
     (0..3).map(batch).collect()
 }
 
-fn dumped(bytes: &[u8], records: bool, json: bool) -> (Vec<String>, Option<FileDamage>) {
+fn dumped(bytes: &[u8], records: bool, json: bool) -> (Vec<String>, Option<SegmentFileCorruption>) {
     let mut out = Vec::new();
     let damage = dump(bytes, bytes.len() as u64, records, json, &mut out).unwrap();
     (String::from_utf8(out).unwrap().lines().map(str::to_owned).collect(), damage)
@@ -51,7 +51,7 @@ fn damage_is_reported_with_its_position() {
         dumped(&bytes, false, true)
     };
     let (lines, damage) = flipped(batches[0].len() + 70);
-    assert_eq!(damage, Some(FileDamage { position: second, reason: "the checksum is wrong".to_owned() }));
+    assert_eq!(damage, Some(SegmentFileCorruption { position: second, reason: "the checksum is wrong".to_owned() }));
     assert_eq!(lines.len(), 3, "later batches are shown too");
     // With a wrong magic byte, the rest of the file can't be read.
     let (lines, damage) = flipped(batches[0].len() + 16);

@@ -19,7 +19,7 @@ fn cluster() -> Image {
     after(&brokers(&[1], &[]), founding_records(&[("m.version", 8)]))
 }
 
-fn decided(image: &Image, updates: Vec<FeatureUpdate>) -> Result<Decision<()>, Refusal> {
+fn decided(image: &Image, updates: Vec<FeatureUpdate>) -> Result<ControllerDecision<()>, Refusal> {
     decide(image, &DEFAULTS, &UpdateFeatures { updates, validate_only: false, supported: SUPPORTED, node: BrokerId(1) })
 }
 

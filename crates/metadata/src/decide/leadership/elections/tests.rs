@@ -57,7 +57,7 @@ fn a_broker_comes_back() {
 
 /// Requests an election in partition `t-0`. Returns its result, and the partition's state afterwards as text.
 fn asked(image: &Image, election_type: ElectionType) -> (String, String) {
-    let election = ElectionTarget { topic: "t".into(), index: PartitionIndex(0) };
+    let election = PartitionToElect { topic: "t".into(), index: PartitionIndex(0) };
     let intent = ElectLeaders { election_type, partitions: Some(vec![election]), logs: ReplicaLogs::new() };
     let decision = decide(image, &DEFAULTS, &intent);
     let verdict =
@@ -104,7 +104,8 @@ fn asked_for_all_partitions_those_that_need_no_election_are_not_told() {
 fn an_election_nowhere_is_refused() {
     let image = cluster(&[], &[0], &[0], Some(0));
     let nowhere = [("u", 0), ("t", 1), ("t", -1)];
-    let elections = nowhere.map(|(topic, index)| ElectionTarget { topic: topic.into(), index: PartitionIndex(index) });
+    let elections =
+        nowhere.map(|(topic, index)| PartitionToElect { topic: topic.into(), index: PartitionIndex(index) });
     let intent = ElectLeaders {
         election_type: ElectionType::Preferred,
         partitions: Some(elections.to_vec()),
@@ -118,7 +119,7 @@ fn an_election_nowhere_is_refused() {
 #[test]
 fn a_refusal_repeats_no_more_of_a_name_than_a_topic_could_have() {
     let image = cluster(&[], &[0], &[0], Some(0));
-    let election = ElectionTarget { topic: "é".repeat(16_000).into(), index: PartitionIndex(0) };
+    let election = PartitionToElect { topic: "é".repeat(16_000).into(), index: PartitionIndex(0) };
     let intent = ElectLeaders {
         election_type: ElectionType::Preferred,
         partitions: Some(vec![election]),
@@ -191,7 +192,7 @@ fn partitions_without_a_leader_get_one_when_their_topic_accepts_loss() {
     let accepting = TopicReplicationDefaults { unclean_leader_election: true, ..DEFAULTS };
     let decision = balance(&image, &accepting, &intent);
     let unclean: Vec<_> = unclean_elections(&image, &decision.records).collect();
-    assert_eq!(unclean, [ElectionTarget { topic: "t".into(), index: PartitionIndex(0) }]);
+    assert_eq!(unclean, [PartitionToElect { topic: "t".into(), index: PartitionIndex(0) }]);
     let image = after(&image, decision.records);
     assert_eq!(described(&image.topic("t").unwrap().partitions[0]), "on 0,1 isr 1 leader 1 recovers @5/10");
 }

@@ -11,7 +11,10 @@ pub(in crate::decide) fn log(broker: i32, text: &str) -> ReplicaLog {
     };
     let range = |word: &str| {
         let (epoch, start) = word.strip_prefix('e')?.split_once('@')?;
-        Some(EpochRange { epoch: LeaderEpoch(epoch.parse().unwrap()), start: Offset(start.parse().unwrap()) })
+        Some(LeaderEpochOffsetRange {
+            epoch: LeaderEpoch(epoch.parse().unwrap()),
+            start: Offset(start.parse().unwrap()),
+        })
     };
     ReplicaLog {
         broker: BrokerId(broker),

@@ -4,7 +4,7 @@
 use super::*;
 use crate::decide::leadership::replica_log_comparison::tests::log;
 use crate::decide::{
-    ElectLeaders, ElectionType, FenceBroker, Intent, RegisterBroker, UnfenceBroker, after_lost_quorum, decide,
+    ElectLeaders, ElectionType, FenceBroker, MetadataOp, RegisterBroker, UnfenceBroker, after_lost_quorum, decide,
     unclean_elections,
 };
 use crate::features::{OTTLA_FEATURE, SELF_HEALING};
@@ -55,12 +55,12 @@ fn cluster_with(partition: &str, texts: [&str; 3]) -> Image {
     cluster(&format!("on 0,1,2 {partition}"), &down)
 }
 
-fn commit(image: &Image, defaults: &TopicReplicationDefaults, intent: &Intent) -> Image {
+fn commit(image: &Image, defaults: &TopicReplicationDefaults, intent: &MetadataOp) -> Image {
     after(image, decide(image, defaults, intent).unwrap().records)
 }
 
 fn recovered(image: &Image, defaults: &TopicReplicationDefaults, texts: [&str; 3], starting: &[i32]) -> String {
-    let intent = Intent::RecoverPartitions(RecoverPartitions { logs: logs(texts), starting: ids(starting) });
+    let intent = MetadataOp::RecoverPartitions(RecoverPartitions { logs: logs(texts), starting: ids(starting) });
     state(&commit(image, defaults, &intent))
 }
 
@@ -127,7 +127,7 @@ fn logs_of_earlier_epochs_do_not_count() {
         ReplicaLog { leader_epoch: record::LeaderEpoch(3), ..current },
     ] {
         let logs = [((uuid(50), PartitionIndex(0)), vec![outdated])].into();
-        let intent = Intent::RecoverPartitions(RecoverPartitions { logs, starting: Vec::new() });
+        let intent = MetadataOp::RecoverPartitions(RecoverPartitions { logs, starting: Vec::new() });
         assert_eq!(decide(&image, &TWO_IN_SYNC, &intent).unwrap().records, []);
     }
 }
@@ -142,7 +142,7 @@ fn an_unclean_election_takes_the_best_live_log() {
 
     let asked = |texts| {
         let intent = ElectLeaders { election_type: ElectionType::Unclean, partitions: None, logs: logs(texts) };
-        decide(&image, &TWO_IN_SYNC, &Intent::ElectLeaders(intent)).unwrap().records
+        decide(&image, &TWO_IN_SYNC, &MetadataOp::ElectLeaders(intent)).unwrap().records
     };
     assert_eq!(state(&after(&image, asked(texts))), "isr 1 leader 1 recovers");
     assert_eq!(unclean_elections(&image, &asked(texts)).count(), 1);
@@ -152,7 +152,7 @@ fn an_unclean_election_takes_the_best_live_log() {
 #[test]
 fn without_eligible_leaders_the_last_replica_in_sync_is_compared_too() {
     let image = cluster("on 0,1,2 isr 1", &[1]);
-    let image = commit(&image, &TWO_IN_SYNC, &Intent::UnfenceBroker(UnfenceBroker { id: BrokerId(1), epoch: 101 }));
+    let image = commit(&image, &TWO_IN_SYNC, &MetadataOp::UnfenceBroker(UnfenceBroker { id: BrokerId(1), epoch: 101 }));
     assert_eq!(state(&image), "isr 1 leader -");
     assert_eq!(recovered(&image, &TWO_IN_SYNC, [SHORT, LONG, SHORT], &[]), "isr 1 leader 1");
     assert_eq!(recovered(&image, &TWO_IN_SYNC, [SHORT, NEW_DISK, LONG], &[]), "isr 2 leader 2 recovers");
@@ -176,7 +176,7 @@ fn restarted(image: &Image, id: i32, (previous_epoch, continued_epoch): (i64, i6
         previous_is_gone: true,
         is_other_controller: false,
     };
-    commit(image, &TWO_IN_SYNC, &Intent::RegisterBroker(registration))
+    commit(image, &TWO_IN_SYNC, &MetadataOp::RegisterBroker(registration))
 }
 
 #[test]
@@ -203,18 +203,18 @@ fn a_crashed_broker_stays_known_only_with_its_epoch_and_its_directories() {
 fn a_last_leader_with_a_new_disk_does_not_lead_where_logs_are_not_compared() {
     let of_kafka = RegisterBrokerRecord { broker_id: BrokerId(0), fenced: true, ..Default::default() };
     let image = after(&with_elr(&cluster("on 0,1,2 isr 1 leader 1", &[2])), vec![of_kafka.into()]);
-    let image = commit(&image, &TWO_IN_SYNC, &Intent::FenceBroker(FenceBroker { id: BrokerId(1), epoch: 101 }));
+    let image = commit(&image, &TWO_IN_SYNC, &MetadataOp::FenceBroker(FenceBroker { id: BrokerId(1), epoch: 101 }));
     for (dir, expected) in [(201, "isr 1 leader 1 recovers"), (77, "isr - leader -")] {
         let image = restarted(&image, 1, (-1, -1), dir);
         let unfence = UnfenceBroker { id: BrokerId(1), epoch: image.broker(BrokerId(1)).unwrap().epoch };
-        assert_eq!(state(&commit(&image, &TWO_IN_SYNC, &Intent::UnfenceBroker(unfence))), expected);
+        assert_eq!(state(&commit(&image, &TWO_IN_SYNC, &MetadataOp::UnfenceBroker(unfence))), expected);
     }
 }
 
 #[test]
 fn a_partition_that_loses_its_leader_names_it_for_the_controllers_of_kafka() {
     let image = with_elr(&cluster("on 0,1,2 isr 2 leader 2 elr 1", &[0, 1]));
-    let image = commit(&image, &TWO_IN_SYNC, &Intent::FenceBroker(FenceBroker { id: BrokerId(2), epoch: 102 }));
+    let image = commit(&image, &TWO_IN_SYNC, &MetadataOp::FenceBroker(FenceBroker { id: BrokerId(2), epoch: 102 }));
     assert_eq!(state(&image), "isr - leader - elr 1,2 last 2");
 }
 
@@ -222,7 +222,7 @@ fn a_partition_that_loses_its_leader_names_it_for_the_controllers_of_kafka() {
 fn one_of_several_last_known_replicas_leads_where_logs_are_no_longer_compared() {
     let of_kafka = RegisterBrokerRecord { broker_id: BrokerId(0), fenced: true, ..Default::default() };
     let image = after(&with_elr(&cluster("on 0,1,2 last 1,2", &[1, 2])), vec![of_kafka.into()]);
-    let unfence = Intent::UnfenceBroker(UnfenceBroker { id: BrokerId(2), epoch: 102 });
+    let unfence = MetadataOp::UnfenceBroker(UnfenceBroker { id: BrokerId(2), epoch: 102 });
     assert_eq!(state(&commit(&image, &TWO_IN_SYNC, &unfence)), "isr 2 leader 2 recovers");
 }
 

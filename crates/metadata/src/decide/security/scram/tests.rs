@@ -19,7 +19,7 @@ fn each_user_gets_one_result_and_all_changes_or_none() {
         let deletions = deletions.iter().map(|(name, mechanism)| ((*name).to_owned(), *mechanism)).collect();
         let upsertions = upsertions.iter().map(|(name, number, iterations)| upsertion(name, *number, *iterations));
         let intent = AlterScramCredentials { deletions, upsertions: upsertions.collect(), only_new: false };
-        let Decision { records, mut reply } = decide(&image, &intent);
+        let ControllerDecision { records, mut reply } = decide(&image, &intent);
         assert!(records.is_empty(), "{records:?}");
         reply.remove(0).1.unwrap_err()
     };

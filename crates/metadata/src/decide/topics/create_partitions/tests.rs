@@ -11,12 +11,12 @@ fn cluster() -> Image {
     image
 }
 
-fn more(name: &str, count: i32, assignments: Option<&[&[i32]]>) -> PartitionIncrease {
+fn more(name: &str, count: i32, assignments: Option<&[&[i32]]>) -> PartitionCountIncrease {
     let assignments = assignments.map(|all| all.iter().map(|replicas| ids(replicas)).collect());
-    PartitionIncrease { name: name.to_owned(), count, assignments }
+    PartitionCountIncrease { name: name.to_owned(), count, assignments }
 }
 
-fn decided(topics: Vec<PartitionIncrease>) -> Decision<Vec<PartitionCreationResult>> {
+fn decided(topics: Vec<PartitionCountIncrease>) -> ControllerDecision<Vec<PartitionCreationResult>> {
     decide(&cluster(), &CreatePartitions { topics, validate_only: false }).unwrap()
 }
 

@@ -22,7 +22,7 @@ fn a_cut_loses_what_was_cut_and_nothing_else() {
     let (bytes, ends) = three();
     for len in 0..bytes.len() {
         let whole = ends.iter().filter(|end| **end <= len).count();
-        let expected = if whole == 0 { Err(JournalDamage::NoFrame) } else { Ok(whole) };
+        let expected = if whole == 0 { Err(RaftJournalCorruption::NoFrame) } else { Ok(whole) };
         assert_eq!(scan(&bytes[..len]).map(|payloads| payloads.len()), expected, "cut at {len}");
     }
 }
@@ -34,8 +34,8 @@ fn every_flipped_bit_is_noticed() {
         let mut flipped = bytes.clone();
         flipped[bit / 8] ^= 1 << (bit % 8);
         let expected = match ends.iter().position(|end| bit / 8 < *end) {
-            Some(0) => Err(JournalDamage::NoFrame),
-            Some(1) => Err(JournalDamage::Broken { position: ends[0] }),
+            Some(0) => Err(RaftJournalCorruption::NoFrame),
+            Some(1) => Err(RaftJournalCorruption::Broken { position: ends[0] }),
             // Without a frame after it, damage looks like an interrupted write.
             _ => Ok(2),
         };
@@ -46,7 +46,7 @@ fn every_flipped_bit_is_noticed() {
 #[test]
 fn frames_cannot_change_places() {
     let swapped = [encode(0, b"zero"), encode(2, b"two"), encode(1, b"one")].concat();
-    assert!(matches!(scan(&swapped), Err(JournalDamage::Broken { .. })));
+    assert!(matches!(scan(&swapped), Err(RaftJournalCorruption::Broken { .. })));
 }
 
 #[test]
