@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! Fetch          UncommittedBatches --(below the high watermark)--> UnappliedMetadataRecords --(none is open)--> Image
-//! FetchSnapshot  CheckpointDownload --(complete)--------------------------------------------------------> Image
+//! FetchSnapshot  CheckpointDownload --(complete)---------------------------------------------------------------> Image
 //! ```
 //!
 //! The observer returns an image only when that has all records below the high watermark. Nobody sees the past that a

@@ -4,7 +4,7 @@
 //! ```text
 //! ClientQuotas in the metadata --of_client--> QuotaAllowance, shared by all clients of one quota
 //!                                                 ^
-//! Connection --limits--> ClientQuotaAllowances ------------'
+//! Connection --limits--> ClientQuotaAllowances ---'
 //! ```
 //!
 //! A client that has used up a quota gets its response at once, with the time for which it must pause. The connection

@@ -3,7 +3,7 @@
 //! ```text
 //! |<------ compacted before ------>|<----- dirty ----->|<- not to be touched yet ->|
 //!                                   keys and their last     the active segment, records that are not
-//!                                   offsets: OffsetMap         committed, stable, durable or old enough
+//!                                   offsets: OffsetMap      committed, stable, durable or old enough
 //! ```
 //!
 //! A compaction reads the dirty part twice: first for its keys, then, together with everything before, to write
