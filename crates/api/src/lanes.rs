@@ -26,7 +26,7 @@ enum Traffic {
     /// The requests of bulk producers. Linux slows down the threads that write most, so small writes are kept apart.
     SlowBulk(usize),
     SlowWrites(usize),
-    /// The heartbeats of group members, which wait only if a write of their own shard does.
+    /// The heartbeats of group members, which wait only if a write holds the shard of one of them.
     SlowHeartbeats(usize),
 }
 

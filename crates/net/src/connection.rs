@@ -97,6 +97,8 @@ pub(crate) async fn resume<S: Service>(
         };
         let mut connection = Connection::of_session(&registration, &*service, socket, session, is_trusted);
         (connection.received, connection.placement) = (received.attach(Rc::clone(buffers)), placement);
+        // The throughput of a peer with a partial frame counts from the frame's first byte, which came before the move.
+        registration.monitor.throughput.add(connection.received.unhandled().len());
         let end = connection.run().await;
         connection.finish(end, peer)
     });

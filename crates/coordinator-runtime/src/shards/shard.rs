@@ -299,7 +299,11 @@ impl<S: CoordinatorStateMachine> HostedShard<S> {
     /// Removes the slot for the response to the request with this ticket, because the connection no longer waits for
     /// the response.
     pub(super) fn withdraw(&self, ticket: JoinOrSyncRequestId) {
-        if let ShardState::Active(active) = &mut self.lock().state {
+        // The holder of the lock may wait for a disk, and the caller is an event loop. A slot that stays goes when its
+        // response is due.
+        if let Ok(mut inner) = self.inner.try_lock()
+            && let ShardState::Active(active) = &mut inner.state
+        {
             active.waiting.remove(&ticket);
         }
     }
