@@ -29,6 +29,18 @@ fn responses_keep_their_order_while_the_connection_moves() {
 }
 
 #[test]
+fn a_partial_frame_moves_with_its_connection() {
+    let fixture = TestServer::new(Config { loops: 1, ..Config::default() });
+    let (mut client, first, second) = (fixture.connect(), frame(b'1', b""), frame(b'1', &noise(200)));
+    client.write_all(&[&first[..], &second[..50]].concat()).unwrap();
+    assert_eq!(read_exactly(&mut client, first.len()), first);
+    // A later connection is served only when the side loop has begun to wait for the rest of the frame.
+    exchange(&mut fixture.connect(), &first);
+    client.write_all(&second[50..]).unwrap();
+    assert_eq!(read_exactly(&mut client, second.len()), second);
+}
+
+#[test]
 fn a_blocked_side_loop_delays_no_other_loop() {
     let fixture = TestServer::new(Config { loops: 2, ..Config::default() });
     let (mut blocked, request) = (fixture.connect(), frame(b'b', b""));
