@@ -7,6 +7,7 @@ from kafka.coordinator.assignors.cooperative_sticky import CooperativeStickyAssi
 from kafka.coordinator.assignors.range import RangePartitionAssignor
 from kafka.coordinator.assignors.roundrobin import RoundRobinPartitionAssignor
 from kafka.coordinator.assignors.sticky.sticky_assignor import StickyPartitionAssignor
+from kafka.coordinator.consumer import ConsumerCoordinator
 from kafka.errors import KafkaError
 
 from events import Positions, next_word, places, say, words, work
@@ -53,12 +54,15 @@ def run(asked):
         auto_offset_reset="earliest",
         max_poll_records=asked["max_records"],
     )
+    finish_joins(consumer._coordinator)
     consumer.subscribe(asked["topics"], listener=listener)
+    # A leader that assigns before it has the metadata of its topics asks for another rebalance when that arrives.
+    for topic in asked["topics"]:
+        consumer.partitions_for_topic(topic)
     while (word := next_word(given)) != "close":
         if word == "commit":
             commit(consumer, read)
         polled = consumer.poll(timeout_ms=100)
-        stay_in_join(consumer._coordinator)
         for records in polled.values():
             for record in records:
                 read.record(record.topic, record.partition, record.offset, record.value)
@@ -69,12 +73,12 @@ def run(asked):
     consumer.close()
 
 
-def stay_in_join(coordinator):
-    """Works around a fault of kafka-python 3.0.12. When changed metadata makes the client join again, and the join outlasts a
-    poll, the client forgets the join: it never reads its assignment, and sends no heartbeats. It continues the join as long as
-    another one is requested."""
-    if coordinator._join_task is not None:
-        coordinator.request_rejoin()
+def finish_joins(coordinator: ConsumerCoordinator) -> None:
+    """Works around two faults of kafka-python 3.0.12 with a join that outlasts a poll. If it ends between two polls, the
+    client drops its result and causes another rebalance. If changed metadata has caused it, the client forgets it: it
+    never reads its assignment, and sends no heartbeats. So no join ends with the timeout of its poll."""
+    join = coordinator.join_group_async
+    coordinator.join_group_async = lambda timeout_ms=None: join(timeout_ms=None)
 
 
 def commit(consumer, read):
