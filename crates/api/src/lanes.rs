@@ -1,8 +1,8 @@
 //! Chooses the lane in which a request is served, so that no client waits for another one's disk (ADR 22).
 //!
-//! As long as all disks are quick and the producers are alike, every request stays on its common event loop. Two kinds
-//! of requests take their connection to a side loop: those of bulk producers beside small ones, and those
-//! that would use a log in a slow log directory (`slow_dirs`).
+//! A connection stays on its common event loop, except for two kinds of requests, which move it to a side loop:
+//! - Produce requests of a bulk producer, while the node also has small producers.
+//! - Requests that would use a log in a slow log directory (`slow_dirs`).
 
 mod slow_dirs;
 
@@ -43,8 +43,8 @@ impl Traffic {
     }
 }
 
-/// Returns the lane for the request in `frame`, on a connection that produces at `rate`. An invalid request may get any
-/// lane.
+/// Returns the lane for the request in `frame`, on a connection that produces at `rate`.
+/// An invalid request may get any lane.
 #[inline]
 pub(crate) fn choose(node: &Node, view: &View, rate: &ProduceRate, frame: &[u8]) -> Lane {
     let used = frame.first_chunk().map_or(LogsUsed::None, |key| LogsUsed::by(ApiKey(i16::from_be_bytes(*key))));

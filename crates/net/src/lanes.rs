@@ -23,8 +23,7 @@ impl Lane {
     pub const COMMON: Lane = Lane(0);
 }
 
-/// A handle to a running event loop, for other threads: to send messages, to read its counters, and to wait for its
-/// end.
+/// A handle by which other threads send messages to an event loop, read its counters, and join its thread.
 #[derive(Debug)]
 pub(crate) struct EventLoopHandle {
     pub inbox: Arc<EventLoopInbox>,

@@ -37,8 +37,8 @@ pub(crate) struct EventLoopMessages {
     /// The tasks of the event loop that other threads want to wake.
     pub wakes: Vec<Waker>,
     pub connections: Vec<AcceptedConnection>,
-    /// The connections that other event loops have given up. Their type depends on the service, which the inbox doesn't
-    /// know.
+    /// The connections that move here from other event loops.
+    /// They are `Any`, because their type depends on the service.
     pub moved: Vec<Box<dyn Any + Send>>,
     /// A function that starts accepting connections on the event loop.
     pub start_accepting: Option<StartAccepting>,

@@ -49,8 +49,8 @@ pub struct EventLoopStats {
     pub connections_moved_in: Counter,
     /// The number of times that a connection has left this event loop for another one.
     pub connections_moved_out: Counter,
-    /// The sum of all times of at least 20 ms in which one connection kept the event loop from serving the others, in
-    /// milliseconds.
+    /// The milliseconds in which one connection kept the event loop from serving the others.
+    /// Only stalls of at least 20 ms count.
     pub blocked_ms: Counter,
     /// The number of connections that were closed because their peers were too slow for the memory that others waited
     /// for.

@@ -39,8 +39,8 @@ impl KafkaNode {
         KafkaNode::start(cluster, bootstrap, &settings, more, options)
     }
 
-    /// Founds the cluster [`CLUSTER`] with a node that is only a controller, and listens at `controller`. `more` are
-    /// other settings.
+    /// Founds the cluster [`CLUSTER`] with a node that is only a controller, and listens at `controller`.
+    /// `more` has further settings for that Kafka node.
     pub fn controller(node: i64, controller: &str, more: &[&str]) -> KafkaNode {
         let settings = format!(
             "process.roles=controller\nnode.id={node}\ncontroller.quorum.bootstrap.servers={controller}\n\

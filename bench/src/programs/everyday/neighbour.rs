@@ -32,8 +32,7 @@ pub struct Plan<'a> {
     pub rounds: usize,
 }
 
-/// Measures the latencies of the small records that were due while the bulk producer wrote, and the rate of that
-/// producer.
+/// Measures the rate of a bulk producer, and the latencies of the small records that were due while it wrote.
 pub fn measure(server: &MeasuredServer, plan: &Plan<'_>) -> Result<Rounds> {
     create(server, SMALL_TOPIC)?;
     let traffic = Traffic {

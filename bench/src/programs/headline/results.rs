@@ -12,9 +12,9 @@ use crate::report::rounds::Rounds;
 pub enum Server {
     /// The minimal server.
     Floor,
-    /// Ottla.
+    /// The `ottla` binary that the run measures.
     Ottla,
-    /// Apache Kafka.
+    /// The Apache Kafka that `--with-kafka` names.
     Kafka,
 }
 

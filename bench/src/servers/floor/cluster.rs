@@ -101,8 +101,8 @@ impl FloorCluster {
         self.addresses.iter().zip(self.pids()).map(server).collect()
     }
 
-    /// Checks that the files of each partition have the same size on all nodes, as they must when all records are
-    /// acknowledged.
+    /// Checks that the files of each partition have the same size on all nodes.
+    /// Call it after all records are acknowledged.
     pub fn check_replicas(&self) -> Result<()> {
         for partition in 0..self.partitions {
             let size = |node| Ok(self.file(&format!("{node}-{partition}")).metadata()?.len());

@@ -11,8 +11,8 @@ pub struct Options {
     /// The file in which the server keeps its records. With --topic, the beginning of the names of its files.
     #[arg(long)]
     pub file: PathBuf,
-    /// The name of the only topic. Without it, all topics and partitions are one log, which CreateTopics and
-    /// DeleteTopics empty.
+    /// The name of the only topic. Without a name, all topics and partitions share one log, and each CreateTopics or
+    /// DeleteTopics request empties that log.
     #[arg(long)]
     pub topic: Option<String>,
     /// The number of partitions of the topic.

@@ -177,8 +177,8 @@ impl FullFetchPartitions {
         self.named.is_empty()
     }
 
-    /// Makes one attempt to read the partitions that are not idle. Returns `None` when a read would have blocked on the
-    /// disk.
+    /// Makes one attempt to read the partitions that are not idle.
+    /// Returns `None` when a read would have blocked on the disk.
     pub fn read(&mut self, sender: &FetchRequester, limits: &FetchLimits, mode: ReadMode) -> Option<FullFetchRead> {
         self.take_changes();
         // The limit of the response is spent in the order of the request.
@@ -224,8 +224,8 @@ impl FullFetchPartitions {
         self.topics.iter().map(|named| (&named.topic, named.len))
     }
 
-    /// Returns each partition's part of the response, in the order of the request. `result` is that of the latest read
-    /// attempt.
+    /// Returns each partition's part of the response, in the order of the request.
+    /// `result` must come from the latest read attempt.
     pub fn responses<'r>(&'r self, result: &'r FullFetchRead) -> impl Iterator<Item = PartitionData<'static>> {
         self.results(result).map(|(named, read)| match read {
             PartitionFetchResult::Read(read) => read.response(named.index, self.read_committed),

@@ -42,8 +42,8 @@ impl ChangedPartitions {
     }
 
     /// Has the task of `cx` woken as soon as a partition has changed since the last [`ChangedPartitions::take`], which
-    /// may be at once. With `responds_soon`, higher high watermarks wake nobody. Wakes a task that was registered
-    /// before.
+    /// may be at once. With `responds_soon`, higher high watermarks wake nobody.
+    /// If another task was waiting for these changes, that task is replaced and woken.
     pub fn wake_on_change(&self, cx: &Context<'_>, responds_soon: bool) {
         let mut state = self.lock();
         state.responds_soon = responds_soon;
