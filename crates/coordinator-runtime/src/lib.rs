@@ -7,6 +7,7 @@
 
 pub mod groups;
 pub mod shards;
+pub mod share_groups;
 pub mod transactions;
 
 use std::sync::Arc;

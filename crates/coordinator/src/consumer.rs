@@ -78,7 +78,7 @@ impl Shard {
 
     /// Marks the consumer groups that subscribe to the topics in `names`, which have changed. The next heartbeat in
     /// such a group raises the group epoch if the partitions of the topics differ from before.
-    pub fn topics_changed(&mut self, names: &BTreeSet<Arc<str>>) {
+    pub(crate) fn consumer_topics_changed(&mut self, names: &BTreeSet<Arc<str>>) {
         for group in self.groups.values_mut() {
             if let Group::Consumer(group) = group {
                 group.volatile.metadata_stale |= names.iter().any(|name| group.is_subscribed_to(name));

@@ -1,4 +1,4 @@
-//! The state of groups and their offsets in memory. The modules `classic`, `consumer` and `offsets` change it.
+//! The state of groups and their offsets in memory. The modules for each kind of group, and `offsets`, change it.
 
 pub(crate) mod classic_group;
 pub(crate) mod classic_members;
@@ -8,3 +8,5 @@ pub(crate) mod consumer_group;
 pub(crate) mod consumer_group_error;
 pub(crate) mod consumer_member;
 pub(crate) mod pending_transactional_offsets;
+pub(crate) mod share_group;
+pub(crate) mod streams_group;

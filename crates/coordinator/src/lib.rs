@@ -1,5 +1,5 @@
-//! Coordinates consumer groups: their members, the assignment of partitions, and committed offsets. Also coordinates
-//! [`transactions`].
+//! Coordinates groups: their members, the assignment of partitions and tasks, and committed offsets. Also coordinates
+//! [`transactions`], and stores the [`share_state`] of share partitions.
 //!
 //! The crate is synchronous and deterministic and does no I/O. Time, random ids and the cluster metadata are arguments.
 //!
@@ -18,11 +18,14 @@
 //! | `shard`, `groups/` | the state of groups and their offsets in memory |
 //! | `classic/` | JoinGroup, SyncGroup, Heartbeat and LeaveGroup |
 //! | `consumer/`, `assignor/` | ConsumerGroupHeartbeat, and the assignors of the coordinator (KIP-848) |
+//! | `share/` | share groups: their members, and the initialization of their partitions (KIP-932) |
+//! | `streams/` | streams groups: topologies, and the assignment of tasks (KIP-1071) |
 //! | `offsets/` | commits, fetches, deletion and expiry of offsets |
 //! | `records/` | the format of `__consumer_offsets` |
 //! | `group_history/` | the recent events of each group, for `ottla group explain` |
 //! | `transactions/` | the transaction coordinator, and the format of `__transaction_state` |
-//! | `runtime/` | steps, timers, and the interface by which the broker runs both coordinators |
+//! | `share_state/` | the share coordinator, and the format of `__share_group_state` |
+//! | `runtime/` | steps, timers, and the interface by which the broker runs all coordinators |
 
 #![forbid(unsafe_code)]
 
@@ -44,6 +47,9 @@ pub mod records;
 mod runtime;
 mod settings;
 mod shard;
+pub mod share;
+pub mod share_state;
+pub mod streams;
 pub mod transactions;
 
 pub use classic::{DescribedGroup, DescribedMember};
@@ -57,7 +63,7 @@ pub use offsets::{ListedGroup, PartitionCommittedOffset};
 pub use records::{Record, StoredRecord};
 pub use runtime::operation_input_and_result::{CoordinatorStep, Now};
 pub use runtime::state_machine::{CoordinatorStateMachine, StateMachineStep};
-pub use settings::{ConsumerGroupSettings, MigrationPolicy, Settings};
+pub use settings::{ConsumerGroupSettings, MigrationPolicy, Settings, ShareGroupSettings, StreamsGroupSettings};
 pub use shard::{Shard, shard_of};
 
 #[cfg(test)]

@@ -5,8 +5,11 @@
 
 mod decode;
 mod encode;
+mod key_and_value;
 mod schemas;
 mod serde_trait;
+pub mod share;
+pub mod streams;
 #[cfg(test)]
 mod tests;
 
@@ -15,9 +18,8 @@ use std::sync::Arc;
 
 use record::TopicId;
 
-pub use decode::DecodeError;
 pub(crate) use encode::BATCH_OVERHEAD;
-pub use encode::EncodedRecord;
+pub use key_and_value::{DecodeError, EncodedRecord};
 pub use serde_trait::StoredRecord;
 
 /// Partitions of several topics: the partition numbers by topic id.
@@ -97,6 +99,10 @@ pub enum Record {
         /// The names of the matching topics; `None` removes them.
         value: Option<ResolvedRegularExpression>,
     },
+    /// A part of a share group (record types 10 to 15, KIP-932).
+    Share(share::ShareRecord),
+    /// A part of a streams group (record types 17 to 23, KIP-1071).
+    Streams(streams::StreamsRecord),
 }
 
 /// The committed offset of a group in one partition.

@@ -4,5 +4,7 @@
 pub(crate) mod monotonic_timestamps;
 pub(crate) mod operation_input_and_result;
 pub(crate) mod producer_identity;
+pub(crate) mod share_timers;
 pub(crate) mod state_machine;
+pub(crate) mod streams_timers;
 pub(crate) mod timers;

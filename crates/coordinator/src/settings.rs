@@ -1,7 +1,13 @@
 //! The broker's settings for groups and offsets: `group.*` and `offsets.*`.
 
+mod share;
+mod streams;
+
 use std::sync::Arc;
 use std::time::Duration;
+
+pub use share::ShareGroupSettings;
+pub use streams::StreamsGroupSettings;
 
 /// The broker's settings that apply to all groups.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -30,6 +36,10 @@ pub struct Settings {
     pub serves_consumer_protocol: bool,
     /// The settings for consumer groups: `group.consumer.*`.
     pub consumer: ConsumerGroupSettings,
+    /// The settings for share groups: `group.share.*`.
+    pub share: ShareGroupSettings,
+    /// The settings for streams groups: `group.streams.*`.
+    pub streams: StreamsGroupSettings,
 }
 
 /// The settings for consumer groups (KIP-848).
@@ -97,6 +107,8 @@ impl Default for Settings {
             offsets_retention_check: minutes(10),
             serves_consumer_protocol: true,
             consumer: ConsumerGroupSettings::default(),
+            share: ShareGroupSettings::default(),
+            streams: StreamsGroupSettings::default(),
         }
     }
 }

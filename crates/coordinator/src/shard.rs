@@ -1,11 +1,11 @@
 //! The state of one partition of `__consumer_offsets`: its groups and their offsets.
 //!
-//! The modules `classic`, `consumer` and `offsets` implement the requests.
+//! The modules `classic`, `consumer`, `share`, `streams` and `offsets` implement the requests.
 
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,6 +15,8 @@ use crate::group_history::GroupHistories;
 use crate::groups::classic_group::ClassicGroup;
 use crate::groups::committed_offsets::CommittedOffsets;
 use crate::groups::consumer_group::ConsumerGroup;
+use crate::groups::share_group::ShareGroup;
+use crate::groups::streams_group::StreamsGroup;
 use crate::runtime::state_machine::CoordinatorStateMachine;
 use crate::runtime::timers::{GroupTimer, Timers};
 use crate::{CoordinatorStep, Record, Response, Settings};
@@ -28,12 +30,16 @@ pub struct Shard {
     pub(crate) history: GroupHistories,
 }
 
-/// A classic or a consumer group. Clients that only store offsets and never join have an empty classic group.
+/// A group of any kind. Clients that only store offsets and never join have an empty classic group.
 pub(crate) enum Group {
     /// A classic group, whose leader assigns the partitions.
     Classic(ClassicGroup),
     /// A consumer group, whose partitions the coordinator assigns (KIP-848).
     Consumer(ConsumerGroup),
+    /// A share group, whose members read the same partitions and acknowledge single records (KIP-932).
+    Share(ShareGroup),
+    /// A streams group, whose tasks the coordinator assigns (KIP-1071).
+    Streams(StreamsGroup),
 }
 
 /// Returns the number of the partition of `__consumer_offsets` that stores a group, by the hash that Java computes of
@@ -67,6 +73,8 @@ impl Shard {
         match record {
             Record::OffsetCommit { .. } => self.replay_offset(record),
             Record::GroupMetadata { .. } => self.replay_classic(record),
+            Record::Share(record) => self.replay_share(record),
+            Record::Streams(record) => self.replay_streams(record),
             _ => self.replay_consumer(record),
         }
     }
@@ -85,6 +93,8 @@ impl Shard {
         self.offsets.loaded(step.now);
         self.loaded_classic(step);
         self.loaded_consumer(step);
+        self.loaded_share(step);
+        self.loaded_streams(step);
         self.timers.set(GroupTimer::OffsetExpiry, step.now.monotonic + self.settings.offsets_retention_check);
     }
 
@@ -107,8 +117,17 @@ impl Shard {
                 GroupTimer::ClassicRejoin(group, member) => self.classic_rejoin_ended(step, &group, &member),
                 GroupTimer::ClassicSync(group, member) => self.classic_sync_ended(step, &group, &member),
                 GroupTimer::Assignment(group) => self.assignment_due(step, &group),
+                GroupTimer::Share(timer) => self.share_timer_expired(step, timer),
+                GroupTimer::Streams(timer) => self.streams_timer_expired(step, timer),
             }
         }
+    }
+
+    /// Tells the groups of the topics in `names`, which were created, deleted or have more partitions.
+    pub fn topics_changed(&mut self, names: &BTreeSet<Arc<str>>) {
+        self.consumer_topics_changed(names);
+        self.share_topics_changed(names);
+        self.streams_topics_changed(names);
     }
 
     /// Returns whether the group exists, with members or only with offsets.
@@ -121,6 +140,8 @@ impl Shard {
         let count = |group: &Group| match group {
             Group::Classic(group) => group.members().len(),
             Group::Consumer(group) => group.member_count(),
+            Group::Share(group) => group.member_count(),
+            Group::Streams(group) => group.member_count(),
         };
         self.groups.values().map(count).sum()
     }
@@ -171,5 +192,6 @@ impl CoordinatorStateMachine for Shard {
 
     fn topics_deleted(&mut self, step: &mut CoordinatorStep<'_>, topics: &[(Arc<str>, TopicId)]) {
         Shard::topics_deleted(self, step, topics);
+        self.share_topics_deleted(step, topics);
     }
 }

@@ -54,7 +54,7 @@ impl Shard {
     pub fn describe_group(&self, version: i16, group: &str) -> DescribedGroup {
         match self.groups.get(group) {
             Some(Group::Classic(group)) => group.describe(),
-            Some(Group::Consumer(_)) => dead(version, format!("Group {} is not a classic group.", abbreviated(group))),
+            Some(_) => dead(version, format!("Group {} is not a classic group.", abbreviated(group))),
             None => dead(version, format!("Group {} not found.", abbreviated(group))),
         }
     }

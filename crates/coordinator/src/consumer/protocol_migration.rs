@@ -50,6 +50,9 @@ impl Shard {
             None => Vec::new(),
             Some(Group::Classic(group)) if group.is_empty() => Vec::new(),
             Some(Group::Classic(group)) => self.upgraded(step.image, name, group, joining)?,
+            Some(Group::Share(_) | Group::Streams(_)) => {
+                return Err(ConsumerGroupError::NotAConsumerGroup(name.into()));
+            }
         };
         // All checks have passed. The tombstone precedes the new records, so a replay never has two groups of one name.
         let was = self.take_classic_group(step, name);

@@ -9,7 +9,7 @@ use crate::groups::consumer_member::{ConsumerGroupMember, MemberState};
 use crate::records::{ConsumerGroupMemberMetadata, CurrentMemberAssignment, PartitionEpochs, Partitions};
 
 /// Returns the name of the consumer group that a record belongs to; `None` for committed offsets and for records of
-/// classic groups.
+/// other kinds of groups.
 pub(super) fn group_of(record: &Record) -> Option<&Arc<str>> {
     match record {
         Record::ConsumerGroupMetadata { group, .. }
@@ -18,7 +18,7 @@ pub(super) fn group_of(record: &Record) -> Option<&Arc<str>> {
         | Record::ConsumerGroupTargetAssignmentMember { group, .. }
         | Record::ConsumerGroupCurrentMemberAssignment { group, .. }
         | Record::ConsumerGroupRegularExpression { group, .. } => Some(group),
-        Record::OffsetCommit { .. } | Record::GroupMetadata { .. } => None,
+        Record::OffsetCommit { .. } | Record::GroupMetadata { .. } | Record::Share(_) | Record::Streams(_) => None,
     }
 }
 

@@ -73,7 +73,8 @@ impl Shard {
         room: usize,
     ) -> Option<Arc<str>> {
         let group = self.groups.get(name)?;
-        let ends_without_offsets = group.is_empty();
+        // A share group has no offsets here, and stays until somebody deletes it.
+        let ends_without_offsets = group.is_empty() && !matches!(group, Group::Share(_));
         let expired = self.expired(name, group, from, clock, room);
         for (topic, partition) in &expired {
             self.delete_offset(step, name, topic, *partition);

@@ -28,6 +28,8 @@ impl Group {
         match self {
             Group::Classic(group) => group.state_name(),
             Group::Consumer(group) => group.state_name(),
+            Group::Share(group) => group.state_name(),
+            Group::Streams(group) => group.state_name(),
         }
     }
 
@@ -35,6 +37,8 @@ impl Group {
         match self {
             Group::Classic(group) => group.is_empty(),
             Group::Consumer(group) => group.is_empty(),
+            Group::Share(group) => group.member_count() == 0,
+            Group::Streams(group) => group.member_count() == 0,
         }
     }
 
@@ -42,14 +46,18 @@ impl Group {
         match self {
             Group::Classic(group) => group.is_subscribed_to(topic),
             Group::Consumer(group) => group.is_subscribed_to(topic),
+            Group::Share(group) => group.is_subscribed_to(topic),
+            Group::Streams(group) => group.is_subscribed_to(topic),
         }
     }
 
-    /// Returns the type of the group, `classic` or `consumer`, for ListGroups responses.
+    /// Returns the type of the group, such as `classic`, for ListGroups responses.
     pub(super) fn type_name(&self) -> &'static str {
         match self {
             Group::Classic(_) => "classic",
             Group::Consumer(_) => "consumer",
+            Group::Share(_) => "share",
+            Group::Streams(_) => "streams",
         }
     }
 
@@ -57,7 +65,7 @@ impl Group {
     pub(super) fn protocol_type(&self) -> &str {
         match self {
             Group::Classic(group) => group.protocol_type().map_or("", |protocol_type| protocol_type),
-            Group::Consumer(_) => "consumer",
+            Group::Consumer(_) | Group::Share(_) | Group::Streams(_) => self.type_name(),
         }
     }
 
@@ -69,7 +77,8 @@ impl Group {
 
     pub(super) fn expiry(&self) -> OffsetExpiryRule {
         match self {
-            Group::Consumer(_) => OffsetExpiryRule::SinceCommit,
+            Group::Consumer(_) | Group::Streams(_) => OffsetExpiryRule::SinceCommit,
+            Group::Share(_) => OffsetExpiryRule::Never,
             Group::Classic(group) if group.protocol_type().is_none() => OffsetExpiryRule::SinceCommit,
             Group::Classic(group) if group.is_empty() => {
                 group.current_state_timestamp().map_or(OffsetExpiryRule::SinceCommit, OffsetExpiryRule::SinceEmpty)
@@ -94,6 +103,8 @@ impl Group {
         match self {
             Group::Classic(_) => vec![Record::GroupMetadata { group: Arc::clone(name), value: None }],
             Group::Consumer(group) => group.tombstones(name),
+            Group::Share(group) => group.tombstones(name),
+            Group::Streams(group) => group.tombstones(name),
         }
     }
 }
@@ -123,6 +134,7 @@ impl Shard {
                 self.validate_classic_commit(step, &name, member, request.group_instance_id, generation)?
             }
             Group::Consumer(group) => validate_in_consumer_group(group, step.image, version, request)?,
+            Group::Share(_) | Group::Streams(_) => return Err(ErrorCode::GROUP_ID_NOT_FOUND),
         }
         Ok(name)
     }

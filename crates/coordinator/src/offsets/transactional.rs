@@ -75,6 +75,7 @@ impl Shard {
                 Err(code) => return Err(code),
             },
             Group::Consumer(group) => validate_in_consumer_group(group, image, request)?,
+            Group::Share(_) | Group::Streams(_) => return Err(ErrorCode::GROUP_ID_NOT_FOUND),
         }
         Ok(Arc::clone(name))
     }

@@ -3,48 +3,25 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use thiserror::Error;
 use wire::{Array, Message, Reader};
 
+use super::key_and_value::{DecodeError, EncodedOffsetsRecordValue, group, group_and};
 use super::schemas::{
-    ClassicMember, ConsumerGroupMetadataValue, CurrentAssignmentValue, GroupKey, GroupMember, GroupMemberOrRegexKey,
-    GroupMetadataValue, MemberMetadataValue, MemberTargetAssignmentValue, OffsetCommitKey, OffsetCommitValue,
-    RegularExpressionValue, TargetAssignmentEpochValue, TopicPartitions,
+    ClassicMember, ConsumerGroupMetadataValue, CurrentAssignmentValue, GroupMember, GroupMetadataValue,
+    MemberMetadataValue, MemberTargetAssignmentValue, OffsetCommitKey, OffsetCommitValue, RegularExpressionValue,
+    TargetAssignmentEpochValue, TopicPartitions,
 };
+use super::share::ShareRecord;
+use super::streams::StreamsRecord;
 use super::{
     ClassicMemberMetadata, ConsumerGroupMemberMetadata, ConsumerGroupMetadata, CurrentMemberAssignment, GroupMetadata,
     MemberMetadata, OffsetCommit, PartitionEpochs, Partitions, Record, ResolvedRegularExpression,
     TargetAssignmentMetadata,
 };
 
-/// The reason why a record of `__consumer_offsets` cannot be decoded.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
-pub enum DecodeError {
-    /// The key of the record does not match its type.
-    #[error("the key of a group's record is malformed: {0}")]
-    Key(wire::DecodeError),
-    /// The value of the record does not match its type and version.
-    #[error("the value of a group's record of type {kind} is malformed: {error}")]
-    Value {
-        /// The number of the record's type, such as 2 for a classic group.
-        kind: i16,
-        /// The reason why the value cannot be decoded.
-        error: wire::DecodeError,
-    },
-    /// A later version of Kafka wrote the value, in a format that this crate does not know.
-    #[error("the value of a group's record of type {kind} has the unknown version {version}")]
-    Version {
-        /// The number of the record's type, such as 2 for a classic group.
-        kind: i16,
-        /// The unknown version of the value.
-        version: i16,
-    },
-}
-
 impl Record {
     /// Decodes a record of `__consumer_offsets` from its key and value; a missing value means a tombstone. Returns
-    /// `None` for types that this crate does not use, such as those of share groups. Ignores bytes after the last
-    /// field, as Kafka does.
+    /// `None` for types that this crate does not use. Ignores bytes after the last field, as Kafka does.
     ///
     /// # Errors
     /// The bytes are damaged, or a later version of Kafka wrote them.
@@ -98,46 +75,11 @@ impl Record {
                 let value = EncodedOffsetsRecordValue { kind, bytes: value }.read(0, 0, regular_expression)?;
                 Record::ConsumerGroupRegularExpression { group, regex, value }
             }
+            10..=15 => return Ok(ShareRecord::decode(kind, key, value)?.map(Record::Share)),
+            17..=23 => return Ok(StreamsRecord::decode(kind, key, value)?.map(Record::Streams)),
             _ => return Ok(None),
         }))
     }
-}
-
-/// The encoded value of a record of `__consumer_offsets`, with the number of the record's type.
-struct EncodedOffsetsRecordValue<'a> {
-    kind: i16,
-    bytes: Option<&'a [u8]>,
-}
-
-impl<'a> EncodedOffsetsRecordValue<'a> {
-    /// Decodes the value of a record of `__consumer_offsets`, and converts it by the function `made`; returns `None`
-    /// for a tombstone. The value begins with its version, which must be 0 to `newest`. From the version `flexible` on,
-    /// it has the flexible encoding (KIP-482).
-    fn read<M: Message<'a>, T>(
-        self,
-        newest: i16,
-        flexible: i16,
-        made: impl FnOnce(M) -> T,
-    ) -> Result<Option<T>, DecodeError> {
-        let kind = self.kind;
-        let Some(bytes) = self.bytes else { return Ok(None) };
-        let mut reader = Reader::new(bytes);
-        let version: i16 = reader.field("version", 0).map_err(|error| DecodeError::Value { kind, error })?;
-        if !(0..=newest).contains(&version) {
-            return Err(DecodeError::Version { kind, version });
-        }
-        reader.set_flexible(version >= flexible);
-        let message = M::decode(&mut reader, version).map_err(|error| DecodeError::Value { kind, error })?;
-        Ok(Some(made(message)))
-    }
-}
-
-fn group(key: &mut Reader<'_>) -> Result<Arc<str>, DecodeError> {
-    GroupKey::decode(key, 0).map(|key| key.group.into()).map_err(DecodeError::Key)
-}
-
-fn group_and(key: &mut Reader<'_>) -> Result<(Arc<str>, Arc<str>), DecodeError> {
-    GroupMemberOrRegexKey::decode(key, 0).map(|key| (key.group.into(), key.name.into())).map_err(DecodeError::Key)
 }
 
 fn offset_commit(key: &mut Reader<'_>, value: EncodedOffsetsRecordValue<'_>) -> Result<Record, DecodeError> {

@@ -2,26 +2,15 @@
 
 use std::sync::Arc;
 
-use wire::{Message, Writer};
-
+use super::key_and_value::{EncodedRecord, bytes, flexible, named, record};
 use super::schemas::{
     ClassicMember, ClassicProtocol, ConsumerGroupMetadataValue, CurrentAssignmentValue, GroupKey, GroupMember,
-    GroupMemberOrRegexKey, GroupMetadataValue, MemberMetadataValue, MemberTargetAssignmentValue,
-    NullableClassicMemberSchema, OffsetCommitKey, OffsetCommitValue, RegularExpressionValue,
-    TargetAssignmentEpochValue, TopicPartitions,
+    GroupMetadataValue, MemberMetadataValue, MemberTargetAssignmentValue, NullableClassicMemberSchema, OffsetCommitKey,
+    OffsetCommitValue, RegularExpressionValue, TargetAssignmentEpochValue, TopicPartitions,
 };
 use super::{
     ConsumerGroupMemberMetadata, GroupMetadata, MemberMetadata, OffsetCommit, PartitionEpochs, Partitions, Record,
 };
-
-/// The key and value of a record as the log of `__consumer_offsets` stores them.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct EncodedRecord {
-    /// The record's type, followed by the fields of its key.
-    pub key: Vec<u8>,
-    /// The version of the value, followed by its fields; `None` for a tombstone.
-    pub value: Option<Vec<u8>>,
-}
 
 /// The maximum number of bytes that a batch with one record takes in addition to the record's key and value.
 pub(crate) const BATCH_OVERHEAD: usize = 100;
@@ -87,6 +76,8 @@ impl Record {
                 });
                 record(8, &named(group, member), value)
             }
+            Record::Share(record) => record.encode(),
+            Record::Streams(record) => record.encode(),
             Record::ConsumerGroupRegularExpression { group, regex, value } => {
                 let value = value.as_ref().map(|value| {
                     let topics = value.topics.iter().map(|topic| &**topic).collect();
@@ -97,27 +88,6 @@ impl Record {
             }
         }
     }
-}
-
-fn record<'a>(kind: i16, key: &impl Message<'a>, value: Option<Vec<u8>>) -> EncodedRecord {
-    EncodedRecord { key: bytes(kind, key, kind, false), value }
-}
-
-fn named<'a>(group: &'a Arc<str>, name: &'a Arc<str>) -> GroupMemberOrRegexKey<'a> {
-    GroupMemberOrRegexKey { group, name }
-}
-
-fn flexible<'a>(version: i16, message: &impl Message<'a>) -> Vec<u8> {
-    bytes(version, message, version, true)
-}
-
-fn bytes<'a>(head: i16, message: &impl Message<'a>, version: i16, flexible: bool) -> Vec<u8> {
-    let (mut out, mut cuts) = (Vec::with_capacity(64), Vec::new());
-    let mut writer = Writer::new(&mut out, &mut cuts);
-    writer.raw(&head.to_be_bytes());
-    writer.set_flexible(flexible);
-    message.encode(&mut writer, version);
-    out
 }
 
 /// Encodes the value of a committed offset's record. Only version 1 has an expiry time; it has neither leader epoch nor

@@ -10,6 +10,9 @@ use std::hash::Hash;
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::share_timers::ShareTimer;
+use super::streams_timers::StreamsTimer;
+
 /// The purpose of a timer, with the names of the group and the member that it is for.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum GroupTimer {
@@ -29,6 +32,10 @@ pub enum GroupTimer {
     ClassicSync(Arc<str>, Arc<str>),
     /// The time at which a consumer group may compute its next target assignment.
     Assignment(Arc<str>),
+    /// A timer of a share group.
+    Share(ShareTimer),
+    /// A timer of a streams group.
+    Streams(StreamsTimer),
     /// The time at which the shard removes the next part of the expired offsets.
     OffsetExpiry,
     /// The time at which the shard removes the next part of the offsets of deleted topics.

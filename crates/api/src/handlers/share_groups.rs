@@ -1,0 +1,1 @@
+//! The members and offsets of share groups (KIP-932).

@@ -1,0 +1,1 @@
+//! The records that members of share groups fetch and acknowledge (KIP-932).

@@ -1,0 +1,1 @@
+//! The members and tasks of streams groups (KIP-1071).

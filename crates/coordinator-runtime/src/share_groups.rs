@@ -1,0 +1,1 @@
+//! The work of share groups that needs other partitions and nodes.

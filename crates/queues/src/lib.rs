@@ -1,0 +1,1 @@
+//! Serves share groups from the partitions that this node leads (KIP-932).

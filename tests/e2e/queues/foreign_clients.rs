@@ -1,0 +1,1 @@
+//! Tests of the share consumers of other libraries.

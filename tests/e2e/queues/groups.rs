@@ -1,0 +1,1 @@
+//! Tests of the members and offsets of share groups.

@@ -1,0 +1,1 @@
+//! Tests of streams groups over sockets, request by request.
