@@ -152,7 +152,7 @@ structs! {
     alter_configs::AlterableConfig<'static> { name, value }
     alter_configs::AlterConfigsResponse<'static> { throttle_time_ms, responses }
 
-    ApiVersionsRequest<'static> { client_software_name, client_software_version }
+    ApiVersionsRequest<'static> { client_software_name, client_software_version, cluster_id, node_id }
     ApiVersionsResponse<'static> {
         error_code, api_keys, throttle_time_ms, supported_features, finalized_features_epoch, finalized_features,
         zk_migration_ready,

@@ -39,8 +39,11 @@ pub fn connect(server: &MeasuredServer) -> Result<TcpStream> {
 /// Sends an ApiVersions request with the name of a common client library. Ottla decompresses batches from unknown
 /// clients, which would cost CPU time.
 pub fn call_api_versions(socket: &mut (impl Read + Write)) -> Result<()> {
-    let request =
-        ApiVersionsRequest { client_software_name: "librdkafka".into(), client_software_version: "2.12.1".into() };
+    let request = ApiVersionsRequest {
+        client_software_name: "librdkafka".into(),
+        client_software_version: "2.12.1".into(),
+        ..Default::default()
+    };
     let mut frame = Vec::new();
     wire::encode_request(&mut frame, 0, Some("bench"), 3, &request);
     socket.write_all(&frame)?;

@@ -1,8 +1,8 @@
-//! The record batches in Produce requests and Fetch responses.
+//! The record batches in Produce requests, and in Fetch and ShareFetch responses.
 
 use crate::{DecodeError, DecodeErrorKind, Field, Nullable, Reader, Writer};
 
-/// The record batches of one partition in a Produce request or a Fetch response.
+/// The record batches of one partition in a Produce request or a Fetch or ShareFetch response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Records<'a> {
     /// The bytes of the record batches. Decoding always returns this variant.

@@ -175,7 +175,7 @@ fn of_groups() -> Vec<DeniedRequest> {
         denied!(TRANSACTIONAL_ID: txn_offset_commit::TxnOffsetCommitRequest -> TxnOffsetCommitResponse, 5,
             transactional_id: SECRET,
             group_id: SECRET,
-            topics: one(m::txn_offset_commit::TxnOffsetCommitRequestTopic { name: SECRET, partitions: one(Default::default()) })
+            topics: one(m::txn_offset_commit::TxnOffsetCommitRequestTopic { name: SECRET, partitions: one(Default::default()), ..Default::default() })
         ),
         denied!(CLUSTER: write_txn_markers::WriteTxnMarkersRequest -> WriteTxnMarkersResponse, 1,
             markers: one(m::write_txn_markers::WritableTxnMarker {

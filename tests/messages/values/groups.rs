@@ -68,7 +68,7 @@ structs! {
 
     delete_groups::DeleteGroupsRequest<'static> { groups_names }
     delete_groups::DeleteGroupsResponse<'static> { throttle_time_ms, results }
-    delete_groups::DeletableGroupResult<'static> { group_id, error_code }
+    delete_groups::DeletableGroupResult<'static> { group_id, error_code, error_message }
 
     offset_delete::OffsetDeleteRequest<'static> { group_id, topics }
     offset_delete::OffsetDeleteRequestTopic<'static> { name, partitions }
@@ -103,11 +103,11 @@ structs! {
     txn_offset_commit::TxnOffsetCommitRequest<'static> {
         transactional_id, group_id, producer_id, producer_epoch, generation_id, member_id, group_instance_id, topics,
     }
-    txn_offset_commit::TxnOffsetCommitRequestTopic<'static> { name, partitions }
+    txn_offset_commit::TxnOffsetCommitRequestTopic<'static> { name, topic_id, partitions }
     txn_offset_commit::TxnOffsetCommitRequestPartition<'static> {
         partition_index, committed_offset, committed_leader_epoch, committed_metadata,
     }
     txn_offset_commit::TxnOffsetCommitResponse<'static> { throttle_time_ms, topics }
-    txn_offset_commit::TxnOffsetCommitResponseTopic<'static> { name, partitions }
+    txn_offset_commit::TxnOffsetCommitResponseTopic<'static> { name, topic_id, partitions }
     txn_offset_commit::TxnOffsetCommitResponsePartition { partition_index, error_code }
 }

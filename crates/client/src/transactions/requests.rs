@@ -18,12 +18,18 @@ use crate::{Client, CommittedOffset, ErrorCode, GroupConsumer, Refusal, RequestE
 
 /// The last versions of EndTxn and TxnOffsetCommit for clusters that give transactions no epochs of their own.
 const LAST_WITHOUT_EPOCHS: i16 = 4;
+/// The last version of TxnOffsetCommit that has the names of topics. Later ones have their ids (KIP-1319).
+const LAST_WITH_TOPIC_NAMES: i16 = 5;
 
 /// Returns whether the cluster gives each transaction an epoch of its own: level 2 of `transaction.version` (KIP-890).
 pub(super) async fn has_own_epochs(client: &Client) -> Result<bool, RequestError> {
     let name = "ottla-client";
     let version = env!("CARGO_PKG_VERSION");
-    let request = ApiVersionsRequest { client_software_name: name.into(), client_software_version: version.into() };
+    let request = ApiVersionsRequest {
+        client_software_name: name.into(),
+        client_software_version: version.into(),
+        ..Default::default()
+    };
     let frame = client.call_any(&request).await?;
     let response = frame.read::<ApiVersionsResponse<'_>>()?;
     let mut levels = response.finalized_features.iter();
@@ -135,6 +141,7 @@ pub(super) async fn commit_offsets(
     let topics = sorted.chunk_by(|a, b| a.0.topic == b.0.topic).map(|of_topic| TxnOffsetCommitRequestTopic {
         name: &of_topic[0].0.topic,
         partitions: of_topic.iter().map(|offset| partition(offset)).collect(),
+        ..Default::default()
     });
     let request = TxnOffsetCommitRequest {
         transactional_id: coordinator.name(),
@@ -146,7 +153,7 @@ pub(super) async fn commit_offsets(
         group_instance_id: member.instance_id.as_deref(),
         topics: topics.collect(),
     };
-    let ceiling = if has_own_epochs { i16::MAX } else { LAST_WITHOUT_EPOCHS };
+    let ceiling = if has_own_epochs { LAST_WITH_TOPIC_NAMES } else { LAST_WITHOUT_EPOCHS };
     let stored = group.ask(ceiling, &request, |frame| {
         let response = frame.read::<TxnOffsetCommitResponse<'_>>()?;
         for topic in response.topics.iter() {

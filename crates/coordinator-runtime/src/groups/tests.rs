@@ -154,7 +154,8 @@ fn an_offset_for_an_ended_transaction_is_refused() {
     let producer = |epoch| ProducerIdentity { id: ProducerId(7), epoch: ProducerEpoch(epoch) };
     let commit = |epoch: i16, offset| {
         let partitions = [TxnOffsetCommitRequestPartition { committed_offset: offset, ..Default::default() }];
-        let topics = [TxnOffsetCommitRequestTopic { name: "t", partitions: Array::from(&partitions) }];
+        let topics =
+            [TxnOffsetCommitRequestTopic { name: "t", partitions: Array::from(&partitions), ..Default::default() }];
         let request = TxnOffsetCommitRequest {
             transactional_id: "writer",
             group_id: "g",

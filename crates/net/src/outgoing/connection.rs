@@ -414,8 +414,10 @@ impl Connection {
         let request = ApiVersionsRequest {
             client_software_name: software.into(),
             client_software_version: env!("CARGO_PKG_VERSION").into(),
+            ..Default::default()
         };
-        let mut version = ApiVersionsRequest::VERSIONS.max;
+        // Version 5 only adds the expected cluster and node, and costs a second request with brokers that lack it.
+        let mut version = 4;
         loop {
             let mut answer = self.call_in(version, &request, Duration::ZERO).await?;
             // In all versions the error code follows the correlation id.

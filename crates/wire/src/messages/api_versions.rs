@@ -5,12 +5,13 @@
 //! - 3: flexible encoding (KIP-482); the client's software in the request (KIP-511), features in the response
 //!   (KIP-584).
 //! - 4: features whose lowest version is 0 may be in the response (KAFKA-17011).
+//! - 5: the cluster and node that the client expects; REBOOTSTRAP_REQUIRED may be returned (KIP-1242).
 
 use crate::{Array, ErrorCode, Message, Text};
 
 /// A request for the APIs and features that the broker supports.
 #[derive(Clone, Debug, PartialEq, Message)]
-#[kafka(request, key = 18, versions = 0..=4, flexible = 3..)]
+#[kafka(request, key = 18, versions = 0..=5, flexible = 3..)]
 pub struct ApiVersionsRequest<'a> {
     /// The name of the client library, such as `apache-kafka-java`.
     #[kafka(versions = 3..)]
@@ -18,11 +19,17 @@ pub struct ApiVersionsRequest<'a> {
     /// The version of the client library.
     #[kafka(versions = 3..)]
     pub client_software_version: Text<'a>,
+    /// The id of the cluster that the client means to reach; null if it does not know, and then `node_id` is -1.
+    #[kafka(versions = 5..)]
+    pub cluster_id: Option<&'a str>,
+    /// The id of the node that the client means to reach; -1 if it does not know, and then `cluster_id` is null.
+    #[kafka(versions = 5.., default = -1)]
+    pub node_id: i32,
 }
 
 /// The APIs and features that the broker supports.
 #[derive(Clone, Debug, PartialEq, Message)]
-#[kafka(response, key = 18, versions = 0..=4, flexible = 3..)]
+#[kafka(response, key = 18, versions = 0..=5, flexible = 3..)]
 pub struct ApiVersionsResponse<'a> {
     /// UNSUPPORTED_VERSION if the broker does not support the version of the request; the response then has version 0.
     /// `NONE` means success.

@@ -2,12 +2,13 @@
 //!
 //! Changes by version:
 //! - 2: flexible encoding (KIP-482).
+//! - 3: error messages; GROUP_DELETION_FAILED may be returned (KIP-1331).
 
 use crate::{Array, ErrorCode, Message};
 
 /// A request to delete groups.
 #[derive(Clone, Debug, PartialEq, Message)]
-#[kafka(request, key = 42, versions = 0..=2, flexible = 2..)]
+#[kafka(request, key = 42, versions = 0..=3, flexible = 2..)]
 pub struct DeleteGroupsRequest<'a> {
     /// The ids of the groups to delete.
     pub groups_names: Array<'a, &'a str>,
@@ -15,7 +16,7 @@ pub struct DeleteGroupsRequest<'a> {
 
 /// The result for each group of a [`DeleteGroupsRequest`].
 #[derive(Clone, Debug, PartialEq, Message)]
-#[kafka(response, key = 42, versions = 0..=2, flexible = 2..)]
+#[kafka(response, key = 42, versions = 0..=3, flexible = 2..)]
 pub struct DeleteGroupsResponse<'a> {
     /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
     /// delay.
@@ -31,4 +32,7 @@ pub struct DeletableGroupResult<'a> {
     pub group_id: &'a str,
     /// The reason why this group was not deleted; `NONE` means success.
     pub error_code: ErrorCode,
+    /// A text that describes the error in `error_code` in more detail; null if there is none.
+    #[kafka(versions = 3..)]
+    pub error_message: Option<&'a str>,
 }

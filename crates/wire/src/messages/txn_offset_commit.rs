@@ -6,12 +6,16 @@
 //!   group has removed (KIP-447).
 //! - 4: TRANSACTION_ABORTABLE may be returned (KIP-890).
 //! - 5: the request also adds the group to the transaction (KIP-890).
+//! - 6: topic ids in place of names; GROUP_ID_NOT_FOUND, STALE_MEMBER_EPOCH and UNKNOWN_TOPIC_ID may be returned
+//!   (KIP-1319).
+
+use record::Uuid;
 
 use crate::{Array, ErrorCode, Message, Text};
 
 /// A request to store offsets of a group when a transaction commits.
 #[derive(Clone, Debug, PartialEq, Message)]
-#[kafka(request, key = 28, versions = 0..=5, flexible = 3..)]
+#[kafka(request, key = 28, versions = 0..=6, flexible = 3..)]
 pub struct TxnOffsetCommitRequest<'a> {
     /// The transactional id of the producer.
     pub transactional_id: &'a str,
@@ -39,7 +43,11 @@ pub struct TxnOffsetCommitRequest<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 pub struct TxnOffsetCommitRequestTopic<'a> {
     /// The name of the topic.
+    #[kafka(versions = ..=5)]
     pub name: &'a str,
+    /// The id of the topic.
+    #[kafka(versions = 6..)]
+    pub topic_id: Uuid,
     /// The offsets to store, one entry for each partition.
     pub partitions: Array<'a, TxnOffsetCommitRequestPartition<'a>>,
 }
@@ -61,7 +69,7 @@ pub struct TxnOffsetCommitRequestPartition<'a> {
 
 /// The result for each partition of a [`TxnOffsetCommitRequest`].
 #[derive(Clone, Debug, PartialEq, Message)]
-#[kafka(response, key = 28, versions = 0..=5, flexible = 3..)]
+#[kafka(response, key = 28, versions = 0..=6, flexible = 3..)]
 pub struct TxnOffsetCommitResponse<'a> {
     /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
     /// delay.
@@ -74,7 +82,11 @@ pub struct TxnOffsetCommitResponse<'a> {
 #[derive(Clone, Debug, PartialEq, Message)]
 pub struct TxnOffsetCommitResponseTopic<'a> {
     /// The name of the topic.
+    #[kafka(versions = ..=5)]
     pub name: &'a str,
+    /// The id of the topic.
+    #[kafka(versions = 6..)]
+    pub topic_id: Uuid,
     /// The results of storing offsets, one entry for each partition.
     pub partitions: Array<'a, TxnOffsetCommitResponsePartition>,
 }

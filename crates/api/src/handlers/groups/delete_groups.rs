@@ -1,4 +1,4 @@
-//! DeleteGroups (key 42), versions 0-2: removes groups without members (KIP-229). v2 flexible.
+//! DeleteGroups (key 42), versions 0-3: removes groups without members (KIP-229). v2 flexible, v3 error messages.
 
 use access::{Operation, Resource};
 use net::Outbox;
@@ -22,6 +22,7 @@ pub fn handle(call: &Call<'_>, request: DeleteGroupsRequest<'_>, outbox: &mut Ou
         let results = names.iter().zip(results).map(|(name, result)| DeletableGroupResult {
             group_id: name,
             error_code: result.unwrap_or_else(|error| error),
+            error_message: None,
         });
         responder.respond(outbox, &DeleteGroupsResponse { results: results.collect(), ..Default::default() });
     })

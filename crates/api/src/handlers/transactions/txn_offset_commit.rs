@@ -1,16 +1,17 @@
-//! TxnOffsetCommit (key 28), versions 0-5: stores offsets of a group when a transaction commits. v2 leader epochs, v3
-//! flexible, and the member (KIP-447), v4 TRANSACTION_ABORTABLE, v5 also adds the group to the transaction (KIP-890).
+//! TxnOffsetCommit (key 28), versions 0-6: stores offsets of a group when a transaction commits. v2 leader epochs, v3
+//! flexible, and the member (KIP-447), v4 TRANSACTION_ABORTABLE, v5 also adds the group to the transaction (KIP-890),
+//! v6 topic ids (KIP-1319).
 
-use std::collections::HashMap;
 use std::sync::Arc;
 
 use access::{Operation, Resource};
 use coordinator_runtime::groups::OFFSETS_TOPIC;
 use coordinator_runtime::shards::HostedShard;
 use coordinator_runtime::transactions::{PartitionToVerify, TransactionVerification};
+use metadata::{Image, Topic};
 use net::Outbox;
 use partitions::view::View;
-use record::{PartitionIndex, Timestamp};
+use record::{PartitionIndex, Timestamp, Uuid};
 use security::authorization::ClientAuthorization;
 use wire::messages::txn_offset_commit::{
     TxnOffsetCommitRequest, TxnOffsetCommitRequestTopic, TxnOffsetCommitResponse, TxnOffsetCommitResponsePartition,
@@ -26,9 +27,15 @@ use crate::node::Node;
 const ADDS_FROM: i16 = 5;
 /// The first version of TxnOffsetCommit whose senders retry after COORDINATOR_LOAD_IN_PROGRESS.
 const LOADING_FROM: i16 = 2;
+/// The first version of TxnOffsetCommit that names topics by id. Its senders also know the errors of member epochs.
+const TOPIC_IDS_FROM: i16 = 6;
 
-/// The name of a topic, with the result of each partition.
-type PartitionErrorCodes = Vec<(Box<str>, Vec<(i32, ErrorCode)>)>;
+/// A topic as the request names it, with the result of each partition.
+struct TopicResult {
+    name: Box<str>,
+    id: Uuid,
+    partitions: Vec<(i32, ErrorCode)>,
+}
 
 /// Stores the offsets until the transaction ends, and responds when that is safe.
 pub fn handle(call: &Call<'_>, request: TxnOffsetCommitRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
@@ -40,8 +47,9 @@ pub fn handle(call: &Call<'_>, request: TxnOffsetCommitRequest<'_>, _outbox: &mu
     HandlerResult::later(async move {
         let results = commit(&node, &bytes, version, &authorization).await;
         move |outbox: &mut Outbox| {
-            let topics = results.iter().map(|(name, partitions)| TxnOffsetCommitResponseTopic {
+            let topics = results.iter().map(|TopicResult { name, id, partitions }| TxnOffsetCommitResponseTopic {
                 name,
+                topic_id: *id,
                 partitions: partitions
                     .iter()
                     .map(|(partition_index, error_code)| TxnOffsetCommitResponsePartition {
@@ -55,27 +63,27 @@ pub fn handle(call: &Call<'_>, request: TxnOffsetCommitRequest<'_>, _outbox: &mu
     })
 }
 
-async fn commit(node: &Node, bytes: &[u8], version: i16, authorization: &ClientAuthorization) -> PartitionErrorCodes {
+async fn commit(node: &Node, bytes: &[u8], version: i16, authorization: &ClientAuthorization) -> Vec<TopicResult> {
+    let view = node.view().clone();
     let request: TxnOffsetCommitRequest<'_> =
         wire::decode_body(Reader::new(bytes), version).expect("the request was decoded before");
-    let view = node.view().clone();
-    let refused = check(&request, authorization);
-    let missing = |topic: &str, index: i32| {
-        let exists = view.image().topic(topic).is_some_and(|topic| topic.partition(PartitionIndex(index)).is_some());
-        let missing = (!exists).then_some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
-        // A denial comes first, so that the client doesn't learn whether the topic exists.
-        refused.get(topic).copied().or(missing)
-    };
+    let allowed = authorization.check(Operation::Write, Resource::transactional_id(request.transactional_id));
+    let allowed = allowed.and_then(|()| authorization.check(Operation::Read, Resource::group(request.group_id)));
+    let find = |topic| allowed.and_then(|()| find_topic(view.image(), &topic, version, authorization));
+    let found: Vec<Result<&Topic, ErrorCode>> = request.topics.iter().map(find).collect();
     let existing: Array<'_, _> = request
         .topics
         .iter()
-        .filter_map(|topic| {
+        .zip(&found)
+        .filter_map(|(topic, &found)| {
+            let known = found.ok()?;
             let partitions: Array<'_, _> = topic
                 .partitions
                 .iter()
-                .filter(|partition| missing(topic.name, partition.partition_index).is_none())
+                .filter(|partition| refusal(found, partition.partition_index).is_none())
                 .collect();
-            (!partitions.is_empty()).then_some(TxnOffsetCommitRequestTopic { name: topic.name, partitions })
+            let topic = TxnOffsetCommitRequestTopic { name: &known.name, topic_id: known.id, partitions };
+            (!topic.partitions.is_empty()).then_some(topic)
         })
         .collect();
     let stored = match existing.is_empty() {
@@ -85,28 +93,56 @@ async fn commit(node: &Node, bytes: &[u8], version: i16, authorization: &ClientA
             store(node, &view, &request, version).await
         }
     };
-    let stored = stored.map_err(|code| match code {
-        ErrorCode::COORDINATOR_LOAD_IN_PROGRESS if version < LOADING_FROM => ErrorCode::COORDINATOR_NOT_AVAILABLE,
-        code => code,
-    });
     // The coordinator has one code for each partition that it got, in the order of the request.
     let mut codes = stored.iter().flatten().copied();
-    let mut result = |topic: &str, index: i32| {
-        let code = missing(topic, index).or(stored.as_ref().err().copied()).or_else(|| codes.next());
-        (index, code.unwrap_or(ErrorCode::UNKNOWN_SERVER_ERROR))
+    let mut result = |found, index: i32| {
+        let code = refusal(found, index).or(stored.as_ref().err().copied()).or_else(|| codes.next());
+        (index, code.map_or(ErrorCode::UNKNOWN_SERVER_ERROR, |code| in_version(code, &request, version)))
     };
-    let topics = request.topics.iter().map(|topic| {
-        (topic.name.into(), topic.partitions.iter().map(|of| result(topic.name, of.partition_index)).collect())
+    let topics = request.topics.iter().zip(&found).map(|(topic, &found)| TopicResult {
+        name: topic.name.into(),
+        id: topic.topic_id,
+        partitions: topic.partitions.iter().map(|partition| result(found, partition.partition_index)).collect(),
     });
     topics.collect()
 }
 
-/// Returns the error of each topic whose offsets the client may not commit.
-fn check<'r>(request: &TxnOffsetCommitRequest<'r>, authorization: &ClientAuthorization) -> HashMap<&'r str, ErrorCode> {
-    let checked = authorization.check(Operation::Write, Resource::transactional_id(request.transactional_id));
-    let checked = checked.and_then(|()| authorization.check(Operation::Read, Resource::group(request.group_id)));
-    let check = |name| checked.and_then(|()| authorization.check(Operation::Read, Resource::topic(name)));
-    request.topics.iter().filter_map(|topic| Some((topic.name, check(topic.name).err()?))).collect()
+/// Returns the topic that a request names, if it exists and the client may read it.
+fn find_topic<'i>(
+    image: &'i Image,
+    topic: &TxnOffsetCommitRequestTopic<'_>,
+    version: i16,
+    authorization: &ClientAuthorization,
+) -> Result<&'i Topic, ErrorCode> {
+    if version >= TOPIC_IDS_FROM {
+        // ACLs name topics, so an id has to be resolved first.
+        let found = image.topic_by_id(topic.topic_id).ok_or(ErrorCode::UNKNOWN_TOPIC_ID)?;
+        authorization.check(Operation::Read, Resource::topic(&found.name))?;
+        return Ok(found);
+    }
+    // A denial comes first, so that the client doesn't learn whether the topic exists.
+    authorization.check(Operation::Read, Resource::topic(topic.name))?;
+    let found = image.topic(topic.name).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)?;
+    Ok(found)
+}
+
+/// Returns the error of a partition whose offset the coordinator does not get.
+fn refusal(topic: Result<&Topic, ErrorCode>, index: i32) -> Option<ErrorCode> {
+    match topic {
+        Ok(topic) => topic.partition(PartitionIndex(index)).is_none().then_some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION),
+        Err(code) => Some(code),
+    }
+}
+
+/// Returns the code by which a producer that sends `version` knows an error.
+fn in_version(code: ErrorCode, request: &TxnOffsetCommitRequest<'_>, version: i16) -> ErrorCode {
+    let knows_only_generations = version < TOPIC_IDS_FROM && request.generation_id >= 0;
+    match code {
+        ErrorCode::COORDINATOR_LOAD_IN_PROGRESS if version < LOADING_FROM => ErrorCode::COORDINATOR_NOT_AVAILABLE,
+        ErrorCode::GROUP_ID_NOT_FOUND if knows_only_generations => ErrorCode::ILLEGAL_GENERATION,
+        ErrorCode::STALE_MEMBER_EPOCH if version < TOPIC_IDS_FROM => ErrorCode::ILLEGAL_GENERATION,
+        code => code,
+    }
 }
 
 /// Stores the offsets of existing partitions. Returns an error code for each.

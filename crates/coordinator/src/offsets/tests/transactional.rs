@@ -20,7 +20,12 @@ impl Fixture {
             producer_id,
             member_id: member.0,
             generation_id: member.1,
-            topics: vec![TxnOffsetCommitRequestTopic { name: "t9", partitions: vec![partition].into() }].into(),
+            topics: vec![TxnOffsetCommitRequestTopic {
+                name: "t9",
+                partitions: vec![partition].into(),
+                ..Default::default()
+            }]
+            .into(),
             ..Default::default()
         };
         self.call(|shard, step| shard.txn_offset_commit(step, &request)).0[0]
