@@ -116,7 +116,7 @@ impl Service for RequestService {
         if let Some(limits) = turn.limits.take() {
             let pause = limits.was_busy(requests::arrival());
             // After a request that waits, the client pauses when it gets the response.
-            if !matches!(result, RequestHandlingResult::Parked(_)) {
+            if !matches!(result, RequestHandlingResult::Parked(_) | RequestHandlingResult::Gathering(..)) {
                 requests::throttled(outbox.pause_client(pause));
             }
         }
@@ -225,7 +225,18 @@ impl<'f> TurnState<'_, 'f> {
             }
         }
         // Produce requests at the end of the turn borrow the read buffer, so they can't stay for the next turn.
-        Ok(self.produce.flush(self.node, outbox)?.map_or(RequestHandlingResult::Done, RequestHandlingResult::Parked))
+        self.flush_last_requests(outbox)
+    }
+
+    /// Appends the batches of the Produce requests with which the turn ends, if there are any.
+    fn flush_last_requests(&mut self, outbox: &mut Outbox) -> Result<RequestHandlingResult, CloseReason> {
+        let time = self.node.config.gathering_time;
+        let may_gather = self.produce.may_gather(time, self.now);
+        Ok(match self.produce.flush(self.node, outbox)? {
+            None => RequestHandlingResult::Done,
+            Some(wait) if may_gather => RequestHandlingResult::Gathering(wait, time),
+            Some(wait) => RequestHandlingResult::Parked(wait),
+        })
     }
 
     /// Returns the lane to which the connection must move for the request in `frame`; `None` if it is served here.

@@ -95,6 +95,8 @@ pub struct Config {
     pub scrub_interval: Duration,
     /// The duration of an operation on a log from which on its log directory counts as slow (`ottla.slow.disk.ms`).
     pub slow_disk: Duration,
+    /// The time for which the requests of a producer that lingers may gather (`ottla.produce.gather.ms`).
+    pub gathering_time: Duration,
     /// The settings of replication between brokers.
     pub replication: ReplicationConfig,
     /// The settings of the group coordinator and of its topic `__consumer_offsets`.
@@ -160,6 +162,7 @@ impl Default for Config {
             cleaner: CleanerConfig::default(),
             scrub_interval: Duration::from_secs(14 * 24 * 60 * 60),
             slow_disk: Duration::from_millis(20),
+            gathering_time: Duration::from_millis(2),
             replication: ReplicationConfig::default(),
             groups: GroupCoordinatorConfig::default(),
             transactions: TransactionCoordinatorConfig::default(),

@@ -45,6 +45,7 @@ use crate::socket::tls_error::{HandshakeFailure, TlsError};
 use crate::socket::tls_stream::TlsStream;
 use crate::{
     CloseReason, Config, ConnectedClient, DeferredResponse, Outbox, PendingResponse, RequestHandlingResult, Service,
+    Timer,
 };
 
 /// The number of turns that a connection takes before the other tasks of its event loop run.
@@ -403,6 +404,8 @@ impl<'r, S: Service> Connection<'r, S> {
                 self.wait_for_response(response).await?;
                 self.flush().await?;
             }
+            // Boxed, because the second future would take memory in each idle connection.
+            RequestHandlingResult::Gathering(response, time) => Box::pin(self.gather_requests(response, time)).await?,
         }
         // After the flush: the response tells the client how long it is throttled, and the pause follows (KIP-219).
         let pause = std::mem::take(&mut self.pause);
@@ -411,6 +414,17 @@ impl<'r, S: Service> Connection<'r, S> {
             Box::pin(self.let_client_pause(pause)).await?;
         }
         Ok(())
+    }
+
+    /// Sends the response to a parked request when it comes, and reads nothing until `time` is over. Small requests that
+    /// arrive meanwhile don't wake the event loop.
+    async fn gather_requests(&mut self, response: PendingResponse, time: Duration) -> Result<(), ConnectionEndReason> {
+        let timer = Timer::after(time);
+        self.socket.ignore_small_arrivals()?;
+        self.wait_for_response(response).await?;
+        self.flush().await?;
+        timer.await;
+        Ok(self.socket.notice_all_arrivals()?)
     }
 
     /// Reads nothing for the time `pause`, because the client has used up a quota.

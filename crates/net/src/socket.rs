@@ -25,6 +25,9 @@ use crate::socket::stream::Stream;
 use crate::socket::task_yield::yield_to_others;
 use crate::socket::tls_error::TlsError;
 
+/// The number of unread bytes that wake the event loop even while it ignores small arrivals.
+const SMALL_ARRIVALS_BYTES: u16 = 16 << 10;
+
 /// The socket of one client, which calls the stream only when it is likely to have or take bytes.
 pub(crate) struct Socket {
     stream: Stream,
@@ -117,6 +120,17 @@ impl Socket {
                 Err(e) => return Poll::Ready(Err(e)),
             }
         }
+    }
+
+    /// Has the kernel report no event for arriving bytes while they are few. The end of the connection is still reported.
+    pub fn ignore_small_arrivals(&self) -> io::Result<()> {
+        self.stream.tcp().set_receive_low_water_mark(SMALL_ARRIVALS_BYTES)
+    }
+
+    /// Undoes [`Socket::ignore_small_arrivals`]. The next read doesn't wait for an event.
+    pub fn notice_all_arrivals(&mut self) -> io::Result<()> {
+        self.may_have_unread = true;
+        self.stream.tcp().set_receive_low_water_mark(1)
     }
 
     /// Waits until the connection is reset or closed, while no request is read. Further requests that arrive cost

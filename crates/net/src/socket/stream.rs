@@ -90,7 +90,7 @@ impl Stream {
         self.tcp().peer_state()
     }
 
-    fn tcp(&self) -> &PlainStream {
+    pub fn tcp(&self) -> &PlainStream {
         match self {
             Stream::Plain(stream) => stream,
             Stream::Tls(stream) => stream.tcp(),

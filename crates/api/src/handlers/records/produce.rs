@@ -10,13 +10,15 @@
 //! 6. [`wait_for_acks`] delays the responses until the records are on the disk or on other replicas, where an
 //!    acknowledgement guarantees that.
 //!
-//! When step 3 takes too long for an event loop, [`offload`] moves the turn from step 3 on to the pool.
+//! When step 3 takes too long for an event loop, [`offload`] moves the turn from step 3 on to the pool. After
+//! step 6, [`gathering`] may let the next requests of the producer wait for each other.
 
 mod append;
 mod batch_error;
 mod batch_position;
 mod decode;
 mod decompress;
+mod gathering;
 mod offload;
 mod pending_verifications;
 mod requests;
@@ -26,14 +28,17 @@ mod verify_transactions;
 mod wait_for_acks;
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use net::{CloseReason, Outbox, PendingResponse};
+use record::Timestamp;
 use smallvec::SmallVec;
 use wire::{DecodeError, Reader, RequestHeader};
 
 use crate::node::Node;
 use append::{BulkAppends, PartitionAppendResult};
 pub use decode::ProduceValidationContext;
+use gathering::ProducedInTurn;
 use requests::{ProduceCall, ProduceRequests, ProduceStateAfterAppend, settle};
 
 /// The Produce requests of one turn. Their batches are appended together.
@@ -54,6 +59,18 @@ impl<'f> BatchedProduce<'f> {
     ) -> Result<(), DecodeError> {
         self.requests.push(decode::request(context, header, body, &mut self.appends)?);
         Ok(())
+    }
+
+    /// Returns whether the producer's next requests may gather for `time`, to judge by those that have arrived `now`.
+    #[inline]
+    pub fn may_gather(&self, time: Duration, now: Timestamp) -> bool {
+        let requests = self.requests.len();
+        // Most turns end here, without a look at their batches.
+        requests > 1 && {
+            let linger = self.appends.latest_base_timestamp().map(|first| now.0.saturating_sub(first.0));
+            let linger = linger.and_then(|ms| u64::try_from(ms).ok()).map(Duration::from_millis);
+            ProducedInTurn { requests, bytes: self.appends.bytes(), linger }.may_gather(time)
+        }
     }
 
     /// Appends all batches of the turn, and responds to the requests in order. Returns a future for the responses that

@@ -43,6 +43,15 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         "Gives a new topic with three or more replicas min.insync.replicas=2 as its own config, unless somebody has set \
          that key for the topic or for the brokers. Setting min.insync.replicas=1 for all brokers at run time turns this off.",
     ),
+    long("ottla.produce.gather.ms")
+        .default("2")
+        .between(0, 100)
+        .internal()
+        .obeyed(|c: &mut Config, v| put(&mut c.gathering_time, millis(v)))
+        .doc(
+            "The time for which small Produce requests gather, so that one round of replication or one sync covers \
+             many. It applies only to a producer that sends ahead and lingers at least twice as long. 0 turns this off.",
+        ),
     long(SCRUB_INTERVAL)
         .default("1209600000")
         .at_least(0)

@@ -124,6 +124,12 @@ impl<'f> BulkAppends<'f> {
         self.partitions.iter().flat_map(|partition| &partition.batches).map(|batch| batch.bytes().len()).sum()
     }
 
+    /// Returns the latest among the timestamps of the batches' first records; `None` without batches.
+    pub fn latest_base_timestamp(&self) -> Option<Timestamp> {
+        let batches = self.partitions.iter().flat_map(|partition| &partition.batches);
+        batches.map(|batch| batch.header().base_timestamp).max()
+    }
+
     /// Decompresses and checks the batches that need it, which may take long. Refuses those that exceed `max_bytes` of
     /// uncompressed records in all. Stops and returns `false` as soon as `is_wanted` returns `false`.
     pub fn decompress_all(&mut self, max_bytes: usize, is_wanted: impl Fn() -> bool) -> bool {
