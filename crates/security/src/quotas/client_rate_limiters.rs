@@ -42,7 +42,7 @@ impl ClientQuotaAllowances {
     pub fn answered(&self, api: ApiKey, bytes: u64) -> Duration {
         let of_api = match api {
             ApiKey::PRODUCE => &self.produced,
-            ApiKey::FETCH => {
+            ApiKey::FETCH | ApiKey::SHARE_FETCH => {
                 self.spend(&self.fetched, bytes as f64);
                 &self.fetched
             }
