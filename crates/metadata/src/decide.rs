@@ -17,6 +17,7 @@ pub use alter_configs::{
     MAX_CONFIGS_PER_BATCH, MAX_SUBSCRIPTIONS, ResourceConfigChanges,
 };
 pub use cluster::brokers::{BrokerEpoch, FenceBroker, RegisterBroker, ShutDownBroker, UnfenceBroker, UnregisterBroker};
+pub use cluster::controllers::UnregisterController;
 pub use cluster::features::{FeatureUpdate, SupportedFeature, UpdateFeatures, UpgradeType};
 pub use cluster::log_dirs::{AssignReplicasToDirs, DirAssignment, ReportLogDirs};
 pub use cluster::producer_ids::{AllocateProducerIds, PRODUCER_ID_BLOCK_LEN, ProducerIdBlock};
@@ -98,6 +99,8 @@ pub enum MetadataOp {
     RegisterBroker(RegisterBroker),
     /// Registers a controller that has started.
     RegisterController(RegisterControllerRecord),
+    /// Removes the registration of a controller.
+    UnregisterController(UnregisterController),
     /// Permits a broker that has caught up to lead partitions.
     UnfenceBroker(UnfenceBroker),
     /// Fences a broker that has stopped or no longer sends heartbeats, so that it leads no partitions.
@@ -156,6 +159,8 @@ pub enum Reply {
     RegisterBroker(BrokerEpoch),
     /// Confirms that the controller is registered.
     RegisterController,
+    /// `true` if the controller was registered until now, `false` if there was no such registration.
+    UnregisterController(bool),
     /// Confirms that the broker is no longer fenced.
     UnfenceBroker,
     /// Confirms that the broker is fenced.
@@ -184,19 +189,11 @@ pub fn decide(
     intent: &MetadataOp,
 ) -> Result<ControllerDecision<Reply>, Refusal> {
     match intent {
-        MetadataOp::CreateTopics(i) => {
-            create_topics::decide(image, i).map(|decision| decision.map(Reply::CreateTopics))
-        }
-        MetadataOp::CreatePartitions(i) => {
-            create_partitions::decide(image, i).map(|decision| decision.map(Reply::CreatePartitions))
-        }
+        MetadataOp::CreateTopics(i) => Ok(create_topics::decide(image, i)?.map(Reply::CreateTopics)),
+        MetadataOp::CreatePartitions(i) => Ok(create_partitions::decide(image, i)?.map(Reply::CreatePartitions)),
         MetadataOp::DeleteTopics(i) => Ok(delete_topics::decide(image, i).map(Reply::DeleteTopics)),
-        MetadataOp::AlterConfigs(i) => {
-            alter_configs::decide(image, i).map(|decision| decision.map(Reply::AlterConfigs))
-        }
-        MetadataOp::AlterPartitions(i) => {
-            alter_partitions::decide(image, defaults, i).map(|decision| decision.map(Reply::AlterPartitions))
-        }
+        MetadataOp::AlterConfigs(i) => Ok(alter_configs::decide(image, i)?.map(Reply::AlterConfigs)),
+        MetadataOp::AlterPartitions(i) => Ok(alter_partitions::decide(image, defaults, i)?.map(Reply::AlterPartitions)),
         MetadataOp::ElectLeaders(i) => Ok(elections::decide(image, defaults, i).map(Reply::ElectLeaders)),
         MetadataOp::BalanceLeaders(i) => Ok(elections::balance(image, defaults, i).map(Reply::BalanceLeaders)),
         MetadataOp::RecoverPartitions(i) => {
@@ -211,18 +208,13 @@ pub fn decide(
         }
         MetadataOp::AlterScramCredentials(i) => Ok(scram::decide(image, i).map(Reply::AlterScramCredentials)),
         MetadataOp::AlterDelegationToken(i) => {
-            delegation_tokens::decide(image, i).map(|decision| decision.map(Reply::AlterDelegationToken))
+            Ok(delegation_tokens::decide(image, i)?.map(Reply::AlterDelegationToken))
         }
-        MetadataOp::AlterClientQuotas(i) => {
-            quotas::decide(image, i).map(|decision| decision.map(Reply::AlterClientQuotas))
-        }
-        MetadataOp::AllocateProducerIds(i) => {
-            producer_ids::decide(image, i).map(|decision| decision.map(Reply::AllocateProducerIds))
-        }
-        MetadataOp::RegisterBroker(i) => {
-            brokers::register(image, defaults, i).map(|decision| decision.map(Reply::RegisterBroker))
-        }
+        MetadataOp::AlterClientQuotas(i) => Ok(quotas::decide(image, i)?.map(Reply::AlterClientQuotas)),
+        MetadataOp::AllocateProducerIds(i) => Ok(producer_ids::decide(image, i)?.map(Reply::AllocateProducerIds)),
+        MetadataOp::RegisterBroker(i) => Ok(brokers::register(image, defaults, i)?.map(Reply::RegisterBroker)),
         MetadataOp::RegisterController(i) => Ok(controllers::register(image, i).map(|()| Reply::RegisterController)),
+        MetadataOp::UnregisterController(i) => Ok(controllers::unregister(image, i)?.map(Reply::UnregisterController)),
         MetadataOp::UnfenceBroker(i) => {
             brokers::unfence(image, defaults, i).map(|decision| decision.map(|()| Reply::UnfenceBroker))
         }
@@ -239,7 +231,7 @@ pub fn decide(
             brokers::unregister(image, i).map(|decision| decision.map(|()| Reply::UnregisterBroker))
         }
         MetadataOp::AssignReplicasToDirs(i) => {
-            log_dirs::assign(image, defaults, i).map(|decision| decision.map(Reply::AssignReplicasToDirs))
+            Ok(log_dirs::assign(image, defaults, i)?.map(Reply::AssignReplicasToDirs))
         }
         MetadataOp::ReportLogDirs(i) => {
             log_dirs::report(image, defaults, i).map(|decision| decision.map(|()| Reply::ReportLogDirs))

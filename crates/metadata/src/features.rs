@@ -1,13 +1,39 @@
-//! The features that a new cluster has (KIP-584).
+//! The names of the features of a cluster (KIP-584), and the levels that a new cluster has.
 
-use crate::Record;
 use crate::records::FeatureLevelRecord;
+use crate::{Record, metadata_version};
 
-/// The features of a new cluster with their levels. `metadata.version` 30 stands for the record formats of Apache Kafka
-/// 4.3, `group.version` 1 for the new protocol of consumer groups (KIP-848), and `transaction.version` 2 for
-/// transactions with epochs of their own (KIP-890).
-pub const FOUNDING_FEATURES: &[(&str, i16)] =
-    &[("metadata.version", 30), ("group.version", 1), ("transaction.version", 2)];
+/// The feature that decides on the formats of the metadata log. [`crate::metadata_version`] has its levels.
+pub const METADATA_VERSION: &str = "metadata.version";
+
+/// The feature whose level 1 switches the new protocol of consumer groups on (KIP-848).
+pub const GROUP_VERSION: &str = "group.version";
+
+/// The feature of transactions. Level 1 has flexible records in `__transaction_state`, and with level 2 each
+/// transaction has an epoch of its own (KIP-890).
+pub const TRANSACTION_VERSION: &str = "transaction.version";
+
+/// The feature whose level 1 switches share groups on (KIP-932). Level 2 adds dead letters (KIP-1191).
+pub const SHARE_VERSION: &str = "share.version";
+
+/// The feature whose level 1 switches streams groups on (KIP-1071).
+pub const STREAMS_VERSION: &str = "streams.version";
+
+/// The feature by which replicas that may lead again outlive the in-sync set (KIP-966).
+pub const ELR_VERSION: &str = "eligible.leader.replicas.version";
+
+/// The feature with which the metadata log names the voters of the quorum (KIP-853). Its level stands in control
+/// records, and is always 1 under controllers of Ottla.
+pub const KRAFT_VERSION: &str = "kraft.version";
+
+/// The features of a new cluster with their levels, which are those of Apache Kafka 4.3.
+pub const FOUNDING_FEATURES: &[(&str, i16)] = &[
+    (METADATA_VERSION, metadata_version::FOUNDING),
+    (GROUP_VERSION, 1),
+    (TRANSACTION_VERSION, 2),
+    (SHARE_VERSION, 1),
+    (STREAMS_VERSION, 1),
+];
 
 /// The feature by which a broker of Ottla announces what it can do beyond Apache Kafka's protocol. It stands only in
 /// registrations and is never finalized, so brokers and controllers of Kafka can stay in the cluster or return to it.

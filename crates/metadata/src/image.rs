@@ -27,9 +27,11 @@ pub use scram::{ScramIterationsAndSaltLen, ScramUsers};
 pub(crate) use snapshot::partition_record;
 pub use topic::{Partition, Topic, Topics};
 
-use crate::features::{OTTLA_FEATURE, SELF_HEALING};
-use crate::records::{ConfigRecord, ConfigResource, FeatureLevelRecord, RegisterControllerRecord};
-use crate::{Batch, LogEnd, Record};
+use crate::features::{METADATA_VERSION, OTTLA_FEATURE, SELF_HEALING};
+use crate::records::{
+    ConfigRecord, ConfigResource, FeatureLevelRecord, RegisterControllerRecord, ZkMigrationStateRecord,
+};
+use crate::{Batch, LogEnd, Record, metadata_version};
 
 /// The cluster metadata after all batches up to [`Image::end`]: nodes, topics, configs, features and producer ids.
 #[derive(Debug, Clone, PartialEq)]
@@ -49,6 +51,8 @@ pub struct Image {
     acls: Arc<Acls>,
     tokens: Arc<DelegationTokens>,
     quotas: Arc<ClientQuotas>,
+    /// Kafka's number for the state of a migration from ZooKeeper that is not finished.
+    zk_migration: Option<i8>,
 }
 
 impl Default for Image {
@@ -84,6 +88,7 @@ impl Image {
             acls: Arc::default(),
             tokens: Arc::default(),
             quotas: Arc::default(),
+            zk_migration: None,
         }
     }
 
@@ -124,6 +129,19 @@ impl Image {
     /// Returns all registered brokers, sorted by id.
     pub fn brokers(&self) -> impl Iterator<Item = &Arc<Broker>> {
         self.brokers.values()
+    }
+
+    /// Returns whether `broker` has a log directory for new partitions.
+    pub fn takes_partitions(&self, broker: &Broker) -> bool {
+        // Registrations have no cordons at these levels. The config still tells of a broker that is being drained.
+        let is_drained = self.metadata_version() < metadata_version::CORDONED_LOG_DIRS
+            && self.broker_configs(broker.id).and_then(|configs| configs.value("cordoned.log.dirs")) == Some("*");
+        broker.takes_partitions() && !is_drained
+    }
+
+    /// Returns the registration of the controller with this node id; `None` if there is none.
+    pub fn controller(&self, node: BrokerId) -> Option<&Arc<RegisterControllerRecord>> {
+        self.controllers.get(&node)
     }
 
     /// Returns the registrations of all controllers, sorted by node id. Controllers of Ottla need none.
@@ -198,6 +216,16 @@ impl Image {
         self.features.get(name).copied().unwrap_or(0)
     }
 
+    /// Returns the level of `metadata.version`; that of a new cluster before the first record has set it.
+    pub fn metadata_version(&self) -> i16 {
+        self.features.get(METADATA_VERSION).copied().unwrap_or(metadata_version::FOUNDING)
+    }
+
+    /// Returns whether the cluster's migration from ZooKeeper has begun and is not finalized (KIP-866).
+    pub fn is_migrating_from_zookeeper(&self) -> bool {
+        self.zk_migration.is_some()
+    }
+
     /// Returns all features with their levels, except those with level 0.
     pub fn features(&self) -> impl Iterator<Item = (&Arc<str>, i16)> {
         self.features.iter().map(|(name, level)| (name, *level))
@@ -253,6 +281,9 @@ impl Image {
             Record::RegisterController(r) => {
                 Arc::make_mut(&mut self.controllers).insert(r.controller_id, Arc::new(r.clone()));
             }
+            Record::UnregisterController(r) => {
+                Arc::make_mut(&mut self.controllers).remove(&r.controller_id);
+            }
             Record::Topic(r) => Arc::make_mut(&mut self.topics).insert(r)?,
             Record::RemoveTopic(r) => Arc::make_mut(&mut self.topics).remove(r.topic_id)?,
             Record::Partition(r) => Arc::make_mut(&mut self.topics).put(r)?,
@@ -272,8 +303,11 @@ impl Image {
                 Arc::make_mut(&mut self.tokens).apply(record);
             }
             Record::ClientQuota(r) => Arc::make_mut(&mut self.quotas).apply(r),
+            Record::ZkMigrationState(r) => {
+                let unfinished = [ZkMigrationStateRecord::PRE_MIGRATION, ZkMigrationStateRecord::MIGRATION];
+                self.zk_migration = unfinished.into_iter().find(|state| *state == r.zk_migration_state);
+            }
             Record::NoOp(_)
-            | Record::ZkMigrationState(_)
             | Record::BeginTransaction(_)
             | Record::EndTransaction(_)
             | Record::AbortTransaction(_)

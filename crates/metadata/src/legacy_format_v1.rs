@@ -13,12 +13,16 @@ use std::sync::Arc;
 use record::{BrokerId, LeaderEpoch, PartitionIndex, ProducerId, TopicId};
 
 use crate::codec::{DecodeError, Reader};
-use crate::features::{FOUNDING_FEATURES, founding_records};
+use crate::features::{GROUP_VERSION, METADATA_VERSION, TRANSACTION_VERSION, founding_records};
 use crate::records::{
     BrokerRegistrationChangeRecord, ConfigRecord, ConfigResource, Endpoint, FeatureLevelRecord, NoOpRecord,
     PartitionRecord, ProducerIdsRecord, RegisterBrokerRecord, RemoveTopicRecord, SecurityProtocol, TopicRecord,
 };
 use crate::{LogEnd, Record, RecordApplyError, reserved_directory_ids};
+
+/// The features that a cluster has at least after its conversion. Each node converts by itself, and all must get the
+/// same metadata whatever their release, so this list never changes.
+const CONVERTED_FEATURES: &[(&str, i16)] = &[(METADATA_VERSION, 30), (GROUP_VERSION, 1), (TRANSACTION_VERSION, 2)];
 
 /// The cluster metadata of format 1 at one index of its log.
 #[derive(Debug, Clone, PartialEq)]
@@ -72,7 +76,7 @@ impl Image {
     pub fn convert(self, end: LogEnd) -> Result<crate::Image, RecordApplyError> {
         let mut image = self.image.at(end);
         let is_missing = |name: &str| image.feature(name) == 0;
-        let missing: Vec<_> = FOUNDING_FEATURES.iter().filter(|(name, _)| is_missing(name)).copied().collect();
+        let missing: Vec<_> = CONVERTED_FEATURES.iter().filter(|(name, _)| is_missing(name)).copied().collect();
         founding_records(&missing).iter().try_for_each(|record| image.apply(record))?;
         Ok(image)
     }

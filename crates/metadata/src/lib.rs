@@ -26,6 +26,7 @@ mod error;
 pub mod features;
 pub mod image;
 pub mod legacy_format_v1;
+pub mod metadata_version;
 pub mod records;
 pub mod reserved_directory_ids;
 mod topic_name;

@@ -1,10 +1,13 @@
-//! The records of the metadata log, which are those of Apache Kafka 4.3 in its encoding. The declaration of each struct
+//! The records of the metadata log, which are those of Apache Kafka 4.4 in its encoding. The declaration of each struct
 //! is its schema (see [`wire::Message`]).
 //!
 //! ```text
 //! metadata record   key null; value = 1 | type | version (unsigned varints) | the fields, in the flexible encoding (KIP-482)
 //! control record    key = version i16 | type i16; value = the fields, in the flexible encoding; only in control batches
 //! ```
+//!
+//! A record is written in the lowest version that has all its fields, so every node can read it whose
+//! `metadata.version` has these fields. The decisions of the controller set no others.
 //!
 //! An unknown type or version stops the node, which must then be upgraded. If a node skipped a record, its metadata
 //! would differ from that of the others.
@@ -30,7 +33,7 @@ pub use control::{
     KRaftVersionRange, KRaftVersionRecord, LeaderChangeRecord, LeaderChangeVoter, SnapshotFooterRecord,
     SnapshotHeaderRecord, Voter, VoterEndpoint, VotersRecord,
 };
-pub use controller::RegisterControllerRecord;
+pub use controller::{RegisterControllerRecord, UnregisterControllerRecord};
 pub use security::{
     AccessControlEntryRecord, ClientQuotaRecord, DelegationTokenRecord, QuotaEntity, RemoveAccessControlEntryRecord,
     RemoveDelegationTokenRecord, RemoveUserScramCredentialRecord, UserScramCredentialRecord,
@@ -45,7 +48,7 @@ use crate::DecodeError;
 const FRAME_VERSION: u32 = 1;
 
 /// Generates the enum of all records, with their types and versions, from one table. `versions` are those that Apache
-/// Kafka 4.3 decodes; the last one is that of `metadata.version` 30.
+/// Kafka 4.4 decodes.
 macro_rules! records {
     (
         metadata { $($(#[$doc:meta])* $kind:literal => $name:ident($body:ident), versions $oldest:literal..=$newest:literal;)* }
@@ -155,7 +158,7 @@ records! {
         19 => RemoveAccessControlEntry(RemoveAccessControlEntryRecord), versions 0..=0;
         /// Changes nothing. The record advances the log and thus shows that the controller works.
         20 => NoOp(NoOpRecord), versions 0..=0;
-        /// Changes nothing any more; the migration from ZooKeeper wrote it.
+        /// Sets the state of the migration from ZooKeeper.
         21 => ZkMigrationState(ZkMigrationStateRecord), versions 0..=0;
         /// Removes the SCRAM credential of a user.
         22 => RemoveUserScramCredential(RemoveUserScramCredentialRecord), versions 0..=0;
@@ -171,6 +174,8 @@ records! {
         27 => RegisterController(RegisterControllerRecord), versions 0..=0;
         /// Removes all eligible leader replicas from the partitions of one topic, or of all.
         28 => ClearElr(ClearElrRecord), versions 0..=0;
+        /// Removes the registration of a controller.
+        29 => UnregisterController(UnregisterControllerRecord), versions 0..=0;
     }
     control {
         /// Begins a leadership of the metadata log.
@@ -229,8 +234,14 @@ impl Record {
     }
 
     /// Returns the version in which a record is encoded whose fields decide on it; `None` for all others.
+    /// The versions without log directories are never written, because every supported `metadata.version` has them.
     fn lowest_version(&self) -> Option<i16> {
         match self {
+            Record::RegisterBroker(broker) => Some(if broker.cordoned_log_dirs.is_some() { 4 } else { 3 }),
+            Record::Partition(PartitionRecord { eligible_leader_replicas, last_known_elr, .. })
+            | Record::PartitionChange(PartitionChangeRecord { eligible_leader_replicas, last_known_elr, .. }) => {
+                Some(if eligible_leader_replicas.is_some() || last_known_elr.is_some() { 2 } else { 1 })
+            }
             Record::BrokerRegistrationChange(change) => Some(change.version()),
             _ => None,
         }

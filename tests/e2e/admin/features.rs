@@ -76,8 +76,8 @@ fn api_versions_reports_the_level_of_each_supported_feature() {
         assert!(version >= 4 || reported.supported_features.iter().all(|feature| feature.min_version > 0));
         if broker.is_ours() {
             // The supported ranges of the other features start at 0, which responses before version 4 cannot express.
-            let supported = if version >= 4 { 3 } else { 1 };
-            assert_eq!((reported.finalized_features.len(), reported.supported_features.len()), (3, supported));
+            let supported = if version >= 4 { 6 } else { 1 };
+            assert_eq!((reported.finalized_features.len(), reported.supported_features.len()), (5, supported));
         }
     }
 }

@@ -118,12 +118,14 @@ mod tests {
         };
         let elr = "eligible.leader.replicas.version";
         assert_eq!(error(&[("metadata.version", 30), ("group.version", 1), (elr, 1)]), None);
-        let new_cluster = error(&[("metadata.version", 30), ("share.version", 1), ("streams.version", 1)]).unwrap();
-        assert!(new_cluster.contains("uses share.version=1, streams.version=1,"), "{new_cluster}");
-        let command = "`kafka-features.sh --bootstrap-controller kafka:9093 downgrade --feature share.version=0 \
-                       --feature streams.version=0`";
+        assert_eq!(error(&[("metadata.version", 21)]), None);
+        assert_eq!(error(&[("metadata.version", 33), ("share.version", 2), ("streams.version", 1)]), None);
+        let new_cluster = error(&[("metadata.version", 30), ("next.version", 1), ("share.version", 3)]).unwrap();
+        assert!(new_cluster.contains("uses next.version=1, share.version=3,"), "{new_cluster}");
+        let command = "`kafka-features.sh --bootstrap-controller kafka:9093 downgrade --feature next.version=0 \
+                       --feature share.version=2`";
         assert!(new_cluster.contains(command), "{new_cluster}");
-        let old_cluster = error(&[("metadata.version", 25)]).unwrap();
-        assert!(old_cluster.contains(" upgrade --feature metadata.version=30`"), "{old_cluster}");
+        let old_cluster = error(&[("metadata.version", 14)]).unwrap();
+        assert!(old_cluster.contains(" upgrade --feature metadata.version=17`"), "{old_cluster}");
     }
 }

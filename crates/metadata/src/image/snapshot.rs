@@ -6,21 +6,24 @@ use record::{BrokerId, PartitionIndex};
 
 use super::{Configs, Image, Partition, Topic};
 use crate::Record;
+use crate::features::METADATA_VERSION;
 use crate::records::{
     ConfigRecord, ConfigResource, FeatureLevelRecord, PartitionRecord, ProducerIdsRecord, TopicRecord,
+    ZkMigrationStateRecord,
 };
-
-/// The feature that decides on the formats of all other records, so it comes first.
-const METADATA_VERSION: &str = "metadata.version";
 
 impl Image {
     /// Returns the records that create this image from an empty one, in a fixed order. A checkpoint of the metadata log
     /// consists of these records and [`Image::end`].
     pub fn records(&self) -> Vec<Record> {
         let mut records = Vec::new();
+        // `metadata.version` decides on the formats of all other records, so it comes first.
         let (first, others): (Vec<_>, Vec<_>) = self.features().partition(|(name, _)| &***name == METADATA_VERSION);
         for (name, feature_level) in first.into_iter().chain(others) {
             records.push(FeatureLevelRecord { name: Arc::clone(name), feature_level }.into());
+        }
+        if let Some(zk_migration_state) = self.zk_migration {
+            records.push(ZkMigrationStateRecord { zk_migration_state }.into());
         }
         records.extend(self.brokers().map(|broker| broker.record().into()));
         records.extend(self.controllers().map(|controller| Record::RegisterController((**controller).clone())));

@@ -30,11 +30,18 @@ pub struct ProducerIdsRecord {
 #[derive(Debug, Clone, PartialEq, Eq, Message)]
 pub struct NoOpRecord {}
 
-/// The state of a cluster's migration from ZooKeeper, which has no effect any more.
+/// The state of a cluster's migration from ZooKeeper (KIP-866).
 #[derive(Debug, Clone, PartialEq, Eq, Message)]
 pub struct ZkMigrationStateRecord {
     /// Kafka's number for the state of the migration.
     pub zk_migration_state: i8,
+}
+
+impl ZkMigrationStateRecord {
+    /// The state in which the controllers write the metadata to ZooKeeper too.
+    pub const MIGRATION: i8 = 1;
+    /// The state in which the controllers wait for the metadata from ZooKeeper.
+    pub const PRE_MIGRATION: i8 = 2;
 }
 
 /// The beginning of a transaction, whose records take effect together at its [`EndTransactionRecord`], or never

@@ -20,3 +20,10 @@ pub struct RegisterControllerRecord {
     /// The features that the controller supports, with their levels.
     pub features: Vec<FeatureRange>,
 }
+
+/// The removal of a controller's registration.
+#[derive(Debug, Clone, PartialEq, Eq, Message)]
+pub struct UnregisterControllerRecord {
+    /// The node id of the controller.
+    pub controller_id: BrokerId,
+}

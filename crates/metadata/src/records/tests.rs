@@ -29,6 +29,7 @@ fn nodes() -> Vec<Encoded> {
             .into(),
         ),
         ("01010000000005000000000000000600", UnregisterBrokerRecord { broker_id: BrokerId(5), broker_epoch: 6 }.into()),
+        ("011d000000000500", UnregisterControllerRecord { controller_id: BrokerId(5) }.into()),
         ("01070000000005000000000000000600", FenceBrokerRecord { id: BrokerId(5), epoch: 6 }.into()),
         ("01080000000005000000000000000600", UnfenceBrokerRecord { id: BrokerId(5), epoch: 6 }.into()),
         (
@@ -79,7 +80,7 @@ fn topics() -> Vec<Encoded> {
         ),
         ("010400020274026b027600", ConfigRecord::new(&ConfigResource::Topic("t".into()), "k", Some("v".into())).into()),
         ("0104000401026b0000", ConfigRecord::new(&ConfigResource::DefaultBroker, "k", None).into()),
-        ("010502000000030101010101010101010101010101010100", change().into()),
+        ("010501000000030101010101010101010101010101010100", change().into()),
         (
             "0105020000000301010101010101010101010101010101090001010104ffffffff0209030000000100000002030502000000\
          0104050200000002050100060502000000010705020000000208210301010101010101010101010101010101020202020202\
@@ -178,6 +179,7 @@ fn access() -> Vec<Encoded> {
 /// Records in older versions. Fields that a version lacks have their defaults.
 fn older() -> Vec<Encoded> {
     vec![
+        ("010502000000030101010101010101010101010101010100", change().into()),
         (
             "01000000000005010101010101010101010101010101010000011f71fb04cb020453534c0268c3500001000202660007001e\
          0002720000",
@@ -322,6 +324,17 @@ fn records_have_kafkas_bytes() {
 fn older_versions_are_read() {
     for (hex, record) in older() {
         assert_eq!(Record::decode(&bytes(hex)).as_ref(), Ok(&record));
+    }
+}
+
+/// Apache Kafka 3.9 can't read version 4 of a registration, and its `metadata.version` has version 1 of partitions.
+#[test]
+fn records_without_newer_fields_are_written_in_the_versions_of_kafka_3_9() {
+    let mut value = Vec::new();
+    let records: [(Record, u8); 3] = [(registration().into(), 3), (partition().into(), 1), (change().into(), 1)];
+    for (record, version) in records {
+        record.encode(&mut value);
+        assert_eq!(value[2], version, "{record:?}");
     }
 }
 

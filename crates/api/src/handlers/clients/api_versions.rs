@@ -4,6 +4,7 @@
 use cluster::features;
 use metadata::Image;
 use metadata::decide::SupportedFeature;
+use metadata::features::KRAFT_VERSION;
 use net::Outbox;
 use security::authentication::LoginState;
 use wire::messages::api_versions::{
@@ -40,6 +41,8 @@ pub fn handle(call: &Call<'_>, request: ApiVersionsRequest<'_>, outbox: &mut Out
             api_keys: served.filter_map(|api| common_version(api, &controllers)).collect(),
             supported_features: features::SUPPORTED
                 .iter()
+                // The level of `kraft.version` is not in the image, and tools would show 0 for it.
+                .filter(|feature| feature.name != KRAFT_VERSION)
                 .filter(|feature| feature.min_level > 0 || call.version() >= 4)
                 .map(supported_feature)
                 .collect(),

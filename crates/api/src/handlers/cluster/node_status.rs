@@ -41,7 +41,7 @@ pub fn status<'s>(
         in_force: &setting.in_force,
         command: &setting.command,
     };
-    let cordoned = view.image().brokers().filter(|broker| !broker.takes_partitions());
+    let cordoned = view.image().brokers().filter(|broker| !view.image().takes_partitions(broker));
     let former = view.image().brokers().filter(|broker| view.image().is_only_controller(broker.id));
     NodeStatus {
         node_id: node.config.node_id.0,

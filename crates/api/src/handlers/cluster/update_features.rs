@@ -22,11 +22,13 @@ pub fn handle(call: &Call<'_>, request: UpdateFeaturesRequest<'_>, _outbox: &mut
         level: update.max_version_level,
         upgrade_type: upgrade_type(version, &update),
     });
+    let quorum = Arc::clone(&call.node.cluster.quorum.borrow());
     let update = UpdateFeatures {
         updates: updates.collect(),
         validate_only: request.validate_only,
         supported: SUPPORTED,
         node: call.node.config.node_id,
+        controllers: quorum.status.voters.iter().map(|voter| voter.member.node).collect(),
     };
     let (responder, node) = (call.responder(), Arc::clone(call.node));
     HandlerResult::later(async move {

@@ -11,6 +11,7 @@ use crate::decide::leadership::elections::RestartedBrokerLogState;
 use crate::decide::leadership::partition_change;
 use crate::decide::leadership::partition_change::{PartitionChangeRules, TopicReplicationDefaults};
 use crate::decide::leadership::{elections, eligible_leaders};
+use crate::features::METADATA_VERSION;
 use crate::records::{
     BrokerRegistrationChangeRecord, ConfigRecord, Endpoint, FeatureRange, RegisterBrokerRecord, UnregisterBrokerRecord,
 };
@@ -194,7 +195,6 @@ fn check_log_dirs(image: &Image, intent: &RegisterBroker) -> Result<(), Refusal>
 
 /// Checks that the broker supports the levels of all features that the cluster has (KIP-584).
 fn check_features(image: &Image, intent: &RegisterBroker) -> Result<(), Refusal> {
-    const METADATA_VERSION: &str = "metadata.version";
     if !intent.features.iter().any(|range| &*range.name == METADATA_VERSION) {
         let text = format!("Request features do not contain '{METADATA_VERSION}'");
         return Err(Refusal::InvalidRegistration(text));

@@ -1,9 +1,18 @@
 //! Decides on the registrations of controllers (KIP-919), which tell other nodes their listeners and features. The
 //! quorum itself doesn't need them.
 
-use crate::Image;
+use record::BrokerId;
+
 use crate::decide::decision::ControllerDecision;
-use crate::records::{RegisterControllerRecord, UnregisterBrokerRecord};
+use crate::records::{RegisterControllerRecord, UnregisterBrokerRecord, UnregisterControllerRecord};
+use crate::{Image, Refusal, metadata_version};
+
+/// A request to remove the registration of a controller that has left the cluster.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct UnregisterController {
+    /// The node id of the controller.
+    pub id: BrokerId,
+}
 
 /// Registers a controller that has started. The latest registration under a node id counts.
 ///
@@ -22,14 +31,24 @@ pub(crate) fn register(image: &Image, intent: &RegisterControllerRecord) -> Cont
     ControllerDecision { records, reply: () }
 }
 
+/// Removes the registration of a controller. The reply tells whether there was one.
+pub(crate) fn unregister(image: &Image, intent: &UnregisterController) -> Result<ControllerDecision<bool>, Refusal> {
+    if image.metadata_version() < metadata_version::CONTROLLER_REMOVAL {
+        let text = "The current MetadataVersion is too old to support controller unregistration.";
+        return Err(Refusal::UnsupportedVersion(text.to_owned()));
+    }
+    let is_known = image.controller(intent.id).is_some();
+    let records =
+        if is_known { vec![UnregisterControllerRecord { controller_id: intent.id }.into()] } else { Vec::new() };
+    Ok(ControllerDecision { records, reply: is_known })
+}
+
 #[cfg(test)]
 mod tests {
-    use record::BrokerId;
-
     use super::*;
-    use crate::features::ONLY_CONTROLLER;
+    use crate::features::{ONLY_CONTROLLER, founding_records};
     use crate::records::FeatureRange;
-    use crate::testing::{brokers, committed, uuid};
+    use crate::testing::{after, brokers, committed, uuid};
 
     #[test]
     fn a_controller_registers_once_for_each_process() {
@@ -43,6 +62,19 @@ mod tests {
         assert_eq!(register(&image, &registration(1)).records, [], "the response to the first request was lost");
         let image = committed(&image, &register(&image, &registration(2)));
         assert_eq!(image.controllers().map(|known| known.incarnation_id).collect::<Vec<_>>(), [uuid(2)]);
+    }
+
+    #[test]
+    fn a_registration_is_removed_from_metadata_version_33_on() {
+        let registration = RegisterControllerRecord { controller_id: BrokerId(7), ..Default::default() };
+        let image = after(&brokers(&[1], &[]), vec![registration.into()]);
+        let at = |level| after(&image, founding_records(&[("metadata.version", level)]));
+        let intent = UnregisterController { id: BrokerId(7) };
+        assert!(matches!(unregister(&at(32), &intent), Err(Refusal::UnsupportedVersion(_))));
+        let removed = unregister(&at(33), &intent).unwrap();
+        let image = committed(&at(33), &removed);
+        assert!(removed.reply && image.controllers().next().is_none());
+        assert_eq!(unregister(&image, &intent), Ok(ControllerDecision { records: Vec::new(), reply: false }));
     }
 
     #[test]

@@ -9,7 +9,7 @@ use crate::decide::leadership::partition_change::{
     PartitionChangeRules, PartitionRef, TargetPartitionState, TopicReplicationDefaults, partitions, without,
 };
 use crate::records::PartitionChangeRecord;
-use crate::{Broker, Image, Record, Refusal};
+use crate::{Broker, Image, Record, Refusal, metadata_version};
 
 /// A report of a broker about the log directories that it has chosen for its replicas.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -118,6 +118,7 @@ pub(crate) fn report(
         records.push(brokers::change(broker, |change| change.log_dirs = working));
     }
     if let Some(cordoned) = cordoned
+        && image.metadata_version() >= metadata_version::CORDONED_LOG_DIRS
         && cordoned.as_slice() != broker.cordoned_log_dirs.as_deref().unwrap_or_default()
     {
         records.push(brokers::change(broker, |change| change.cordoned_log_dirs = Some(cordoned.clone())));

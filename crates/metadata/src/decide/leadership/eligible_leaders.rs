@@ -7,28 +7,31 @@
 use std::collections::HashSet;
 use std::sync::Arc;
 
-use super::partition_change::{ELR_FEATURE, MIN_IN_SYNC, PartitionRef, TopicReplicationDefaults, partitions};
+use super::partition_change::{MIN_IN_SYNC, PartitionRef, TopicReplicationDefaults, partitions};
+use crate::features::ELR_VERSION;
 use crate::records::{ConfigRecord, FeatureLevelRecord, PartitionChangeRecord, RegisterBrokerRecord};
-use crate::{ConfigResource, Image, Record, Refusal};
+use crate::{ConfigResource, Image, Record, Refusal, metadata_version};
 
 /// The level of the feature in which it is on.
 const ON: i16 = 1;
 
 /// Returns the records that switch the feature on when a cluster gets its second broker, which is `new`. A single
-/// broker has no use for it. Returns none if a broker does not support the feature.
+/// broker has no use for it. Returns none if a broker does not support the feature, or the cluster's
+/// `metadata.version` is older than the feature.
 pub(crate) fn with_second_broker(
     image: &Image,
     defaults: &TopicReplicationDefaults,
     new: &RegisterBrokerRecord,
 ) -> Vec<Record> {
-    let is_supported = new.features.iter().any(|range| &*range.name == ELR_FEATURE && range.contains(ON));
+    let is_supported = new.features.iter().any(|range| &*range.name == ELR_VERSION && range.contains(ON));
     let is_second = image.brokers().count() == 1
-        && image.brokers().all(|broker| broker.id != new.broker_id && broker.supports(ELR_FEATURE, ON));
-    if !is_supported || !is_second || image.feature(ELR_FEATURE) != 0 {
+        && image.brokers().all(|broker| broker.id != new.broker_id && broker.supports(ELR_VERSION, ON));
+    let is_too_old = image.metadata_version() < metadata_version::ELIGIBLE_LEADERS_BY_DEFAULT;
+    if !is_supported || !is_second || is_too_old || image.feature(ELR_VERSION) != 0 {
         return Vec::new();
     }
     let mut records = common_min_in_sync(image, defaults);
-    records.push(FeatureLevelRecord { name: ELR_FEATURE.into(), feature_level: ON }.into());
+    records.push(FeatureLevelRecord { name: ELR_VERSION.into(), feature_level: ON }.into());
     records
 }
 
@@ -81,7 +84,7 @@ pub(crate) fn check_configs(image: &Image, resource: &ConfigResource, changes: &
         _ => None,
     });
     let text = match (change, resource) {
-        _ if image.feature(ELR_FEATURE) == 0 => return Ok(()),
+        _ if image.feature(ELR_VERSION) == 0 => return Ok(()),
         (Some(_), ConfigResource::Broker(_)) => {
             "Broker-level min.insync.replicas cannot be altered while ELR is enabled."
         }
@@ -100,7 +103,7 @@ pub(crate) fn check_configs(image: &Image, resource: &ConfigResource, changes: &
 /// Apache Kafka removes these too, with a [`ClearElrRecord`](crate::records::ClearElrRecord), after which only an
 /// unclean election can help.
 pub(crate) fn after_configs(image: &Image, changes: &[Record]) -> Vec<Record> {
-    if image.feature(ELR_FEATURE) == 0 {
+    if image.feature(ELR_VERSION) == 0 {
         return Vec::new();
     }
     let changed = changes.iter().filter_map(|record| match record {

@@ -15,11 +15,10 @@
 use record::planted::{self, Bug};
 use record::{BrokerId, PartitionIndex, Uuid};
 
+use crate::features::ELR_VERSION;
 use crate::records::PartitionChangeRecord;
 use crate::{Image, Partition, Topic, reserved_directory_ids};
 
-/// Kafka's name for the feature of eligible leader replicas (KIP-966).
-pub(crate) const ELR_FEATURE: &str = "eligible.leader.replicas.version";
 /// The config with the number of replicas that must be in sync to commit records.
 pub(crate) const MIN_IN_SYNC: &str = "min.insync.replicas";
 const UNCLEAN_ELECTION: &str = "unclean.leader.election.enable";
@@ -142,7 +141,7 @@ impl<'a> PartitionChangeRules<'a> {
         PartitionChangeRules {
             image,
             defaults,
-            has_elr: image.feature(ELR_FEATURE) > 0,
+            has_elr: image.feature(ELR_VERSION) > 0,
             leaving: None,
             returning: None,
         }

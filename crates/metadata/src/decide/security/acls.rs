@@ -8,7 +8,7 @@ use record::Uuid;
 
 use crate::decide::decision::ControllerDecision;
 use crate::records::{AccessControlEntryRecord, RemoveAccessControlEntryRecord};
-use crate::{Image, Refusal};
+use crate::{Image, Refusal, metadata_version};
 
 /// The maximum number of ACLs that one request may add or remove, as in Apache Kafka. It limits the size of the
 /// request's batch in the metadata log.
@@ -29,6 +29,15 @@ pub struct DeleteAcls {
 }
 
 pub(crate) fn create(image: &Image, intent: &CreateAcls) -> Result<ControllerDecision<()>, Refusal> {
+    // A node of an older release would take a range for one host, and so miss the clients that an ACL denies.
+    let has_range = intent.acls.iter().any(|(_, acl)| acl.host.contains('/'));
+    if has_range && image.metadata_version() < metadata_version::CIDR_HOSTS {
+        return Err(Refusal::UnsupportedVersion(format!(
+            "CIDR-based ACL host patterns require metadata.version {} or higher: raise it with \
+             `ottla cluster features raise`",
+            metadata_version::CIDR_HOSTS
+        )));
+    }
     // Also drops an ACL that the request has twice.
     let mut known: HashSet<&Acl> = image.acls().iter().map(|(_, acl)| &**acl).collect();
     let new = intent.acls.iter().filter(|(_, acl)| known.insert(acl));
@@ -100,6 +109,14 @@ mod tests {
         assert_eq!(deleted.reply.iter().map(Vec::len).collect::<Vec<_>>(), [1, 0, 2]);
         assert_eq!(deleted.records.len(), 2);
         assert_eq!(committed(&image, &deleted).acls().first(), None);
+    }
+
+    #[test]
+    fn a_range_of_hosts_needs_its_metadata_version() {
+        let intent = CreateAcls { acls: vec![(uuid(1), Acl { host: "10.0.0.0/8".into(), ..acl("a", "User:a") })] };
+        let at = |level| crate::testing::image(&crate::features::founding_records(&[("metadata.version", level)]));
+        assert!(matches!(create(&at(31), &intent), Err(Refusal::UnsupportedVersion(_))));
+        assert_eq!(create(&at(32), &intent).unwrap().records.len(), 1);
     }
 
     #[test]

@@ -50,7 +50,7 @@ struct CandidateBroker<'a> {
 impl<'a> ReplicaPlacer<'a> {
     /// Counts the replicas that each broker has in `image`.
     pub(crate) fn new(image: &'a Image) -> ReplicaPlacer<'a> {
-        let takers = image.brokers().filter(|broker| broker.takes_partitions());
+        let takers = image.brokers().filter(|broker| image.takes_partitions(broker));
         let (mut active, mut fenced) = (Vec::new(), Vec::new());
         for broker in takers {
             let candidate = CandidateBroker { id: broker.id, rack: broker.rack.as_deref(), leaders: 0, replicas: 0 };

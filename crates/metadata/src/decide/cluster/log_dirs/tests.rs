@@ -91,6 +91,19 @@ fn a_broker_whose_directories_have_all_failed_gets_no_new_partitions() {
 }
 
 #[test]
+fn before_kafka_4_3_only_the_config_tells_of_a_cordon() {
+    let image = after(&cluster(), crate::features::founding_records(&[("metadata.version", 29)]));
+    let (broker, cordoned) = (BrokerId(0), Some(vec![uuid(200), uuid(210)]));
+    let intent = ReportLogDirs { broker, broker_epoch: 100, offline: Vec::new(), cordoned };
+    assert_eq!(report(&image, &DEFAULTS, &intent).unwrap().records, []);
+    assert!(image.takes_partitions(image.broker(broker).unwrap()));
+    let resource = crate::ConfigResource::Broker(broker);
+    let drained = crate::records::ConfigRecord::new(&resource, "cordoned.log.dirs", Some("*".into()));
+    let image = after(&image, vec![drained.into()]);
+    assert!(!image.takes_partitions(image.broker(broker).unwrap()));
+}
+
+#[test]
 fn a_partition_gets_its_leader_back_when_its_directory_has_a_new_id() {
     let mut image = cluster();
     add_topic(&mut image, "waits", uuid(51), &[(&[0], &[0], None)]);
