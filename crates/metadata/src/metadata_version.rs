@@ -1,5 +1,7 @@
-//! The levels of the feature `metadata.version`, which decides on the records of the metadata log and on the versions
-//! of some requests between nodes (KIP-778).
+//! The levels of the feature `metadata.version`, which decides on the records of the metadata log (KIP-778).
+//!
+//! In Apache Kafka the level also decides on the versions of some requests between brokers. Ottla serves all of these,
+//! and asks each node for its versions before it sends a request.
 
 /// The lowest level that Ottla supports. From it on, the metadata name the log directory of each replica (KIP-858).
 pub const OLDEST: i16 = 17;
@@ -53,27 +55,6 @@ pub fn name(level: i16) -> Option<String> {
 /// Returns whether going down from the level `from` to the level `to` could lose metadata.
 pub fn is_lossy_downgrade(from: i16, to: i16) -> bool {
     FORMAT_CHANGES.iter().any(|change| to < *change && *change <= from)
-}
-
-/// Returns the version of the Fetch requests that followers send at `level`. Every broker of the cluster serves it.
-pub fn fetch_version(level: i16) -> i16 {
-    match level {
-        27.. => 18,
-        21..=26 => 17,
-        19 | 20 => 16,
-        _ => 15,
-    }
-}
-
-/// Returns the version of the ListOffsets requests that followers send at `level`. Every broker of the cluster serves
-/// it.
-pub fn list_offsets_version(level: i16) -> i16 {
-    match level {
-        29.. => 11,
-        25..=28 => 10,
-        21..=24 => 9,
-        _ => 8,
-    }
 }
 
 #[cfg(test)]
