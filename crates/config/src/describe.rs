@@ -185,7 +185,9 @@ impl<'a> ConfigLayers<'a> {
             }
             described(info, info.name, own.map(|value| info.kind.normalize(value)).or(default), values)
         };
-        group::KEYS.iter().map(one).collect()
+        // Kafka lists an internal key only if it is set.
+        let is_set = |name| own.is_some_and(|configs| configs.value(name).is_some());
+        group::KEYS.iter().filter(|key| !key.info.internal || is_set(key.info.name)).map(one).collect()
     }
 
     /// Returns all configs of the subscription `name` to client metrics, whether it exists or not.

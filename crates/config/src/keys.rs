@@ -3,6 +3,7 @@
 pub mod broker;
 pub mod client_metrics;
 pub mod group;
+pub mod group_bounds;
 pub mod topic;
 
 pub use broker::{

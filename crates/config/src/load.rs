@@ -14,6 +14,7 @@ use crate::definition::key_support_level::ConfigValueRejection;
 use crate::definition::validator::ConfigType;
 use crate::error::{ConfigError, HIDDEN};
 use crate::keys;
+use crate::keys::group_bounds::GroupBounds;
 use crate::listeners::unused_security_settings;
 use crate::settings::Config;
 use crate::settings::cluster::joined;
@@ -84,7 +85,7 @@ impl Config {
         // The finest unit takes precedence whatever the order of the keys, so all must be read first.
         loaded.config.resolve_times();
         loaded.config.limit_group_records();
-        loaded.config.groups.check()?;
+        GroupBounds::new(&loaded.config).check_defaults()?;
         // The listeners are resolved with the protection of the options, and all later checks need them.
         loaded.config.unresolved.listeners.encrypts_all = sources.encrypt;
         loaded.config.unresolved.listeners.authenticates_all = sources.authenticate;

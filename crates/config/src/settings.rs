@@ -4,7 +4,6 @@ pub mod authorization;
 pub mod cluster;
 pub mod config_provider_values;
 pub mod connection_limits;
-pub mod consumer_group_bounds;
 pub mod cordoned_log_dirs;
 pub mod group_coordinator;
 pub mod initial_credentials;
@@ -103,6 +102,10 @@ pub struct Config {
     pub groups: GroupCoordinatorConfig,
     /// The settings of the transaction coordinator, and of `__transaction_state`.
     pub transactions: TransactionCoordinatorConfig,
+    /// The settings of the share coordinator, and of `__share_group_state`.
+    pub share_state: coordinator::share_state::Settings,
+    /// The settings of share partitions and share sessions: locks, delivery counts and dead letters.
+    pub queues: share::Settings,
     /// The lifetimes of delegation tokens.
     pub tokens: DelegationTokenConfig,
     /// The settings of the audit log.
@@ -166,6 +169,8 @@ impl Default for Config {
             replication: ReplicationConfig::default(),
             groups: GroupCoordinatorConfig::default(),
             transactions: TransactionCoordinatorConfig::default(),
+            share_state: coordinator::share_state::Settings::default(),
+            queues: share::Settings::default(),
             tokens: DelegationTokenConfig::default(),
             audit: AuditLogConfig::default(),
             quotas: QuotaWindows::default(),

@@ -9,8 +9,10 @@ use crate::settings::Config;
 use crate::{OriginalConfigValues, keys};
 
 /// The keys that only decide how an internal topic is created, with that topic and the config that stores the value.
-const OF_INTERNAL_TOPICS: [(&str, &str, &str); 1] =
-    [("transaction.state.log.min.isr", "__transaction_state", "min.insync.replicas")];
+const OF_INTERNAL_TOPICS: [(&str, &str, &str); 2] = [
+    ("transaction.state.log.min.isr", "__transaction_state", "min.insync.replicas"),
+    ("share.coordinator.state.topic.min.isr", "__share_group_state", "min.insync.replicas"),
+];
 
 /// A setting from a node's file, environment or options that has no effect.
 #[derive(Debug, Clone, PartialEq, Eq)]

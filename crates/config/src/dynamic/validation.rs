@@ -16,18 +16,18 @@ use crate::definition::validator::ConfigType;
 use crate::error::HIDDEN;
 use crate::keys;
 use crate::keys::BrokerConfigKey;
-use crate::keys::{client_metrics, group, topic};
+use crate::keys::group_bounds::GroupBounds;
+use crate::keys::{client_metrics, topic};
 use crate::listeners::tls::CLIENT_AUTH;
 use crate::listeners::unused_security_settings::{self, UnusedSecurityKeyReason};
 use crate::settings::Config;
-use crate::settings::consumer_group_bounds::ConsumerGroupBounds;
 use crate::settings::{connection_limits, cordoned_log_dirs};
 
 /// The rules by which the controller accepts or refuses configs that clients set at run time.
 #[derive(Debug)]
 pub struct DynamicConfigValidator {
-    /// The values that the operator allows consumer groups to set for themselves.
-    pub bounds: ConsumerGroupBounds,
+    /// The values that the operator allows groups to set for themselves.
+    pub bounds: GroupBounds,
     /// The log directories of this broker, the only ones that can be cordoned.
     pub log_dirs: Vec<PathBuf>,
 }
@@ -39,7 +39,7 @@ impl ConfigRules for DynamicConfigValidator {
             ConfigResource::Broker(_) => check_broker(configs, false)?,
             ConfigResource::DefaultBroker => check_broker(configs, true)?,
             ConfigResource::ClientMetrics(_) => client_metrics::check(configs)?,
-            ConfigResource::Group(_) => group::check(configs, &self.bounds)?,
+            ConfigResource::Group(_) => self.bounds.check(configs)?,
         }
         match (resource, configs.get(cordoned_log_dirs::KEY)) {
             (ConfigResource::Broker(_), Some(value)) => cordoned_log_dirs::check_change(value, &self.log_dirs)

@@ -67,7 +67,11 @@ const REFUSED_PREFIXES: &[(&str, &str)] = &[("ssl.", UNKNOWN_SSL), ("sasl.", UNK
 const MECHANISMS: &[&str] = &["plain", "scram-sha-256", "scram-sha-512", "oauthbearer", "gssapi"];
 
 /// The keys of the group coordinator that Ottla obeys not only at startup, but also at run time.
-pub const GROUP_KEYS_OBEYED_AT_RUN_TIME: &[&str] = &["group.consumer.assignment.interval.ms"];
+pub const GROUP_KEYS_OBEYED_AT_RUN_TIME: &[&str] = &[
+    "group.consumer.assignment.interval.ms",
+    "group.share.assignment.interval.ms",
+    "group.streams.assignment.interval.ms",
+];
 
 /// The keys that Ottla obeys not only at startup, but also at run time. Those of the group coordinator, of the log
 /// cleaner and of connections, and those that set defaults of topics, are not in this list.

@@ -17,7 +17,7 @@ use crate::settings::replication::ThrottledReplicas;
 pub use crate::settings::topic::CleanupPolicy;
 use crate::settings::topic::TopicConfig;
 
-/// All configuration keys that a topic has in Kafka 4.3.
+/// All configuration keys that a topic has in Kafka 4.4.
 pub const KEYS: &[ConfigKey<TopicConfig>] = &[
     list("cleanup.policy")
         .default("delete")
@@ -64,6 +64,11 @@ pub const KEYS: &[ConfigKey<TopicConfig>] = &[
         .synonym("log.cleaner.delete.retention.ms")
         .obeyed(|c: &mut TopicConfig, v| put(&mut c.compaction.delete_retention_ms, number(v)))
         .doc("The time for which a compacted topic keeps tombstones after their first compaction."),
+    flag("errors.deadletterqueue.group.enable")
+        .default("false")
+        .scope(ConfigUpdateMode::RunTime)
+        .obeyed(|c: &mut TopicConfig, v| put(&mut c.takes_dead_letters, boolean(v)))
+        .doc("Allows share groups to write their dead letters to the topic."),
     long("file.delete.delay.ms")
         .default("60000")
         .at_least(0)

@@ -203,7 +203,7 @@ fn the_option_durable_sets_a_default_that_topics_can_change() {
 }
 
 #[test]
-fn defaults_of_consumer_groups_must_lie_within_the_bounds_for_single_groups() {
+fn defaults_of_groups_must_lie_within_the_bounds_for_single_groups() {
     for (file, key, other) in [
         ("group.consumer.session.timeout.ms=6000", "group.consumer.session.timeout.ms=6000", "min.session"),
         ("group.consumer.heartbeat.interval.ms=15001", "group.consumer.heartbeat.interval.ms=15001", "max.heartbeat"),
@@ -213,12 +213,29 @@ fn defaults_of_consumer_groups_must_lie_within_the_bounds_for_single_groups() {
             "group.consumer.heartbeat.interval.ms=5000",
             "less than group.consumer.session.timeout.ms",
         ),
+        ("group.share.record.lock.duration.ms=2000", "group.share.record.lock.duration.ms=2000", "min.record.lock"),
+        ("group.share.max.share.sessions=199", "group.share.max.share.sessions=199", "group.share.max.size"),
+        ("group.streams.num.standby.replicas=3", "group.streams.num.standby.replicas=3", "max.standby.replicas"),
     ] {
         let error = refused(file);
         assert!(error.starts_with(key) && error.contains(other), "{error}");
     }
     let short = "group.consumer.min.session.timeout.ms=6000\ngroup.consumer.session.timeout.ms=6000";
     assert!(load(short, &[]).is_ok());
+}
+
+#[test]
+fn the_keys_of_share_and_streams_groups_reach_their_settings() {
+    let file = "group.share.min.record.lock.duration.ms=1000\ngroup.share.max.record.lock.duration.ms=90000\n\
+                group.share.record.lock.duration.ms=2000\nshare.coordinator.state.topic.num.partitions=3\n\
+                group.streams.rack.aware.assignment.tags=zone, rack\ngroup.coordinator.rebalance.protocols=classic";
+    let LoadedConfig { config, warnings } = load(file, &[]).unwrap();
+    assert_eq!(warnings, [""; 0]);
+    assert_eq!(config.queues.lock_duration, Duration::from_secs(2));
+    assert_eq!(config.queues.lock_duration_bounds, Duration::from_secs(1)..=Duration::from_secs(90));
+    assert_eq!(config.share_state.partitions, 3);
+    let streams = config.groups.settings.streams;
+    assert_eq!((streams.is_served, streams.rack_aware_tags), (false, vec!["zone".into(), "rack".into()]));
 }
 
 #[test]

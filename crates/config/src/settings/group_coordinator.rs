@@ -7,16 +7,13 @@ use std::time::Duration;
 use coordinator::{MigrationPolicy, Settings};
 use record::Compression;
 
-use super::consumer_group_bounds::{ConsumerGroupBounds, GroupSettingRange};
-use crate::error::{ConfigError, InvalidConfigValue};
+use crate::error::InvalidConfigValue;
 
 /// The settings of the group coordinator and of its topic `__consumer_offsets`, as read at startup.
 #[derive(Debug, Clone)]
 pub struct GroupCoordinatorConfig {
     /// The settings by which the coordinator decides: time-outs, intervals, limits and assignors.
     pub settings: Settings,
-    /// The values that a consumer group may set for itself.
-    pub consumer_bounds: ConsumerGroupBounds,
     /// The number of partitions of `__consumer_offsets` (`offsets.topic.num.partitions`).
     pub partitions: i32,
     /// The number of replicas of `__consumer_offsets`, never more than there are brokers
@@ -34,7 +31,6 @@ impl Default for GroupCoordinatorConfig {
     fn default() -> GroupCoordinatorConfig {
         GroupCoordinatorConfig {
             settings: Settings::default(),
-            consumer_bounds: ConsumerGroupBounds::default(),
             partitions: 50,
             replication_factor: 3,
             segment_bytes: 100 << 20,
@@ -44,40 +40,7 @@ impl Default for GroupCoordinatorConfig {
     }
 }
 
-impl GroupCoordinatorConfig {
-    /// Rejects default settings of consumer groups that lie outside of the bounds for a single group, and a heartbeat
-    /// interval that isn't shorter than the session timeout.
-    pub fn check(&self) -> Result<(), ConfigError> {
-        let (consumer, bounds) = (&self.settings.consumer, &self.consumer_bounds);
-        let millis = |time: Duration| i64::try_from(time.as_millis()).unwrap_or(i64::MAX);
-        let (session, heartbeat) = (millis(consumer.session_timeout), millis(consumer.heartbeat_interval));
-        let key = |setting: &str| format!("group.consumer.{setting}");
-        for (setting, value, GroupSettingRange { least, most }) in [
-            ("session.timeout.ms", session, bounds.session_timeout),
-            ("heartbeat.interval.ms", heartbeat, bounds.heartbeat_interval),
-            ("assignment.interval.ms", millis(consumer.assignment_interval), bounds.assignment_interval),
-        ] {
-            let (min, max) = (key(&format!("min.{setting}")), key(&format!("max.{setting}")));
-            let no_less = format!("must be greater than or equal to {min}, which is {least}");
-            if most < least {
-                return Err(ConfigError::invalid(&max, &most.to_string(), no_less));
-            }
-            let reason = match value {
-                _ if value < least => no_less,
-                _ if value > most => format!("must be less than or equal to {max}, which is {most}"),
-                _ => continue,
-            };
-            return Err(ConfigError::invalid(&key(setting), &value.to_string(), reason));
-        }
-        if heartbeat >= session {
-            let reason = format!("must be less than {}, which is {session}", key("session.timeout.ms"));
-            return Err(ConfigError::invalid(&key("heartbeat.interval.ms"), &heartbeat.to_string(), reason));
-        }
-        Ok(())
-    }
-}
-
-/// Parses the number that stands for a compression type in `offsets.topic.compression.codec`: 0 to 4.
+/// Parses the number that stands for a compression type in keys such as `offsets.topic.compression.codec`: 0 to 4.
 pub fn codec(value: &str) -> Result<Compression, InvalidConfigValue> {
     match value.trim() {
         "0" => Ok(Compression::None),
@@ -113,12 +76,14 @@ pub fn assignors(value: &str) -> Result<Vec<Arc<str>>, InvalidConfigValue> {
     if assignors.is_empty() { Err(InvalidConfigValue::new("at least one assignor is needed")) } else { Ok(assignors) }
 }
 
-/// Returns whether a value of `group.coordinator.rebalance.protocols` has `consumer`. Refuses a list without `classic`,
-/// as Kafka does.
-pub fn serves_consumer_protocol(value: &str) -> Result<bool, InvalidConfigValue> {
-    let mut protocols = value.split(',').map(str::trim);
-    if protocols.clone().any(|protocol| protocol == "classic") {
-        return Ok(protocols.any(|protocol| protocol == "consumer"));
+/// Stores the protocols that a value of `group.coordinator.rebalance.protocols` switches on. Refuses a list without
+/// `classic`, as Kafka does. Share groups depend on the feature `share.version` alone.
+pub fn serve_protocols(settings: &mut Settings, value: &str) -> Result<(), InvalidConfigValue> {
+    let has = |wanted| value.split(',').any(|protocol| protocol.trim() == wanted);
+    if !has("classic") {
+        return Err(InvalidConfigValue::new("Disabling the 'classic' protocol is not supported."));
     }
-    Err(InvalidConfigValue::new("Disabling the 'classic' protocol is not supported."))
+    settings.serves_consumer_protocol = has("consumer");
+    settings.streams.is_served = has("streams");
+    Ok(())
 }

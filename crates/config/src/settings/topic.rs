@@ -71,6 +71,8 @@ pub struct TopicConfig {
     /// The size of a partition, in bytes, above which its oldest segments are deleted (`retention.bytes`). Negative for
     /// no limit.
     pub retention_bytes: i64,
+    /// `true` if share groups may write their dead letters to the topic (`errors.deadletterqueue.group.enable`).
+    pub takes_dead_letters: bool,
 }
 
 impl Default for TopicConfig {
@@ -101,6 +103,7 @@ impl Default for TopicConfig {
             producer_id_expiration_ms: DAY_MS,
             retention_ms: 7 * DAY_MS,
             retention_bytes: -1,
+            takes_dead_letters: false,
         }
     }
 }

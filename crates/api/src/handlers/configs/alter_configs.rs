@@ -145,7 +145,7 @@ impl ConfigAlteration {
             });
             results.push(AlterConfigsResult { resource_type, resource_name, error: checked.err() });
         }
-        let (bounds, log_dirs) = (call.node.config.groups.consumer_bounds, call.node.config.log_dirs.clone());
+        let (bounds, log_dirs) = (config::GroupBounds::new(&call.node.config), call.node.config.log_dirs.clone());
         let rules = Arc::new(dynamic::DynamicConfigValidator { bounds, log_dirs });
         let for_controller = AlterConfigs { resources, replace, validate_only, rules };
         let client = call.connection.forwarded();

@@ -3,21 +3,27 @@
 use record::BrokerId;
 
 use super::*;
-use crate::settings::consumer_group_bounds::GroupSettingRange;
 
-const RULES: DynamicConfigValidator = DynamicConfigValidator {
-    bounds: ConsumerGroupBounds {
-        session_timeout: GroupSettingRange { least: 40_000, most: 50_000 },
-        heartbeat_interval: GroupSettingRange { least: 1, most: 2 },
-        assignment_interval: GroupSettingRange { least: 0, most: 0 },
-    },
-    log_dirs: Vec::new(),
-};
+/// Returns the rules of a broker that has other bounds for groups than the default ones.
+fn rules() -> DynamicConfigValidator {
+    let mut config = Config::default();
+    for (key, value) in [
+        ("group.consumer.min.session.timeout.ms", "40000"),
+        ("group.consumer.max.session.timeout.ms", "50000"),
+        ("group.consumer.min.heartbeat.interval.ms", "1"),
+        ("group.consumer.max.assignment.interval.ms", "0"),
+        ("group.share.min.session.timeout.ms", "1"),
+        ("group.share.max.delivery.count.limit", "20"),
+    ] {
+        config.originals.insert(key.to_owned(), value.to_owned());
+    }
+    DynamicConfigValidator { bounds: GroupBounds::new(&config), log_dirs: Vec::new() }
+}
 
 /// Checks one config as if a client had set it at run time. An error is a text with the name of Kafka's error code and
 /// the message for the client.
 fn verdict(resource: &ConfigResource, key: &str, value: &str) -> Result<(), String> {
-    RULES.check(resource, &BTreeMap::from([(key, value)])).map_err(|refusal| match refusal {
+    rules().check(resource, &BTreeMap::from([(key, value)])).map_err(|refusal| match refusal {
         Refusal::InvalidRequest(text) => format!("INVALID_REQUEST {text}"),
         Refusal::InvalidConfig(text) => format!("INVALID_CONFIG {text}"),
         other => format!("{other:?}"),
@@ -51,9 +57,9 @@ fn a_broker_accepts_defaults_of_topics_and_unknown_keys() {
 fn the_number_of_a_brokers_configs_is_limited() {
     let names: Vec<String> = (0..=BROKER_KEYS_MAX).map(|number| format!("no.such.key.{number}")).collect();
     let all: BTreeMap<&str, &str> = names.iter().map(|name| (&**name, "1")).collect();
-    assert!(matches!(RULES.check(&ConfigResource::DefaultBroker, &all), Err(Refusal::PolicyViolation(_))));
+    assert!(matches!(rules().check(&ConfigResource::DefaultBroker, &all), Err(Refusal::PolicyViolation(_))));
     let fewer = all.into_iter().skip(1).collect();
-    assert_eq!(RULES.check(&ConfigResource::DefaultBroker, &fewer), Ok(()));
+    assert_eq!(rules().check(&ConfigResource::DefaultBroker, &fewer), Ok(()));
 }
 
 #[test]
@@ -196,11 +202,11 @@ fn wrong_configs_of_groups_and_subscriptions_have_kafkas_errors() {
 #[test]
 fn lists_have_the_default_to_which_clients_append() {
     let topic = ConfigResource::Topic("t".into());
-    assert_eq!(RULES.list_default(&topic, "cleanup.policy"), Some("delete"));
-    assert_eq!(RULES.list_default(&ConfigResource::DefaultBroker, "log.cleanup.policy"), Some("delete"));
-    assert_eq!(RULES.list_default(&topic, "segment.bytes"), None);
-    assert_eq!(RULES.list_default(&ConfigResource::ClientMetrics("m".into()), "metrics"), None, "as Kafka has it");
-    assert_eq!(RULES.list_default(&topic, "no.such.key"), None);
+    assert_eq!(rules().list_default(&topic, "cleanup.policy"), Some("delete"));
+    assert_eq!(rules().list_default(&ConfigResource::DefaultBroker, "log.cleanup.policy"), Some("delete"));
+    assert_eq!(rules().list_default(&topic, "segment.bytes"), None);
+    assert_eq!(rules().list_default(&ConfigResource::ClientMetrics("m".into()), "metrics"), None, "as Kafka has it");
+    assert_eq!(rules().list_default(&topic, "no.such.key"), None);
 }
 
 #[test]
@@ -229,4 +235,21 @@ fn configs_of_protection_are_stored_unless_a_listener_would_ignore_them() {
         ignored_protection(&config, &image).len()
     };
     assert_eq!((stored("ssl.client.auth"), stored("listener.name.plaintext.ssl.client.auth")), (1, 0));
+}
+
+#[test]
+fn share_and_streams_groups_stay_within_the_brokers_bounds() {
+    let group = ConfigResource::Group("g".into());
+    for (key, accepted, refused, reason) in [
+        ("share.delivery.count.limit", "20", "21", "less than or equal to group.share.max.delivery.count.limit"),
+        ("share.record.lock.duration.ms", "15000", "14999", "equal to group.share.min.record.lock.duration.ms"),
+        ("share.session.timeout.ms", "5001", "5000", "must be greater than share.heartbeat.interval.ms"),
+        ("streams.task.offset.interval.ms", "15000", "14999", "equal to group.streams.min.task.offset.interval.ms"),
+        ("streams.num.warmup.replicas", "20", "21", "less than or equal to group.streams.max.warmup.replicas"),
+        ("ottla.share.retry.backoff.ms", "0", "-1", "Value must be at least 0"),
+    ] {
+        assert_eq!(verdict(&group, key, accepted), Ok(()), "{key}");
+        let refusal = verdict(&group, key, refused).unwrap_err();
+        assert!(refusal.starts_with("INVALID_CONFIG") && refusal.ends_with(reason), "{refusal}");
+    }
 }

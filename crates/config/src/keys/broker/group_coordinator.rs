@@ -8,7 +8,11 @@ use crate::definition::validator::ConfigValueValidator;
 use crate::definition::value_parsers::{millis, number, put};
 use crate::error::InvalidConfigValue;
 use crate::settings::Config;
-use crate::settings::group_coordinator::{assignors, codec, migration_policy, serves_consumer_protocol};
+use crate::settings::group_coordinator::{assignors, codec, migration_policy, serve_protocols};
+
+/// The function for keys that bound the configs of single groups. It stores nothing, because `GroupBounds` reads the
+/// values from [`Config::originals`].
+pub const AS_GROUP_BOUND: fn(&mut Config, &str) -> Result<(), InvalidConfigValue> = |_, _| Ok(());
 
 /// All configuration keys of the group coordinator, with Kafka's defaults.
 pub const KEYS: &[ConfigKey<Config>] = &[
@@ -47,7 +51,7 @@ pub const KEYS: &[ConfigKey<Config>] = &[
     list("group.coordinator.rebalance.protocols")
         .default("classic,consumer,streams")
         .one_of(&["consumer", "classic", "share", "streams"])
-        .obeyed(|c: &mut Config, v| put(&mut c.groups.settings.serves_consumer_protocol, serves_consumer_protocol(v)))
+        .obeyed(|c: &mut Config, v| serve_protocols(&mut c.groups.settings, v))
         .doc("The group protocols that the broker serves."),
     int("group.coordinator.threads")
         .default("4")
@@ -63,12 +67,12 @@ pub const KEYS: &[ConfigKey<Config>] = &[
     int("group.consumer.max.assignment.interval.ms")
         .default("15000")
         .at_least(0)
-        .obeyed(|c: &mut Config, v| put(&mut c.groups.consumer_bounds.assignment_interval.most, number(v)))
+        .obeyed(AS_GROUP_BOUND)
         .doc("The largest value that a group may set for consumer.assignment.interval.ms."),
     int("group.consumer.min.assignment.interval.ms")
         .default("0")
         .at_least(0)
-        .obeyed(|c: &mut Config, v| put(&mut c.groups.consumer_bounds.assignment_interval.least, number(v)))
+        .obeyed(AS_GROUP_BOUND)
         .doc("The smallest value that a group may set for consumer.assignment.interval.ms."),
     list("group.consumer.assignors")
         .default("uniform,range")
@@ -82,12 +86,12 @@ pub const KEYS: &[ConfigKey<Config>] = &[
     int("group.consumer.max.heartbeat.interval.ms")
         .default("15000")
         .at_least(1)
-        .obeyed(|c: &mut Config, v| put(&mut c.groups.consumer_bounds.heartbeat_interval.most, number(v)))
+        .obeyed(AS_GROUP_BOUND)
         .doc("The largest value that a group may set for consumer.heartbeat.interval.ms."),
     int("group.consumer.min.heartbeat.interval.ms")
         .default("5000")
         .at_least(1)
-        .obeyed(|c: &mut Config, v| put(&mut c.groups.consumer_bounds.heartbeat_interval.least, number(v)))
+        .obeyed(AS_GROUP_BOUND)
         .doc("The smallest value that a group may set for consumer.heartbeat.interval.ms."),
     int("group.consumer.session.timeout.ms")
         .default("45000")
@@ -97,12 +101,12 @@ pub const KEYS: &[ConfigKey<Config>] = &[
     int("group.consumer.max.session.timeout.ms")
         .default("60000")
         .at_least(1)
-        .obeyed(|c: &mut Config, v| put(&mut c.groups.consumer_bounds.session_timeout.most, number(v)))
+        .obeyed(AS_GROUP_BOUND)
         .doc("The largest value that a group may set for consumer.session.timeout.ms."),
     int("group.consumer.min.session.timeout.ms")
         .default("45000")
         .at_least(1)
-        .obeyed(|c: &mut Config, v| put(&mut c.groups.consumer_bounds.session_timeout.least, number(v)))
+        .obeyed(AS_GROUP_BOUND)
         .doc("The smallest value that a group may set for consumer.session.timeout.ms."),
     int("group.consumer.max.size")
         .default("2147483647")
