@@ -18,7 +18,7 @@ pub const CORDONED_LOG_DIRS: i16 = 30;
 /// The level of a new cluster, which brokers of Apache Kafka 4.3 can join.
 pub const FOUNDING: i16 = 30;
 
-/// The level from which the host of an ACL may be a range of addresses in CIDR notation.
+/// The level from which brokers of Apache Kafka match the host of an ACL as a range in CIDR notation.
 pub const CIDR_HOSTS: i16 = 32;
 
 /// The level from which the registration of a controller can be removed.

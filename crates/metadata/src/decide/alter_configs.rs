@@ -19,6 +19,10 @@ pub const CONFIG_BYTES_MAX: usize = i16::MAX as usize;
 /// The maximum number of client metrics subscriptions. Each client is compared with all of them.
 pub const MAX_SUBSCRIPTIONS: usize = 256;
 
+/// The topic configs that Apache Kafka 4.0 removed. Topics from the time of Kafka 3 may still have them.
+const REMOVED_TOPIC_CONFIGS: [&str; 3] =
+    ["message.downconversion.enable", "message.format.version", "message.timestamp.difference.max.ms"];
+
 /// A request to change the configs of topics, brokers and other resources.
 #[derive(Debug, Clone)]
 pub struct AlterConfigs {
@@ -319,6 +323,10 @@ fn check_whole(
             Some(value) => whole.insert(key, value),
             None => whole.remove(key),
         };
+    }
+    // A removed config that the request leaves as it is must not stand in the way of other changes.
+    if matches!(resource, ConfigResource::Topic(_)) {
+        whole.retain(|key, value| !REMOVED_TOPIC_CONFIGS.contains(key) || current.value(key) != Some(*value));
     }
     intent.rules.check(resource, &whole)
 }

@@ -254,3 +254,12 @@ fn a_replacement_that_repeats_one_in_sync_is_no_choice() {
         assert_eq!(decision.records.len(), records, "{:?}", decision.records);
     }
 }
+
+#[test]
+fn a_topic_with_a_config_of_kafka_3_can_be_changed() {
+    let old = ConfigRecord::new(&topic("a"), "message.format.version", Some("3.0".into()));
+    let image = after(&crate::testing::after(&cluster(), vec![old.into()]), vec![set("size", "5")]);
+    assert_eq!(image.topic("a").unwrap().configs.value("size"), Some("5"));
+    let changed = decide(&image, &intent(vec![(topic("a"), vec![set("message.format.version", "2.8")])])).unwrap();
+    assert_eq!(changed.records, [], "the rules don't know the key");
+}

@@ -29,21 +29,30 @@ pub struct DeleteAcls {
 }
 
 pub(crate) fn create(image: &Image, intent: &CreateAcls) -> Result<ControllerDecision<()>, Refusal> {
-    // A node of an older release would take a range for one host, and so miss the clients that an ACL denies.
-    let has_range = intent.acls.iter().any(|(_, acl)| acl.host.contains('/'));
-    if has_range && image.metadata_version() < metadata_version::CIDR_HOSTS {
-        return Err(Refusal::UnsupportedVersion(format!(
-            "CIDR-based ACL host patterns require metadata.version {} or higher: raise it with \
-             `ottla cluster features raise`",
-            metadata_version::CIDR_HOSTS
-        )));
-    }
+    check_ranges(image, intent)?;
     // Also drops an ACL that the request has twice.
     let mut known: HashSet<&Acl> = image.acls().iter().map(|(_, acl)| &**acl).collect();
     let new = intent.acls.iter().filter(|(_, acl)| known.insert(acl));
     let records: Vec<_> = new.map(|(id, acl)| AccessControlEntryRecord::new(*id, acl).into()).collect();
     check_size(records.len())?;
     Ok(ControllerDecision { records, reply: () })
+}
+
+/// Refuses ranges of hosts while a broker of Apache Kafka may take them for single hosts, and so admit the clients that
+/// an ACL denies. Brokers of Ottla match ranges at every `metadata.version`.
+fn check_ranges(image: &Image, intent: &CreateAcls) -> Result<(), Refusal> {
+    let has_range = intent.acls.iter().any(|(_, acl)| acl.host.contains('/'));
+    if !has_range || image.metadata_version() >= metadata_version::CIDR_HOSTS {
+        return Ok(());
+    }
+    match image.brokers().find(|broker| !broker.features.is_empty() && !broker.is_self_healing()) {
+        Some(broker) => Err(Refusal::UnsupportedVersion(format!(
+            "CIDR-based ACL host patterns require metadata.version {} or higher, because broker {} may not match them",
+            metadata_version::CIDR_HOSTS,
+            broker.id
+        ))),
+        None => Ok(()),
+    }
 }
 
 /// Returns for each filter the ACLs that it matches, even if another filter matches them too.
@@ -76,7 +85,9 @@ mod tests {
     use access::{Operation, Pattern, Permission, ResourceType};
 
     use super::*;
-    use crate::testing::{brokers, committed, uuid};
+    use crate::features::{METADATA_VERSION, OTTLA_FEATURE, founding_records};
+    use crate::records::{FeatureRange, RegisterBrokerRecord};
+    use crate::testing::{brokers, committed, image, uuid};
 
     fn acl(topic: &str, principal: &str) -> Acl {
         Acl {
@@ -112,11 +123,15 @@ mod tests {
     }
 
     #[test]
-    fn a_range_of_hosts_needs_its_metadata_version() {
+    fn a_range_of_hosts_needs_its_metadata_version_beside_brokers_of_kafka() {
         let intent = CreateAcls { acls: vec![(uuid(1), Acl { host: "10.0.0.0/8".into(), ..acl("a", "User:a") })] };
-        let at = |level| crate::testing::image(&crate::features::founding_records(&[("metadata.version", level)]));
-        assert!(matches!(create(&at(31), &intent), Err(Refusal::UnsupportedVersion(_))));
-        assert_eq!(create(&at(32), &intent).unwrap().records.len(), 1);
+        let table = [(31, METADATA_VERSION, false), (32, METADATA_VERSION, true), (30, OTTLA_FEATURE, true)];
+        for (level, feature, is_accepted) in table {
+            let range = FeatureRange { name: feature.into(), min_supported_version: 0, max_supported_version: 33 };
+            let mut records = founding_records(&[(METADATA_VERSION, level)]);
+            records.push(RegisterBrokerRecord { features: vec![range], ..Default::default() }.into());
+            assert_eq!(create(&image(&records), &intent).is_ok(), is_accepted, "{feature} at {level}");
+        }
     }
 
     #[test]
