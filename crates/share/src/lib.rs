@@ -6,6 +6,10 @@
 #[macro_use]
 extern crate testkit;
 
+mod settings;
+
+pub use settings::Settings;
+
 #[cfg(test)]
 fn main() -> std::process::ExitCode {
     testkit::main()
