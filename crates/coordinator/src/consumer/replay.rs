@@ -71,7 +71,7 @@ impl ConsumerGroup {
                 self.resolved_regexes.remove(regex);
                 self.volatile.hash = None;
             }
-            Record::OffsetCommit { .. } | Record::GroupMetadata { .. } => {}
+            Record::OffsetCommit { .. } | Record::GroupMetadata { .. } | Record::Share(_) | Record::Streams(_) => {}
         }
     }
 

@@ -1,7 +1,6 @@
 //! Decodes records of `__consumer_offsets` in every version that Kafka has ever written.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use wire::{Array, Message, Reader};
 

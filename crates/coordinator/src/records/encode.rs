@@ -1,7 +1,5 @@
 //! Encodes records of `__consumer_offsets` in the versions that Kafka 4.3 writes.
 
-use std::sync::Arc;
-
 use super::key_and_value::{EncodedRecord, bytes, flexible, named, record};
 use super::schemas::{
     ClassicMember, ClassicProtocol, ConsumerGroupMetadataValue, CurrentAssignmentValue, GroupKey, GroupMember,
