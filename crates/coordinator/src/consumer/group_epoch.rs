@@ -2,16 +2,15 @@
 //! topics.
 
 use std::collections::BTreeSet;
-use std::collections::hash_map::DefaultHasher;
-use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
-use metadata::{Image, Topic};
+use metadata::Image;
 
 use super::group_mutation_context::ConsumerGroupContext;
 use crate::Record;
 use crate::group_history::{GroupEvent, RebalanceCause};
 use crate::groups::consumer_group::ConsumerGroup;
+use crate::groups::topic_hash::hash_of_topics;
 use crate::records::ConsumerGroupMetadata;
 
 impl ConsumerGroup {
@@ -27,29 +26,12 @@ impl ConsumerGroup {
         match self.volatile.hash {
             Some((at, hash)) if at == image.end() => hash,
             _ => {
-                let topics = self.subscribed_names().into_iter().filter_map(|name| image.topic(name));
-                let hash = topics.fold(0_i64, |hash, topic| hash.wrapping_mul(31).wrapping_add(hash_of(image, topic)));
+                let hash = hash_of_topics(image, self.subscribed_names());
                 self.volatile.hash = Some((image.end(), hash));
                 hash
             }
         }
     }
-}
-
-/// Returns the hash of one topic, by which a group notices changes of the topic. `DefaultHasher::new` has no random
-/// key, so all processes of one Ottla version compute the same hash. A version with another hash function causes one
-/// rebalance.
-fn hash_of(image: &Image, topic: &Topic) -> i64 {
-    let mut hasher = DefaultHasher::new();
-    topic.id.0.hash(&mut hasher);
-    topic.partitions.len().hash(&mut hasher);
-    for partition in &topic.partitions {
-        let racks = partition.replicas.iter().filter_map(|id| image.broker(*id)?.rack.as_deref());
-        // A set, so that another order of the replicas causes no rebalance.
-        let racks: BTreeSet<&str> = racks.collect();
-        racks.hash(&mut hasher);
-    }
-    hasher.finish() as i64
 }
 
 impl ConsumerGroupContext<'_, '_> {

@@ -14,12 +14,13 @@ use super::heartbeat_response::ConsumerHeartbeatResponse;
 use super::validate::{check, check_epoch};
 use super::{re2_syntax, reconcile};
 use crate::group_history::{GroupEvent, MemberDepartureReason, RebalanceCause};
-use crate::groups::consumer_group::{ConsumerGroup, ReconciliationProgress};
+use crate::groups::assignment_progress::ReconciliationProgress;
 use crate::groups::consumer_group_error::ConsumerGroupError;
 use crate::groups::consumer_member::{
     ConsumerGroupMember, JOIN_GROUP_MEMBER_EPOCH, LEAVE_GROUP_MEMBER_EPOCH, LEAVE_GROUP_STATIC_MEMBER_EPOCH,
     MemberState,
 };
+use crate::groups::group_configs::GroupConfigs;
 use crate::records::{BATCH_OVERHEAD, ConsumerGroupMemberMetadata, Partitions};
 use crate::runtime::timers::GroupTimer;
 use crate::shard::Group;
@@ -184,16 +185,11 @@ impl ConsumerGroupContext<'_, '_> {
     /// settings.
     pub(super) fn session_and_heartbeat_interval(&self) -> (Duration, Duration) {
         let defaults = &self.settings.consumer;
-        match self.step.image.group_configs().of(&self.group.id) {
-            None => (defaults.session_timeout, defaults.heartbeat_interval),
-            Some(configs) => {
-                let of = |key| configs.value(key).and_then(|value| value.parse().ok()).map(Duration::from_millis);
-                (
-                    of("consumer.session.timeout.ms").unwrap_or(defaults.session_timeout),
-                    of("consumer.heartbeat.interval.ms").unwrap_or(defaults.heartbeat_interval),
-                )
-            }
-        }
+        let configs = GroupConfigs::of(self.step.image, &self.group.id);
+        (
+            configs.duration("consumer.session.timeout.ms", defaults.session_timeout),
+            configs.duration("consumer.heartbeat.interval.ms", defaults.heartbeat_interval),
+        )
     }
 
     /// Returns the member that sent the heartbeat, after checks of its member epoch and of `group.consumer.max.size`.
@@ -489,25 +485,14 @@ impl ConsumerGroupContext<'_, '_> {
         }
     }
 
-    /// Adds an event to the group's history when the last member has reached its target assignment. One event for each
-    /// member would fill the history of a large group.
+    /// Adds an event to the group's history when the last member has reached its target assignment.
     fn note_reconciled(&mut self) {
         let (epoch, now) = (self.group.assignment_epoch, self.step.now.monotonic);
-        let are_there = |group: &ConsumerGroup| group.members.values().filter(|m| m.is_reconciled_to(epoch)).count();
-        let known = self.group.volatile.reconciling.take().filter(|known| known.epoch == epoch);
-        let mut reconciling = known.unwrap_or_else(|| {
-            let completions = are_there(self.group).saturating_sub(1);
-            ReconciliationProgress { epoch, began: now, completions, noted: false }
-        });
-        reconciling.completions += 1;
-        let members = self.group.members.len();
-        // A member may reach its target twice, so the number alone does not prove that all members have.
-        if !reconciling.noted && reconciling.completions >= members && are_there(self.group) == members {
-            reconciling.noted = true;
-            let reconciling = now.saturating_sub(reconciling.began);
-            self.note(GroupEvent::Reconciled { epoch, members, reconciling });
+        let (members, progress) = (&self.group.members, &mut self.group.volatile.reconciling);
+        let reconciled = || members.values().filter(|member| member.is_reconciled_to(epoch)).count();
+        if let Some(event) = ReconciliationProgress::count(progress, epoch, now, members.len(), reconciled) {
+            self.note(event);
         }
-        self.group.volatile.reconciling = Some(reconciling);
     }
 
     fn is_subscribed(&self, member: &ConsumerGroupMember, topic: &TopicId) -> bool {

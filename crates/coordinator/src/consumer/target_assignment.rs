@@ -10,7 +10,9 @@ use metadata::Topic;
 use super::group_mutation_context::ConsumerGroupContext;
 use crate::assignor::{Assignor, AssignorMember, GroupSpec, NO_OWNER};
 use crate::group_history::GroupEvent;
-use crate::groups::consumer_group::{ConsumerGroup, ReconciliationProgress};
+use crate::groups::assignment_progress::{ReconciliationProgress, time_until_assignment};
+use crate::groups::consumer_group::ConsumerGroup;
+use crate::groups::group_configs::GroupConfigs;
 use crate::records::{Partitions, TargetAssignmentMetadata};
 use crate::runtime::timers::GroupTimer;
 use crate::{Record, Settings};
@@ -59,15 +61,9 @@ impl ConsumerGroupContext<'_, '_> {
     /// Returns the time until the group may compute its next target assignment. Members that join during the interval
     /// share one assignment.
     fn time_until_assignment(&self) -> Duration {
-        let configs = self.step.image.group_configs().of(&self.group.id);
-        let own = configs.and_then(|configs| configs.value("consumer.assignment.interval.ms")?.parse().ok());
-        let interval = own.map_or(self.settings.consumer.assignment_interval, Duration::from_millis);
-        let last = self.group.assignment_timestamp;
-        match u64::try_from(self.step.now.wall.0 - last) {
-            Ok(age) if last != 0 => interval.saturating_sub(Duration::from_millis(age)),
-            // There was no assignment yet, or the clock was set back, which must not delay the next assignment.
-            _ => Duration::ZERO,
-        }
+        let configs = GroupConfigs::of(self.step.image, &self.group.id);
+        let interval = configs.duration("consumer.assignment.interval.ms", self.settings.consumer.assignment_interval);
+        time_until_assignment(self.group.assignment_timestamp, interval, self.step.now.wall)
     }
 
     fn assign(&mut self) {
@@ -86,9 +82,7 @@ impl ConsumerGroupContext<'_, '_> {
         let (group, generation) = (Arc::clone(&self.group.id), value.assignment_epoch);
         self.apply(Record::ConsumerGroupTargetAssignmentMetadata { group, value: Some(value) });
         self.note(GroupEvent::Assigned { generation, assigning: Duration::ZERO });
-        let began = self.step.now.monotonic;
-        self.group.volatile.reconciling =
-            Some(ReconciliationProgress { epoch: generation, began, completions: 0, noted: false });
+        self.group.volatile.reconciling = Some(ReconciliationProgress::begin(generation, self.step.now.monotonic));
     }
 
     /// Returns the members that get another target assignment by `assignor`, with their new partitions.

@@ -7,6 +7,7 @@ use std::time::Duration;
 use metadata::LogEnd;
 use record::TopicId;
 
+use super::assignment_progress::ReconciliationProgress;
 use super::consumer_group_error::ConsumerGroupError;
 use super::consumer_member::ConsumerGroupMember;
 use crate::records::{Partitions, ResolvedRegularExpression};
@@ -64,20 +65,6 @@ pub(crate) struct InMemoryGroupState {
     /// The hash of the subscribed topics, with the end of the metadata log for which it was computed; `None` if it must
     /// be computed again.
     pub(crate) hash: Option<(LogEnd, i64)>,
-}
-
-/// The progress of a group's members towards one target assignment, from its beginning until all have reached it.
-#[derive(Debug)]
-pub(crate) struct ReconciliationProgress {
-    /// The group epoch of the target assignment that the members move to.
-    pub(crate) epoch: i32,
-    /// The monotonic time at which the target assignment was computed; after a restart, the time at which the first
-    /// member reached it.
-    pub(crate) began: Duration,
-    /// The number of times that a member reached its target assignment.
-    pub(crate) completions: usize,
-    /// `true` if the group's history already contains the event that all members have reached this target assignment.
-    pub(crate) noted: bool,
 }
 
 impl ConsumerGroup {
