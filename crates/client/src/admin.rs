@@ -32,7 +32,10 @@ use wire::messages::list_offsets::{
 pub use acls::{AccessDecision, AccessQuestion};
 pub use configs::{Config, ConfigOrigin, ConfigResource};
 pub use delete_records::DeleteBefore;
-pub use groups::{GroupDescription, GroupHappening, GroupListing, GroupMember, MemberToRemove, PartitionLag};
+pub use groups::{
+    AnyGroup, GroupDescription, GroupHappening, GroupListing, GroupMember, MemberToRemove, PartitionLag,
+    SharePartitionLag, StreamsApplication, StreamsMember, StreamsTask, Subtopology,
+};
 pub use log_sizes::{CachedLog, LogDescription, LogReads};
 pub use node_status::{NodeDescription, NodeStatus, OverriddenSetting};
 pub use nodes::RegisteredBroker;

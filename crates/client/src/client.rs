@@ -354,6 +354,11 @@ impl Client {
 
     /// Returns the names of topics by their ids. Ids that the broker does not know are left out.
     pub(crate) async fn topic_names(&self, ids: &[TopicId]) -> Result<Vec<(TopicId, String)>, RequestError> {
+        Ok(self.topics_by_id(ids).await?.into_iter().map(|topic| (topic.id, topic.name)).collect())
+    }
+
+    /// Requests the metadata of topics by their ids. Ids that the broker does not know are left out.
+    pub(crate) async fn topics_by_id(&self, ids: &[TopicId]) -> Result<Vec<Topic>, RequestError> {
         let by_id = |&topic_id| MetadataRequestTopic { topic_id, name: None };
         let request = MetadataRequest {
             topics: Some(ids.iter().map(by_id).collect()),
@@ -363,10 +368,10 @@ impl Client {
         let frame = self.call_any(&request).await?;
         let answered = metadata::read(&frame.read::<MetadataResponse<'_>>()?)?;
         self.remember(&answered);
-        Ok(answered.topics.into_iter().filter_map(|(name, topic)| Some((topic.ok()?.id, name))).collect())
+        Ok(answered.topics.into_iter().filter_map(|(_, topic)| topic.ok()).collect())
     }
 
-    fn address_of(&self, id: BrokerId) -> Result<Address, ConnectError> {
+    pub(crate) fn address_of(&self, id: BrokerId) -> Result<Address, ConnectError> {
         self.known().brokers.get(&id).cloned().ok_or(ConnectError::UnknownBroker { id: id.0 })
     }
 

@@ -7,12 +7,13 @@ mod aborted_transactions;
 mod background_task_result;
 mod background_tasks;
 mod config;
-mod decode;
+pub(crate) mod decode;
 mod fetch;
 mod fetch_session;
 mod offset_lookup;
 mod partition_reader;
 mod record;
+pub(crate) mod retries;
 mod truncation_detection;
 
 use std::collections::{HashMap, HashSet, VecDeque};

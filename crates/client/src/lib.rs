@@ -20,7 +20,7 @@
 //! # }
 //! ```
 //!
-//! [`Client::transactional_producer`] writes in transactions.
+//! [`Client::transactional_producer`] writes in transactions, and [`Client::share_consumer`] reads topics as a queue.
 //!
 //! A [`Client`] holds the metadata of the cluster and up to two connections per broker: one for pipelined requests, and
 //! one on which consumers wait for records. [`Admin`], [`Producer`], [`Consumer`] and [`GroupConsumer`] share them. All
@@ -29,8 +29,8 @@
 //! [`Client::connect_tls`] encrypts all connections, and [`Client::connect_as`] also logs in. Only [`Tls::read`] and
 //! [`Sasl::token_file`] read files, and the library never starts a runtime.
 //!
-//! In the source, `admin/`, `producer/`, `consumer/`, `group/` and `transactions/` each hold one of these parts.
-//! `coordinator/` has the requests to coordinators, which several of them send.
+//! In the source, `admin/`, `producer/`, `consumer/`, `group/`, `share/` and `transactions/` each hold one of these
+//! parts. `coordinator/` has the requests to coordinators, which several of them send.
 
 /// The manual `docs/client.md`, included so that its examples are compiled as doc tests.
 #[cfg(doctest)]
@@ -49,17 +49,19 @@ mod isolation_level;
 mod metadata;
 mod mutex_poison_recovery;
 mod producer;
+mod share;
 mod topic_partition;
 mod transactions;
 
 #[doc(inline)]
 pub use access::{Acl, AclFilter, Operation, Pattern, PatternFilter, Permission, ResourceType};
 pub use admin::{
-    AccessDecision, AccessQuestion, Admin, CachedLog, Config, ConfigOrigin, ConfigResource, ConfigSource, CreatedTopic,
-    DeleteBefore, Follower, GroupDescription, GroupHappening, GroupListing, GroupMember, LogCompaction, LogDescription,
-    LogReads, MemberToRemove, NewTopic, NodeDescription, NodeStatus, OffsetFound, OffsetSpec, OpenTransaction,
-    OverriddenSetting, PartitionLag, Quorum, QuorumReplica, QuotaOwner, Quotas, Reassignment, RegisteredBroker,
-    Replica, ScramCredentialInfo, ScramUser, TopicConfig, TransactionDescription, TransactionListing,
+    AccessDecision, AccessQuestion, Admin, AnyGroup, CachedLog, Config, ConfigOrigin, ConfigResource, ConfigSource,
+    CreatedTopic, DeleteBefore, Follower, GroupDescription, GroupHappening, GroupListing, GroupMember, LogCompaction,
+    LogDescription, LogReads, MemberToRemove, NewTopic, NodeDescription, NodeStatus, OffsetFound, OffsetSpec,
+    OpenTransaction, OverriddenSetting, PartitionLag, Quorum, QuorumReplica, QuotaOwner, Quotas, Reassignment,
+    RegisteredBroker, Replica, ScramCredentialInfo, ScramUser, SharePartitionLag, StreamsApplication, StreamsMember,
+    StreamsTask, Subtopology, TopicConfig, TransactionDescription, TransactionListing,
 };
 pub use client::{Client, ClientError};
 pub use config::ClientConfig;
@@ -78,6 +80,7 @@ pub use producer::{
 pub use record::{BrokerId, Compression, Header, LeaderEpoch, Offset, PartitionIndex, Timestamp, TopicId};
 #[doc(inline)]
 pub use sasl::{Mechanism, Password, ScramHash};
+pub use share::{Acknowledgement, ShareConfig, ShareConsumer, ShareRecord};
 pub use topic_partition::TopicPartition;
 pub use transactions::{Transaction, TransactionConfig, TransactionError, TransactionalProducer};
 pub use wire::ErrorCode;

@@ -43,7 +43,7 @@ impl Admin {
     ) -> Result<Vec<String>, RequestError> {
         let mut unauthorized = Vec::new();
         for &group in groups {
-            if self.describe_group(group, true).await?.is_ok_and(|(_, authorized)| lacks(authorized, operation)) {
+            if self.describe_any_group(group, true).await?.is_ok_and(|(_, authorized)| lacks(authorized, operation)) {
                 unauthorized.push(group.to_owned());
             }
         }

@@ -1,7 +1,10 @@
 //! Administration of groups, their members and their committed offsets.
 
+mod any_type;
 mod describe;
 mod lag;
+mod share;
+mod streams;
 
 use std::collections::BTreeMap;
 
@@ -20,8 +23,11 @@ use crate::coordinator::{
 };
 use crate::{Broker, CommittedOffset, ErrorCode, Outcomes, Refusal, RequestError, TopicPartition};
 
+pub use any_type::AnyGroup;
 pub use describe::{GroupDescription, GroupMember};
 pub use lag::PartitionLag;
+pub use share::SharePartitionLag;
+pub use streams::{StreamsApplication, StreamsMember, StreamsTask, Subtopology};
 
 /// A group as [`Admin::list_groups`] returns it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -32,7 +38,7 @@ pub struct GroupListing {
     pub protocol_type: String,
     /// The state of the group, such as `Stable`; empty if the broker is older than KIP-518.
     pub state: String,
-    /// The type of the group, such as `Classic` or `Consumer`; empty if the broker is older than KIP-848.
+    /// The type of the group, such as `Classic`, `Consumer`, `Share` or `Streams`, in any case; empty if the broker is older than KIP-848.
     pub group_type: String,
 }
 

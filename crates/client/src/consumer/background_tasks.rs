@@ -40,7 +40,8 @@ impl Consumer {
 
     /// Returns the next time at which a retry or a refresh of the metadata is due.
     fn wake(&self, now: Instant) -> Instant {
-        let paused = self.partitions.iter().filter(|reader| reader.is_wanted()).filter_map(PartitionReader::not_before);
+        let paused =
+            self.partitions.iter().filter(|reader| reader.is_wanted()).filter_map(|reader| reader.retries.not_before());
         let next = paused.filter(|not_before| *not_before > now).min();
         next.unwrap_or(now + LOOK_AGAIN).min(self.refresh)
     }
@@ -103,7 +104,7 @@ impl Consumer {
         let client: &Client = &self.client;
         let mut is_over = !error.is_retriable();
         for reader in self.partitions.iter_mut().filter(|reader| tokens.contains(&reader.token)) {
-            is_over |= reader.fail(now, patience, |tries| client.next_pause(tries));
+            is_over |= reader.retries.fail(now, patience, |tries| client.next_pause(tries));
             // The next metadata request, which retries, shows whether the topic still exists.
             client.forget_topic(&reader.topic);
         }

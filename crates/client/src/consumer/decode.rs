@@ -10,12 +10,12 @@ use super::{ConsumerRecord, Damage};
 
 /// The offsets of the records that a consumer wants from a batch.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct WantedOffsetRange {
+pub(crate) struct WantedOffsetRange {
     /// The offset of the first wanted record.
-    pub(super) from: Offset,
+    pub(crate) from: Offset,
     /// The offset after the last wanted record; `None` without a limit.
-    pub(super) end: Option<Offset>,
-    pub(super) check_crc: bool,
+    pub(crate) end: Option<Offset>,
+    pub(crate) check_crc: bool,
 }
 
 impl WantedOffsetRange {
@@ -26,7 +26,7 @@ impl WantedOffsetRange {
 
 /// Decodes `batch` and appends those of its records whose offsets are in `span` to `out`. Appends nothing if a record
 /// is damaged.
-pub(super) fn decode_batch(
+pub(crate) fn decode_batch(
     batch: &Batch<'_>,
     span: WantedOffsetRange,
     (topic, partition): (&Arc<str>, PartitionIndex),

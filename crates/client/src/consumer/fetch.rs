@@ -170,10 +170,10 @@ impl Consumer {
     /// Handles the errors of partitions in a Fetch response, and ends the retries of partitions without an error.
     /// Returns the first error that the caller must see.
     fn handle(&mut self, wanted: &[PartitionFetchParams], refused: Vec<PartitionFetchError>) -> Result<(), PollError> {
-        for reader in self.partitions.iter_mut().filter(|reader| reader.not_before().is_some()) {
+        for reader in self.partitions.iter_mut().filter(|reader| reader.retries.not_before().is_some()) {
             let is_it = wanted.iter().any(|wanted| wanted.token == reader.token);
             if is_it && refused.iter().all(|refused| refused.token != reader.token) {
-                reader.succeed();
+                reader.retries.succeed();
             }
         }
         let mut first_error = Ok(());

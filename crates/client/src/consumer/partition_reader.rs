@@ -2,7 +2,6 @@
 
 use std::collections::VecDeque;
 use std::sync::Arc;
-use std::time::Duration;
 
 use bytes::Bytes;
 use record::{Batch, LeaderEpoch, Offset, PartitionIndex, TopicId, batches};
@@ -10,6 +9,7 @@ use tokio::time::Instant;
 
 use super::aborted_transactions::AbortedTransactions;
 use super::decode::{WantedOffsetRange, decode_batch};
+use super::retries::Retries;
 use super::{ConsumerRecord, Damage};
 use crate::{BrokerId, Partition, Topic, TopicPartition};
 
@@ -43,15 +43,8 @@ pub(super) struct PartitionReader {
     arrived: VecDeque<FetchedBatches>,
     /// `true` while an offset is being looked up or checked without which the reader cannot go on.
     pub(super) busy: bool,
-    /// The temporary errors of the partition since its last success; `None` if there were none.
-    failing: Option<RetryBackoff>,
-}
-
-/// A series of temporary errors of one partition, without a success between them.
-struct RetryBackoff {
-    since: Instant,
-    tries: u32,
-    not_before: Instant,
+    /// The temporary errors of the partition since its last success.
+    pub(super) retries: Retries,
 }
 
 /// The fetched batches of one response for a partition, not decoded yet.
@@ -76,7 +69,7 @@ impl PartitionReader {
             last_epoch: LeaderEpoch::NONE,
             arrived: VecDeque::new(),
             busy: false,
-            failing: None,
+            retries: Retries::default(),
         }
     }
 
@@ -108,7 +101,7 @@ impl PartitionReader {
     /// Returns whether a request for the partition may be sent now: further records are wanted, no offset is being
     /// looked up or checked, and the pause after an error has passed.
     pub(super) fn may_be_asked(&self, now: Instant) -> bool {
-        self.is_wanted() && !self.busy && self.not_before().is_none_or(|not_before| not_before <= now)
+        self.is_wanted() && !self.busy && self.retries.not_before().is_none_or(|not_before| not_before <= now)
     }
 
     /// Returns the reader's partition in the metadata `topic`; `None` if it has no leader there, or an earlier one than
@@ -126,29 +119,6 @@ impl PartitionReader {
     /// begun to check the next leader, because that check covers only the records up to then.
     pub(super) fn awaits(&self, epoch: LeaderEpoch) -> bool {
         !self.busy && epoch == self.leader_epoch
-    }
-
-    /// Returns the earliest time for the next request after an error; `None` without an error.
-    pub(super) fn not_before(&self) -> Option<Instant> {
-        self.failing.as_ref().map(|failing| failing.not_before)
-    }
-
-    /// Records an error and delays the next request. `pause` gives the delay for the number of earlier errors. Returns
-    /// `true` when there were only errors for `patience`, and again each time that `patience` passes.
-    pub(super) fn fail(&mut self, now: Instant, patience: Duration, pause: impl FnOnce(u32) -> Duration) -> bool {
-        let failing = self.failing.get_or_insert(RetryBackoff { since: now, tries: 0, not_before: now });
-        failing.not_before = now + pause(failing.tries);
-        failing.tries += 1;
-        let is_over = now.duration_since(failing.since) >= patience;
-        if is_over {
-            failing.since = now;
-        }
-        is_over
-    }
-
-    /// Ends the series of errors after a success, so that the next request is not delayed.
-    pub(super) fn succeed(&mut self) {
-        self.failing = None;
     }
 
     /// Returns whether there are fetched batches to decode.

@@ -10,7 +10,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use record::{PartitionIndex, TopicId, Uuid};
+use record::{PartitionIndex, TopicId};
 use tokio::time::{Instant, sleep_until};
 use wire::messages::consumer_group_heartbeat::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, TopicPartitions,
@@ -25,6 +25,7 @@ use super::member_state::{AssignmentChange, MemberState};
 use super::member_state_lock::SharedMemberState;
 use crate::coordinator::error_action::{CoordinatorErrorAction, GroupRequestKind, action_for};
 use crate::coordinator::offsets::{CommitMemberIdentity, CommittedOffset};
+use crate::coordinator::random_member_id;
 use crate::{ErrorCode, Refusal, RequestError, TopicPartition};
 
 /// The member epoch in a heartbeat by which a member joins its group.
@@ -79,8 +80,7 @@ struct HeartbeatResult {
 
 impl ConsumerProtocolMember {
     pub(super) fn new(shared: Arc<SharedMemberState>, config: GroupConfig) -> ConsumerProtocolMember {
-        let client = shared.coordinator.client();
-        let member_id = random_id(client.rng().next_u64(), client.rng().next_u64());
+        let member_id = random_member_id(shared.coordinator.client().rng());
         ConsumerProtocolMember {
             link: CoordinatorConnection::new(Arc::clone(&shared)),
             shared,
@@ -439,18 +439,10 @@ fn millis(duration: Duration) -> i32 {
     i32::try_from(duration.as_millis()).unwrap_or(i32::MAX)
 }
 
-/// Returns a random id (UUID version 4) in Kafka's text form.
-fn random_id(high: u64, low: u64) -> String {
-    let mut bytes = [0; 16];
-    bytes[..8].copy_from_slice(&high.to_be_bytes());
-    bytes[8..].copy_from_slice(&low.to_be_bytes());
-    bytes[6] = bytes[6] & 0x0f | 0x40;
-    bytes[8] = bytes[8] & 0x3f | 0x80;
-    Uuid(bytes).to_string()
-}
-
 #[cfg(test)]
 mod tests {
+    use record::Uuid;
+
     use super::*;
 
     #[test]

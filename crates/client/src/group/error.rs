@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use crate::{ErrorCode, PollError, RequestError, TopicPartition};
 
-/// The error for an operation of a [`GroupConsumer`](crate::GroupConsumer).
+/// The error for an operation of a [`GroupConsumer`](crate::GroupConsumer) or a
+/// [`ShareConsumer`](crate::ShareConsumer).
 #[derive(Debug, thiserror::Error)]
 pub enum GroupError {
     /// Records cannot be read, as with [`Consumer::next`](crate::Consumer::next).

@@ -6,19 +6,19 @@ use tokio::time::Instant;
 
 /// A check whether the caller of a group consumer still asks for records. It remembers the number of calls and the time
 /// when it last found a new call, so that a call itself need not read the clock.
-pub(super) struct PollIntervalWatch {
+pub(crate) struct PollIntervalWatch {
     seen: u64,
     since: Instant,
 }
 
 impl PollIntervalWatch {
-    pub(super) fn new(now: Instant) -> PollIntervalWatch {
+    pub(crate) fn new(now: Instant) -> PollIntervalWatch {
         PollIntervalWatch { seen: 0, since: now }
     }
 
     /// Returns whether the caller has neither asked for records nor waited for them for the time `longest`. `polls` is
     /// the number of its calls so far.
-    pub(super) fn is_overdue(&mut self, polls: u64, is_polling: bool, now: Instant, longest: Duration) -> bool {
+    pub(crate) fn is_overdue(&mut self, polls: u64, is_polling: bool, now: Instant, longest: Duration) -> bool {
         if is_polling || polls != self.seen {
             (self.seen, self.since) = (polls, now);
         }

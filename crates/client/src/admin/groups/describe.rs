@@ -19,7 +19,7 @@ pub struct GroupDescription {
     pub group_id: String,
     /// The broker that coordinates the group.
     pub coordinator: Broker,
-    /// `true` for a group of the consumer protocol (KIP-848), `false` for one of the classic protocol.
+    /// `true` for a group of the consumer protocol (KIP-848), `false` for all others.
     pub is_consumer_group: bool,
     /// The kind of the group's members, such as `consumer` or `connect`; empty if the group has only offsets.
     pub protocol_type: String,
@@ -64,7 +64,8 @@ pub struct GroupMember {
 }
 
 impl Admin {
-    /// Describes groups. Each has a result of its own.
+    /// Describes groups of the classic and the consumer protocol. Each has a result of its own.
+    /// [`Admin::describe_any_groups`] also finds share groups and streams groups.
     ///
     /// # Errors
     /// A broker did not respond.
@@ -78,7 +79,7 @@ impl Admin {
     }
 
     /// Describes a group of either protocol. The number has a bit for each authorized operation, if these are wanted.
-    pub(in crate::admin) async fn describe_group(
+    pub(super) async fn describe_group(
         &self,
         group: &str,
         with_operations: bool,
@@ -144,7 +145,7 @@ fn refused<T>(outcome: Result<T, RequestError>) -> Result<Result<T, Refusal>, Re
     }
 }
 
-fn no_answer(coordinator: &CoordinatorClient) -> Refusal {
+pub(super) fn no_answer(coordinator: &CoordinatorClient) -> Refusal {
     Refusal { subject: coordinator.subject(), code: ErrorCode::UNKNOWN_SERVER_ERROR, message: None }
 }
 
@@ -192,7 +193,7 @@ fn partitions(assignment: &Assignment<'_>) -> Vec<TopicPartition> {
 }
 
 /// Returns the `name` of a topic, or its `id` as text if the topic was deleted and has no name any more.
-fn name_of(name: &str, id: TopicId) -> String {
+pub(super) fn name_of(name: &str, id: TopicId) -> String {
     if name.is_empty() { id.to_string() } else { name.to_owned() }
 }
 

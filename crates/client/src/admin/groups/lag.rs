@@ -46,7 +46,7 @@ impl Admin {
     }
 
     /// Returns the end offsets of those `partitions` that exist and have a leader.
-    async fn ends(
+    pub(super) async fn ends(
         &self,
         partitions: impl Iterator<Item = &TopicPartition>,
     ) -> Result<HashMap<TopicPartition, Offset>, RequestError> {

@@ -1,3 +1,5 @@
+use std::time::Duration;
+
 use record::{BatchBuilder, BatchHeader, Compression, HEADER_LEN, Timestamp};
 
 use super::*;
@@ -91,12 +93,12 @@ fn a_failing_partition_is_delayed_and_reported_once_per_timeout() {
     let (patience, second) = (Duration::from_secs(3), Duration::from_secs(1));
     let pause = |tries: u32| second * (tries + 1);
     assert!(reader.may_be_asked(now));
-    assert!(!reader.fail(now, patience, pause));
+    assert!(!reader.retries.fail(now, patience, pause));
     assert!(!reader.may_be_asked(now) && reader.may_be_asked(now + second));
-    assert!(reader.fail(now + patience, patience, pause), "the retry timeout has passed");
+    assert!(reader.retries.fail(now + patience, patience, pause), "the retry timeout has passed");
     assert!(!reader.may_be_asked(now + patience + second), "each further error makes the pause longer");
-    assert!(!reader.fail(now + patience + second, patience, pause));
-    reader.succeed();
+    assert!(!reader.retries.fail(now + patience + second, patience, pause));
+    reader.retries.succeed();
     assert!(reader.may_be_asked(now));
 }
 

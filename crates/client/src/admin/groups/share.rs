@@ -1,0 +1,181 @@
+//! Administration of share groups (KIP-932): their members, their start offsets and their lag.
+
+use std::collections::BTreeMap;
+
+use net::outgoing::ResponseFrame;
+use record::{Offset, PartitionIndex};
+use wire::messages::alter_share_group_offsets::{
+    AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsRequestPartition, AlterShareGroupOffsetsRequestTopic,
+    AlterShareGroupOffsetsResponse,
+};
+use wire::messages::delete_share_group_offsets::{
+    DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsRequestTopic, DeleteShareGroupOffsetsResponse,
+};
+use wire::messages::describe_share_group_offsets::{
+    DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequestGroup, DescribeShareGroupOffsetsResponse,
+};
+use wire::messages::share_group_describe::{Member, ShareGroupDescribeRequest, ShareGroupDescribeResponse};
+
+use super::describe::{GroupDescription, GroupMember, name_of, no_answer};
+use crate::{Admin, Outcomes, Refusal, RequestError, TopicPartition};
+
+/// The progress of a share group in one partition.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SharePartitionLag {
+    /// The partition that the offsets belong to.
+    pub partition: TopicPartition,
+    /// The stored start offset, below which all records are finished; `None` if none is stored or it cannot be read.
+    pub start: Option<Offset>,
+    /// The offset that the next record will get; `None` if the partition has no leader.
+    pub end: Option<Offset>,
+    /// The number of records that wait or are acquired (KIP-1226); `None` if the broker does not know it.
+    pub lag: Option<i64>,
+}
+
+impl Admin {
+    /// Describes a share group. The number has a bit for each authorized operation, if these are wanted.
+    pub(super) async fn describe_share_group(
+        &self,
+        group: &str,
+        include_authorized_operations: bool,
+    ) -> Result<(GroupDescription, i32), RequestError> {
+        let coordinator = self.coordinator(group);
+        let at = coordinator.settled().await?;
+        let request = ShareGroupDescribeRequest { group_ids: vec![group].into(), include_authorized_operations };
+        let read = |frame: &ResponseFrame| {
+            let response = frame.read::<ShareGroupDescribeResponse<'_>>()?;
+            let described = response.groups.iter().next().ok_or_else(|| no_answer(&coordinator))?;
+            Refusal::check_with(described.error_code, described.error_message, || coordinator.subject())?;
+            let description = GroupDescription {
+                group_id: group.to_owned(),
+                coordinator: at.clone(),
+                is_consumer_group: false,
+                protocol_type: "share".to_owned(),
+                state: described.group_state.to_owned(),
+                assignor: described.assignor_name.to_owned(),
+                epoch: Some(described.group_epoch),
+                assignment_epoch: Some(described.assignment_epoch),
+                members: described.members.iter().map(|member| share_member(&member)).collect(),
+            };
+            Ok((description, described.authorized_operations))
+        };
+        coordinator.ask(i16::MAX, &request, read).await
+    }
+
+    /// Returns the start offset, the end and the lag of each partition that a share group has read or was assigned,
+    /// sorted by partition. A group that does not exist has no partitions.
+    ///
+    /// # Errors
+    /// A broker refused or did not respond.
+    pub async fn share_group_lag(&self, group: &str) -> Result<Vec<SharePartitionLag>, RequestError> {
+        let coordinator = self.coordinator(group);
+        let of_group = DescribeShareGroupOffsetsRequestGroup { group_id: group, topics: None };
+        let request = DescribeShareGroupOffsetsRequest { groups: vec![of_group].into() };
+        let read = |frame: &ResponseFrame| {
+            let response = frame.read::<DescribeShareGroupOffsetsResponse<'_>>()?;
+            let described = response.groups.iter().next().ok_or_else(|| no_answer(&coordinator))?;
+            Refusal::check_with(described.error_code, described.error_message, || coordinator.subject())?;
+            let mut lags = Vec::new();
+            for topic in &described.topics {
+                lags.extend(topic.partitions.iter().map(|found| {
+                    let known = |number: i64| (found.error_code.is_none() && number >= 0).then_some(number);
+                    let partition = named(topic.topic_name, found.partition_index);
+                    let (start, lag) = (known(found.start_offset).map(Offset), known(found.lag));
+                    SharePartitionLag { partition, start, end: None, lag }
+                }));
+            }
+            Ok(lags)
+        };
+        let mut lags = coordinator.ask(i16::MAX, &request, read).await?;
+        lags.sort_by(|a, b| a.partition.cmp(&b.partition));
+        let ends = self.ends(lags.iter().map(|lag| &lag.partition)).await?;
+        lags.iter_mut().for_each(|lag| lag.end = ends.get(&lag.partition).copied());
+        Ok(lags)
+    }
+
+    /// Sets the start offsets of a share group without members, and creates the group if it does not exist. All records
+    /// from these offsets on are delivered anew, with a delivery count of 1. Each partition has a result of its own.
+    ///
+    /// # Errors
+    /// The broker refused or did not respond. It refuses with NON_EMPTY_GROUP while the group has members. Without a
+    /// response the offsets may have been stored.
+    pub async fn alter_share_group_offsets(
+        &self,
+        group: &str,
+        offsets: &BTreeMap<TopicPartition, Offset>,
+    ) -> Result<Outcomes<TopicPartition, ()>, RequestError> {
+        let coordinator = self.coordinator(group);
+        let offsets: Vec<(&TopicPartition, &Offset)> = offsets.iter().collect();
+        let topics = offsets.chunk_by(|a, b| a.0.topic == b.0.topic).map(|of_topic| {
+            let partitions = of_topic.iter().map(|(partition, start)| AlterShareGroupOffsetsRequestPartition {
+                partition_index: partition.partition.0,
+                start_offset: start.0,
+            });
+            AlterShareGroupOffsetsRequestTopic { topic_name: &of_topic[0].0.topic, partitions: partitions.collect() }
+        });
+        let request = AlterShareGroupOffsetsRequest { group_id: group, topics: topics.collect() };
+        let read = |frame: &ResponseFrame| {
+            let response = frame.read::<AlterShareGroupOffsetsResponse<'_>>()?;
+            Refusal::check_with(response.error_code, response.error_message, || coordinator.subject())?;
+            let mut outcomes = Vec::new();
+            for topic in &response.responses {
+                outcomes.extend(topic.partitions.iter().map(|result| {
+                    let partition = named(topic.topic_name, result.partition_index);
+                    let outcome =
+                        Refusal::check_with(result.error_code, result.error_message, || partition.to_string());
+                    (partition, outcome)
+                }));
+            }
+            Ok(outcomes)
+        };
+        coordinator.ask(i16::MAX, &request, read).await
+    }
+
+    /// Makes a share group without members forget its progress in `topics`, so that `share.auto.offset.reset` applies
+    /// again. Each topic has a result of its own.
+    ///
+    /// # Errors
+    /// The broker refused or did not respond. Without a response some offsets may have been deleted.
+    pub async fn delete_share_group_offsets(
+        &self,
+        group: &str,
+        topics: &[&str],
+    ) -> Result<Outcomes<String, ()>, RequestError> {
+        let coordinator = self.coordinator(group);
+        let topics = topics.iter().map(|&topic_name| DeleteShareGroupOffsetsRequestTopic { topic_name });
+        let request = DeleteShareGroupOffsetsRequest { group_id: group, topics: topics.collect() };
+        let read = |frame: &ResponseFrame| {
+            let response = frame.read::<DeleteShareGroupOffsetsResponse<'_>>()?;
+            Refusal::check_with(response.error_code, response.error_message, || coordinator.subject())?;
+            let outcomes = response.responses.iter().map(|result| {
+                let subject = || format!("topic `{}`", result.topic_name);
+                (result.topic_name.to_owned(), Refusal::check_with(result.error_code, result.error_message, subject))
+            });
+            Ok(outcomes.collect())
+        };
+        coordinator.ask(i16::MAX, &request, read).await
+    }
+}
+
+fn named(topic: &str, partition: i32) -> TopicPartition {
+    TopicPartition { topic: topic.to_owned(), partition: PartitionIndex(partition) }
+}
+
+fn share_member(member: &Member<'_>) -> GroupMember {
+    let mut assigned = Vec::new();
+    for topic in &member.assignment.topic_partitions {
+        let name = name_of(topic.topic_name, topic.topic_id);
+        assigned.extend(topic.partitions.iter().map(|partition| named(&name, partition)));
+    }
+    assigned.sort();
+    GroupMember {
+        member_id: member.member_id.to_owned(),
+        rack: member.rack_id.map(str::to_owned),
+        client_id: member.client_id.to_owned(),
+        host: member.client_host.to_owned(),
+        epoch: Some(member.member_epoch),
+        topics: member.subscribed_topic_names.iter().map(str::to_owned).collect(),
+        assigned,
+        ..GroupMember::default()
+    }
+}
