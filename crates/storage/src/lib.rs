@@ -92,6 +92,7 @@ pub use log_dir_move::{FutureLog, LogDirMoveResult};
 pub use log_position::{AtomicLogPosition, LogPosition};
 pub use producers::{ActiveProducer, SequenceError};
 pub use read_error::ReadError;
+pub use reader::batch_listing::{BatchListing, ListedBatch};
 pub use reader::page_cache_residency::PageCacheResidency;
 pub use reader::{LogReader, ReadOptions};
 pub use recovery::OpenError;

@@ -2,9 +2,11 @@
 //!
 //! Any number of [`LogReader`]s read a log without a lock. Reads by offset use only the index and the batch headers.
 //! `timestamp_lookup` finds records by time, `aborted_transactions` those that consumers of committed records skip, and
-//! `page_cache_residency` reports which part of the log is in the page cache.
+//! `batch_listing` the batches for share groups. `page_cache_residency` reports which part of the log is in the page
+//! cache.
 
 pub(crate) mod aborted_transactions;
+pub(crate) mod batch_listing;
 pub(crate) mod page_cache_residency;
 pub(crate) mod timestamp_lookup;
 

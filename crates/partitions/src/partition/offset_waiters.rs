@@ -6,6 +6,7 @@
 
 use std::sync::atomic::{AtomicI64, Ordering, fence};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::task::Waker;
 
 use net::wake::Wake;
 use record::Offset;
@@ -48,6 +49,8 @@ enum OffsetWaiterTarget {
     Request(Wake),
     /// The changed partitions of a fetching client, and the number by which the client knows this partition.
     Client(Arc<ChangedPartitions>, u32),
+    /// A listener that chooses the request to wake, on the thread that has raised the end.
+    Listener(Waker),
 }
 
 impl RegisteredOffsetWaiters {
@@ -67,6 +70,7 @@ impl OffsetWaiterTarget {
         match self {
             OffsetWaiterTarget::Request(wake) => wake.wake(),
             OffsetWaiterTarget::Client(changes, number) => changes.add(number, PartitionChangeKind::Any),
+            OffsetWaiterTarget::Listener(listener) => listener.wake(),
         }
     }
 }
@@ -94,6 +98,13 @@ impl Waiters {
     /// before.
     pub fn register_client(&self, beyond: Offset, changes: &Arc<ChangedPartitions>, number: u32) -> OffsetWaiterId {
         self.add(beyond, OffsetWaiterTarget::Client(Arc::clone(changes), number))
+    }
+
+    /// Registers a `listener` that is woken once, when the end of the log that these waiters watch passes `beyond`. It
+    /// runs under the lock of the waiters, so it must not register or withdraw anything. The caller must read that end
+    /// again after this, because it may have risen before.
+    pub fn register_listener(&self, beyond: Offset, listener: Waker) -> OffsetWaiterId {
+        self.add(beyond, OffsetWaiterTarget::Listener(listener))
     }
 
     fn add(&self, beyond: Offset, target: OffsetWaiterTarget) -> OffsetWaiterId {

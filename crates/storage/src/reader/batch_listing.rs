@@ -1,0 +1,140 @@
+//! Lists the batches of a range of offsets by their headers, for readers that must know which records they send: the
+//! leaders of share partitions (KIP-932).
+
+use std::ops::Range;
+
+use host::FileSlice;
+use record::{BatchHeader, Offset};
+
+use super::{LogReader, ReadOptions};
+use crate::log_position::LogPosition;
+use crate::read_error::{BatchHeaderScanError, ReadError};
+use crate::segment::header_scan::BatchHeaderScan;
+
+/// The largest number of batches in a listing, which bounds its memory and the time that it takes.
+const BATCHES_MAX: usize = 4096;
+
+/// Whole batches that follow each other in one segment.
+#[derive(Clone, Debug)]
+pub struct BatchListing {
+    /// The offsets that the listing covers. Those in no batch have no records.
+    pub offsets: Range<Offset>,
+    /// The batches, in the order of the log. The first one may begin below `offsets`.
+    pub batches: Vec<ListedBatch>,
+    /// The base offset of the segment, and a range of its file; `None` without batches.
+    source: Option<(Offset, FileSlice)>,
+}
+
+/// One batch of a [`BatchListing`].
+#[derive(Clone, Debug)]
+pub struct ListedBatch {
+    /// The header of the batch.
+    pub header: BatchHeader,
+    /// The offsets of the batch. They never overlap those of the next batch, even if the disk has changed the header.
+    pub offsets: Range<Offset>,
+    /// `true` if the batch has records of an aborted transaction, and the listing was asked to find those.
+    pub is_aborted: bool,
+    position: u32,
+}
+
+impl BatchListing {
+    /// Returns the size of all listed batches in bytes.
+    pub fn bytes(&self) -> u32 {
+        self.batches.first().zip(self.batches.last()).map_or(0, |(first, last)| last.end() - first.position)
+    }
+
+    /// Returns the file range of the batches with these indexes; `None` if there are none.
+    pub fn slice(&self, indexes: Range<usize>) -> Option<FileSlice> {
+        let (batches, (_, listed)) = (self.batches.get(indexes)?, self.source.as_ref()?);
+        let (position, end) = (batches.first()?.position, batches.last()?.end());
+        Some(FileSlice { position: position.into(), len: end - position, ..listed.clone() })
+    }
+
+    /// Returns the position of the batch with this index, as a hint for a later read.
+    pub fn position(&self, index: usize) -> Option<LogPosition> {
+        let (batch, (segment, _)) = (self.batches.get(index)?, self.source.as_ref()?);
+        Some(LogPosition { offset: batch.offsets.start, segment: *segment, position: batch.position })
+    }
+}
+
+impl ListedBatch {
+    fn end(&self) -> u32 {
+        self.position + self.header.total_len() as u32
+    }
+}
+
+impl LogReader {
+    /// Lists the batches that hold `offsets`, up to `options.upper`. The listing ends earlier at the end of a segment
+    /// and at `options.max_bytes`, but it has at least one batch if there is one. With `finds_aborted` it marks the
+    /// batches of aborted transactions; `options.upper` must then not be above the last stable offset.
+    ///
+    /// # Errors
+    /// Those of [`LogReader::read`].
+    pub fn list_batches(
+        &self,
+        offsets: Range<Offset>,
+        options: ReadOptions,
+        finds_aborted: bool,
+    ) -> Result<BatchListing, ReadError> {
+        let (from, upper) = (offsets.start, self.within_end(options.upper));
+        // One list serves all searches: a position means nothing in a segment that a compaction has written since.
+        let list = self.shared.segments.load();
+        let Some((start, slice)) = self.read_among(&list, from, ReadOptions { at_least_one_batch: true, ..options })?
+        else {
+            return Ok(BatchListing { offsets: from..from.max(upper.offset), batches: Vec::new(), source: None });
+        };
+        let segment = &list.from(start.segment)[0];
+        let scan = segment.scan_with(start.position, segment.bytes_before(upper), options.mode);
+        let mut batches = list_from(scan, start.position + slice.len, offsets.end, upper.offset)
+            .map_err(|error| segment.scan_error(error))?;
+        let until = batches.last().map_or(from, |last| last.offsets.end);
+        if finds_aborted && batches.iter().any(|batch| has_transactional_records(&batch.header)) {
+            let aborted = self.aborted_in(&list, start.segment, &(start.offset..until), options.mode)?;
+            for batch in batches.iter_mut().filter(|batch| has_transactional_records(&batch.header)) {
+                let BatchHeader { producer_id, base_offset, .. } = batch.header;
+                batch.is_aborted = aborted.iter().any(|aborted| {
+                    aborted.producer_id == producer_id
+                        && (aborted.first_offset..aborted.last_offset).contains(&base_offset)
+                });
+            }
+        }
+        Ok(BatchListing { offsets: from..until, batches, source: Some((start.segment, slice)) })
+    }
+}
+
+/// Returns the batches of `scan` up to the one that reaches the offset `until`, as far as they end at or before the
+/// position `end`. No batch has offsets from `upper` on.
+fn list_from(
+    mut scan: BatchHeaderScan<'_>,
+    end: u32,
+    until: Offset,
+    upper: Offset,
+) -> Result<Vec<ListedBatch>, BatchHeaderScanError> {
+    let mut batches: Vec<ListedBatch> = Vec::new();
+    loop {
+        let located = match scan.next() {
+            Ok(Some(located)) => located,
+            Err(error) if batches.is_empty() => return Err(error),
+            // The next listing begins here, and meets the error again.
+            Ok(None) | Err(_) => return Ok(batches),
+        };
+        let (header, is_full) = (located.header, batches.len() == BATCHES_MAX);
+        if let Some(previous) = batches.last_mut() {
+            previous.offsets.end = previous.offsets.end.min(header.base_offset);
+            if previous.offsets.end >= until || located.end() > end || is_full {
+                return Ok(batches);
+            }
+        }
+        let offsets = header.base_offset..header.next_offset().min(upper);
+        batches.push(ListedBatch { header, offsets, is_aborted: false, position: located.position });
+        // A batch with more offsets than records is compacted or damaged. The next header tells where it ends.
+        if header.next_offset() >= until && header.next_offset() - header.base_offset == i64::from(header.record_count)
+        {
+            return Ok(batches);
+        }
+    }
+}
+
+fn has_transactional_records(header: &BatchHeader) -> bool {
+    header.attributes.is_transactional() && !header.attributes.is_control()
+}
