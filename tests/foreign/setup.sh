@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # Installs what the end-to-end tests need besides Rust. target/foreign gets the Python clients (python), Apache Kafka's
 # tools and clients (kafka), our Java programs that use them (java), kafkajs (node), and our Go programs with franz-go,
-# kafka-go and Sarama (go, sarama), and Apache Flink with a job of ours (flink-jars, flink). The distribution provides
-# kcat, and the tools that watch and harm a broker. Clients are pinned to versions, most of them by hash. The script
-# keeps what is installed already, so running it again costs next to nothing.
+# kafka-go and Sarama (go, sarama), workers of share groups (share), the brokers of other releases of Kafka
+# (kafka-VERSION), and Apache Flink with a job of ours (flink-jars, flink). The distribution provides kcat, and the
+# tools that watch and harm a broker. Clients are pinned to versions, most of them by hash. The script keeps what is
+# installed already, so running it again costs next to nothing.
 #
 # It needs Debian or Ubuntu, and root or sudo. Elsewhere, first install the packages of `install_packages`.
 # Distributions have old versions of Go and Node.js: if one is missing or too old, both come as wheels from PyPI.
@@ -13,6 +14,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 venv=target/foreign/python
 requirements=tests/foreign/python/requirements.txt
 kafka=target/foreign/kafka
+releases=(3.9.1 4.4.0 ${OTTLA_KAFKA:+"$OTTLA_KAFKA"})
 flink=target/foreign/flink-jars
 toolchains=target/foreign/toolchains
 node=target/foreign/node
@@ -50,7 +52,7 @@ install_packages() {
   done
   python3 -c 'import ensurepip' 2> /dev/null || missing+=(python3-venv)
   command -v javac > /dev/null || missing+=(default-jdk-headless)
-  command -v mvn > /dev/null || { has_jars java "$kafka" && has_jars flink "$flink"; } || missing+=(maven)
+  command -v mvn > /dev/null || has_all_jars || missing+=(maven)
   ((${#missing[@]})) || return 0
   fetch 180 bash -c apt_update
   fetch 300 bash -c 'apt_install "$@"' apt_install "${missing[@]}"
@@ -69,20 +71,31 @@ install_python_client() {
 has_jars() { # DIRECTORY TO
   cmp -s "tests/foreign/$1/pom.xml" "$2/pom.xml"
 }
-install_jars() { # DIRECTORY TO
+has_all_jars() {
+  local version
+  for version in "${releases[@]}"; do has_jars kafka-release "$kafka-$version" || return 1; done
+  has_jars java "$kafka" && has_jars flink "$flink"
+}
+install_jars() { # DIRECTORY TO [MAVEN_OPTION...]
   local pom=tests/foreign/$1/pom.xml to=$2
   if has_jars "$@"; then return 0; fi
   rm -rf "$to"
   # Maven tries its own store of earlier downloads first, without the network.
-  copy_jars "$pom" "$to" -o > /dev/null 2>&1 || fetch 300 bash -c 'copy_jars "$@"' copy_jars "$pom" "$to"
+  copy_jars "$pom" "$to" "${@:3}" -o > /dev/null 2>&1 ||
+    fetch 300 bash -c 'copy_jars "$@"' copy_jars "$pom" "$to" "${@:3}"
   cp "$pom" "$to/pom.xml"
 }
-copy_jars() { # POM TO [-o]
+copy_jars() { # POM TO [MAVEN_OPTION...]
   MAVEN_OPTS="-XX:TieredStopAtLevel=1 ${MAVEN_OPTS-}" mvn "${@:3}" -B -q -f "$1" \
     org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies \
     -DoutputDirectory="$PWD/$2/libs" -DincludeScope=runtime
 }
 export -f copy_jars
+
+install_releases() {
+  local version
+  for version in "${releases[@]}"; do install_jars kafka-release "$kafka-$version" "-Dkafka.version=$version"; done
+}
 
 same_files() { # FROM TO FILE...
   local from=$1 to=$2 file
@@ -93,6 +106,7 @@ same_files() { # FROM TO FILE...
 compile_java() {
   compile java "$kafka" Client.java Tools.java Member.java Counter.java Registry.java
   compile login/java "$kafka" Login.java
+  compile share/java "$kafka" Worker.java
   compile flink "$flink" Sink.java
 }
 compile() { # DIRECTORY JARS FILE...
@@ -164,6 +178,7 @@ install_go_client() {
   build_go tests/foreign/go "$go" client.go lag.go records.go serve.go member.go franz.go segmentio.go transact.go
   build_go tests/foreign/sarama "$sarama" main.go
   build_go tests/foreign/login/go target/foreign/login/go main.go
+  build_go tests/foreign/share/go target/foreign/share/go main.go
 }
 build_go() { # FROM TO FILE...
   local from=$1 to=$2 files=(go.mod go.sum "${@:3}")
@@ -179,7 +194,15 @@ build_go() { # FROM TO FILE...
 install_clients() {
   local pids=() pid status=0
   install_python_client & pids+=($!)
-  (install_jars java "$kafka"; install_jars flink "$flink"; compile_java; archive_classes) & pids+=($!)
+  # Maven runs once at a time, because its store of downloads is not safe for several processes.
+  (
+    install_jars java "$kafka"
+    install_jars flink "$flink"
+    install_releases &
+    compile_java
+    archive_classes
+    wait $!
+  ) & pids+=($!)
   install_node_client & pids+=($!)
   install_go_client & pids+=($!)
   for pid in "${pids[@]}"; do wait "$pid" || status=$?; done
