@@ -5,6 +5,7 @@ mod lookups;
 mod lost_records;
 mod monotonic_offsets;
 mod record_order;
+mod share_groups;
 mod skipped_offsets;
 mod transactions;
 mod unique_offsets;
@@ -22,6 +23,7 @@ pub fn all(history: &mut History, options: &Options) {
     lookups::check(history, options);
     skipped_offsets::check(history);
     transactions::check(history);
+    share_groups::check(history);
     if let Some(limit_ns) = options.progress_within_ns {
         progress(history, limit_ns);
     }

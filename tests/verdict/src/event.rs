@@ -11,7 +11,8 @@
 //! | 40..44 | sequence | | 61 | phase |
 //! | 44..48 | leader epoch | | 62, 63 | flags, version |
 //!
-//! Entries describe records. They follow the invocation of a send, and the response to a poll or a final read.
+//! Entries describe records. They follow the invocation of a send, the response to a poll, an acquisition or a final
+//! read, and each event of an acknowledgement.
 
 /// The length in bytes of an event, which describes a request, a response or a fault in the files that the clients of a
 /// test write.
@@ -70,6 +71,29 @@ pub enum Kind {
     /// Reading the committed `offset` of a group for `partition` at the end of the run; -1 if there is none. `value` is
     /// the number of the group.
     CommittedOffset = 17,
+    /// Acquiring records as a worker of the one share group that reads `partition` (ShareFetch). The request has one
+    /// event, and the response one for each acquired range, with an entry for each record. There `sequence` is the
+    /// delivery count, `aux` the time in ns for which the lock lasts at least, and `leader_epoch` the epoch in which
+    /// the broker led the partition before the request.
+    Acquire = 18,
+    /// Acknowledging records that the worker has acquired in its present share session. `aux` is one of
+    /// [`acknowledge_types`]. The request and the result are both followed by an entry for each record.
+    Acknowledge = 19,
+    /// Ending the worker's share session, by a request or by closing the connection, which releases its records.
+    EndSession = 20,
+    /// Reading the dead letters that stem from `partition`, when its share group has reached the end of the log. Each
+    /// has an entry with the offset of the original record, and with the value [`MARKER`] if it has no copy of it.
+    DeadLetters = 21,
+}
+
+/// Kafka's numbers for the ways in which a worker acknowledges a record (KIP-932).
+pub mod acknowledge_types {
+    /// The worker has processed the record.
+    pub const ACCEPT: i8 = 1;
+    /// The record is to be delivered again.
+    pub const RELEASE: i8 = 2;
+    /// The record can't be processed, and becomes a dead letter.
+    pub const REJECT: i8 = 3;
 }
 
 /// The phase of a recorded operation: its beginning, or its result.
@@ -96,6 +120,10 @@ pub mod flags {
     pub const BAD_CHECKSUM: u8 = 4;
     /// The consumer reads only committed records (`isolation.level=read_committed`).
     pub const READ_COMMITTED: u8 = 8;
+    /// After its response to a worker, the broker still led the partition in the epoch from before the request.
+    pub const SAME_EPOCH: u8 = 16;
+    /// The partition of a final read is compacted, so that any record may be missing.
+    pub const COMPACTED: u8 = 32;
 }
 
 /// The value of an entry that stands for a transaction's marker. Clients that read all records of a partition list the
@@ -129,7 +157,8 @@ pub struct Event {
     /// An additional number of the operation, such as a timestamp. Its meaning depends on the [`Kind`] of the
     /// operation; -1 without one.
     pub aux: i64,
-    /// The sequence number of the first record in a batch of an idempotent producer, else -1.
+    /// The sequence number of the first record in a batch of an idempotent producer, or the delivery count of acquired
+    /// records; else -1.
     pub sequence: i32,
     /// The partition's leader epoch in the response, else -1.
     pub leader_epoch: i32,
@@ -172,7 +201,8 @@ impl Event {
     pub fn entries(&self) -> usize {
         let lists = match self.kind {
             Kind::Send => self.phase == Phase::Invoke,
-            Kind::Poll | Kind::FinalRead => self.phase == Phase::Ok,
+            Kind::Poll | Kind::FinalRead | Kind::Acquire | Kind::DeadLetters => self.phase == Phase::Ok,
+            Kind::Acknowledge => true,
             _ => false,
         };
         if lists { self.count as usize } else { 0 }
@@ -310,6 +340,10 @@ fn kind(byte: u8) -> Option<Kind> {
         Abort,
         TransactionOffsets,
         CommittedOffset,
+        Acquire,
+        Acknowledge,
+        EndSession,
+        DeadLetters,
     ];
     all.into_iter().find(|kind| *kind as u8 == byte)
 }

@@ -4,6 +4,7 @@
 use std::collections::HashMap;
 use std::io;
 
+use crate::deliveries::{Deliveries, ShareSession};
 use crate::event::{Entry, Event, Kind, MARKER, Phase, flags};
 use crate::partition_facts::{
     ACKED, COMMITTED, FINAL, PartitionFacts, PowerCutEra, ReportedOffset, SEEN, SkippedOffsets, TimestampLookup,
@@ -36,6 +37,12 @@ pub struct HistoryCounts {
     pub transactions: u64,
     /// The number of transactions whose commit was confirmed.
     pub committed: u64,
+    /// The number of records that workers of share groups acquired, counting each delivery.
+    pub delivered: u64,
+    /// The number of records whose acceptance was confirmed.
+    pub accepted: u64,
+    /// The number of records that have a dead letter.
+    pub dead_letters: u64,
 }
 
 /// The sends, deletions, faults and responses from all ledgers, and the violations found so far.
@@ -43,6 +50,7 @@ pub struct HistoryCounts {
 pub struct History {
     pub sends: SentRecords,
     pub transactions: Transactions,
+    pub deliveries: Deliveries,
     /// The committed offset of each group (its number) for each partition at the end of the run.
     pub committed_offsets: HashMap<(u64, u32), i64>,
     pub logs: HashMap<u32, PartitionFacts>,
@@ -78,6 +86,7 @@ struct LedgerCursor {
     next: HashMap<u32, i64>,
     /// The number of the transaction that the client has begun last.
     transaction: Option<u32>,
+    session: ShareSession,
 }
 
 impl History {
@@ -139,6 +148,7 @@ impl History {
         };
         self.found.extend(noted.err());
         self.transactions.note(event, &mut reading.transaction);
+        self.found.extend(self.deliveries.note(event, entries, &mut reading.session).err());
         if event.phase == Phase::Invoke {
             reading.invoked = (event.operation, event.time_ns);
         }
@@ -155,6 +165,7 @@ impl History {
             Kind::Kill if event.phase == Phase::Ok => self.counts.faults += 1,
             Kind::Start | Kind::Fault if event.phase == Phase::Ok => self.healed_ns = self.healed_ns.max(event.time_ns),
             Kind::DeleteTopic => self.log(event).topic_deleted = true,
+            Kind::FinalRead if event.has(flags::COMPACTED) => self.log(event).is_compacted = true,
             Kind::DeleteRecords => self.note_deletion(event, reading),
             Kind::CommittedOffset if event.phase == Phase::Ok => {
                 self.committed_offsets.insert((event.value, event.partition), event.offset);
@@ -261,6 +272,7 @@ impl History {
             }
             (Kind::FinalRead, Phase::Ok) if event.has(flags::READ_COMMITTED) => self.note_committed(event, entries),
             (Kind::FinalRead, Phase::Ok) => self.note_final(event, entries, options),
+            (Kind::Acquire | Kind::DeadLetters, Phase::Ok) => self.note_delivered(event, entries),
             _ => {}
         }
     }
@@ -355,6 +367,17 @@ impl History {
         }
     }
 
+    /// Checks the records that a worker of a share group has acquired, or that dead letters have copied.
+    fn note_delivered(&mut self, event: &Event, entries: &[Entry]) {
+        if event.has(flags::READ_COMMITTED) {
+            self.check_committed(event, entries);
+        }
+        let era = self.era(event.incarnation);
+        for entry in entries.iter().filter(|entry| entry.value != MARKER) {
+            self.note_record(event.partition, entry, era, SEEN);
+        }
+    }
+
     /// Stores what a consumer of committed records gets at the end of the run.
     fn note_committed(&mut self, event: &Event, entries: &[Entry]) {
         let era = self.last_era();
@@ -396,17 +419,19 @@ impl History {
     fn note_final(&mut self, event: &Event, entries: &[Entry], options: &Options) {
         let partition = event.partition;
         let (start, mut end) = self.log(event).final_range.unwrap_or((event.offset, event.offset));
+        let is_compacted = self.log(event).is_compacted;
+        let unexplained = |from, to| options.damage.unexplained(partition, from, to).filter(|_| !is_compacted);
         for entry in entries {
             if entry.offset < end {
                 let what = format!("the final read has {} where {end} comes next", entry.offset);
                 self.report(ViolationClass::Gap, partition, end, entry.value, what);
-            } else if let Some(missing) = options.damage.unexplained(partition, end, entry.offset) {
+            } else if let Some(missing) = unexplained(end, entry.offset) {
                 let what = format!("the final read has {} where {missing} comes next", entry.offset);
                 self.report(ViolationClass::Gap, partition, missing, entry.value, what);
             }
             end = entry.offset + 1;
         }
-        if let Some(missing) = options.damage.unexplained(partition, end, event.aux).filter(|_| entries.is_empty()) {
+        if let Some(missing) = unexplained(end, event.aux).filter(|_| entries.is_empty()) {
             self.report(
                 ViolationClass::Gap,
                 partition,

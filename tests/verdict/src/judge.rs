@@ -25,7 +25,8 @@ impl Verdict {
 
 impl fmt::Display for Verdict {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let HistoryCounts { events, sent, acked, read, lost_to_cuts, faults, transactions, committed } = self.counts;
+        let HistoryCounts { events, sent, acked, read, lost_to_cuts, faults, transactions, committed, .. } =
+            self.counts;
         let word = if self.is_valid() { "valid" } else { "INVALID" };
         write!(
             f,
@@ -34,6 +35,10 @@ impl fmt::Display for Verdict {
         )?;
         if transactions > 0 {
             write!(f, ", {committed} of {transactions} transactions committed")?;
+        }
+        let HistoryCounts { delivered, accepted, dead_letters, .. } = self.counts;
+        if delivered > 0 {
+            write!(f, ", {delivered} deliveries, {accepted} records accepted, {dead_letters} dead letters")?;
         }
         writeln!(f)?;
         for (violation, times) in self.found.values() {

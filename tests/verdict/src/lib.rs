@@ -10,6 +10,8 @@
 //!   committed records see all of a transaction or nothing, and only after its client has asked to commit it. So no
 //!   transactions can have read from each other in a circle (G1c), and the order of commits explains what each has
 //!   read.
+//! - The workers of a share group know neither when the broker locked a record for them, nor when the lock ended. The
+//!   checks use only the time in which a worker must have held it, and only the leader epochs that it has verified.
 //!
 //! This crate uses no code of the broker, because a bug in shared code would stay hidden.
 #![allow(
@@ -19,6 +21,7 @@
 )]
 
 mod checks;
+mod deliveries;
 pub mod event;
 mod guarantees;
 mod history;
@@ -30,7 +33,7 @@ mod transactions;
 mod violation;
 mod violation_context;
 
-pub use event::{Entry, Event, Kind, MARKER, Phase, flags};
+pub use event::{Entry, Event, Kind, MARKER, Phase, acknowledge_types, flags};
 pub use guarantees::{Damage, Durability, Options};
 pub use history::HistoryCounts;
 pub use judge::{Verdict, judge};

@@ -87,9 +87,16 @@ pub struct PartitionFacts {
     /// The offsets that responses left out. They may have markers of transactions, or records that are not committed.
     pub skips: Vec<SkippedOffsets>,
     pub topic_deleted: bool,
+    pub is_compacted: bool,
 }
 
 impl PartitionFacts {
+    /// Returns true if compaction or a later log start offset explains that the record at `offset` is missing at the
+    /// end of the run. `offset` is -1 if no client knows it.
+    pub fn may_have_removed(&self, offset: i64) -> bool {
+        self.is_compacted || self.final_range.is_some_and(|(start, _)| offset.max(0) < start)
+    }
+
     /// Stores that the record with the identity `value` was known at `offset` in `era`, a period between two power
     /// cuts. The bits of `how` say whether it was acknowledged, read, or there at the end of the run.
     pub fn note(&mut self, offset: i64, value: u64, era: PowerCutEra, how: u8) {

@@ -68,6 +68,16 @@ pub enum ViolationClass {
     NeverProcessed,
     /// At the end of the run, a transaction still holds back the last stable offset.
     HeldBack,
+    /// Two workers of a share group held one record at the same time, within one leader epoch.
+    HeldTwice,
+    /// The delivery count of a record did not rise from one delivery to the next, within one leader epoch.
+    WrongDeliveryCount,
+    /// A worker got a record although the broker had confirmed its acceptance or its rejection.
+    Redelivered,
+    /// A share group went past a record that no worker has accepted, and that is no dead letter.
+    Unfinished,
+    /// A record is a dead letter although the worker that held it has accepted it.
+    NeedlessDeadLetter,
 }
 
 impl fmt::Display for ViolationClass {

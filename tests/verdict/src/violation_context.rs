@@ -4,7 +4,7 @@
 use std::fmt::Write as _;
 use std::io;
 
-use crate::event::{Entry, Event, Kind, Phase};
+use crate::event::{Entry, Event, Kind, Phase, flags};
 use crate::{Ledger, Violation};
 
 /// The maximum distance between the offset of a violation and the offsets of the events that the verdict prints to
@@ -65,6 +65,13 @@ fn line(event: &Event, entries: &[Entry], violation: &Violation) -> Option<Strin
         event.error,
         event.incarnation
     );
+    if matches!(event.kind, Kind::Acquire | Kind::Acknowledge) {
+        let or_later = if event.has(flags::SAME_EPOCH) { "" } else { " or later" };
+        let _ = write!(text, " epoch {}{or_later}", event.leader_epoch);
+    }
+    if event.kind == Kind::Acquire {
+        let _ = write!(text, " delivery {}", event.sequence);
+    }
     for entry in near {
         let _ = write!(text, " [{}]={:#x}", entry.offset, entry.value);
     }

@@ -5,7 +5,9 @@
 #[allow(dead_code, reason = "each test binary uses a part of the module")]
 mod histories;
 
+use histories::workers::{Epoch::AtLeast, Epoch::Exactly, LOCK_NS};
 use histories::{HistoryBuilder, P, Q, entry, run, v};
+use verdict::acknowledge_types::{ACCEPT, REJECT, RELEASE};
 use verdict::{Damage, Durability, Event, Kind, MARKER, Options, Phase, ViolationClass, flags};
 
 /// A test case: the violation, the options to check with, and a function that makes the history, either invalid
@@ -32,6 +34,9 @@ fn cases() -> Vec<Case> {
     cases.extend(of_answers());
     cases.extend(of_transactions());
     cases.extend(of_processing());
+    cases.extend(of_locks());
+    cases.extend(of_acknowledgements());
+    cases.extend(of_dead_letters());
     cases
 }
 
@@ -431,6 +436,137 @@ fn of_processing() -> Vec<Case> {
     ]
 }
 
+/// Returns histories in which worker 2 has acquired the only record, and worker 3 gets it too.
+fn of_locks() -> Vec<Case> {
+    fn held(h: &mut HistoryBuilder) {
+        h.one_job();
+        h.acquire(2, Exactly(4), 1);
+    }
+    vec![
+        (ViolationClass::HeldTwice, STRICT, |h, bad| {
+            held(h);
+            h.wait(if bad { LOCK_NS / 2 } else { LOCK_NS });
+            h.acquire(3, Exactly(4), 2);
+        }),
+        (ViolationClass::HeldTwice, STRICT, |h, bad| {
+            held(h);
+            h.acquire(3, Exactly(if bad { 4 } else { 5 }), 2);
+        }),
+        (ViolationClass::HeldTwice, STRICT, |h, bad| {
+            held(h);
+            h.acquire(3, if bad { Exactly(4) } else { AtLeast(4) }, 2);
+        }),
+        (ViolationClass::HeldTwice, STRICT, |h, bad| {
+            held(h);
+            h.ask(if bad { 4 } else { 2 }, Kind::EndSession, P, -1, -1);
+            h.acquire(3, Exactly(4), 2);
+        }),
+        // A release may take effect before its response.
+        (ViolationClass::HeldTwice, STRICT, |h, bad| {
+            held(h);
+            if !bad {
+                h.acknowledging(2, RELEASE);
+            }
+            h.acquire(3, Exactly(4), 2);
+            h.acknowledge(2, RELEASE, Phase::Ok, Exactly(4));
+        }),
+        // The lock may have begun long before the response arrived.
+        (ViolationClass::HeldTwice, STRICT, |h, bad| {
+            h.one_job();
+            h.ask(2, Kind::Acquire, P, -1, -1);
+            h.wait(if bad { 0 } else { LOCK_NS });
+            h.acquired(2, Exactly(4), 1);
+            h.acquire(3, Exactly(4), 2);
+        }),
+        (ViolationClass::WrongDeliveryCount, STRICT, |h, bad| {
+            held(h);
+            h.wait(LOCK_NS);
+            h.acquire(3, Exactly(if bad { 4 } else { 5 }), 1);
+        }),
+    ]
+}
+
+fn of_acknowledgements() -> Vec<Case> {
+    fn acknowledged(h: &mut HistoryBuilder, kind: i8, result: Phase) {
+        h.one_job();
+        h.acquire(2, Exactly(4), 1);
+        h.acknowledge(2, kind, result, AtLeast(4));
+    }
+    vec![
+        (ViolationClass::Redelivered, STRICT, |h, bad| {
+            acknowledged(h, ACCEPT, if bad { Phase::Ok } else { Phase::Info });
+            h.acquire(3, Exactly(5), 1);
+        }),
+        (ViolationClass::Redelivered, STRICT, |h, bad| {
+            acknowledged(h, if bad { REJECT } else { RELEASE }, Phase::Ok);
+            h.acquire(3, AtLeast(4), 2);
+        }),
+        // A leader that doesn't know of its successor yet goes on to deliver, because acquiring writes nothing.
+        (ViolationClass::Redelivered, STRICT, |h, bad| {
+            acknowledged(h, ACCEPT, Phase::Ok);
+            h.acquire(3, Exactly(if bad { 5 } else { 3 }), 1);
+        }),
+        // A late response has an earlier delivery; one with a higher count is from after the acceptance.
+        (ViolationClass::Redelivered, STRICT, |h, bad| {
+            h.one_job();
+            h.ask(3, Kind::Acquire, P, -1, -1);
+            h.wait(LOCK_NS);
+            h.acquire(2, Exactly(4), 2);
+            h.acknowledge(2, ACCEPT, Phase::Ok, Exactly(4));
+            h.acquired(3, Exactly(4), if bad { 3 } else { 1 });
+        }),
+        // A leader ignores the late acceptance of a record that retention has removed; its successor may still have it.
+        (ViolationClass::Redelivered, Options { retention: true, ..STRICT }, |h, bad| {
+            h.send(1, P, 0, 1, 0);
+            h.acquire(2, Exactly(4), 1);
+            h.wait(if bad { 0 } else { LOCK_NS });
+            h.acknowledge(2, ACCEPT, Phase::Ok, Exactly(4));
+            h.acquire(3, Exactly(5), 1);
+            h.last(P, 1, &[]);
+        }),
+        (ViolationClass::Unfinished, STRICT, |h, bad| {
+            acknowledged(h, ACCEPT, if bad { Phase::Fail } else { Phase::Info });
+            h.dead_letters(&[]);
+        }),
+        (ViolationClass::AbortedRead, STRICT, |h, bad| {
+            h.begin(1);
+            h.send(1, P, 0, 1, 0);
+            h.end(1, Kind::Commit, Phase::Info);
+            h.acquire(2, Exactly(4), 1);
+            h.last_committed(P, &[v(1, 0), MARKER], &[v(1, u64::from(!bad))], 2);
+        }),
+    ]
+}
+
+fn of_dead_letters() -> Vec<Case> {
+    vec![
+        (ViolationClass::Unfinished, STRICT, |h, bad| {
+            h.one_job();
+            h.acquire(2, Exactly(4), 1);
+            h.acknowledge(2, REJECT, Phase::Ok, Exactly(4));
+            h.dead_letters(if bad { &[] } else { &[0] });
+        }),
+        // Compaction excuses only the records that are gone.
+        (ViolationClass::Unfinished, STRICT, |h, bad| {
+            h.send(1, P, 0, 2, 0);
+            h.last_compacted(&run(0, &[v(1, 0), v(1, 1)])[usize::from(!bad)..]);
+            h.dead_letters(&[1]);
+        }),
+        // A leader ignores the late acceptance of a record that is finished.
+        (ViolationClass::NeedlessDeadLetter, STRICT, |h, bad| {
+            h.one_job();
+            h.acquire(2, Exactly(4), 5);
+            h.wait(if bad { 0 } else { LOCK_NS });
+            h.acknowledge(2, ACCEPT, Phase::Ok, Exactly(4));
+            h.dead_letters(&[0]);
+        }),
+        (ViolationClass::Corrupt, STRICT, |h, bad| {
+            h.one_job();
+            h.hear(999, Kind::DeadLetters, P, -1, -1, run(0, &[if bad { MARKER } else { v(1, 0) }]));
+        }),
+    ]
+}
+
 #[test]
 fn each_violation_is_reported_and_its_corrected_history_is_valid() {
     for (index, (class, options, make)) in cases().into_iter().enumerate() {
@@ -455,7 +591,7 @@ fn every_class_has_an_invalid_history() {
     let mut classes: Vec<ViolationClass> = cases().into_iter().map(|(class, ..)| class).collect();
     classes.sort();
     classes.dedup();
-    assert_eq!(classes.len(), 31, "expected a history for each of the 31 classes, got {classes:?}");
+    assert_eq!(classes.len(), 36, "expected a history for each of the 36 classes, got {classes:?}");
 }
 
 #[test]

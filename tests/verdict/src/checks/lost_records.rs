@@ -35,7 +35,9 @@ pub fn check(history: &mut History, options: &Options) {
             ));
         }
         let survivors = survivors(history, log);
-        for (offset, item) in log.items().filter(|(offset, item)| item.how & FINAL == 0 && *offset >= start) {
+        for (offset, item) in
+            log.items().filter(|(offset, item)| item.how & FINAL == 0 && !log.may_have_removed(*offset))
+        {
             let item = KnownRecord { first: present_since(history, item), ..*item };
             match loss(offset, &item, &survivors, options) {
                 None => lost_to_cuts += 1,
@@ -122,7 +124,8 @@ fn loss(
 fn unplaced(history: &History, eras: PowerCutEra) -> Vec<Violation> {
     let is_read = |partition: u32| {
         let log = history.logs.get(&partition);
-        log.is_some_and(|log| !log.topic_deleted && log.start_asked == 0 && log.final_range.is_some())
+        let log = log.filter(|log| !log.topic_deleted && log.start_asked == 0);
+        log.is_some_and(|log| log.final_range.is_some() && !log.may_have_removed(-1))
     };
     let acked = history.sends.batches.iter().filter(|batch| batch.outcome == Phase::Ok && batch.offset < 0);
     let lost = acked.filter(|batch| {

@@ -67,6 +67,9 @@ fn visible(history: &History) -> Vec<VisibleRecords> {
         };
         for value in SentRecords::values(batch) {
             let is_there = is_committed(&history.sends, log, value);
+            if !is_there && log.may_have_removed(history.sends.find(value).map_or(-1, |sent| sent.offset)) {
+                continue;
+            }
             // Before a client asks to commit a transaction, its records are acknowledged.
             if is_there || outcome == TransactionOutcome::Committed || batch.outcome == Phase::Ok {
                 visible.records += 1;

@@ -1,5 +1,7 @@
 //! Builds histories of requests and responses for tests, event by event, with one ledger for each client and one clock.
 
+pub mod workers;
+
 use std::collections::BTreeMap;
 
 use verdict::event::value_of;
