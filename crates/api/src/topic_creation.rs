@@ -1,13 +1,16 @@
-//! Creates topics that clients need but didn't create themselves: `__consumer_offsets`, and those of
-//! `auto.create.topics.enable`.
+//! Creates topics that clients need but didn't create themselves: internal topics such as `__consumer_offsets`,
+//! those of `auto.create.topics.enable`, and topics for dead letters.
 
 mod internal_topics;
+
+use std::sync::Arc;
 
 use cluster::control::ControllerCommandError;
 use cluster::default_replication_factor::{decided_elsewhere, decided_here};
 use metadata::decide::{CreateTopics, NewTopic};
 use partitions::error_codes::refusal_error;
-use wire::KafkaError;
+use partitions::internal_topics::InternalTopic;
+use wire::{ErrorCode, KafkaError};
 
 use crate::node::Node;
 pub use internal_topics::create_internal_topic;
@@ -18,6 +21,26 @@ pub struct TopicCreationFailure {
     pub name: String,
     /// The reason why the topic was not created, such as TOPIC_ALREADY_EXISTS.
     pub error: KafkaError,
+}
+
+/// Begins to create the topics that the tasks of the thread `queues` ask for, one at a time.
+pub fn create_wanted_topics(node: &Arc<Node>) {
+    let (background, weak) = (Arc::clone(&node.coordinators.background), Arc::downgrade(node));
+    node.coordinators.background.runtime().spawn(async move {
+        loop {
+            let wanted = background.next_wanted_topic().await;
+            let Some(node) = weak.upgrade() else { return };
+            // Many tasks ask for the same topic, and some have given up by now.
+            let is_needed = !wanted.done.is_closed() && node.view().image().topic(&wanted.name).is_none();
+            let topic = match InternalTopic::named(&wanted.name, &node.config) {
+                Some(internal) => internal_topics::new_topic(internal, &node),
+                None => NewTopic { configs: wanted.configs, ..node.new_topic(&wanted.name) },
+            };
+            let failed = if is_needed { create(&node, vec![topic]).await.pop() } else { None };
+            let failed = failed.filter(|failed| failed.error.code != ErrorCode::TOPIC_ALREADY_EXISTS);
+            let _ = wanted.done.send(failed.map_or(Ok(()), |failed| Err(failed.error)));
+        }
+    });
 }
 
 /// Has the active controller create `topics`, whichever node it is. Returns those that were not created.

@@ -8,9 +8,11 @@ use std::sync::atomic::Ordering;
 use api::node::Node;
 use cluster::control::ControllerThread;
 use cluster::membership::fatal_error::ClusterError;
+use coordinator_runtime::background::BackgroundThread;
 use coordinator_runtime::groups::GroupCoordinatorThreads;
+use coordinator_runtime::share_state::ShareCoordinatorThread;
 use coordinator_runtime::transactions::TransactionCoordinatorThreads;
-use host::{DirLock, absolute};
+use host::{DirLock, Pool, absolute};
 use metadata::Image;
 use net::http::HttpServer;
 use security::authentication::JwksThread;
@@ -29,6 +31,12 @@ pub struct CoordinatorThreads {
     pub(crate) groups: GroupCoordinatorThreads,
     /// The threads of the transaction coordinators.
     pub(crate) transactions: TransactionCoordinatorThreads,
+    /// The thread of the share coordinators.
+    pub(crate) share_state: ShareCoordinatorThread,
+    /// The thread that works for share groups.
+    pub(crate) background: BackgroundThread,
+    /// The thread that loads the shards of all coordinators.
+    pub(crate) loads: Arc<Pool>,
 }
 
 /// A running node that serves clients until [`RunningNode::shutdown`].
@@ -117,6 +125,11 @@ impl RunningNode {
         self.coordinators.groups.stop();
         self.coordinators.transactions.stop();
         self.server.shutdown();
+        // After the server, so that the last acknowledgements are stored.
+        self.coordinators.background.stop();
+        self.coordinators.share_state.stop();
+        // This waits for the thread. It ends soon, because all loads are cancelled by now.
+        drop(self.coordinators.loads);
         self.renewal.into_iter().for_each(CertificateRenewalThread::stop);
         self.jwks.into_iter().for_each(JwksThread::stop);
         // After the server, so that the last requests have their lines, and before the logs close: one may be its

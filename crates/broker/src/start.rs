@@ -39,7 +39,6 @@ use cluster::membership::peer_admission::PeerAdmission;
 use cluster::peers::{BrokerLifecycleContext, LifecycleEnd, MetadataFetcher, ReplicaDirs};
 use cluster::producer_ids::ProducerIdAllocator;
 use config::{AuthorizerMode, Config, StartupConfigSources};
-use coordinator_runtime::Coordinators;
 use host::{Clock, Disk, Rng};
 use metadata::Image;
 use metadata::decide::RegisterBroker;
@@ -59,6 +58,7 @@ use crate::threads::audit::{AuditThreads, UnstartedAuditLog};
 use crate::threads::hosting::LogHostingThread;
 use crate::threads::log_maintenance::LogMaintenanceThreads;
 use connection_security::{NodeSecurity, NodeSecuritySources};
+use coordinators::CoordinatorParts;
 use directories::DataDirectories;
 use discovery::certificate_request::{CertificateRequestOptions, get_certificate};
 use discovery::cluster_search::{ClusterDiscoveryContext, ClusterPlacement};
@@ -167,6 +167,7 @@ pub fn start(options: &ServeOptions) -> Result<RunningNode, StartError> {
     let bound = BoundNode { disk, config, placement: &placement, directories, addresses: &addresses };
     let PreparedNode { node, controller, mut hosting, coordinators, tasks, audit, encryption, follower, lifecycle } =
         prepare(bound, &observed, options)?;
+    api::topic_creation::create_wanted_topics(&node);
     let requests = Arc::new(RequestService(Arc::clone(&node)));
     let protected = encryption.listeners.clone();
     let listeners = with_tls(sockets, &protected);
@@ -378,12 +379,21 @@ fn prepare(bound: BoundNode<'_>, observed: &MonitoredNode, options: &ServeOption
         open_credentials((&disk, &config, &rng, &clock), options, placement, addresses, stored, &published)?;
     let pools = ThreadPools::start().map_err(StartError::Threads)?;
     let trash = Trash::new(disk.clone(), Arc::clone(&pools.general));
-    let (replication, BrokerRoutes { to_coordinators: route, to_replicas, to_audit_topic }) =
+    let (replication, BrokerRoutes { to_coordinators, to_queues, to_replicas, to_audit_topic }) =
         replication_parts(&config, &between_brokers, &published, &trash, &metrics);
     let (replica_fetchers, throttles) = (replication.followers.clone(), Arc::clone(&replication.throttles));
     let (first_users, view) = (first_users(options, &config, placement, &rng), Arc::clone(&published));
-    let parts =
-        ThreadParts { joined, protection, first_users, registration, directories, published: view, replication, route };
+    let coordinators = CoordinatorParts { to_coordinators, to_queues, blocking_work: pools.blocking_work.clone() };
+    let parts = ThreadParts {
+        joined,
+        protection,
+        first_users,
+        registration,
+        directories,
+        published: view,
+        replication,
+        coordinators,
+    };
     let audit = open_audit_log(&disk, &config, &metrics)?;
     let started = start_threads(&disk, &config, observed, &trash, parts)?;
     let peer_admission =
@@ -409,10 +419,7 @@ fn prepare(bound: BoundNode<'_>, observed: &MonitoredNode, options: &ServeOption
         rng,
         pools,
         partitions: Partitions { published, log_dirs, trash, logs_open, fetch_sessions, replica_fetchers, throttles },
-        coordinators: Coordinators {
-            groups: started.coordinators.groups,
-            transactions: started.coordinators.transactions,
-        },
+        coordinators: started.coordinators.handles,
         cluster,
         security: NodeSecurityState { authentication, certificates, audit: audit.log.clone(), quotas },
         clients: Clients::new(&config),

@@ -2,20 +2,29 @@
 //! `CoordinatorRuntime` does.
 //!
 //! [`shards`] has what all coordinators share: it replays a partition into a state, appends the records of each step,
-//! and holds a response back until its records are committed. [`groups`] and [`transactions`] are the two kinds of
-//! coordinators.
+//! and holds a response back until its records are committed. [`groups`], [`transactions`] and [`share_state`] are the
+//! three kinds of coordinators. [`background`] runs the work for share groups that no request waits for.
 
+pub mod background;
 pub mod groups;
 pub mod shards;
 pub mod share_groups;
+pub mod share_state;
 pub mod transactions;
 
 use std::sync::Arc;
 
-/// The coordinators of a node.
+/// The coordinators of a node. A clone has handles to the same ones.
+#[derive(Clone)]
 pub struct Coordinators {
     /// The coordinators of the consumer groups whose shards this node leads.
     pub groups: Arc<groups::GroupCoordinators>,
     /// The coordinators of the transactions whose shards this node leads.
     pub transactions: Arc<transactions::TransactionCoordinators>,
+    /// The coordinators of the share partitions whose shards this node leads.
+    pub share_state: Arc<share_state::ShareCoordinators>,
+    /// The way to the coordinator of any share partition, on this node or another.
+    pub share_state_client: share_state::ShareStateClient,
+    /// The runtime and the connections for the work of share groups that outlives a request.
+    pub background: Arc<background::Background>,
 }

@@ -5,7 +5,7 @@
 
 mod decode;
 mod encode;
-mod key_and_value;
+pub(crate) mod key_and_value;
 mod schemas;
 mod serde_trait;
 pub mod share;

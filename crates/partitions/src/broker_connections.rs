@@ -1,17 +1,18 @@
-//! The connections for requests to other brokers: to transaction coordinators, to leaders of partitions, and to
+//! The connections for requests to other brokers: to coordinators, to leaders of partitions, and to
 //! replicas that repair a log.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
-use metadata::SecurityProtocol;
+use metadata::{SecurityProtocol, Topic};
 use net::outgoing::{Address, LinkOptions, Links, ResponseFrame};
-use record::{BrokerId, ProducerId};
+use record::{BrokerId, PartitionIndex, ProducerId};
 use security::security_protocol::protocol_of;
 use tokio::runtime::Handle;
 use tokio::time::timeout;
-use wire::{Message, Request};
+use wire::messages::produce::{PartitionProduceData, ProduceRequest, ProduceResponse, TopicProduceData};
+use wire::{ErrorCode, KafkaError, Message, Records, Request};
 
 use crate::view::View;
 
@@ -55,6 +56,32 @@ impl BrokerConnections {
         // Set for each request, because a broker may have registered again with another address.
         link.set_addresses(self.addresses(&self.published.load(), broker));
         timeout(self.request_timeout, link.call(request)).await.ok()?.ok()
+    }
+
+    /// Sends a record batch to the leader of a partition, which waits up to `wait_max` for all replicas in sync.
+    ///
+    /// # Errors
+    /// The error of the leader, LEADER_NOT_AVAILABLE without one, and NETWORK_EXCEPTION without a response.
+    pub async fn produce(
+        &self,
+        topic: &Topic,
+        index: PartitionIndex,
+        batch: &[u8],
+        wait_max: Duration,
+    ) -> Result<(), KafkaError> {
+        let leader = topic.partition(index).and_then(|one| one.leader).ok_or(ErrorCode::LEADER_NOT_AVAILABLE)?;
+        let partition = PartitionProduceData { index: index.0, records: Some(Records::Bytes(batch)) };
+        let topic = TopicProduceData { name: &topic.name, topic_id: topic.id, partition_data: vec![partition].into() };
+        let timeout_ms = i32::try_from(wait_max.as_millis()).unwrap_or(i32::MAX);
+        let request = ProduceRequest { transactional_id: None, acks: -1, timeout_ms, topic_data: vec![topic].into() };
+        let frame = self.call(leader, &request).await.ok_or(ErrorCode::NETWORK_EXCEPTION)?;
+        let response = frame.read::<ProduceResponse<'_>>();
+        let response = response.map_err(|error| KafkaError::new(ErrorCode::NETWORK_EXCEPTION, error.to_string()))?;
+        let partitions = response.responses.iter().flat_map(|topic| topic.partition_responses);
+        match partitions.map(|partition| partition.error_code).next() {
+            Some(ErrorCode::NONE) => Ok(()),
+            error => Err(error.unwrap_or(ErrorCode::UNKNOWN_SERVER_ERROR).into()),
+        }
     }
 
     /// Prepares connections to all brokers of the cluster. Those to brokers that have left it end.

@@ -21,7 +21,7 @@ use storage::{
     LogDirMoveResult,
 };
 
-use crate::internal_topics::is_internal;
+use crate::internal_topics::{SHARE_STATE_TOPIC, is_internal};
 use crate::log_dirs::{DuplicateLogError, LogDirs, LogsFoundAtStartup, Trash, in_parallel};
 use crate::partition::{FlushQueue, IsrChangeQueue, OutOfServiceLog, Partition, TopicSettings};
 use crate::replica_fetcher::{FollowedPartition, ReplicaFetchers};
@@ -520,6 +520,8 @@ impl HostedLogs {
         let (mut config, invalid) = self.defaults.with_stored(pairs(&topic.configs));
         // The records of consumer groups never expire, whoever created `__consumer_offsets` and with whatever configs.
         config.cleanup.deletes &= !is_internal(&topic.name);
+        // An update of a share partition doesn't replace earlier records with its key.
+        config.cleanup.compacts &= &*topic.name != SHARE_STATE_TOPIC;
         for reason in invalid {
             tracing::warn!(
                 topic = &*topic.name,

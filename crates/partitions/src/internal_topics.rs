@@ -6,12 +6,15 @@ use record::Uuid;
 /// The id of the topic `__cluster_metadata`, which no record of the metadata creates.
 pub const METADATA_TOPIC_ID: Uuid = Uuid([0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1]);
 
+/// The topic that stores the state of share partitions (KIP-932).
+pub const SHARE_STATE_TOPIC: &str = "__share_group_state";
+
 const OFFSETS: &str = "__consumer_offsets";
 const TRANSACTIONS: &str = "__transaction_state";
 
 /// Returns whether only the broker may write to `topic`, such as `__consumer_offsets`.
 pub fn is_internal(topic: &str) -> bool {
-    matches!(topic, OFFSETS | TRANSACTIONS | "__share_group_state")
+    matches!(topic, OFFSETS | TRANSACTIONS | SHARE_STATE_TOPIC)
 }
 
 /// An internal topic that the brokers create when a client first needs it, and that gets more replicas as brokers
@@ -25,21 +28,21 @@ pub struct InternalTopic {
     pub replication_factor: i16,
     /// The size of a segment in bytes, as the operator has set it.
     pub segment_bytes: i32,
-    /// The configs of the topic beside `cleanup.policy` and `segment.bytes`.
+    /// The configs of the topic beside `segment.bytes`.
     pub configs: Vec<(&'static str, String)>,
 }
 
 impl InternalTopic {
     /// Returns all internal topics that a node with these settings uses.
-    pub fn all(config: &Config) -> [InternalTopic; 2] {
-        let (groups, transactions) = (&config.groups, &config.transactions);
+    pub fn all(config: &Config) -> [InternalTopic; 3] {
+        let (groups, transactions, share_state) = (&config.groups, &config.transactions, &config.share_state);
         [
             InternalTopic {
                 name: OFFSETS,
                 partitions: groups.partitions,
                 replication_factor: groups.replication_factor,
                 segment_bytes: groups.segment_bytes,
-                configs: vec![("compression.type", "producer".to_owned())],
+                configs: vec![("cleanup.policy", "compact".to_owned()), ("compression.type", "producer".to_owned())],
             },
             InternalTopic {
                 name: TRANSACTIONS,
@@ -47,15 +50,29 @@ impl InternalTopic {
                 replication_factor: transactions.replication_factor,
                 segment_bytes: transactions.segment_bytes,
                 configs: vec![
+                    ("cleanup.policy", "compact".to_owned()),
                     ("compression.type", "uncompressed".to_owned()),
                     ("min.insync.replicas", transactions.min_insync_replicas.to_string()),
                     ("unclean.leader.election.enable", "false".to_owned()),
                 ],
             },
+            InternalTopic {
+                name: SHARE_STATE_TOPIC,
+                partitions: share_state.partitions,
+                replication_factor: share_state.replication_factor,
+                segment_bytes: share_state.segment_bytes,
+                // Only the coordinator deletes records: an update doesn't replace earlier ones with its key.
+                configs: vec![
+                    ("cleanup.policy", "delete".to_owned()),
+                    ("compression.type", "producer".to_owned()),
+                    ("min.insync.replicas", share_state.min_insync_replicas.to_string()),
+                    ("retention.ms", "-1".to_owned()),
+                ],
+            },
         ]
     }
 
-    /// Returns the internal topic with this name; `None` if the node doesn't use one.
+    /// Returns the internal topic with this name; `None` if there is none.
     pub fn named(name: &str, config: &Config) -> Option<InternalTopic> {
         InternalTopic::all(config).into_iter().find(|topic| topic.name == name)
     }

@@ -53,8 +53,8 @@ fn a_partition_named_a_hundred_thousand_times_is_refused_quickly() {
 }
 
 /// A Metadata request for a topic that cannot be created automatically gets the error that Apache Kafka returns. For
-/// `__consumer_offsets` and `__transaction_state` it succeeds. Apache Kafka too creates internal topics on such a
-/// request, and refuses what clients write to them.
+/// internal topics it succeeds. Apache Kafka too creates them on such a request, and refuses what clients write to
+/// them.
 #[test]
 fn a_topic_that_cannot_be_created_automatically_gets_kafkas_error() {
     let broker = Broker::own(&[]);
@@ -71,7 +71,7 @@ fn a_topic_that_cannot_be_created_automatically_gets_kafkas_error() {
         ("__consumer_offsets", true, "None"),
         ("__transaction_state", false, "UnknownTopicOrPartition"),
         ("__transaction_state", true, "None"),
-        ("__share_group_state", true, "InvalidTopicException"),
+        ("__share_group_state", true, "None"),
     ] {
         assert_eq!(ask(name, creates), error, "{name}");
     }

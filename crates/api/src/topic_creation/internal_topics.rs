@@ -12,9 +12,9 @@ use crate::node::Node;
 const SEGMENT_BYTES_MIN: i32 = 1 << 20;
 
 /// Creates the internal topic `name`. Logs a failure instead of returning it: the next view shows whether the topic
-/// exists. Returns `false` if the topic belongs to a feature that the node doesn't serve.
-pub async fn create_internal_topic(node: &Node, name: &str) -> bool {
-    let Some(topic) = InternalTopic::named(name, &node.config) else { return false };
+/// exists.
+pub async fn create_internal_topic(node: &Node, name: &str) {
+    let Some(topic) = InternalTopic::named(name, &node.config) else { return };
     for failed in super::create(node, vec![new_topic(topic, node)]).await {
         // Another request may have created the topic meanwhile.
         if failed.error.code != ErrorCode::TOPIC_ALREADY_EXISTS {
@@ -22,13 +22,12 @@ pub async fn create_internal_topic(node: &Node, name: &str) -> bool {
             tracing::warn!(topic = name, %reason, "could not create an internal topic that clients need");
         }
     }
-    true
 }
 
-fn new_topic(topic: InternalTopic, node: &Node) -> NewTopic {
+/// Returns an internal topic as the controller is asked to create it.
+pub(super) fn new_topic(topic: InternalTopic, node: &Node) -> NewTopic {
     let segment_bytes = topic.segment_bytes.max(SEGMENT_BYTES_MIN).to_string();
-    let common = [("cleanup.policy", "compact".to_owned()), ("segment.bytes", segment_bytes)];
-    let configs = common.into_iter().chain(topic.configs);
+    let configs = topic.configs.into_iter().chain([("segment.bytes", segment_bytes)]);
     NewTopic {
         num_partitions: topic.partitions,
         replication_factor: default_replication_factor::possible(node.view().image(), topic.replication_factor),

@@ -1,38 +1,65 @@
-//! Creates the coordinators of groups and transactions, and starts their threads.
+//! Creates the coordinators of groups, transactions and share partitions, and starts their threads.
 
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
 use config::Config;
+use coordinator_runtime::Coordinators;
+use coordinator_runtime::background::BackgroundThread;
 use coordinator_runtime::groups::{CoordinatorDependencies, GroupCoordinatorThreads, GroupCoordinators};
-use coordinator_runtime::transactions::{TransactionCoordinatorThreads, TransactionCoordinators};
+use coordinator_runtime::share_state::{ShareCoordinatorDependencies, ShareCoordinatorThread};
+use coordinator_runtime::transactions::TransactionCoordinatorThreads;
 use host::Pool;
 use metrics::Metrics;
+use net::BlockingPool;
 use partitions::broker_connections::BrokerConnectOptions;
+use partitions::log_dirs::Trash;
 use partitions::view::View;
 
 use super::error::StartError;
 use crate::running_node::CoordinatorThreads;
 
-/// The coordinators of a node, which have no groups and transactions yet.
+/// The coordinators of a node, which have no shards yet.
 pub struct StartedCoordinators {
-    /// The group coordinators.
-    pub groups: Arc<GroupCoordinators>,
-    /// The transaction coordinators.
-    pub transactions: Arc<TransactionCoordinators>,
-    /// The threads of both.
+    /// The coordinators, as request handlers use them.
+    pub handles: Coordinators,
+    /// The threads of the coordinators.
     pub threads: CoordinatorThreads,
 }
 
-/// Creates the coordinators of groups and transactions, and starts their threads. `route` leads to other brokers.
+/// The parts of a starting node that only its coordinators use.
+pub struct CoordinatorParts {
+    /// The route of transaction coordinators to other brokers.
+    pub to_coordinators: BrokerConnectOptions,
+    /// The route to other brokers for the work of share groups.
+    pub to_queues: BrokerConnectOptions,
+    /// The threads for work that blocks on the disk.
+    pub blocking_work: BlockingPool,
+}
+
+/// Creates the coordinators, and starts their threads.
 pub fn start_coordinators(
     config: &Config,
     published: &Arc<ArcSwap<View>>,
     metrics: &Arc<Metrics>,
-    route: BrokerConnectOptions,
+    trash: &Trash,
+    parts: CoordinatorParts,
 ) -> Result<StartedCoordinators, StartError> {
     // A pool of its own, because a load takes long and must not delay other blocking work.
     let loads = Pool::new("loads", 1).map(Arc::new).map_err(StartError::Threads)?;
+    let (background, background_thread) = BackgroundThread::start(parts.to_queues).map_err(StartError::Threads)?;
+    let dependencies = ShareCoordinatorDependencies {
+        published: Arc::clone(published),
+        loads: Arc::downgrade(&loads),
+        blocking_work: parts.blocking_work,
+        trash: trash.clone(),
+        metrics: Arc::clone(metrics),
+        settings: config.share_state.clone(),
+        broker: config.broker_id(),
+        background: Arc::clone(&background),
+    };
+    let (share_state, share_state_client, share_state_thread) =
+        ShareCoordinatorThread::start(dependencies).map_err(StartError::Threads)?;
     let groups = Arc::new(GroupCoordinators::new(CoordinatorDependencies {
         published: Arc::clone(published),
         pool: Arc::downgrade(&loads),
@@ -47,11 +74,17 @@ pub fn start_coordinators(
         config: config.transactions.clone(),
         broker: config.broker_id(),
         groups: Arc::clone(&groups),
-        route,
+        route: parts.to_coordinators,
     };
     let (transactions, transactions_thread) =
         TransactionCoordinatorThreads::start(dependencies).map_err(StartError::Threads)?;
-    let groups_thread = GroupCoordinatorThreads::start(&groups, loads, metrics).map_err(StartError::Threads)?;
-    let threads = CoordinatorThreads { groups: groups_thread, transactions: transactions_thread };
-    Ok(StartedCoordinators { groups, transactions, threads })
+    let threads = CoordinatorThreads {
+        groups: GroupCoordinatorThreads::start(&groups, Arc::clone(&loads), metrics).map_err(StartError::Threads)?,
+        transactions: transactions_thread,
+        share_state: share_state_thread,
+        background: background_thread,
+        loads,
+    };
+    let handles = Coordinators { groups, transactions, share_state, share_state_client, background };
+    Ok(StartedCoordinators { handles, threads })
 }

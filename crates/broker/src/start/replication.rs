@@ -61,6 +61,8 @@ fn link_options(config: &Config, protection: ClientSecurity, client_id: String) 
 pub struct BrokerRoutes {
     /// The route of its transaction coordinators.
     pub to_coordinators: BrokerConnectOptions,
+    /// The route of its work for share groups.
+    pub to_queues: BrokerConnectOptions,
     /// The route of its scrubber.
     pub to_replicas: BrokerConnectOptions,
     /// The route of its audit log.
@@ -96,7 +98,7 @@ pub fn replication_parts(
         throttles,
         rates: config.replication.rates,
     };
-    let [to_coordinators, to_replicas, to_audit_topic] =
-        ["transactions", "scrubber", "audit"].map(|purpose| route(config, protection, published, purpose));
-    (parts, BrokerRoutes { to_coordinators, to_replicas, to_audit_topic })
+    let [to_coordinators, to_queues, to_replicas, to_audit_topic] =
+        ["transactions", "queues", "scrubber", "audit"].map(|purpose| route(config, protection, published, purpose));
+    (parts, BrokerRoutes { to_coordinators, to_queues, to_replicas, to_audit_topic })
 }

@@ -21,7 +21,6 @@ use metadata::records::{FeatureRange, RegisterControllerRecord};
 use metrics::Metrics;
 use net::outgoing::ClientSecurity;
 use observer::BrokerLifecycleTimeouts;
-use partitions::broker_connections::BrokerConnectOptions;
 use partitions::hosting::{HostedLogs, LogOpener, LogsLoadedFlag, ReplicaDataLossTracker, ReplicationContext};
 use partitions::log_dirs::{LogDirs, Trash};
 use partitions::maintenance::periodic_tasks::{PeriodicTasksSignal, signal_channel};
@@ -30,7 +29,7 @@ use partitions::view::View;
 use security::authentication::ScramUser;
 use tokio::sync::watch;
 
-use super::coordinators::{StartedCoordinators, start_coordinators};
+use super::coordinators::{CoordinatorParts, StartedCoordinators, start_coordinators};
 use super::directories::DataDirectories;
 use super::error::StartError;
 use super::metadata_source::{JoinedCluster, MetadataSource};
@@ -53,8 +52,8 @@ pub struct ThreadParts {
     pub published: Arc<ArcSwap<View>>,
     /// The parts that replicate partitions.
     pub replication: ReplicationContext,
-    /// The route of transaction coordinators to other brokers.
-    pub route: BrokerConnectOptions,
+    /// The parts for the coordinators.
+    pub coordinators: CoordinatorParts,
 }
 
 /// The running threads for metadata, partitions and groups, with the handles to them.
@@ -63,7 +62,7 @@ pub struct RunningNodeThreads {
     pub source: RunningMetadataSource,
     /// The thread that hosts partitions.
     pub hosting: LogHostingThread,
-    /// The coordinators of groups and transactions, with their threads.
+    /// The coordinators, with their threads.
     pub coordinators: StartedCoordinators,
     /// The log directories of the node.
     pub log_dirs: Arc<LogDirs>,
@@ -102,8 +101,7 @@ pub fn start_threads(
     trash: &Trash,
     parts: ThreadParts,
 ) -> Result<RunningNodeThreads, StartError> {
-    let ThreadParts { joined, protection, first_users, registration, directories, published, replication, route } =
-        parts;
+    let ThreadParts { joined, protection, first_users, registration, directories, published, replication, .. } = parts;
     let metrics = &observed.metrics;
     let (queue, max_lag) = (replication.alterations.clone(), config.replication.max_lag);
     let led = IsrUpdateContext { queue, published: Arc::clone(&published), max_lag, clock: metrics.clock.clone() };
@@ -115,7 +113,7 @@ pub fn start_threads(
         (RegisterBroker { previous_epoch, continued_epoch, ..registration }, integrity.doubts());
     let replicas = ReplicaDirs { dirs: Arc::clone(&log_dirs), published: Arc::clone(&published) };
     let signals: Vec<_> = log_dirs.all().iter().map(|_| signal_channel()).collect();
-    let coordinators = start_coordinators(config, &published, metrics, route)?;
+    let coordinators = start_coordinators(config, &published, metrics, trash, parts.coordinators)?;
     let (state, quorum) = watch::channel(Arc::default());
     let listener = config.listeners.get(listener_for_nodes(config)).map(|listener| listener.name.clone());
     let connecting = PeerConnectOptions { protection, listener: listener.unwrap_or_default() };
@@ -129,8 +127,7 @@ pub fn start_threads(
         clock: metrics.clock.clone(),
         tasks: signals.iter().map(|(signals, _)| signals.clone()).collect(),
         metrics: Arc::clone(metrics),
-        coordinators: Arc::clone(&coordinators.groups),
-        transactions: Arc::clone(&coordinators.transactions),
+        coordinators: coordinators.handles.clone(),
         incarnation: registration.incarnation,
         broker: config.broker_id(),
         images,

@@ -8,8 +8,7 @@ use std::thread::{self, JoinHandle};
 
 use arc_swap::ArcSwap;
 use cluster::control::{MetadataApplierInbox, MetadataApplierOrders, MetadataApplierReceiver};
-use coordinator_runtime::groups::GroupCoordinators;
-use coordinator_runtime::transactions::TransactionCoordinators;
+use coordinator_runtime::Coordinators;
 use host::Clock;
 use metadata::Image;
 use metrics::{Metrics, ThreadExitFlagGuard};
@@ -35,10 +34,8 @@ pub struct MetadataApplier {
     pub tasks: Vec<SyncSender<PeriodicTasksSignal>>,
     /// The metrics of the node.
     pub metrics: Arc<Metrics>,
-    /// The group coordinators, which are notified of each new view of the cluster.
-    pub coordinators: Arc<GroupCoordinators>,
-    /// The transaction coordinators, which are notified, too.
-    pub transactions: Arc<TransactionCoordinators>,
+    /// The coordinators, which are notified of each new view of the cluster.
+    pub coordinators: Coordinators,
     /// The random id of this process. The logs open when the metadata has the registration with this id: older metadata
     /// may lack partitions that this node has.
     pub incarnation: Uuid,
@@ -207,8 +204,9 @@ impl MetadataApplier {
         let next = Arc::new(next);
         self.published.store(Arc::clone(&next));
         self.hosting.follow_leaders(view, &next);
-        self.coordinators.published(view, &next);
-        self.transactions.published(&next);
+        self.coordinators.share_state.published(view, &next);
+        self.coordinators.groups.published(view, &next);
+        self.coordinators.transactions.published(&next);
         // The view changes also without new metadata, when a partition has moved to another log directory.
         self.images.send_modify(|_| {});
     }

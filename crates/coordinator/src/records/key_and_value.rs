@@ -42,7 +42,7 @@ pub enum DecodeError {
 }
 
 /// The encoded value of a record of `__consumer_offsets`, with the number of the record's type.
-pub(super) struct EncodedOffsetsRecordValue<'a> {
+pub(crate) struct EncodedOffsetsRecordValue<'a> {
     pub kind: i16,
     pub bytes: Option<&'a [u8]>,
 }
@@ -78,7 +78,7 @@ pub(super) fn group_and(key: &mut Reader<'_>) -> Result<(Arc<str>, Arc<str>), De
     GroupMemberOrRegexKey::decode(key, 0).map(|key| (key.group.into(), key.name.into())).map_err(DecodeError::Key)
 }
 
-pub(super) fn record<'a>(kind: i16, key: &impl Message<'a>, value: Option<Vec<u8>>) -> EncodedRecord {
+pub(crate) fn record<'a>(kind: i16, key: &impl Message<'a>, value: Option<Vec<u8>>) -> EncodedRecord {
     EncodedRecord { key: bytes(kind, key, kind, false), value }
 }
 
@@ -86,7 +86,7 @@ pub(super) fn named<'a>(group: &'a Arc<str>, name: &'a Arc<str>) -> GroupMemberO
     GroupMemberOrRegexKey { group, name }
 }
 
-pub(super) fn flexible<'a>(version: i16, message: &impl Message<'a>) -> Vec<u8> {
+pub(crate) fn flexible<'a>(version: i16, message: &impl Message<'a>) -> Vec<u8> {
     bytes(version, message, version, true)
 }
 

@@ -1,6 +1,7 @@
 //! The values that the share coordinator stores for a share partition, and that its callers read and write.
 
 use record::{LeaderEpoch, Offset};
+use wire::messages::read_share_group_state::StateBatch as EncodedBatch;
 
 /// The stored state of a record in a share group. The numbers are Kafka's. That a member holds a record is never
 /// stored.
@@ -44,6 +45,38 @@ pub struct StateBatch {
     pub delivery_count: i16,
 }
 
+impl StateBatch {
+    /// Converts a range from the form that it has in messages and records. Returns `None` if its state is unknown.
+    pub fn decode(encoded: &EncodedBatch) -> Option<StateBatch> {
+        Some(StateBatch {
+            first: Offset(encoded.first_offset),
+            last: Offset(encoded.last_offset),
+            state: DeliveryState::from_code(encoded.delivery_state)?,
+            delivery_count: encoded.delivery_count,
+        })
+    }
+
+    /// Returns the range in the form that it has in messages and records.
+    pub fn encode(&self) -> EncodedBatch {
+        EncodedBatch {
+            first_offset: self.first.0,
+            last_offset: self.last.0,
+            delivery_state: self.state as i8,
+            delivery_count: self.delivery_count,
+        }
+    }
+}
+
+/// Converts a start offset from the form that it has in messages and records, where -1 stands for none.
+pub fn decode_start(encoded: i64) -> Option<Offset> {
+    (encoded >= 0).then_some(Offset(encoded))
+}
+
+/// Returns a start offset in the form that it has in messages and records, where -1 stands for none.
+pub fn encode_start(start: Option<Offset>) -> i64 {
+    start.map_or(-1, |start| start.0)
+}
+
 /// The stored state of a share partition, as its leader reads it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StoredState {
@@ -62,7 +95,8 @@ pub struct StateUpdate {
     pub state_epoch: i32,
     /// The leader epoch of the partition; -1 skips the check.
     pub leader_epoch: LeaderEpoch,
-    /// The new start offset; `None` keeps the stored one. Ranges below it are dropped.
+    /// The new start offset; `None` keeps the stored one. Ranges below it are dropped. A leader can't lower the start
+    /// offset that it has written in the same leader epoch.
     pub start: Option<Offset>,
     /// The number of finished offsets from the start offset on, for the lag (KIP-1226); -1 if unknown.
     pub delivery_complete_count: i32,

@@ -195,6 +195,11 @@ impl Partition {
         // Records that aren't committed here yet can't be deleted there.
         let start = leader.log_start.min(self.high_watermark().offset);
         if start > self.log_start_offset() {
+            // A log without retention loses records only when later ones replace them, as the snapshots of share
+            // partitions do. A power failure must not keep the deletion and lose those.
+            if !self.cleanup().deletes {
+                self.flush();
+            }
             removed.files.extend(self.advance_start(start, now).map_err(unavailable)?);
         }
         Ok(removed)

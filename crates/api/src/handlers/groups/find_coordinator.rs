@@ -1,16 +1,19 @@
-//! FindCoordinator (key 10), versions 0-6: the broker that coordinates a group or the transactions of a producer. v1
-//! key types (KIP-98), v3 flexible, v4 many keys (KIP-699), v5 as v4 on the wire (KIP-890), v6 share groups (KIP-932).
+//! FindCoordinator (key 10), versions 0-6: the broker that coordinates a group, the transactions of a producer, or a
+//! share partition. v1 key types (KIP-98), v3 flexible, v4 many keys (KIP-699), v5 as v4 on the wire (KIP-890), v6
+//! share partitions (KIP-932).
 //!
-//! The first request for a group creates `__consumer_offsets`, the first one for transactions `__transaction_state`.
+//! The first request for a type of keys creates the internal topic that stores them, such as `__consumer_offsets`.
 //! librdkafka takes version 0 of this API as a sign that the broker supports lz4.
 
 use std::sync::Arc;
 
 use access::{Operation, Resource};
+use coordinator::share_state::SharePartitionKey;
 use coordinator_runtime::groups::OFFSETS_TOPIC;
 use coordinator_runtime::transactions::TRANSACTIONS_TOPIC;
 use metadata::Endpoint;
 use net::Outbox;
+use partitions::internal_topics::SHARE_STATE_TOPIC;
 use partitions::view::View;
 use record::PartitionIndex;
 use security::authorization::ClientAuthorization;
@@ -24,12 +27,12 @@ use crate::topic_creation::create_internal_topic;
 
 const GROUP: i8 = 0;
 const TRANSACTION: i8 = 1;
-const SHARE_GROUP: i8 = 2;
+const SHARE_PARTITION: i8 = 2;
 /// The first version of FindCoordinator whose requests name several groups.
 const MANY_KEYS_FROM: i16 = 4;
 
-/// Responds with the broker that coordinates each requested group or transactional id. Creates the internal topic that
-/// stores them first, if it is missing.
+/// Responds with the broker that coordinates each requested key. Creates the internal topic that stores the keys
+/// first, if it is missing.
 pub fn handle(call: &Call<'_>, request: FindCoordinatorRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let query = FindCoordinatorQuery::new(call, &request);
     if let Some((error_code, message)) = key_type_error(call.version(), request.key_type) {
@@ -50,12 +53,11 @@ pub fn handle(call: &Call<'_>, request: FindCoordinatorRequest<'_>, outbox: &mut
     })
 }
 
-/// Returns the error for FindCoordinator keys of a type that no broker coordinates; `None` for groups and transactional
-/// ids.
+/// Returns the error for FindCoordinator keys of a type that no broker coordinates; `None` for the others.
 fn key_type_error(version: i16, key_type: i8) -> Option<(ErrorCode, &'static str)> {
     match key_type {
         GROUP | TRANSACTION => None,
-        SHARE_GROUP if version >= 6 => Some((ErrorCode::COORDINATOR_NOT_AVAILABLE, "share groups are not served yet")),
+        SHARE_PARTITION if version >= 6 => None,
         _ => Some((ErrorCode::INVALID_REQUEST, ErrorCode::INVALID_REQUEST.message())),
     }
 }
@@ -64,9 +66,9 @@ fn key_type_error(version: i16, key_type: i8) -> Option<(ErrorCode, &'static str
 /// when `__consumer_offsets` has been created.
 struct FindCoordinatorQuery {
     responder: Responder,
-    /// `true` if the keys are transactional ids, `false` if they are groups.
-    is_for_transactions: bool,
-    /// The groups or transactional ids, each with the error if the client may not describe it.
+    /// The type of the keys, such as [`GROUP`].
+    key_type: i8,
+    /// The keys, each with the error if it is invalid or the client may not ask for it.
     keys: Vec<(Box<str>, Result<(), ErrorCode>)>,
     /// The index of the listener at which the request arrived. The response contains the address of that listener.
     listener: usize,
@@ -80,37 +82,43 @@ impl FindCoordinatorQuery {
             MANY_KEYS_FROM.. => request.coordinator_keys.iter().map(key).collect(),
             _ => vec![key(request.key)],
         };
-        let is_for_transactions = request.key_type == TRANSACTION;
         FindCoordinatorQuery {
             responder: call.responder(),
-            is_for_transactions,
+            key_type: request.key_type,
             keys,
             listener: call.connection.listener,
         }
     }
 
-    /// Returns the topic that stores the requested groups or transactional ids.
+    /// Returns the topic that stores the requested keys.
     fn topic(&self) -> &'static str {
-        if self.is_for_transactions { TRANSACTIONS_TOPIC } else { OFFSETS_TOPIC }
+        match self.key_type {
+            TRANSACTION => TRANSACTIONS_TOPIC,
+            SHARE_PARTITION => SHARE_STATE_TOPIC,
+            _ => OFFSETS_TOPIC,
+        }
     }
 
     fn partition_of(&self, node: &Node, key: &str) -> Option<PartitionIndex> {
-        match self.is_for_transactions {
-            true => node.coordinators.transactions.partition_of(key),
-            false => node.coordinators.groups.partition_of(key),
+        match self.key_type {
+            TRANSACTION => node.coordinators.transactions.partition_of(key),
+            SHARE_PARTITION => node.coordinators.share_state.partition_of(&SharePartitionKey::parse(key)?),
+            _ => node.coordinators.groups.partition_of(key),
         }
     }
 
-    /// Returns whether this node coordinates the group or the transactional id.
+    /// Returns whether this node coordinates a key.
     fn has_coordinator(&self, node: &Node, key: &str) -> bool {
-        match self.is_for_transactions {
-            true => node.coordinators.transactions.shard_of(key).is_ok(),
-            false => node.coordinators.groups.has_coordinator(key),
+        match self.key_type {
+            TRANSACTION => node.coordinators.transactions.shard_of(key).is_ok(),
+            SHARE_PARTITION => {
+                self.partition_of(node, key).is_some_and(|index| node.coordinators.share_state.has_shard(index))
+            }
+            _ => node.coordinators.groups.has_coordinator(key),
         }
     }
 
-    /// Responds with the coordinator of each key: the leader of the partition that stores the group or the
-    /// transactional id.
+    /// Responds with the coordinator of each key: the leader of the partition that stores the key.
     fn find(&self, node: &Node, view: &View, outbox: &mut Outbox) {
         let cluster = ListenerClusterView::new(view, node, self.listener);
         let topic = view.image().topic(self.topic());
@@ -154,11 +162,15 @@ impl FindCoordinatorQuery {
     }
 }
 
-/// Checks that the client may describe a group or a transactional id.
+/// Checks that the client may describe a group or a transactional id. Only brokers may ask for a share partition.
 fn check(authorization: &ClientAuthorization, key_type: i8, key: &str) -> Result<(), ErrorCode> {
     match key_type {
         GROUP => authorization.check(Operation::Describe, Resource::group(key)),
         TRANSACTION => authorization.check(Operation::Describe, Resource::transactional_id(key)),
+        SHARE_PARTITION => {
+            authorization.check(Operation::ClusterAction, Resource::CLUSTER)?;
+            SharePartitionKey::parse(key).map(|_| ()).ok_or(ErrorCode::INVALID_REQUEST)
+        }
         _ => Ok(()),
     }
 }

@@ -20,8 +20,7 @@ use storage::AppendOutcomes;
 use tokio::runtime::Builder;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep, timeout};
-use wire::messages::produce::{PartitionProduceData, ProduceRequest, ProduceResponse, TopicProduceData};
-use wire::{ErrorCode, KafkaError, Records};
+use wire::{ErrorCode, KafkaError};
 
 /// The number of bytes of lines from which a record batch takes no further line.
 const BATCH_BYTES: usize = 64 * 1024;
@@ -162,22 +161,11 @@ impl AuditTopicWriter {
 
     /// Sends lines to a broker that leads a partition. Different nodes prefer different partitions.
     async fn send(&self, topic: &Topic, lines: &[String]) -> Result<(), KafkaError> {
-        let led: Vec<_> = topic.partitions().filter_map(|(index, one)| Some((index, one.leader?))).collect();
+        let led: Vec<_> = topic.partitions().filter_map(|(index, one)| one.leader.map(|_| index)).collect();
         let preferred = usize::try_from(self.node.config.node_id.0).unwrap_or(0) % led.len().max(1);
-        let (index, leader) = *led.get(preferred).ok_or(ErrorCode::LEADER_NOT_AVAILABLE)?;
+        let index = *led.get(preferred).ok_or(ErrorCode::LEADER_NOT_AVAILABLE)?;
         let batch = encode(lines, Compression::None, Timestamp(self.node.clock.now_ms()));
-        let partition = PartitionProduceData { index: index.0, records: Some(Records::Bytes(&batch)) };
-        let topic = TopicProduceData { name: &topic.name, topic_id: topic.id, partition_data: vec![partition].into() };
-        let timeout_ms = i32::try_from(WRITE_MAX.as_millis()).expect("it is half a minute");
-        let request = ProduceRequest { transactional_id: None, acks: -1, timeout_ms, topic_data: vec![topic].into() };
-        let frame = self.links.call(leader, &request).await.ok_or(ErrorCode::NETWORK_EXCEPTION)?;
-        let response = frame.read::<ProduceResponse<'_>>();
-        let response = response.map_err(|error| KafkaError::new(ErrorCode::NETWORK_EXCEPTION, error.to_string()))?;
-        let partitions = response.responses.iter().flat_map(|topic| topic.partition_responses);
-        match partitions.map(|partition| partition.error_code).next() {
-            Some(ErrorCode::NONE) => Ok(()),
-            error => Err(error.unwrap_or(ErrorCode::UNKNOWN_SERVER_ERROR).into()),
-        }
+        self.links.produce(topic, index, &batch, WRITE_MAX).await
     }
 }
 

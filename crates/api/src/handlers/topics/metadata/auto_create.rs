@@ -43,19 +43,10 @@ pub fn create_then_respond(
 async fn create(node: &Node, missing: Vec<String>) -> Vec<AutoTopicCreationFailure> {
     // Internal topics have their own partition counts and configs, not the broker's defaults.
     let (internal, missing): (Vec<_>, Vec<_>) = missing.into_iter().partition(|name| is_internal(name));
-    let mut failures = Vec::new();
     for name in internal {
-        if !create_internal_topic(node, &name).await {
-            // The other internal topics belong to features that are not served yet. Apache Kafka creates them, and
-            // rejects writes of clients with this error. The error for a missing topic would make clients retry until
-            // they give up.
-            failures.push(AutoTopicCreationFailure { name, error: ErrorCode::INVALID_TOPIC_EXCEPTION.into() });
-        }
+        create_internal_topic(node, &name).await;
     }
-    if !missing.is_empty() {
-        failures.extend(create_client_topics(node, missing).await);
-    }
-    failures
+    if missing.is_empty() { Vec::new() } else { create_client_topics(node, missing).await }
 }
 
 async fn create_client_topics(node: &Node, missing: Vec<String>) -> Vec<AutoTopicCreationFailure> {
