@@ -19,7 +19,7 @@
 //! # Guarantees
 //! A key is obeyed, has no effect (a warning gives the reason), is unknown (a warning), or is refused. A setting that
 //! would change what the broker promises, such as encryption, is never ignored silently. Every key has the name, type,
-//! default and scope that Kafka 4.3.1 gives it; a test compares them with a list written by Kafka.
+//! default and scope that Kafka 4.4.0 gives it; a test compares them with a list written by Kafka.
 //!
 //! # Adding a key
 //! 1. Add one item to the table of its subject in `keys/broker/`, or to `keys/topic.rs` for a topic's key. The item

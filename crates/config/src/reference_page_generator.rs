@@ -15,7 +15,7 @@ const HEAD: &str = "\
 `ottla config-docs` writes this page from the tables in `crates/config/src/keys`; a test fails when the page is out of
 date.
 
-Ottla has the keys, values and defaults of Apache Kafka 4.3. Only Ottla has the keys that begin with `ottla.`. The last
+Ottla has the keys, values and defaults of Apache Kafka 4.4. Only Ottla has the keys that begin with `ottla.`. The last
 column gives the effect of each key:
 
 - **obeyed**: Ottla does what Kafka does.
@@ -30,6 +30,10 @@ column gives the effect of each key:
 
 A single node starts with every value of `min.insync.replicas`, `offsets.topic.replication.factor` and similar keys:
 they never count more replicas than a topic has, or more brokers than there are.
+
+DescribeConfigs and `ottla config describe` list a key that begins with `ottla.` only if it is set, so that tools get
+the same list as from Kafka. The active controller checks the configs of topics and groups: while that is a node of
+Kafka, it refuses the keys that its version lacks, and all that begin with `ottla.`.
 ";
 
 /// Returns the text of `docs/configs.md`, the page with all configuration keys.

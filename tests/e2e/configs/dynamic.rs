@@ -114,7 +114,7 @@ fn all_configs_of_a_topic_are_described_with_types_and_sources() {
     connection.awaited_config(&topic, "segment.bytes", ("2000000", 1));
     let described = connection.describe(TOPIC, &topic, None);
     assert_eq!(error_name(described.error_code), "None");
-    assert_eq!(described.configs.len(), 33, "expected every topic config of Kafka 4.3");
+    assert_eq!(described.configs.len(), 37, "expected every topic config of Kafka 4.4");
     let find = |key: &str| described.configs.iter().find(|config| &*config.name == key).unwrap();
     let segment = find("segment.bytes");
     assert_eq!((segment.config_type, segment.read_only, segment.is_sensitive), (3, false, false));
@@ -146,7 +146,7 @@ fn only_requested_keys_and_synonyms_are_returned() {
     for version in 1..=4 {
         let request = DescribeConfigsRequest::default().with_resources(vec![resource.clone()]);
         let described = connection.call(version, &request).results.remove(0);
-        assert_eq!(described.configs.len(), 33, "version {version}: an empty list of keys must select all");
+        assert_eq!(described.configs.len(), 37, "version {version}: an empty list of keys must select all");
         assert!(described.configs.iter().all(|config| config.synonyms.is_empty()));
     }
 }
@@ -175,7 +175,7 @@ fn repeated_resources_are_refused_once_the_response_is_large() {
     let resource = DescribeConfigsResource::default().with_resource_type(TOPIC).with_resource_name(text(&topic));
     let request = DescribeConfigsRequest::default().with_resources(vec![resource; 400]);
     let results = connection.call(4, &request).results;
-    let reported = results.iter().take_while(|result| result.configs.len() == 33 && result.error_code == 0).count();
+    let reported = results.iter().take_while(|result| result.configs.len() == 37 && result.error_code == 0).count();
     assert_eq!(reported, 1 + 10_000usize.div_ceil(33));
     let refused = |result: &DescribeConfigsResult| {
         error_name(result.error_code) == "PolicyViolation" && result.configs.is_empty()

@@ -58,7 +58,7 @@ fn setting_a_topics_key_to_its_default_changes_nothing() {
 fn a_broker_lists_the_keys_that_kafka_lists_and_hides_secrets() {
     let (config, image) = (config(""), image(&[]));
     let described = ConfigLayers::new(&config, &image).broker();
-    assert_eq!(described.len(), 340, "the number of keys that Apache Kafka 4.3.1 lists");
+    assert_eq!(described.len(), 350, "the number of keys that Apache Kafka 4.4.0 lists");
     let password = described.iter().find(|described| described.name == "ssl.key.password").unwrap();
     assert!(password.is_sensitive() && password.value.is_none());
     assert!(described.iter().all(|described| !described.doc.is_empty()));
@@ -87,11 +87,12 @@ fn groups_and_subscriptions_list_their_own_values_before_the_brokers() {
     let config = config("group.share.session.timeout.ms=50000\n");
     let image = image(&[
         (ConfigResource::Group("g".into()), "consumer.session.timeout.ms", "46000"),
+        (ConfigResource::Group("g".into()), "ottla.share.retry.backoff.ms", "100"),
         (ConfigResource::ClientMetrics("m".into()), "interval.ms", "100"),
     ]);
     let layers = ConfigLayers::new(&config, &image);
     let group = layers.group("g");
-    assert_eq!(group.len(), 17);
+    assert_eq!((group.len(), layers.group("other").len()), (22, 21), "keys of Ottla are listed only if set");
     assert_eq!(
         line(&group, "consumer.session.timeout.ms"),
         "46000: DynamicGroup consumer.session.timeout.ms=46000, Default group.consumer.session.timeout.ms=45000"

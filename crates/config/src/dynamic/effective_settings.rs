@@ -47,6 +47,13 @@ pub fn group_settings(at_startup: &Settings, image: &Image, broker: BrokerId) ->
     with_stored(config, image, broker, keys::GROUP_KEYS_OBEYED_AT_RUN_TIME).groups.settings
 }
 
+/// Returns the settings of share partitions that apply now: `at_startup`, changed by the stored configs of all brokers,
+/// and then by those of `broker`. Only those of dead letters can change.
+pub fn queue_settings(at_startup: &share::Settings, image: &Image, broker: BrokerId) -> share::Settings {
+    let config = Config { queues: at_startup.clone(), ..Config::default() };
+    with_stored(config, image, broker, keys::broker::DEAD_LETTER_KEYS).queues
+}
+
 /// Returns the limits on the copying of throttled replicas that apply now: `at_startup`, changed by the stored configs
 /// of all brokers, and then by those of `broker`.
 pub fn throttled_rates(at_startup: ThrottledRates, image: &Image, broker: BrokerId) -> ThrottledRates {

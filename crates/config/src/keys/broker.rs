@@ -73,8 +73,12 @@ pub const GROUP_KEYS_OBEYED_AT_RUN_TIME: &[&str] = &[
     "group.streams.assignment.interval.ms",
 ];
 
-/// The keys that Ottla obeys not only at startup, but also at run time. Those of the group coordinator, of the log
-/// cleaner and of connections, and those that set defaults of topics, are not in this list.
+/// The keys of dead letters, which Ottla obeys not only at startup, but also at run time.
+pub const DEAD_LETTER_KEYS: &[&str] =
+    &["errors.deadletterqueue.auto.create.topics.enable", "errors.deadletterqueue.topic.name.prefix"];
+
+/// The keys that Ottla obeys not only at startup, but also at run time. Those of the group coordinator, of dead
+/// letters, of the log cleaner and of connections, and those that set defaults of topics, are not in this list.
 const OBEYED_AT_RUN_TIME: &[&str] =
     &[cordoned_log_dirs::KEY, LEADER_RATE, FOLLOWER_RATE, ottla_only::SCRUB_INTERVAL, AlterConfigs::AUTO_MIN_IN_SYNC];
 
@@ -245,6 +249,7 @@ impl BrokerConfigKey {
         let mut at_run_time = [
             OBEYED_AT_RUN_TIME,
             GROUP_KEYS_OBEYED_AT_RUN_TIME,
+            DEAD_LETTER_KEYS,
             log_cleaner::RUN_TIME_KEYS,
             connection_limits::RUN_TIME_KEYS,
         ]

@@ -1,7 +1,7 @@
 //! Lists the configuration keys of single groups (KIP-848, KIP-932, KIP-1071, KIP-1191).
 
 use crate::definition::key::{ConfigKey, ConfigUpdateMode, flag, int, list, long, text};
-use crate::definition::unsupported_reasons::NO_WARMUP;
+use crate::definition::unsupported_reasons::{NO_GROUP_THREADS, NO_WARMUP};
 use crate::definition::validator::ConfigValueValidator;
 use crate::error::InvalidConfigValue;
 
@@ -129,6 +129,7 @@ pub const KEYS: &[ConfigKey<()>] = &[
         .doc("The time without a heartbeat after which a member is removed from the group."),
     long("streams.acceptable.recovery.lag")
         .default("10000")
+        .internal()
         .at_least(0)
         .synonym("group.streams.acceptable.recovery.lag")
         .scope(ConfigUpdateMode::RunTime)
@@ -136,11 +137,13 @@ pub const KEYS: &[ConfigKey<()>] = &[
         .doc("The number of offsets by which a copy of a task may be behind and still count as caught up."),
     text("streams.assignor.name")
         .one_of(&["sticky"])
+        .synonym("group.streams.assignors")
         .scope(ConfigUpdateMode::RunTime)
         .obeyed(READ_FROM_METADATA)
         .doc("The assignor that distributes the group's tasks."),
     int("streams.num.warmup.replicas")
         .default("2")
+        .internal()
         .at_least(0)
         .synonym("group.streams.num.warmup.replicas")
         .scope(ConfigUpdateMode::RunTime)
@@ -154,11 +157,33 @@ pub const KEYS: &[ConfigKey<()>] = &[
         .doc("The client tags that each member is expected to have."),
     int("streams.task.offset.interval.ms")
         .default("60000")
+        .internal()
         .at_least(1)
         .synonym("group.streams.task.offset.interval.ms")
         .scope(ConfigUpdateMode::RunTime)
         .obeyed(READ_FROM_METADATA)
         .doc("The time between two reports of a member's changelog offsets."),
+    flag("consumer.assignor.offload.enable")
+        .default("true")
+        .scope(ConfigUpdateMode::RunTime)
+        .synonym("group.consumer.assignor.offload.enable")
+        .internal()
+        .no_effect(NO_GROUP_THREADS)
+        .doc("Lets a background thread compute the group's assignments."),
+    flag("share.assignor.offload.enable")
+        .default("true")
+        .scope(ConfigUpdateMode::RunTime)
+        .synonym("group.share.assignor.offload.enable")
+        .internal()
+        .no_effect(NO_GROUP_THREADS)
+        .doc("Lets a background thread compute the group's assignments."),
+    flag("streams.assignor.offload.enable")
+        .default("true")
+        .scope(ConfigUpdateMode::RunTime)
+        .synonym("group.streams.assignor.offload.enable")
+        .internal()
+        .no_effect(NO_GROUP_THREADS)
+        .doc("Lets a background thread compute the group's assignments."),
     flag("errors.deadletterqueue.copy.record.enable")
         .default("false")
         .scope(ConfigUpdateMode::RunTime)
@@ -167,7 +192,7 @@ pub const KEYS: &[ConfigKey<()>] = &[
     text("errors.deadletterqueue.topic.name")
         .default("")
         .scope(ConfigUpdateMode::RunTime)
-        .obeyed(READ_FROM_METADATA)
+        .obeyed(|(), v| check_dead_letter_topic(v))
         .doc("The topic for records that a share group rejects or has delivered too often. Empty: they are dropped."),
     long("ottla.share.delivery.delay.ms")
         .default("0")
@@ -193,3 +218,11 @@ pub const KEYS: &[ConfigKey<()>] = &[
         .obeyed(READ_FROM_METADATA)
         .doc("The longest wait before a record is delivered again. 0: no limit."),
 ];
+
+/// Rejects the name of an internal topic as that of the topic for dead letters.
+fn check_dead_letter_topic(name: &str) -> Result<(), InvalidConfigValue> {
+    match name.starts_with("__") {
+        true => Err(InvalidConfigValue::new("The topics whose names begin with __ are internal")),
+        false => Ok(()),
+    }
+}

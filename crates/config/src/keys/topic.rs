@@ -133,6 +133,16 @@ pub const KEYS: &[ConfigKey<TopicConfig>] = &[
         .synonym("log.cleaner.max.compaction.lag.ms")
         .obeyed(|c: &mut TopicConfig, v| put(&mut c.compaction.max_lag_ms, number(v)))
         .doc("The longest time for which a record stays uncompacted."),
+    int("max.decompressed.message.bytes")
+        .default("2147483639")
+        .between(1, 2_147_483_639)
+        .scope(ConfigUpdateMode::RunTime)
+        .synonym("max.decompressed.message.bytes")
+        .obeyed(|c: &mut TopicConfig, v| put(&mut c.max_decompressed_record_bytes, record_limit(v)))
+        .doc(
+            "The size of the largest record in a compressed batch that a producer sends, without its compression. With \
+             a lower value than the default, the broker decompresses each batch. Stored records are not affected.",
+        ),
     int("max.message.bytes")
         .default("1048588")
         .at_least(0)
@@ -188,6 +198,20 @@ pub const KEYS: &[ConfigKey<TopicConfig>] = &[
         .synonym("log.preallocate")
         .no_effect(PREALLOCATED)
         .doc("Reserves the disk space of a segment when the segment begins."),
+    long("remote.copy.lag.bytes")
+        .default("-1")
+        .at_least(-1)
+        .scope(ConfigUpdateMode::RunTime)
+        .synonym("log.remote.copy.lag.bytes")
+        .no_effect(NOT_TIERED)
+        .doc("The size of the newer records behind a segment from which on it is copied to remote storage."),
+    long("remote.copy.lag.ms")
+        .default("0")
+        .at_least(-1)
+        .scope(ConfigUpdateMode::RunTime)
+        .synonym("log.remote.copy.lag.ms")
+        .no_effect(NOT_TIERED)
+        .doc("The age of a segment from which on it is copied to remote storage."),
     flag("remote.log.copy.disable")
         .default("false")
         .scope(ConfigUpdateMode::RunTime)
@@ -294,6 +318,11 @@ fn compression(value: &str) -> Result<Option<Compression>, InvalidConfigValue> {
 /// Parses the value of `compression.gzip.level`. Returns `None` for -1, gzip's default.
 fn gzip_level(value: &str) -> Result<Option<i32>, InvalidConfigValue> {
     number(value).map(|level: i32| Some(level).filter(|level| *level != -1))
+}
+
+/// Parses the value of `max.decompressed.message.bytes`. Returns `None` for the default, which stands for no limit.
+fn record_limit(value: &str) -> Result<Option<u32>, InvalidConfigValue> {
+    number(value).map(|bytes: u32| Some(bytes).filter(|bytes| *bytes < 2_147_483_639))
 }
 
 fn timestamp_type(value: &str) -> Result<TimestampType, InvalidConfigValue> {

@@ -14,6 +14,9 @@ const DAY_MS: i64 = 24 * 60 * 60 * 1000;
 pub struct TopicConfig {
     /// The size of the largest record batch in bytes, with its header (`max.message.bytes`).
     pub max_message_bytes: u32,
+    /// The size of the largest record in a compressed batch, in bytes without compression
+    /// (`max.decompressed.message.bytes`); `None` for no limit.
+    pub max_decompressed_record_bytes: Option<u32>,
     /// The largest size of a log segment, in bytes (`segment.bytes`).
     pub segment_bytes: u32,
     /// The number of log bytes between two entries of the offset index (`index.interval.bytes`).
@@ -79,6 +82,7 @@ impl Default for TopicConfig {
     fn default() -> Self {
         TopicConfig {
             max_message_bytes: 1_048_588,
+            max_decompressed_record_bytes: None,
             segment_bytes: 1 << 30,
             index_interval_bytes: 4096,
             segment_index_bytes: 10 * 1024 * 1024,

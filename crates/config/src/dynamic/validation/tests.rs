@@ -246,6 +246,7 @@ fn share_and_streams_groups_stay_within_the_brokers_bounds() {
         ("share.session.timeout.ms", "5001", "5000", "must be greater than share.heartbeat.interval.ms"),
         ("streams.task.offset.interval.ms", "15000", "14999", "equal to group.streams.min.task.offset.interval.ms"),
         ("streams.num.warmup.replicas", "20", "21", "less than or equal to group.streams.max.warmup.replicas"),
+        ("errors.deadletterqueue.topic.name", "dlq.a", "__consumer_offsets", "begin with __ are internal"),
         ("ottla.share.retry.backoff.ms", "0", "-1", "Value must be at least 0"),
     ] {
         assert_eq!(verdict(&group, key, accepted), Ok(()), "{key}");

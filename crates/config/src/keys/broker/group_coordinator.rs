@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::definition::key::{ConfigKey, ConfigUpdateMode, int, list, long, short, text};
+use crate::definition::key::{ConfigKey, ConfigUpdateMode, flag, int, list, long, short, text};
 use crate::definition::unsupported_reasons::{LOAD_BUFFER, NO_GROUP_BUFFERS, NO_GROUP_THREADS, NO_LINGER};
 use crate::definition::validator::ConfigValueValidator;
 use crate::definition::value_parsers::{millis, number, put};
@@ -74,6 +74,12 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .at_least(0)
         .obeyed(AS_GROUP_BOUND)
         .doc("The smallest value that a group may set for consumer.assignment.interval.ms."),
+    flag("group.consumer.assignor.offload.enable")
+        .default("true")
+        .scope(ConfigUpdateMode::ClusterWide)
+        .internal()
+        .no_effect(NO_GROUP_THREADS)
+        .doc("Lets a background thread compute the assignments of consumer groups."),
     list("group.consumer.assignors")
         .default("uniform,range")
         .obeyed(|c: &mut Config, v| put(&mut c.groups.settings.consumer.assignors, assignors(v)))

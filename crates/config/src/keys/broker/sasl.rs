@@ -186,6 +186,14 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .default("30")
         .obeyed(by_listeners)
         .doc("The largest difference between the clocks of the broker and the OAuth provider."),
+    flag("sasl.oauthbearer.allow.unverified.audience")
+        .default("false")
+        .obeyed(by_listeners)
+        .doc("Accepts tokens with any audience, or without one, while sasl.oauthbearer.expected.audience is not set."),
+    flag("sasl.oauthbearer.allow.unverified.issuer")
+        .default("false")
+        .obeyed(by_listeners)
+        .doc("Accepts tokens with any issuer, or without one, while sasl.oauthbearer.expected.issuer is not set."),
     list("sasl.oauthbearer.expected.audience")
         .default("")
         .obeyed(by_listeners)

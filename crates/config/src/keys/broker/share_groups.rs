@@ -16,12 +16,20 @@ use crate::settings::group_coordinator::codec;
 pub const KEYS: &[ConfigKey<Config>] = &[
     flag("errors.deadletterqueue.auto.create.topics.enable")
         .default("false")
+        .scope(ConfigUpdateMode::ClusterWide)
         .obeyed(|c: &mut Config, v| put(&mut c.queues.creates_dead_letter_topics, boolean(v)))
         .doc("Lets the broker create the topic that a share group names for its dead letters."),
     text("errors.deadletterqueue.topic.name.prefix")
         .default("dlq.")
+        .scope(ConfigUpdateMode::ClusterWide)
         .obeyed(|c: &mut Config, v| put(&mut c.queues.dead_letter_topic_prefix, Ok(v.to_owned())))
         .doc("The text with which the name of a topic for dead letters must begin. Empty: every name is allowed."),
+    flag("group.share.assignor.offload.enable")
+        .default("true")
+        .scope(ConfigUpdateMode::ClusterWide)
+        .internal()
+        .no_effect(NO_GROUP_THREADS)
+        .doc("Lets a background thread compute the assignments of share groups."),
     list("group.share.assignors")
         .default("simple")
         .no_effect(ONE_SHARE_ASSIGNOR)
@@ -57,6 +65,11 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .between(2, 5)
         .obeyed(|c: &mut Config, v| put_least(&mut c.queues.delivery_count_limit_bounds, number(v)))
         .doc("The smallest value that a group may set for share.delivery.count.limit."),
+    text("group.share.dlq.manager.class.name")
+        .default("org.apache.kafka.server.share.dlq.DefaultShareGroupDLQManager")
+        .internal()
+        .no_effect(NO_POLICIES)
+        .doc("The Java class that writes dead letters."),
     int("group.share.heartbeat.interval.ms")
         .default("5000")
         .at_least(1)

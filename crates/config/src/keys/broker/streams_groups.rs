@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use super::group_coordinator::AS_GROUP_BOUND;
-use crate::definition::key::{ConfigKey, ConfigUpdateMode, class, int, list, long};
-use crate::definition::unsupported_reasons::{NO_POLICIES, NO_WARMUP, ONE_STREAMS_ASSIGNOR};
+use crate::definition::key::{ConfigKey, ConfigUpdateMode, class, flag, int, list, long};
+use crate::definition::unsupported_reasons::{NO_GROUP_THREADS, NO_POLICIES, NO_WARMUP, ONE_STREAMS_ASSIGNOR};
 use crate::definition::value_parsers::{millis, number, put};
 use crate::settings::Config;
 
@@ -78,20 +78,29 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .doc("The largest value that a group may set for streams.num.standby.replicas."),
     long("group.streams.acceptable.recovery.lag")
         .default("10000")
+        .internal()
         .at_least(0)
         .obeyed(|c: &mut Config, v| put(&mut c.groups.settings.streams.acceptable_recovery_lag, number(v)))
         .doc("The number of offsets by which a copy of a task may be behind and still count as caught up."),
+    flag("group.streams.assignor.offload.enable")
+        .default("true")
+        .scope(ConfigUpdateMode::ClusterWide)
+        .internal()
+        .no_effect(NO_GROUP_THREADS)
+        .doc("Lets a background thread compute the assignments of streams groups."),
     list("group.streams.assignors")
         .default("sticky")
         .no_effect(ONE_STREAMS_ASSIGNOR)
         .doc("The assignors that distribute tasks among the members of a streams group; the first one is the default."),
     int("group.streams.num.warmup.replicas")
         .default("2")
+        .internal()
         .at_least(0)
         .no_effect(NO_WARMUP)
         .doc("The number of tasks that may restore their state on a new member before they move there."),
     int("group.streams.max.warmup.replicas")
         .default("20")
+        .internal()
         .at_least(0)
         .obeyed(AS_GROUP_BOUND)
         .doc("The largest value that a group may set for streams.num.warmup.replicas."),
@@ -101,11 +110,13 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .doc("The client tags that each member of a streams group is expected to have."),
     int("group.streams.task.offset.interval.ms")
         .default("60000")
+        .internal()
         .at_least(1)
         .obeyed(|c: &mut Config, v| put(&mut c.groups.settings.streams.task_offset_interval, millis(v)))
         .doc("The time between two reports of a member's changelog offsets."),
     int("group.streams.min.task.offset.interval.ms")
         .default("15000")
+        .internal()
         .at_least(1)
         .obeyed(AS_GROUP_BOUND)
         .doc("The smallest value that a group may set for streams.task.offset.interval.ms."),

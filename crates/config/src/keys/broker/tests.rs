@@ -1,4 +1,4 @@
-//! Compares the tables of configuration keys with `tests/kafka-4.3.1.txt`, a list of all keys that Apache Kafka 4.3.1
+//! Compares the tables of configuration keys with `tests/kafka-4.4.0.txt`, a list of all keys that Apache Kafka 4.4.0
 //! wrote.
 
 use std::collections::BTreeMap;
@@ -34,7 +34,7 @@ const NO_DEFAULT: &str = "-";
 /// Returns the keys that Apache Kafka has for `resource`, each with its type, default and scope, from the list that
 /// Kafka wrote.
 fn kafkas(resource: &str) -> BTreeMap<&'static str, (String, String, String)> {
-    let lines = include_str!("tests/kafka-4.3.1.txt").lines().filter(|line| !line.starts_with('#'));
+    let lines = include_str!("tests/kafka-4.4.0.txt").lines().filter(|line| !line.starts_with('#'));
     let words = lines.map(|line| line.splitn(5, ' ').collect::<Vec<_>>());
     let of_resource = words.filter(|words| words[0] == resource);
     of_resource.map(|words| (words[1], (words[2].to_owned(), words[3].to_owned(), words[4].to_owned()))).collect()
@@ -71,7 +71,7 @@ fn all_keys_have_kafkas_names_types_defaults_and_scopes() {
     let is_kafkas = |info: &ConfigKeyInfo| info.scope != ConfigUpdateMode::RunTime && !info.name.starts_with(OWN);
     compare("broker", all().map(|key| key.info()).filter(is_kafkas));
     compare("topic", topic::KEYS.iter().map(|key| ConfigKeyInfo { scope: ConfigUpdateMode::RunTime, ..key.info }));
-    compare("group", group::KEYS.iter().map(|key| key.info));
+    compare("group", group::KEYS.iter().map(|key| key.info).filter(|info| !info.name.starts_with(OWN)));
     compare("metrics", client_metrics::KEYS.iter().map(|key| key.info));
 }
 
