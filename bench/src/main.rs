@@ -21,10 +21,10 @@ use clap::{Parser, Subcommand};
 
 use programs::{
     cluster, cold_reads, compaction, durable_writes, encryption, everyday, fetch_sessions, groups, headline,
-    idle_connections, idle_partitions, lookups, metadata, recovery, scale, security, soak, speed, transactions,
+    idle_connections, idle_partitions, lookups, metadata, queue, recovery, scale, security, soak, speed, transactions,
     unfinished_handshakes,
 };
-use protocol_client::{batch, raw};
+use protocol_client::{batch, calls, raw};
 use report::run_conditions::RunConditions;
 use report::{Report, ReportOutputs};
 use servers::broker_process::{self as harness, Setup};
@@ -60,6 +60,8 @@ enum Program {
     Headline(headline::Options),
     /// Measures an everyday load and a noisy neighbour, with clients of librdkafka.
     Everyday(everyday::Options),
+    /// Measures a share group with 1, 10 and 100 workers, and the memory for its backlog.
+    Queue(queue::Options),
     /// Measures look-ups by time and by offset in a growing log.
     Lookups {
         /// The sizes in GB to which the log grows, ascending. Look-ups are measured at each size.
@@ -312,6 +314,7 @@ fn main() -> Result<()> {
 fn measure(program: Program, setup: &Setup, outputs: &ReportOutputs) -> Result<Report> {
     Ok(match program {
         Program::Everyday(options) => everyday::run(setup, &options, outputs)?,
+        Program::Queue(options) => queue::run(setup, &options, outputs)?,
         Program::Lookups { sizes, count } => lookups::run(setup, &sizes, count)?,
         Program::Recovery { partitions, bulk_gb } => recovery::run(setup, &partitions, bulk_gb)?,
         Program::Idle { partitions } => idle_partitions::run(setup, partitions)?,

@@ -13,6 +13,7 @@ pub mod idle_connections;
 pub mod idle_partitions;
 pub mod lookups;
 pub mod metadata;
+pub mod queue;
 pub mod recovery;
 pub mod scale;
 pub mod security;

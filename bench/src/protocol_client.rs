@@ -1,7 +1,7 @@
 //! The protocol client of the end-to-end tests (`tests/e2e`), which the benchmarks use too.
 //!
-//! Its files name each other from the root of the crate, so `main.rs` imports `batch` and `raw`, and the benchmarks'
-//! own broker as `harness`.
+//! Its files name each other from the root of the crate, so `main.rs` imports `batch`, `calls` and `raw`, and the
+//! benchmarks' own broker as `harness`.
 
 #[allow(dead_code, reason = "the end-to-end tests use the rest")]
 #[path = "../../tests/e2e/support/batch.rs"]
@@ -12,3 +12,6 @@ pub mod calls;
 #[allow(dead_code, reason = "the end-to-end tests use the rest")]
 #[path = "../../tests/e2e/support/raw.rs"]
 pub mod raw;
+#[allow(dead_code, reason = "the end-to-end tests use the rest")]
+#[path = "../../tests/e2e/support/share_calls.rs"]
+pub mod share_calls;

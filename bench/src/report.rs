@@ -18,6 +18,7 @@ pub struct Report {
     columns: &'static [&'static str],
     rows: Vec<Vec<Value>>,
     plot: Option<ChartColumns>,
+    is_markdown: bool,
 }
 
 /// The names of the columns from which a report's chart is drawn: those that decide which bars are compared (`group`),
@@ -32,7 +33,12 @@ struct ChartColumns {
 impl Report {
     /// Creates the report of the benchmark `name`, without rows.
     pub fn new(name: &'static str, columns: &'static [&'static str]) -> Report {
-        Report { name, columns, rows: Vec::new(), plot: None }
+        Report { name, columns, rows: Vec::new(), plot: None, is_markdown: false }
+    }
+
+    /// Makes the report print its table in Markdown, for a page of the documentation.
+    pub fn in_markdown(self) -> Report {
+        Report { is_markdown: true, ..self }
     }
 
     /// Adds a chart of the values in the column `figure`. Each row becomes a bar with the name in column `bar`; rows
@@ -68,6 +74,10 @@ impl Report {
         println!("{} {}", self.name, conditions.line());
         let header: Vec<String> = self.columns.iter().map(|&column| column.to_owned()).collect();
         let rows: Vec<Vec<String>> = self.rows.iter().map(|cells| cells.iter().map(text).collect()).collect();
+        if self.is_markdown {
+            println!("\n| {} |\n{}|", header.join(" | "), "|---".repeat(header.len()));
+            return rows.iter().for_each(|cells| println!("| {} |", cells.join(" | ")));
+        }
         let all = || std::iter::once(&header).chain(&rows);
         let widths: Vec<usize> =
             (0..header.len()).map(|n| all().map(|cells| cells[n].len()).max().unwrap_or(0)).collect();
