@@ -9,6 +9,16 @@ use wire::ErrorCode;
 /// become byte strings.
 pub fn ours(value: &impl Debug) -> String {
     let text = OUR_FIELDS.iter().fold(format!("{value:?}"), |text, field| text.replace(field, ""));
+    let of_message = |text: String, (message, field): &(&str, &str)| match text.starts_with(message) {
+        true => text.replace(field, ""),
+        false => text,
+    };
+    let text = OUR_FIELDS_OF_MESSAGES.iter().fold(text, of_message);
+    // The oracle still has the type of version 0, in which the records could be null.
+    let text = match text.starts_with("ShareFetchResponse") {
+        true => map(&text, " records: Bytes([", "])", |list| format!(" records: Some(Bytes([{list}]))")),
+        false => text,
+    };
     let text = BYTES.iter().fold(text, |text, field| map_bytes(&text, field));
     map(&text, "Bytes([", "])", |list| {
         let numbers = list.split(", ").filter(|number| !number.is_empty());
@@ -35,6 +45,20 @@ const OUR_FIELDS: [&str; 13] = [
     ", followers: []",
     ", include_compaction: false",
     ", compaction: LogCompaction { dirty_bytes: -1, compacted_at_ms: -1, is_uncleanable: false }",
+];
+
+/// More fields that only `wire` has, each after the beginning of the names of its messages, because other messages have
+/// fields of the same name.
+const OUR_FIELDS_OF_MESSAGES: [(&str, &str); 9] = [
+    ("ApiVersionsRequest", ", cluster_id: None, node_id: -1"),
+    ("DeleteGroupsResponse", ", error_message: None"),
+    ("DescribeShareGroupOffsetsResponse", ", lag: -1"),
+    ("ReadShareGroupStateSummaryResponse", ", delivery_complete_count: -1"),
+    ("ShareAcknowledgeRequest", ", is_renew_ack: false"),
+    ("ShareAcknowledgeResponse", ", acquisition_lock_timeout_ms: 0"),
+    ("ShareFetchRequest", ", share_acquire_mode: 0, is_renew_ack: false"),
+    ("TxnOffsetCommit", ", topic_id: Uuid(AAAAAAAAAAAAAAAAAAAAAA)"),
+    ("WriteShareGroupStateRequest", ", delivery_complete_count: -1"),
 ];
 
 /// The names of the fields that contain bytes other than record data, such as `metadata`.
@@ -70,6 +94,8 @@ const NEWER_FIELDS: [&str; 2] =
 pub fn theirs(value: &impl Debug) -> String {
     let text = NEWER_FIELDS.iter().fold(format!("{value:?}"), |text, field| text.replace(field, ""));
     let text = map_field(&text, "error_code", |code| format!("{:?}", ErrorCode(code.parse().unwrap())));
+    // Only version 0 of ShareFetch has this field.
+    let text = text.replace("partition_max_bytes: 0, acknowledgement_batches", "acknowledgement_batches");
     let text = text.replace("_match: ", "match: ");
     let text = text.replace("k_raft_version", "kraft_version");
     without_unknown_tags(&map_ids(&text))

@@ -36,8 +36,11 @@ proptest! {
 #[test]
 fn the_oracle_has_all_versions_but_a_few() {
     for subject in MESSAGE_TYPES {
+        if is_own(subject) || NEWEST_APIS.contains(&subject.key) {
+            continue;
+        }
         let missing = subject.versions.max - subject.oracle_max.min(subject.versions.max);
-        let lacks = SAME_FIELDS.contains(&subject.name) || OTHER_FIELDS.contains(&subject.name) || is_own(subject);
+        let lacks = SAME_FIELDS.contains(&subject.name) || OTHER_FIELDS.contains(&subject.name);
         assert_eq!(missing, i16::from(lacks), "{}", subject.name);
     }
 }
@@ -70,28 +73,52 @@ fn error_codes_have_kafkas_names_and_are_retriable_where_kafkas_are() {
 
 /// The messages whose last version `kafka-protocol` lacks, and whose last version has the same fields as the one
 /// before.
-const SAME_FIELDS: [&str; 6] = [
+const SAME_FIELDS: [&str; 12] = [
     "AddRaftVoterResponse",
+    "ApiVersionsResponse",
     "BrokerHeartbeatResponse",
+    "DeleteGroupsRequest",
     "DescribeLogDirsRequest",
+    "DescribeShareGroupOffsetsRequest",
     "ListOffsetsRequest",
     "ListOffsetsResponse",
+    "ReadShareGroupStateSummaryRequest",
+    "ShareFetchResponse",
+    "WriteShareGroupStateResponse",
     "WriteTxnMarkersResponse",
 ];
 
 /// The messages whose last version `kafka-protocol` lacks, and whose last version has new fields, which
-/// `expected_bytes.rs` tests.
-const OTHER_FIELDS: [&str; 6] = [
+/// `expected_bytes.rs` and `newest_versions.rs` test, or for share groups the comparison with Apache Kafka.
+const OTHER_FIELDS: [&str; 16] = [
     "AddRaftVoterRequest",
+    "ApiVersionsRequest",
     "BrokerHeartbeatRequest",
+    "DeleteGroupsResponse",
     "DescribeLogDirsResponse",
+    "DescribeShareGroupOffsetsResponse",
     "OffsetCommitRequest",
     "OffsetFetchRequest",
+    "ReadShareGroupStateSummaryResponse",
+    "ShareAcknowledgeRequest",
+    "ShareAcknowledgeResponse",
+    "ShareFetchRequest",
+    "TxnOffsetCommitRequest",
+    "TxnOffsetCommitResponse",
+    "WriteShareGroupStateRequest",
     "WriteTxnMarkersRequest",
 ];
 
+/// The APIs of Kafka that `kafka-protocol` lacks.
+const NEWEST_APIS: [ApiKey; 4] = [
+    ApiKey::STREAMS_GROUP_HEARTBEAT,
+    ApiKey::STREAMS_GROUP_DESCRIBE,
+    ApiKey::STREAMS_GROUP_TOPOLOGY_DESCRIPTION_UPDATE,
+    ApiKey::UNREGISTER_CONTROLLER,
+];
+
 fn is_beyond(subject: &MessageType, version: i16) -> bool {
-    version > subject.oracle_max && (OTHER_FIELDS.contains(&subject.name) || is_own(subject))
+    version > subject.oracle_max && (OTHER_FIELDS.contains(&subject.name) || subject.oracle_max < 0)
 }
 
 /// Returns whether the message belongs to an API that only Ottla has.
@@ -161,7 +188,7 @@ fn stricter(error: &DecodeError) -> Option<OracleExpectation> {
         // The oracle has no limit for compact strings.
         DecodeErrorKind::LongString => Some(OracleExpectation::NotCompared),
         // The oracle allows null in all versions if a field is nullable in some.
-        DecodeErrorKind::Null if NULL_IN_LATER_VERSIONS.contains(&error.field) => Some(OracleExpectation::NotCompared),
+        DecodeErrorKind::Null if NULL_IN_OTHER_VERSIONS.contains(&error.field) => Some(OracleExpectation::NotCompared),
         // The oracle reads every marker except 1 as null.
         DecodeErrorKind::InvalidMarker => Some(OracleExpectation::NotCompared),
         // The oracle ignores the size of known tagged fields.
@@ -171,13 +198,14 @@ fn stricter(error: &DecodeError) -> Option<OracleExpectation> {
     }
 }
 
-const NULL_IN_LATER_VERSIONS: [&str; 6] = [
+const NULL_IN_OTHER_VERSIONS: [&str; 7] = [
     "DeletableTopicResult.name",
     "JoinGroupResponse.protocol_name",
     "MetadataRequest.topics",
     "MetadataRequestTopic.name",
     "MetadataResponseTopic.name",
     "OffsetFetchRequest.topics",
+    "PartitionData.records",
 ];
 
 fn in_tagged_field(error: &DecodeError) -> bool {

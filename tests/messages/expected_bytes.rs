@@ -14,7 +14,8 @@ use wire::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup, 
 use wire::messages::write_txn_markers::{WritableTxnMarker, WriteTxnMarkersRequest};
 use wire::{Array, DecodeErrorKind, Message, Reader, Writer};
 
-fn encoded<'a>(message: &impl Message<'a>, version: i16) -> Vec<u8> {
+/// Returns the bytes of `message` in `version`.
+pub fn encoded<'a>(message: &impl Message<'a>, version: i16) -> Vec<u8> {
     let (mut bytes, mut cuts) = (Vec::new(), Vec::new());
     message.encode(&mut Writer::new(&mut bytes, &mut cuts), version);
     bytes

@@ -11,6 +11,7 @@ mod fuzz;
 mod malformed;
 mod message_types;
 mod mutate;
+mod newest_versions;
 mod random;
 mod values;
 

@@ -17,8 +17,8 @@ pub struct MessageType {
     pub versions: Versions,
     /// The first version of the message with the flexible encoding (KIP-482).
     pub flexible: i16,
-    /// The highest version of the message that the oracle, the `kafka-protocol` crate, supports; -1 for the messages of
-    /// Ottla's own APIs, which it lacks.
+    /// The highest version of the message that the oracle, the `kafka-protocol` crate, supports; -1 for the messages that
+    /// it lacks: those of Ottla's own APIs, and Kafka's newest ones.
     pub oracle_max: i16,
     /// Generates a random valid message in the given version, encoded and as text.
     pub random: fn(&mut Random, i16) -> Value,
@@ -67,7 +67,7 @@ impl MessageType {
 }
 
 macro_rules! subjects {
-    (kafka { $($module:ident::$name:ident)* } ottla { $($own_module:ident::$own:ident)* }) => {
+    (with_oracle { $($module:ident::$name:ident)* } without_oracle { $($own_module:ident::$own:ident)* }) => {
         &[
             $(MessageType {
                 oracle_max: theirs::$name::VERSIONS.max,
@@ -98,7 +98,7 @@ macro_rules! subjects {
     };
 }
 
-pub const MESSAGE_TYPES: &[MessageType] = subjects! { kafka {
+pub const MESSAGE_TYPES: &[MessageType] = subjects! { with_oracle {
     add_offsets_to_txn::AddOffsetsToTxnRequest
     add_offsets_to_txn::AddOffsetsToTxnResponse
     add_partitions_to_txn::AddPartitionsToTxnRequest
@@ -117,6 +117,8 @@ pub const MESSAGE_TYPES: &[MessageType] = subjects! { kafka {
     alter_partition_reassignments::AlterPartitionReassignmentsResponse
     alter_replica_log_dirs::AlterReplicaLogDirsRequest
     alter_replica_log_dirs::AlterReplicaLogDirsResponse
+    alter_share_group_offsets::AlterShareGroupOffsetsRequest
+    alter_share_group_offsets::AlterShareGroupOffsetsResponse
     alter_user_scram_credentials::AlterUserScramCredentialsRequest
     alter_user_scram_credentials::AlterUserScramCredentialsResponse
     api_versions::ApiVersionsRequest
@@ -147,6 +149,10 @@ pub const MESSAGE_TYPES: &[MessageType] = subjects! { kafka {
     delete_groups::DeleteGroupsResponse
     delete_records::DeleteRecordsRequest
     delete_records::DeleteRecordsResponse
+    delete_share_group_offsets::DeleteShareGroupOffsetsRequest
+    delete_share_group_offsets::DeleteShareGroupOffsetsResponse
+    delete_share_group_state::DeleteShareGroupStateRequest
+    delete_share_group_state::DeleteShareGroupStateResponse
     delete_topics::DeleteTopicsRequest
     delete_topics::DeleteTopicsResponse
     describe_acls::DescribeAclsRequest
@@ -167,6 +173,8 @@ pub const MESSAGE_TYPES: &[MessageType] = subjects! { kafka {
     describe_producers::DescribeProducersResponse
     describe_quorum::DescribeQuorumRequest
     describe_quorum::DescribeQuorumResponse
+    describe_share_group_offsets::DescribeShareGroupOffsetsRequest
+    describe_share_group_offsets::DescribeShareGroupOffsetsResponse
     describe_topic_partitions::DescribeTopicPartitionsRequest
     describe_topic_partitions::DescribeTopicPartitionsResponse
     describe_transactions::DescribeTransactionsRequest
@@ -195,6 +203,8 @@ pub const MESSAGE_TYPES: &[MessageType] = subjects! { kafka {
     incremental_alter_configs::IncrementalAlterConfigsResponse
     init_producer_id::InitProducerIdRequest
     init_producer_id::InitProducerIdResponse
+    initialize_share_group_state::InitializeShareGroupStateRequest
+    initialize_share_group_state::InitializeShareGroupStateResponse
     join_group::JoinGroupRequest
     join_group::JoinGroupResponse
     leave_group::LeaveGroupRequest
@@ -223,6 +233,10 @@ pub const MESSAGE_TYPES: &[MessageType] = subjects! { kafka {
     produce::ProduceResponse
     push_telemetry::PushTelemetryRequest
     push_telemetry::PushTelemetryResponse
+    read_share_group_state::ReadShareGroupStateRequest
+    read_share_group_state::ReadShareGroupStateResponse
+    read_share_group_state_summary::ReadShareGroupStateSummaryRequest
+    read_share_group_state_summary::ReadShareGroupStateSummaryResponse
     remove_raft_voter::RemoveRaftVoterRequest
     remove_raft_voter::RemoveRaftVoterResponse
     renew_delegation_token::RenewDelegationTokenRequest
@@ -231,6 +245,14 @@ pub const MESSAGE_TYPES: &[MessageType] = subjects! { kafka {
     sasl_authenticate::SaslAuthenticateResponse
     sasl_handshake::SaslHandshakeRequest
     sasl_handshake::SaslHandshakeResponse
+    share_acknowledge::ShareAcknowledgeRequest
+    share_acknowledge::ShareAcknowledgeResponse
+    share_fetch::ShareFetchRequest
+    share_fetch::ShareFetchResponse
+    share_group_describe::ShareGroupDescribeRequest
+    share_group_describe::ShareGroupDescribeResponse
+    share_group_heartbeat::ShareGroupHeartbeatRequest
+    share_group_heartbeat::ShareGroupHeartbeatResponse
     sync_group::SyncGroupRequest
     sync_group::SyncGroupResponse
     txn_offset_commit::TxnOffsetCommitRequest
@@ -241,9 +263,11 @@ pub const MESSAGE_TYPES: &[MessageType] = subjects! { kafka {
     update_features::UpdateFeaturesResponse
     update_raft_voter::UpdateRaftVoterRequest
     update_raft_voter::UpdateRaftVoterResponse
+    write_share_group_state::WriteShareGroupStateRequest
+    write_share_group_state::WriteShareGroupStateResponse
     write_txn_markers::WriteTxnMarkersRequest
     write_txn_markers::WriteTxnMarkersResponse
-} ottla {
+} without_oracle {
     check_access::CheckAccessRequest
     check_access::CheckAccessResponse
     explain_group::ExplainGroupRequest
@@ -258,4 +282,12 @@ pub const MESSAGE_TYPES: &[MessageType] = subjects! { kafka {
     quorum_messages::QuorumMessagesResponse
     report_logs::ReportLogsRequest
     report_logs::ReportLogsResponse
+    streams_group_describe::StreamsGroupDescribeRequest
+    streams_group_describe::StreamsGroupDescribeResponse
+    streams_group_heartbeat::StreamsGroupHeartbeatRequest
+    streams_group_heartbeat::StreamsGroupHeartbeatResponse
+    streams_group_topology_description_update::StreamsGroupTopologyDescriptionUpdateRequest
+    streams_group_topology_description_update::StreamsGroupTopologyDescriptionUpdateResponse
+    unregister_controller::UnregisterControllerRequest
+    unregister_controller::UnregisterControllerResponse
 } };

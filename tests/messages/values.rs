@@ -143,6 +143,10 @@ mod admin;
 mod groups;
 #[path = "values/nodes.rs"]
 mod nodes;
+#[path = "values/share_groups.rs"]
+mod share_groups;
+#[path = "values/streams_groups.rs"]
+mod streams_groups;
 #[path = "values/transactions.rs"]
 mod transactions;
 

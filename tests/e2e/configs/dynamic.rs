@@ -176,7 +176,7 @@ fn repeated_resources_are_refused_once_the_response_is_large() {
     let request = DescribeConfigsRequest::default().with_resources(vec![resource; 400]);
     let results = connection.call(4, &request).results;
     let reported = results.iter().take_while(|result| result.configs.len() == 37 && result.error_code == 0).count();
-    assert_eq!(reported, 1 + 10_000usize.div_ceil(33));
+    assert_eq!(reported, 1 + 10_000usize.div_ceil(37));
     let refused = |result: &DescribeConfigsResult| {
         error_name(result.error_code) == "PolicyViolation" && result.configs.is_empty()
     };

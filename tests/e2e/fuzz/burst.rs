@@ -2,7 +2,7 @@
 //! in order, or close the connection.
 
 use kafka_protocol::messages::ApiVersionsRequest;
-use wire::ApiKey;
+use wire::{ApiKey, Reader};
 
 use super::mutate::mutate;
 use super::random::Random;
@@ -51,9 +51,7 @@ impl FuzzRequest {
         if damaged {
             body = mutate(random, &body);
         }
-        if subject.key == ApiKey::FETCH {
-            shorten_wait(version, &mut body);
-        }
+        shorten_wait(target, &mut body);
         let header = header(target, correlation_id);
         let is_valid = subject.versions.contains(version) && (subject.accepts)(&body, version);
         let whole = FuzzRequest { payload: [&header[..], &body].concat(), false_size: None, is_valid };
@@ -71,12 +69,12 @@ impl FuzzRequest {
         self
     }
 
-    /// Damages the request's header, its first `len` bytes, unless that makes the request a Fetch, whose random body
-    /// may specify a long wait.
+    /// Damages the request's header, its first `len` bytes, unless that makes the request a Fetch or a ShareFetch,
+    /// whose random body may specify a long wait.
     fn with_damaged_header(self, random: &mut Random, len: usize) -> FuzzRequest {
         let payload = [&mutate(random, &self.payload[..len])[..], &self.payload[len..]].concat();
         match payload.first_chunk().copied().map(i16::from_be_bytes) {
-            Some(key) if key == ApiKey::FETCH.0 => self,
+            Some(key) if key == ApiKey::FETCH.0 || key == ApiKey::SHARE_FETCH.0 => self,
             _ => FuzzRequest { payload, false_size: None, is_valid: false },
         }
     }
@@ -103,10 +101,21 @@ impl FuzzRequest {
     }
 }
 
-/// Limits the time that a Fetch request with the encoded `body` may wait (`max_wait_ms`). The field is the second one
-/// up to version 14 and the first from version 15 on, behind fields of fixed size.
-fn shorten_wait(version: i16, body: &mut [u8]) {
-    let at = if version < 15 { 4 } else { 0 };
+/// Limits the time that a Fetch or ShareFetch request with the encoded `body` may wait (`max_wait_ms`). Leaves other
+/// requests unchanged.
+fn shorten_wait(ApiVersion { subject, version }: ApiVersion, body: &mut [u8]) {
+    let at = match subject.key {
+        ApiKey::FETCH if version < 15 => 4,
+        ApiKey::FETCH => 0,
+        ApiKey::SHARE_FETCH => {
+            // The ids of group and member, and the epoch of the session, come first.
+            let mut reader = Reader::new(body);
+            reader.set_flexible(true);
+            (0..2).for_each(|_| _ = reader.field::<Option<&str>>("id", version));
+            body.len() - reader.remaining() + 4
+        }
+        _ => return,
+    };
     if let Some(Ok(wait)) = body.get_mut(at..at + 4).map(<&mut [u8; 4]>::try_from) {
         *wait = (u32::from_be_bytes(*wait) & LONGEST_WAIT_MS).to_be_bytes();
     }

@@ -190,6 +190,71 @@ fn of_groups() -> Vec<DeniedRequest> {
     ]
 }
 
+/// Returns the requests of members of share groups and streams groups, and those that administer such groups.
+fn of_share_and_streams_groups() -> Vec<DeniedRequest> {
+    vec![
+        denied!(GROUP: share_group_heartbeat::ShareGroupHeartbeatRequest -> ShareGroupHeartbeatResponse, 1,
+            group_id: SECRET
+        ),
+        denied!(GROUP: share_group_describe::ShareGroupDescribeRequest -> ShareGroupDescribeResponse, 1,
+            group_ids: one(SECRET)
+        ),
+        denied!(GROUP: share_fetch::ShareFetchRequest -> ShareFetchResponse, 2, group_id: Some(SECRET)),
+        denied!(GROUP: share_acknowledge::ShareAcknowledgeRequest -> ShareAcknowledgeResponse, 2,
+            group_id: Some(SECRET)
+        ),
+        denied!(GROUP: describe_share_group_offsets::DescribeShareGroupOffsetsRequest
+            -> DescribeShareGroupOffsetsResponse, 1, groups: one(Default::default())
+        ),
+        denied!(GROUP: alter_share_group_offsets::AlterShareGroupOffsetsRequest -> AlterShareGroupOffsetsResponse, 0,
+            group_id: SECRET
+        ),
+        denied!(GROUP: delete_share_group_offsets::DeleteShareGroupOffsetsRequest -> DeleteShareGroupOffsetsResponse, 0,
+            group_id: SECRET
+        ),
+        denied!(GROUP: streams_group_heartbeat::StreamsGroupHeartbeatRequest -> StreamsGroupHeartbeatResponse, 1,
+            group_id: SECRET
+        ),
+        denied!(GROUP: streams_group_describe::StreamsGroupDescribeRequest -> StreamsGroupDescribeResponse, 1,
+            group_ids: one(SECRET)
+        ),
+        denied!(GROUP: streams_group_topology_description_update::StreamsGroupTopologyDescriptionUpdateRequest
+            -> StreamsGroupTopologyDescriptionUpdateResponse, 0, group_id: SECRET
+        ),
+    ]
+}
+
+/// Returns the requests that brokers send to a share coordinator, each for one partition.
+fn of_share_state() -> Vec<DeniedRequest> {
+    macro_rules! of_one_partition {
+        ($module:ident::$request:ident -> $response:ident, $topic:ident) => {
+            denied!(CLUSTER: $module::$request -> $response, 0, group_id: SECRET,
+                topics: one(m::$module::$topic { partitions: one(Default::default()), ..Default::default() })
+            )
+        };
+    }
+    vec![
+        denied!(CLUSTER: find_coordinator::FindCoordinatorRequest -> FindCoordinatorResponse, 6,
+            key_type: 2, coordinator_keys: one("secret:AQEBAQEBAQEBAQEBAQEBAQ:0")
+        ),
+        of_one_partition!(initialize_share_group_state::InitializeShareGroupStateRequest
+            -> InitializeShareGroupStateResponse, InitializeStateData
+        ),
+        of_one_partition!(read_share_group_state::ReadShareGroupStateRequest
+            -> ReadShareGroupStateResponse, ReadStateData
+        ),
+        of_one_partition!(write_share_group_state::WriteShareGroupStateRequest
+            -> WriteShareGroupStateResponse, WriteStateData
+        ),
+        of_one_partition!(delete_share_group_state::DeleteShareGroupStateRequest
+            -> DeleteShareGroupStateResponse, DeleteStateData
+        ),
+        of_one_partition!(read_share_group_state_summary::ReadShareGroupStateSummaryRequest
+            -> ReadShareGroupStateSummaryResponse, ReadStateSummaryData
+        ),
+    ]
+}
+
 /// Returns requests for the whole cluster, and those between nodes.
 fn of_the_cluster() -> Vec<DeniedRequest> {
     vec![
@@ -226,6 +291,7 @@ fn of_the_cluster() -> Vec<DeniedRequest> {
         denied!(CLUSTER: broker_registration::BrokerRegistrationRequest -> BrokerRegistrationResponse, 4),
         denied!(CLUSTER: broker_heartbeat::BrokerHeartbeatRequest -> BrokerHeartbeatResponse, 1),
         denied!(CLUSTER: unregister_broker::UnregisterBrokerRequest -> UnregisterBrokerResponse, 0, broker_id: 1),
+        denied!(CLUSTER: unregister_controller::UnregisterControllerRequest -> UnregisterControllerResponse, 0),
         denied!(CLUSTER: allocate_producer_ids::AllocateProducerIdsRequest -> AllocateProducerIdsResponse, 0),
         denied!(CLUSTER: controller_registration::ControllerRegistrationRequest -> ControllerRegistrationResponse, 0),
         denied!(CLUSTER: assign_replicas_to_dirs::AssignReplicasToDirsRequest -> AssignReplicasToDirsResponse, 0),
@@ -262,7 +328,11 @@ fn an_unauthorized_client_sees_nothing_and_changes_nothing() {
     broker.stop();
     broker.set_options(options(&[AUTHORIZER]));
     broker.start_again();
-    let requests: Vec<DeniedRequest> = of_topics().into_iter().chain(of_groups()).chain(of_the_cluster()).collect();
+    let requests: Vec<DeniedRequest> =
+        [of_topics(), of_groups(), of_share_and_streams_groups(), of_share_state(), of_the_cluster()]
+            .into_iter()
+            .flatten()
+            .collect();
     let mut connection = Connection::open(&broker);
     let before = tree(&broker.data_dir());
     for DeniedRequest { api, ask, error } in &requests {

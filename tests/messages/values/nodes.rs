@@ -119,6 +119,9 @@ structs! {
     join_cluster::JoinClusterResponse<'static> {
         error_code, error_message, is_retriable, cluster_id, node_id, controllers, certificate_chain, ca_certificate,
     }
+
+    unregister_controller::UnregisterControllerRequest { controller_id }
+    unregister_controller::UnregisterControllerResponse<'static> { throttle_time_ms, error_code, error_message }
 }
 
 /// Generates a request without the extension of Ottla, because `kafka-protocol` lacks it.
