@@ -1,10 +1,11 @@
-//! The group coordinators of this node: they keep the state of consumer groups as records in `__consumer_offsets`.
+//! The group coordinators of this node: they keep the state of groups as records in `__consumer_offsets`.
 //!
 //! The hash of a group's name selects a partition of that topic, and the leader of the partition coordinates the group.
 //! Crate `coordinator` decides, and [`crate::shards`] loads, writes and commits. This module adds what only groups
 //! need: settings that change at run time, changes of topics, metrics, and a wait for members to leave when the node
 //! stops.
 
+pub(crate) mod initialization_queue;
 mod shutdown_wait_for_members;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,16 +14,18 @@ use std::sync::{Arc, Weak};
 
 use arc_swap::ArcSwap;
 use config::{GroupCoordinatorConfig, effective_settings};
+use coordinator::records::share::{ShareGroupPart, ShareRecord};
 use coordinator::{Record, Shard};
 use host::Pool;
 use metadata::Image;
 use metrics::Metrics;
 use metrics::groups::GroupCounters;
 use partitions::view::View;
-use record::{BrokerId, PartitionIndex, Timestamp};
+use record::{BrokerId, PartitionIndex, Timestamp, Uuid};
 use wire::ErrorCode;
 
 use crate::shards::{DeletedTopic, HostedShard, HostedShards, ShardContext, ShardObserver, TimersThread};
+use initialization_queue::{InitializationQueue, InitializingGroups};
 use shutdown_wait_for_members::MembersLeftSignal;
 
 /// The topic that stores the committed offsets and the members of groups.
@@ -32,13 +35,15 @@ pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
 pub struct GroupCoordinators {
     shards: HostedShards,
     departures: Arc<MembersLeftSignal>,
+    initializations: Arc<InitializationQueue>,
     config: GroupCoordinatorConfig,
     broker: BrokerId,
 }
 
-/// Tells the metrics, and a node that is stopping, of changes of groups.
+/// Tells the metrics, a node that is stopping, and the task that initializes share partitions of changes of groups.
 struct GroupChangeObserver {
     departures: Arc<MembersLeftSignal>,
+    initializations: Arc<InitializationQueue>,
     counters: Arc<GroupCounters>,
 }
 
@@ -46,10 +51,20 @@ impl ShardObserver<Shard> for GroupChangeObserver {
     fn appended(&self, _partition: PartitionIndex, records: &[Record]) {
         self.counters.appended(records);
         self.departures.groups_changed();
+        for record in records {
+            if let Record::Share(ShareRecord { group, part: ShareGroupPart::StatePartitionMetadata(Some(topics)) }) =
+                record
+                && topics.values().any(|topic| !topic.initializing.is_empty())
+            {
+                self.initializations.add(InitializingGroups::Named(Arc::clone(group)));
+            }
+        }
     }
 
-    fn loaded(&self, _partition: PartitionIndex) {
+    fn loaded(&self, partition: PartitionIndex) {
         self.counters.loaded();
+        // The previous coordinator may have left partitions that are not initialized yet.
+        self.initializations.add(InitializingGroups::OfShard(partition));
     }
 }
 
@@ -119,8 +134,12 @@ impl GroupCoordinators {
     pub fn new(dependencies: CoordinatorDependencies) -> GroupCoordinators {
         let CoordinatorDependencies { published, pool, metrics, config, broker } = dependencies;
         let departures = Arc::<MembersLeftSignal>::default();
-        let observer =
-            GroupChangeObserver { departures: Arc::clone(&departures), counters: Arc::clone(&metrics.groups) };
+        let initializations = Arc::<InitializationQueue>::default();
+        let observer = GroupChangeObserver {
+            departures: Arc::clone(&departures),
+            initializations: Arc::clone(&initializations),
+            counters: Arc::clone(&metrics.groups),
+        };
         let context = ShardContext {
             clock: metrics.clock.clone(),
             published,
@@ -131,7 +150,7 @@ impl GroupCoordinators {
             codec: config.codec,
             commit_timeout: config.commit_timeout,
         };
-        GroupCoordinators { shards: HostedShards::new(Arc::new(context)), departures, config, broker }
+        GroupCoordinators { shards: HostedShards::new(Arc::new(context)), departures, initializations, config, broker }
     }
 
     /// Returns the shard that holds a group: the partition of `__consumer_offsets` that the group's name selects.
@@ -196,7 +215,9 @@ impl GroupCoordinators {
                     shard.topics_deleted(&changes.deleted);
                 }
                 if !changes.names.is_empty() {
-                    shard.if_active(|state| state.topics_changed(&changes.names));
+                    // A step, so that the timers run which groups set. A shard that is out of service will see the
+                    // topics when it is loaded.
+                    let _ = shard.run(Uuid::ZERO, |state, _| state.topics_changed(&changes.names));
                 }
             });
         }
@@ -227,6 +248,18 @@ impl GroupCoordinators {
     pub fn config(&self) -> &GroupCoordinatorConfig {
         &self.config
     }
+
+    pub(crate) fn context(&self) -> &Arc<ShardContext<Shard>> {
+        self.shards.context()
+    }
+
+    pub(crate) fn broker(&self) -> BrokerId {
+        self.broker
+    }
+
+    pub(crate) fn initializations(&self) -> &InitializationQueue {
+        &self.initializations
+    }
 }
 
 /// Does the work of a shard whose timer has expired, such as the removal of members whose session is over. After a
@@ -235,8 +268,8 @@ fn on_timer(shard: &Arc<HostedShard>) {
     shard.contain_panic(HostedShard::timer_expired);
 }
 
-/// The topics that were created, deleted or got more partitions between two images of the cluster metadata. Consumer
-/// groups must react to them.
+/// The topics that were created, deleted or got more partitions between two images of the cluster metadata. Groups
+/// must react to them.
 #[derive(Default)]
 struct TopicChanges {
     deleted: Vec<DeletedTopic>,

@@ -25,6 +25,8 @@ pub struct Coordinators {
     pub share_state: Arc<share_state::ShareCoordinators>,
     /// The way to the coordinator of any share partition, on this node or another.
     pub share_state_client: share_state::ShareStateClient,
+    /// The operations on share groups that involve more than their group coordinator.
+    pub share_groups: Arc<share_groups::ShareGroupOperations>,
     /// The runtime and the connections for the work of share groups that outlives a request.
     pub background: Arc<background::Background>,
 }

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use record::Timestamp;
+use wire::ErrorCode;
 
 /// The maximum number of events in the history of a group.
 pub const ENTRIES_MAX: usize = 256;
@@ -77,14 +78,14 @@ pub enum GroupEvent {
         /// The time that the leader of a classic group took to send the assignment; 0 if the coordinator computed it.
         assigning: Duration,
     },
-    /// The epoch of a consumer group rose (KIP-848).
+    /// The epoch of a consumer, share or streams group rose.
     Epoch {
         /// The new group epoch, for which the coordinator computes a new assignment.
         epoch: i32,
         /// The event that caused the new group epoch.
         cause: RebalanceCause,
     },
-    /// All members of a consumer group have got the partitions of the target assignment.
+    /// All members have got the partitions or tasks of the target assignment.
     Reconciled {
         /// The group epoch of the target assignment that the members reached.
         epoch: i32,
@@ -100,10 +101,44 @@ pub enum GroupEvent {
         /// The generation or member epoch in the refused request.
         epoch: i32,
     },
-    /// The group changed its protocol from classic to consumer or back (KIP-848).
+    /// The group changed its protocol from classic to consumer or streams, or back (KIP-848, KIP-1071).
     Converted {
-        /// The new protocol of the group: `classic` or `consumer`.
+        /// The new protocol of the group: `classic`, `consumer` or `streams`.
         to: &'static str,
+    },
+    /// A streams group began an epoch in which it can't assign tasks.
+    NotReady {
+        /// The status that the members get, such as the names of missing topics.
+        reason: Box<str>,
+    },
+    /// A member of a streams group asked all members to shut down.
+    ShutdownRequested {
+        /// The id of the member that asked.
+        member: Arc<str>,
+    },
+    /// Partitions of a topic got their first state in a share group, so members can fetch from them (KIP-932).
+    SharePartitionsInitialized {
+        /// The name of the topic.
+        topic: Arc<str>,
+        /// The number of partitions.
+        partitions: usize,
+    },
+    /// A try to initialize partitions of a share group failed. The coordinator tries again.
+    InitializationFailed {
+        /// The error of a leader or of the share coordinator.
+        error: ErrorCode,
+    },
+    /// An operator set the start offsets of a share group in a topic.
+    ShareOffsetsAltered {
+        /// The name of the topic.
+        topic: Arc<str>,
+        /// The number of partitions.
+        partitions: usize,
+    },
+    /// An operator deleted the offsets of a share group in a topic.
+    ShareOffsetsDeleted {
+        /// The name of the topic.
+        topic: Arc<str>,
     },
 }
 
@@ -126,7 +161,7 @@ pub enum MemberDepartureReason {
     Replaced,
 }
 
-/// The event that caused a rebalance of a classic group or a new epoch of a consumer group.
+/// The event that caused a rebalance of a classic group or a new epoch of another group.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RebalanceCause {
     /// A member joined; the field has its id.
@@ -139,6 +174,8 @@ pub enum RebalanceCause {
     Topics,
     /// A regular expression in a subscription matches other topics than before.
     Regex,
+    /// A setting changed on which the assignment depends, such as the number of standby tasks.
+    Configs,
     /// The leader's assignment did not fit in a record and was dropped.
     AssignmentLost,
 }
@@ -215,12 +252,18 @@ impl GroupEvent {
             GroupEvent::Joined { .. }
             | GroupEvent::Assigned { .. }
             | GroupEvent::Reconciled { .. }
+            | GroupEvent::InitializationFailed { .. }
             | GroupEvent::Fenced { .. } => true,
             GroupEvent::Left { .. }
             | GroupEvent::RebalanceBegan { .. }
             | GroupEvent::Generation { .. }
             | GroupEvent::Epoch { .. }
-            | GroupEvent::Converted { .. } => false,
+            | GroupEvent::Converted { .. }
+            | GroupEvent::NotReady { .. }
+            | GroupEvent::ShutdownRequested { .. }
+            | GroupEvent::SharePartitionsInitialized { .. }
+            | GroupEvent::ShareOffsetsAltered { .. }
+            | GroupEvent::ShareOffsetsDeleted { .. } => false,
         }
     }
 
@@ -243,8 +286,21 @@ impl GroupEvent {
                 }
             }
             GroupEvent::RebalanceBegan { cause } | GroupEvent::Epoch { cause, .. } => cause.shorten(),
-            GroupEvent::Generation { leader: member, .. } | GroupEvent::Fenced { member, .. } => shorten(member),
-            GroupEvent::Assigned { .. } | GroupEvent::Reconciled { .. } | GroupEvent::Converted { .. } => {}
+            GroupEvent::Generation { leader: member, .. }
+            | GroupEvent::Fenced { member, .. }
+            | GroupEvent::ShutdownRequested { member } => shorten(member),
+            GroupEvent::NotReady { reason } => {
+                if let Some(kept) = too_long(reason) {
+                    *reason = kept.into();
+                }
+            }
+            GroupEvent::Assigned { .. }
+            | GroupEvent::Reconciled { .. }
+            | GroupEvent::Converted { .. }
+            | GroupEvent::SharePartitionsInitialized { .. }
+            | GroupEvent::InitializationFailed { .. }
+            | GroupEvent::ShareOffsetsAltered { .. }
+            | GroupEvent::ShareOffsetsDeleted { .. } => {}
         }
     }
 }
@@ -255,7 +311,10 @@ impl RebalanceCause {
             RebalanceCause::Joined(member) | RebalanceCause::Left(member) | RebalanceCause::Changed(member) => {
                 shorten(member);
             }
-            RebalanceCause::Topics | RebalanceCause::Regex | RebalanceCause::AssignmentLost => {}
+            RebalanceCause::Topics
+            | RebalanceCause::Regex
+            | RebalanceCause::Configs
+            | RebalanceCause::AssignmentLost => {}
         }
     }
 }

@@ -1,29 +1,98 @@
-//! The requests of share groups (KIP-932).
+//! Share groups (KIP-932): several members may have the same partition, and no member has to revoke one.
+//!
+//! Each change of the members or their partitions raises the group epoch. The next heartbeat computes a target
+//! assignment for the new epoch, and each member gets its part with its own next heartbeat.
+//!
+//! A member gets a partition only when the share coordinator has a state for it. The caller does that work between two
+//! steps of the shard, and runs at most one of these for a group at a time:
+//!
+//! - `initialization`: the first state of new partitions. The heartbeat that joins waits for it.
+//! - `offsets`: an operator's changes and deletions of states.
+
+mod assignor;
+mod describe;
+mod group_mutation_context;
+mod heartbeat;
+mod initialization;
+mod offsets;
+mod subscribed_topics;
+mod target_assignment;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 
-use crate::records::share::ShareRecord;
+use record::TopicId;
+
+use crate::group_history::MemberDepartureReason;
+use crate::groups::share_group::ShareGroup;
+use crate::records::share::{ShareGroupPart, ShareRecord};
 use crate::runtime::share_timers::ShareTimer;
+use crate::runtime::timers::GroupTimer;
+use crate::shard::Group;
 use crate::{CoordinatorStep, Shard};
 
+pub use crate::groups::share_group::StartOffsets;
+pub use describe::{DescribedShareGroup, DescribedShareMember};
+pub use heartbeat::{ShareHeartbeatResponse, ShareHeartbeatResult};
+pub use initialization::{Initialization, InitializationResult, StartOffsetLookup};
+pub use subscribed_topics::HEARTBEAT_HOLD_MAX;
+
 impl Shard {
-    pub(crate) fn replay_share(&mut self, record: &ShareRecord) {
-        match *record {}
+    pub(crate) fn replay_share(&mut self, ShareRecord { group: id, part }: &ShareRecord) {
+        match (self.groups.get_mut(id), part) {
+            (Some(Group::Share(_)), ShareGroupPart::GroupMetadata(None)) => drop(self.groups.remove(id)),
+            (Some(Group::Share(group)), _) => group.replay(part),
+            // A tombstone creates no group, and leaves a group of another type alone.
+            _ if part.is_tombstone() => {}
+            _ => {
+                let mut group = ShareGroup::new(Arc::clone(id));
+                group.replay(part);
+                self.groups.insert(Arc::clone(id), Group::Share(group));
+            }
+        }
     }
 
-    pub(crate) fn loaded_share(&mut self, _step: &mut CoordinatorStep<'_>) {}
-
-    pub(crate) fn share_timer_expired(&mut self, _step: &mut CoordinatorStep<'_>, timer: ShareTimer) {
-        match timer {}
+    /// Starts the timers of the loaded share groups. Each member gets its full session timeout.
+    pub(crate) fn loaded_share(&mut self, step: &mut CoordinatorStep<'_>) {
+        for id in self.share_group_ids(|group| !group.members.is_empty()) {
+            let Ok(mut context) = self.share_context(step, &id) else { continue };
+            let members: Vec<Arc<str>> = context.group.members.keys().cloned().collect();
+            members.iter().for_each(|member| context.extend_session(member));
+            // Topics may have changed while the group had no coordinator.
+            self.timers.set(GroupTimer::Share(ShareTimer::Topics(id)), Duration::ZERO);
+        }
     }
 
-    pub(crate) fn share_topics_deleted(
-        &mut self,
-        _step: &mut CoordinatorStep<'_>,
-        _topics: &[(Arc<str>, record::TopicId)],
-    ) {
+    pub(crate) fn share_timer_expired(&mut self, step: &mut CoordinatorStep<'_>, timer: ShareTimer) {
+        let (ShareTimer::Session(group, _) | ShareTimer::Topics(group)) = &timer;
+        let Ok(mut context) = self.share_context(step, group) else { return };
+        match &timer {
+            ShareTimer::Session(_, member) => {
+                let timeout = context.settings.session_timeout;
+                context.remove_member(member, MemberDepartureReason::SessionTimeout(timeout));
+            }
+            ShareTimer::Topics(_) => {
+                context.add_new_partitions(&BTreeSet::new());
+                context.update_epoch(None);
+            }
+        }
     }
 
-    pub(crate) fn share_topics_changed(&mut self, _names: &BTreeSet<Arc<str>>) {}
+    /// Removes deleted topics from all share groups. The share coordinator deletes their states by itself.
+    pub(crate) fn share_topics_deleted(&mut self, step: &mut CoordinatorStep<'_>, topics: &[(Arc<str>, TopicId)]) {
+        let deleted: BTreeSet<TopicId> = topics.iter().map(|(_, id)| *id).collect();
+        for id in self.share_group_ids(|group| group.topics.keys().any(|topic| deleted.contains(topic))) {
+            let Ok(mut context) = self.share_context(step, &id) else { continue };
+            context.change_topics(|topics| topics.retain(|topic, _| !deleted.contains(topic)));
+            context.update_epoch(None);
+        }
+    }
+
+    /// Sets a timer that is due at once for each share group that subscribes to one of the changed topics.
+    pub(crate) fn share_topics_changed(&mut self, names: &BTreeSet<Arc<str>>) {
+        for id in self.share_group_ids(|group| group.subscribers.keys().any(|name| names.contains(name))) {
+            self.timers.set(GroupTimer::Share(ShareTimer::Topics(id)), Duration::ZERO);
+        }
+    }
 }

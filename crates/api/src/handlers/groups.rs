@@ -35,6 +35,9 @@ use wire::{ApiKey, ErrorCode};
 use crate::call::{Call, HandlerResult, Responder};
 use crate::node::random_id;
 
+/// Apache Kafka's message for the description of a group that would show topics which the client may not know.
+pub const HIDDEN_TOPICS: &str = "The group has described topic(s) that the client is not authorized to describe.";
+
 /// Returns the shard that coordinates the group, which must have a name. Only offsets may be committed without one.
 ///
 /// # Errors
@@ -162,18 +165,33 @@ pub fn respond_all<T: 'static>(
         write(&responder, values, outbox);
         return HandlerResult::Done;
     }
-    let waiting = requests::WaitingRequestTimer::begin(ApiKey(call.header.api_key));
+    respond_later(call, all_committed(results), write)
+}
+
+/// Responds when `work` has a result. `write` writes the response.
+pub fn respond_later<T: 'static>(
+    call: &Call<'_>,
+    work: impl Future<Output = T> + 'static,
+    write: impl FnOnce(&Responder, T, &mut Outbox) + 'static,
+) -> HandlerResult {
+    let (responder, waiting) = (call.responder(), requests::WaitingRequestTimer::begin(ApiKey(call.header.api_key)));
     HandlerResult::later(async move {
-        // One deadline for all results, although they are awaited one after the other.
-        let commits = results.iter().flatten().filter_map(|ran| ran.commit.as_ref());
-        let deadline = commits.map(PendingCommit::deadline).max();
-        let mut values = Vec::with_capacity(results.len());
-        for result in results {
-            values.push(committed(result, deadline).await);
-        }
+        let result = work.await;
         drop(waiting);
-        move |outbox: &mut Outbox| write(&responder, values, outbox)
+        move |outbox: &mut Outbox| write(&responder, result, outbox)
     })
+}
+
+/// Returns the results of several groups when the records that they depend on are durable.
+async fn all_committed<T>(results: Vec<Result<CoordinatorStepResult<T>, ErrorCode>>) -> Vec<Result<T, ErrorCode>> {
+    // One deadline for all results, although they are awaited one after the other.
+    let commits = results.iter().flatten().filter_map(|ran| ran.commit.as_ref());
+    let deadline = commits.map(PendingCommit::deadline).max();
+    let mut values = Vec::with_capacity(results.len());
+    for result in results {
+        values.push(committed(result, deadline).await);
+    }
+    values
 }
 
 async fn committed<T>(

@@ -1,1 +1,33 @@
-//! The members and offsets of share groups (KIP-932).
+//! The handlers for the members and offsets of share groups (KIP-932), one module for each API.
+
+pub mod alter_share_group_offsets;
+pub mod delete_share_group_offsets;
+pub mod describe_share_group_offsets;
+pub mod share_group_describe;
+pub mod share_group_heartbeat;
+
+use access::{Operation, Resource};
+use metadata::features::SHARE_VERSION;
+use wire::{ErrorCode, KafkaError};
+
+use crate::call::Call;
+
+/// Checks that the cluster has share groups switched on, and that the client may do `operation` with the group.
+///
+/// # Errors
+/// UNSUPPORTED_VERSION or GROUP_AUTHORIZATION_FAILED.
+fn check_access(call: &Call<'_>, operation: Operation, group: &str) -> Result<(), KafkaError> {
+    if call.view.image().feature(SHARE_VERSION) < 1 {
+        let message = "Share groups need the feature share.version 1. `ottla cluster features raise` switches it on.";
+        return Err(KafkaError::new(ErrorCode::UNSUPPORTED_VERSION, message));
+    }
+    Ok(call.authorization().check(operation, Resource::group(group))?)
+}
+
+/// Returns the code and the message for a response. An error without a message of its own gets that of its code.
+fn code_and_message(error: Option<&KafkaError>) -> (ErrorCode, Option<&str>) {
+    match error {
+        Some(error) => (error.code, Some(error.message.as_deref().unwrap_or(error.code.message()))),
+        None => (ErrorCode::NONE, None),
+    }
+}

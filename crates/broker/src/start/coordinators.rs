@@ -7,6 +7,7 @@ use config::Config;
 use coordinator_runtime::Coordinators;
 use coordinator_runtime::background::BackgroundThread;
 use coordinator_runtime::groups::{CoordinatorDependencies, GroupCoordinatorThreads, GroupCoordinators};
+use coordinator_runtime::share_groups::ShareGroupOperations;
 use coordinator_runtime::share_state::{ShareCoordinatorDependencies, ShareCoordinatorThread};
 use coordinator_runtime::transactions::TransactionCoordinatorThreads;
 use host::Pool;
@@ -85,6 +86,7 @@ pub fn start_coordinators(
         background: background_thread,
         loads,
     };
-    let handles = Coordinators { groups, transactions, share_state, share_state_client, background };
+    let share_groups = ShareGroupOperations::start(&groups, share_state_client.clone(), &background);
+    let handles = Coordinators { groups, transactions, share_state, share_state_client, share_groups, background };
     Ok(StartedCoordinators { handles, threads })
 }

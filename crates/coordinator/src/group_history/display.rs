@@ -21,16 +21,25 @@ impl fmt::Display for HumanDuration {
     }
 }
 
-/// The reason that a member gave for joining or leaving, which is printed after a colon. Line breaks are escaped,
-/// because they could forge another entry, and the final full stop is left out, because the sentence has one already.
-struct JoinOrLeaveReason<'a>(&'a str);
+/// A reason, such as the one that a member gave for leaving, which is printed after a colon. Line breaks are
+/// escaped, because they could forge another entry, and the final full stop is left out, because the sentence has one.
+struct Reason<'a>(&'a str);
 
-impl fmt::Display for JoinOrLeaveReason<'_> {
+impl fmt::Display for Reason<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.0.trim_end_matches('.') {
             "" => Ok(()),
             reason => write!(f, ": {}", reason.escape_debug()),
         }
+    }
+}
+
+/// A number of partitions that is printed with its noun.
+struct PartitionCount(usize);
+
+impl fmt::Display for PartitionCount {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} partition{}", self.0, if self.0 == 1 { "" } else { "s" })
     }
 }
 
@@ -50,7 +59,7 @@ impl fmt::Display for GroupEvent {
                 if let Some(instance) = instance {
                     write!(f, ", static as {}", instance.escape_debug())?;
                 }
-                write!(f, ") joined{}.", JoinOrLeaveReason(reason))
+                write!(f, ") joined{}.", Reason(reason))
             }
             GroupEvent::Left { member, cause } => write!(f, "Member {} {cause}.", member.escape_debug()),
             GroupEvent::RebalanceBegan { cause } => write!(f, "A rebalance began because {cause}."),
@@ -78,6 +87,20 @@ impl fmt::Display for GroupEvent {
                 write!(f, "Member {} was fenced: it came with epoch {epoch}.", member.escape_debug())
             }
             GroupEvent::Converted { to } => write!(f, "The group changed to the {to} protocol."),
+            GroupEvent::NotReady { reason } => write!(f, "The group assigns no tasks{}.", Reason(reason)),
+            GroupEvent::ShutdownRequested { member } => {
+                write!(f, "Member {} asked the whole application to shut down.", member.escape_debug())
+            }
+            GroupEvent::SharePartitionsInitialized { topic, partitions } => {
+                write!(f, "{} of topic {topic} can be assigned now.", PartitionCount(*partitions))
+            }
+            GroupEvent::InitializationFailed { error } => {
+                write!(f, "Partitions could not be initialized ({error}); the coordinator tries again.")
+            }
+            GroupEvent::ShareOffsetsAltered { topic, partitions } => {
+                write!(f, "An operator set the start offsets in {} of topic {topic}.", PartitionCount(*partitions))
+            }
+            GroupEvent::ShareOffsetsDeleted { topic } => write!(f, "An operator deleted the offsets in topic {topic}."),
         }
     }
 }
@@ -85,9 +108,9 @@ impl fmt::Display for GroupEvent {
 impl fmt::Display for MemberDepartureReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            MemberDepartureReason::Left(reason) => write!(f, "left{}", JoinOrLeaveReason(reason)),
+            MemberDepartureReason::Left(reason) => write!(f, "left{}", Reason(reason)),
             MemberDepartureReason::Removed(reason) => {
-                write!(f, "was removed by an operator{}", JoinOrLeaveReason(reason))
+                write!(f, "was removed by an operator{}", Reason(reason))
             }
             MemberDepartureReason::SessionTimeout(timeout) => {
                 write!(f, "was removed: no heartbeat came within the session timeout of {}", HumanDuration(*timeout))
@@ -122,6 +145,7 @@ impl fmt::Display for RebalanceCause {
             RebalanceCause::Changed(member) => write!(f, "member {} joined again", member.escape_debug()),
             RebalanceCause::Topics => f.write_str("subscribed topics changed"),
             RebalanceCause::Regex => f.write_str("a subscribed regular expression matches other topics"),
+            RebalanceCause::Configs => f.write_str("a setting of the assignment changed"),
             RebalanceCause::AssignmentLost => f.write_str("an assignment could not be written"),
         }
     }
@@ -209,6 +233,21 @@ mod tests {
         let assigned = GroupEvent::Assigned { generation: 7, assigning: millis(4_250) };
         says(assigned, "The assignment of generation 7 is complete; assigning took 4.2 s.");
         says(GroupEvent::Converted { to: "consumer" }, "The group changed to the consumer protocol.");
+    }
+
+    #[test]
+    fn every_event_of_a_streams_or_share_group_is_a_sentence() {
+        let says = |event: GroupEvent, sentence: &str| assert_eq!(event.to_string(), sentence);
+        let reason = "Source topics a are missing.".into();
+        says(GroupEvent::NotReady { reason }, "The group assigns no tasks: Source topics a are missing.");
+        says(
+            GroupEvent::ShutdownRequested { member: member() },
+            "Member m-1 asked the whole application to shut down.",
+        );
+        let initialized = GroupEvent::SharePartitionsInitialized { topic: "t".into(), partitions: 1 };
+        says(initialized, "1 partition of topic t can be assigned now.");
+        let altered = GroupEvent::ShareOffsetsAltered { topic: "t".into(), partitions: 2 };
+        says(altered, "An operator set the start offsets in 2 partitions of topic t.");
     }
 
     #[test]
