@@ -3,4 +3,5 @@
 mod acks_zero;
 mod batch_bytes;
 mod batch_headers;
+mod gathering;
 mod recompression;

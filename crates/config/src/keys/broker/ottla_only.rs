@@ -45,7 +45,7 @@ pub const KEYS: &[ConfigKey<Config>] = &[
     ),
     long("ottla.produce.gather.ms")
         .default("2")
-        .between(0, 100)
+        .between(0, 1000)
         .internal()
         .obeyed(|c: &mut Config, v| put(&mut c.gathering_time, millis(v)))
         .doc(
