@@ -45,7 +45,7 @@ pub use replica_reports::{IsrChange, IsrChangeResults, IsrUpdateContext, Replica
 const RESPONSE_BYTES_MAX: usize = 64 << 20;
 
 /// The words in the client ids of nodes that name the purpose of a connection, as in `ottla-node-1`.
-const PURPOSES: [&str; 4] = ["node", "follower", "transactions", "scrubber"];
+const PURPOSES: [&str; 6] = ["node", "follower", "transactions", "queues", "scrubber", "audit"];
 
 /// Returns whether a node connects to others with this client id. Anybody can use it, so it proves nothing.
 pub fn is_client_id(client_id: &str) -> bool {
