@@ -5,6 +5,7 @@ mod authorized_operations;
 mod configs;
 mod create_partitions;
 mod delete_records;
+mod features;
 mod groups;
 mod log_sizes;
 mod node_status;
@@ -32,6 +33,7 @@ use wire::messages::list_offsets::{
 pub use acls::{AccessDecision, AccessQuestion};
 pub use configs::{Config, ConfigOrigin, ConfigResource};
 pub use delete_records::DeleteBefore;
+pub use features::Features;
 pub use groups::{
     AnyGroup, GroupDescription, GroupHappening, GroupListing, GroupMember, MemberToRemove, PartitionLag,
     SharePartitionLag, StreamsApplication, StreamsMember, StreamsTask, Subtopology,

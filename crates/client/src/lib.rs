@@ -55,6 +55,7 @@ mod transactions;
 
 #[doc(inline)]
 pub use access::{Acl, AclFilter, Operation, Pattern, PatternFilter, Permission, ResourceType};
+pub use admin::Features;
 pub use admin::{
     AccessDecision, AccessQuestion, Admin, AnyGroup, CachedLog, Config, ConfigOrigin, ConfigResource, ConfigSource,
     CreatedTopic, DeleteBefore, Follower, GroupDescription, GroupHappening, GroupListing, GroupMember, LogCompaction,

@@ -4,8 +4,8 @@
 
 use metadata::decide::SupportedFeature;
 use metadata::features::{
-    ELR_VERSION, GROUP_VERSION, KRAFT_VERSION, METADATA_VERSION, OTTLA_FEATURE, SELF_HEALING, SHARE_VERSION,
-    STREAMS_VERSION, TRANSACTION_VERSION, WHOLE_SESSION,
+    ELR_VERSION, FOUNDING_FEATURES, GROUP_VERSION, KRAFT_VERSION, METADATA_VERSION, OTTLA_FEATURE, SELF_HEALING,
+    SHARE_VERSION, STREAMS_VERSION, TRANSACTION_VERSION, WHOLE_SESSION,
 };
 use metadata::records::FeatureRange;
 use metadata::{Image, metadata_version};
@@ -47,4 +47,12 @@ pub fn announced(config: &config::Config) -> Vec<FeatureRange> {
 /// Returns the names and levels of the features (KIP-584) that are in use in the cluster.
 pub fn finalized(image: &Image) -> impl Iterator<Item = (&str, i16)> {
     image.features().map(|(name, level)| (&**name, level))
+}
+
+/// Returns the names of the features that a new cluster has, and that are off although all brokers support them.
+pub fn unused(image: &Image) -> Vec<&'static str> {
+    let is_supported = |name: &str, level: i16| image.brokers().all(|broker| broker.supports(name, level));
+    let unused =
+        FOUNDING_FEATURES.iter().filter(|(name, level)| image.feature(name) == 0 && is_supported(name, *level));
+    unused.map(|(name, _)| *name).collect()
 }

@@ -9,4 +9,5 @@ pub mod join_cluster;
 pub mod node_state;
 pub mod node_status;
 pub mod unregister_broker;
+pub mod unregister_controller;
 pub mod update_features;

@@ -1,8 +1,9 @@
 //! The reasons why this node can't serve in its cluster any longer. Each text tells the operator what to do.
 
 use config::{AuthorizerMode, STANDARD_AUTHORIZER};
-use metadata::Image;
+use metadata::features::METADATA_VERSION;
 use metadata::records::FeatureRange;
+use metadata::{Image, metadata_version};
 use observer::{ControllerAddress, FatalFetchError};
 use record::BrokerId;
 
@@ -20,6 +21,12 @@ pub enum ClusterError {
     /// The cluster uses features that this version lacks. The text names them, and the command that changes them.
     #[error("{0}")]
     Features(String),
+    /// The controllers of Apache Kafka still write the cluster metadata to ZooKeeper, or wait for them from there.
+    #[error(
+        "the cluster's migration from ZooKeeper is not finalized: restart Kafka's controllers without \
+         zookeeper.metadata.migration.enable, and then start this node again"
+    )]
+    ZooKeeperMigration,
     /// No controller sent the cluster metadata in time. The text has the result of the last attempt.
     #[error(
         "no controller sent the cluster metadata in time ({0}): check that the controllers run, and that \
@@ -66,27 +73,37 @@ impl ClusterError {
         }
     }
 
-    /// Returns the error if the cluster with the metadata `image` uses features outside of `supported`. Its controllers
-    /// would refuse the registration of this broker, without naming all of these features. The text has a command that
-    /// asks `controller`.
+    /// Returns the error if the cluster with the metadata `image` uses features outside of `supported`, or ZooKeeper.
+    /// Its controllers would refuse the registration of this broker, without naming all of these features. The text has
+    /// a command that asks `controller` or a broker.
     pub fn of_features(
         image: &Image,
         supported: &[FeatureRange],
         controller: &ControllerAddress,
     ) -> Option<ClusterError> {
+        if image.is_migrating_from_zookeeper() {
+            return Some(ClusterError::ZooKeeperMigration);
+        }
         let (mut names, mut higher, mut lower) = (Vec::new(), String::new(), String::new());
         for (name, level) in image.features() {
             let range = supported.iter().find(|range| range.name == *name);
             let (min, max) = range.map_or((0, 0), |range| (range.min_supported_version, range.max_supported_version));
             if level < min || level > max {
-                names.push(format!("{name}={level}"));
+                let release = metadata_version::name(level).filter(|_| &**name == METADATA_VERSION);
+                names.push(format!("{name}={level}{}", release.map(|name| format!(" ({name})")).unwrap_or_default()));
                 let options = if level < min { &mut higher } else { &mut lower };
                 *options += &format!(" --feature {name}={}", level.clamp(min, max));
             }
         }
+        // Controllers of Apache Kafka serve no tools below 3.7-IV0, so a broker is asked to raise a level.
+        let broker = image.brokers().find_map(|broker| broker.endpoints.first()).filter(|_| !higher.is_empty());
+        let server = match broker {
+            Some(broker) => format!("--bootstrap-server {}:{}", broker.host, broker.port),
+            None => format!("--bootstrap-controller {controller}"),
+        };
         let command = |(verb, options): (&str, String)| {
             let is_needed = !options.is_empty();
-            is_needed.then(|| format!("`kafka-features.sh --bootstrap-controller {controller} {verb}{options}`"))
+            is_needed.then(|| format!("`kafka-features.sh {server} {verb}{options}`"))
         };
         let commands: Vec<String> =
             [("upgrade", higher), ("downgrade", lower)].into_iter().filter_map(command).collect();
@@ -102,8 +119,9 @@ impl ClusterError {
 
 #[cfg(test)]
 mod tests {
-    use metadata::LogEnd;
     use metadata::features::founding_records;
+    use metadata::records::{RegisterBrokerRecord, ZkMigrationStateRecord};
+    use metadata::{Endpoint, LogEnd, Record};
     use record::Uuid;
 
     use super::*;
@@ -125,7 +143,21 @@ mod tests {
         let command = "`kafka-features.sh --bootstrap-controller kafka:9093 downgrade --feature next.version=0 \
                        --feature share.version=2`";
         assert!(new_cluster.contains(command), "{new_cluster}");
-        let old_cluster = error(&[("metadata.version", 14)]).unwrap();
-        assert!(old_cluster.contains(" upgrade --feature metadata.version=17`"), "{old_cluster}");
+    }
+
+    #[test]
+    fn a_cluster_from_before_kafka_3_7_is_told_what_to_do_first() {
+        let error = |record: Record| {
+            let records = [founding_records(&[("metadata.version", 14)]), vec![record]].concat();
+            let image = Image::restore(Uuid([1; 16]), LogEnd::START, &records).unwrap();
+            let controller = ControllerAddress { host: "kafka".into(), port: 9093 };
+            ClusterError::of_features(&image, &features::ranges(), &controller).unwrap()
+        };
+        let end_points = vec![Endpoint { host: "broker".into(), port: 9092, ..Default::default() }];
+        let old = error(RegisterBrokerRecord { end_points, ..Default::default() }.into()).to_string();
+        let command = "`kafka-features.sh --bootstrap-server broker:9092 upgrade --feature metadata.version=17`";
+        assert!(old.contains("metadata.version=14 (3.6-IV2)") && old.contains(command), "{old}");
+        let migration = ZkMigrationStateRecord { zk_migration_state: ZkMigrationStateRecord::MIGRATION };
+        assert_eq!(error(migration.into()), ClusterError::ZooKeeperMigration);
     }
 }

@@ -1,8 +1,10 @@
-//! `ottla cluster`: shows the nodes of the cluster, their replicas and the metadata quorum, and empties and removes
-//! nodes.
+//! `ottla cluster`: shows the nodes of the cluster, their replicas and the metadata quorum, empties and removes nodes,
+//! and raises features.
 
 mod drain;
 mod elect;
+mod feature_levels;
+mod features;
 mod node_statuses;
 mod node_summary;
 mod overview;
@@ -31,6 +33,7 @@ Examples:
   ottla cluster
   ottla cluster --check
   ottla cluster quorum
+  ottla cluster features
   ottla cluster drain 3
   ottla cluster remove 3
   ottla cluster --json | jq -r .cluster
@@ -60,6 +63,9 @@ enum ClusterCommand {
     /// Show the nodes of the metadata quorum, and the lag of each one
     #[command(after_help = "Example:\n  ottla cluster quorum --json | jq .leader")]
     Quorum,
+    /// Show the features of the cluster, such as share groups, and raise their levels after an upgrade
+    #[command(after_help = features::EXAMPLES)]
+    Features(features::FeaturesArgs),
     /// Move all partitions of a node to the others, so that the node can be removed
     #[command(after_help = drain::EXAMPLES)]
     Drain(drain::DrainArgs),
@@ -95,6 +101,7 @@ pub async fn run(args: ClusterArgs, connect: &ConnectionArgs, output: OutputForm
     survey.admin.describe_cluster().await?;
     match (command, survey.quorum) {
         (ClusterCommand::Drain(args), _) => drain::run(&args, &client.admin(), &survey.answers, output).await,
+        (ClusterCommand::Features(args), _) => features::run(&args, &survey.admin, output).await,
         (ClusterCommand::Elect(args), _) => elect::run(&args, &survey.admin, output).await,
         (ClusterCommand::Remove(args), _) => remove_node::run(&args, &survey.admin, &survey.answers, output).await,
         (_, QuorumState::Working(described)) => quorum(&described, output),

@@ -1,5 +1,6 @@
-//! ApiVersions (key 18), versions 0-4: the APIs and features that the broker serves, with their versions. v3 flexible,
-//! with the client's software (KIP-511); v4 features whose lowest version is 0 (KIP-584).
+//! ApiVersions (key 18), versions 0-5: the APIs and features that the broker serves, with their versions. v3 flexible,
+//! with the client's software (KIP-511); v4 features whose lowest version is 0 (KIP-584); v5 the cluster
+//! and node that the client expects (KIP-1242).
 
 use cluster::features;
 use metadata::Image;
@@ -29,9 +30,9 @@ pub fn handle(call: &Call<'_>, request: ApiVersionsRequest<'_>, outbox: &mut Out
         });
     }
     let (name, version) = (request.client_software_name.to_str(), request.client_software_version.to_str());
-    let is_valid = is_software_name(&name) && is_software_name(&version);
-    let response = if call.version() >= 3 && !is_valid {
-        ApiVersionsResponse { error_code: ErrorCode::INVALID_REQUEST, ..Default::default() }
+    let is_valid = call.version() < 3 || (is_software_name(&name) && is_software_name(&version));
+    let response = if let Some(error_code) = refusal(call, &request, is_valid) {
+        ApiVersionsResponse { error_code, ..Default::default() }
     } else {
         *call.connection.software.borrow_mut() = ClientSoftware::new(&name, &version);
         let (image, controllers) = (call.view.image(), call.node.cluster.peers.controllers_apis());
@@ -55,6 +56,20 @@ pub fn handle(call: &Call<'_>, request: ApiVersionsRequest<'_>, outbox: &mut Out
     };
     call.respond(outbox, &response);
     HandlerResult::Done
+}
+
+/// Returns the error for an invalid request, or for a client that expects another node at this address. Such a client
+/// has outdated metadata, and starts again from its bootstrap servers. `is_valid` tells of the names of its software.
+fn refusal(call: &Call<'_>, request: &ApiVersionsRequest<'_>, is_valid: bool) -> Option<ErrorCode> {
+    match (request.cluster_id, request.node_id) {
+        _ if !is_valid => Some(ErrorCode::INVALID_REQUEST),
+        (None, -1) => None,
+        (None, _) | (Some(_), -1) => Some(ErrorCode::INVALID_REQUEST),
+        (Some(cluster), node) => {
+            let is_expected = node == call.node.config.node_id.0 && cluster == call.node.cluster.id.to_string();
+            (!is_expected).then_some(ErrorCode::REBOOTSTRAP_REQUIRED)
+        }
+    }
 }
 
 /// Responds to an ApiVersions request in a version that the broker doesn't serve. The response has version 0, which

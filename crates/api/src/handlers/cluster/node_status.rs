@@ -1,5 +1,5 @@
 //! The status that only a node itself can report to operators: its contact with the quorum, its replicas that are
-//! offline, and its settings that are not in force.
+//! offline, its settings that are not in force, and the features that are off.
 
 use cluster::peers::QuorumHealth;
 use config::OverriddenConfigValue;
@@ -15,6 +15,21 @@ pub fn warn_of_overridden(node: &Node) {
         tracing::warn!(
             "{key}={value} is not in force, because the cluster has stored {in_force}: run `{command}`, or remove the \
              setting"
+        );
+    }
+}
+
+/// Logs the features that are off although all brokers support them, with the command that switches them on.
+pub fn tell_of_unused_features(node: &Node) {
+    // Under controllers of Apache Kafka the levels must stay as they are, for the way back.
+    let (view, quorum) = (node.view(), node.cluster.quorum.borrow().clone());
+    let has_own_controllers = !quorum.status.voters.is_empty()
+        || quorum.status.leader.is_some_and(|leader| view.image().has_self_healing_controller(leader));
+    let unused = cluster::features::unused(view.image()).join(" ");
+    if has_own_controllers && !unused.is_empty() {
+        tracing::info!(
+            "the cluster is older than some features, which are off: run `ottla cluster features raise {unused}` \
+             once no node has to go back to an earlier release"
         );
     }
 }

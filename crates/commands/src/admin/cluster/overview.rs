@@ -5,6 +5,7 @@ use std::time::Duration;
 use client::{Address, BrokerId, Partition, Topic};
 use serde_json::{Value, json};
 
+use super::feature_levels::ClusterFeatures;
 use super::node_summary::{NodeState, NodeSummary, working};
 use super::problems::{self, IneffectiveSetting};
 use super::replication_summary::ReplicationSummary;
@@ -29,6 +30,8 @@ pub struct ClusterOverview {
     not_in_force: Vec<IneffectiveSetting>,
     replication: ReplicationSummary,
     problems: Vec<String>,
+    /// The names of the features that are off, although all running brokers support them.
+    unused_features: Vec<String>,
     /// The setting with which every node finds the cluster again, even without its data; `None` for a single node, or
     /// if the brokers don't tell the addresses of the controllers.
     setting: Option<String>,
@@ -101,6 +104,7 @@ impl ClusterOverview {
             not_in_force,
             replication,
             problems,
+            unused_features: if outage.is_none() { unused_features(survey, &nodes).await } else { Vec::new() },
             nodes,
         })
     }
@@ -137,7 +141,14 @@ impl ClusterOverview {
         let takers = || brokers().filter(|node| !node.is_cordoned);
         let advice = self.replication.advice(takers().count(), takers().filter(|node| !node.is_down()).count());
         let overridden = self.not_in_force.iter().filter(|setting| !setting.is_problem()).map(IneffectiveSetting::text);
-        for note in advice.into_iter().chain(overridden) {
+        let features = (!self.unused_features.is_empty()).then(|| {
+            format!(
+                "some features are off: run `ottla cluster features raise {}` once no node has to go back to an \
+                 earlier release",
+                self.unused_features.join(" ")
+            )
+        });
+        for note in advice.into_iter().chain(overridden).chain(features) {
             output.line(&format!("note: {note}"), &Value::Null)?;
         }
         if let Some(setting) = &self.setting {
@@ -202,8 +213,29 @@ impl ClusterOverview {
             "moves": self.replication.moves_json(),
             "problems": self.problems,
             "settings_not_in_force": self.not_in_force.iter().map(IneffectiveSetting::json).collect::<Vec<_>>(),
+            "features_to_raise": self.unused_features,
             "setting": self.setting,
         })
+    }
+}
+
+/// Returns the value of [`ClusterOverview::unused_features`]. Returns none while a broker is not in service, and under
+/// controllers of Apache Kafka, where the levels must stay as they are for the way back.
+async fn unused_features(survey: &ClusterStatus, nodes: &[NodeSummary]) -> Vec<String> {
+    // Only controllers of Ottla tell the voters. A node that is only a broker exempts such replicas under no others.
+    let status = survey.description.status.as_ref();
+    let has_own_controllers = status.is_some_and(|status| !status.voters.is_empty() || status.exempts_adding_replicas);
+    let brokers = || nodes.iter().filter(|node| node.has_partitions);
+    if !has_own_controllers || brokers().any(|node| node.state != NodeState::Running) {
+        return Vec::new();
+    }
+    let brokers: Vec<_> = brokers().map(|node| node.broker.clone()).collect();
+    // The overview is useful without this advice, and a broker may have stopped a moment ago.
+    let off = async |brokers| ClusterFeatures::load(brokers, &survey.admin).await.map(|of| of.switched_off());
+    // In most clusters the first broker tells that nothing is off.
+    match off(&brokers[..brokers.len().min(1)]).await {
+        Ok(names) if !names.is_empty() => off(&brokers).await.unwrap_or_default(),
+        _ => Vec::new(),
     }
 }
 
