@@ -6,6 +6,7 @@ mod bootstrap;
 mod configs;
 mod controllers;
 mod default_replicas;
+pub mod features;
 mod joining;
 mod node_certificates;
 mod rejected_nodes;

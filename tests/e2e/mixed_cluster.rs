@@ -4,10 +4,12 @@ mod controller_migration;
 mod kafka_broker;
 mod kafka_controllers;
 pub mod kafka_node;
+mod kafka_release;
 mod leader_changes;
 mod migration;
 mod producers;
 mod security;
+mod share_worker;
 
 use std::ops::Range;
 

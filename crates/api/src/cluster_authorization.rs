@@ -45,6 +45,7 @@ const GUARDED: &[ClusterAclProtectedApi] = guarded! {
         add_raft_voter::AddRaftVoterResponse
         remove_raft_voter::RemoveRaftVoterResponse
         unregister_broker::UnregisterBrokerResponse
+        unregister_controller::UnregisterControllerResponse
         update_features::UpdateFeaturesResponse
     }
     ClusterAction {

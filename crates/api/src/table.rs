@@ -147,6 +147,7 @@ pub const TABLE: &[Api] = &[
     api!(share_groups::describe_share_group_offsets::DescribeShareGroupOffsetsRequest),
     api!(share_groups::alter_share_group_offsets::AlterShareGroupOffsetsRequest),
     api!(share_groups::delete_share_group_offsets::DeleteShareGroupOffsetsRequest),
+    api!(decided cluster::unregister_controller::UnregisterControllerRequest),
     api!(groups::explain_group::ExplainGroupRequest),
     api!(between nodes quorum::quorum_messages::QuorumMessagesRequest),
     api!(between nodes cluster::node_state::NodeStateRequest),
@@ -180,7 +181,7 @@ mod tests {
     fn each_listener_serves_what_apache_kafka_serves_there() {
         const BOTH: &[i16] = &[
             1, 17, 18, 19, 20, 29, 30, 31, 32, 33, 36, 37, 38, 39, 40, 41, 43, 44, 45, 46, 49, 50, 51, 55, 57, 60, 64,
-            80, 81,
+            80, 81, 94,
         ];
         const ONLY_CONTROLLERS: &[i16] = &[56, 58, 59, 62, 63, 67, 70, 73, 82];
         for api in TABLE.iter().filter(|api| api.key.0 < ApiKey::OWN_FROM) {

@@ -184,6 +184,7 @@ pub fn start(options: &ServeOptions) -> Result<RunningNode, StartError> {
     let ignored = config::dynamic::ignored_protection(&node.config, node.partitions.published.load().image());
     ignored.iter().for_each(|warning| tracing::warn!("{warning}"));
     api::handlers::cluster::node_status::warn_of_overridden(&node);
+    api::handlers::cluster::node_status::tell_of_unused_features(&node);
     observed.serve(serving(&node, &server, &protected));
     Ok(RunningNode {
         server,

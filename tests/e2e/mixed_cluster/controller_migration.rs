@@ -4,7 +4,7 @@ use std::fs;
 
 use serde_json::Value;
 
-use super::kafka_controllers::{join, joining, lower_features};
+use super::kafka_controllers::{join, joining};
 use super::kafka_node::KafkaNode;
 use crate::cli::ottla;
 use crate::cluster::until;
@@ -34,7 +34,6 @@ fn three_controllers_of_apache_kafka_are_replaced_together_and_taken_back() {
     let mut kafkas = KafkaNode::controllers(FIRST, &addresses);
     kafkas.iter().for_each(KafkaNode::await_port);
     let options = joining(1, &quorum, &[]);
-    lower_features(&options);
     let broker = join(&options);
 
     let order = decide(&broker, "first");

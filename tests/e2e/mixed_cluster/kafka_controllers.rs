@@ -7,7 +7,7 @@ use super::leader_changes::leaderships_go_to_and_fro;
 use super::{MANY_CHECKPOINTS, is_down, lines_in, produce, serves, share_the_work};
 use crate::cli::ottla;
 use crate::cluster::{shown, until};
-use crate::harness::{Broker, NEEDS_OPERATOR, serve, unique, unused_address};
+use crate::harness::{Broker, NEEDS_OPERATOR, unique, unused_address};
 use crate::raw::Connection;
 use crate::replication::{Nodes, SETTINGS};
 use crate::tools::{output_of, run};
@@ -23,19 +23,6 @@ pub fn joining(node: i64, quorum: &str, more: &[&str]) -> Vec<String> {
     let own = ["process.roles=broker".to_owned(), format!("node.id={node}"), quorum.to_owned()];
     let settings = own.into_iter().chain(more.iter().map(|&setting| setting.to_owned()));
     settings.flat_map(|setting| ["--set".to_owned(), setting]).collect()
-}
-
-/// Starts our broker with an empty directory in a new cluster of Apache Kafka. The broker refuses to serve, and prints
-/// the command that lowers the features that it lacks. Runs that command.
-pub fn lower_features(options: &[String]) {
-    let data = tempfile::tempdir().unwrap();
-    let Output { status, stderr, .. } = run(serve(data.path(), options).args(["--listen", "127.0.0.1:0"]), b"");
-    let reason = String::from_utf8(stderr).unwrap();
-    assert_eq!(status.code(), Some(1), "{reason}");
-    let command = reason.split('`').find_map(|text| text.strip_prefix("kafka-features.sh "));
-    let command = command.unwrap_or_else(|| panic!("the error has no command: {reason}"));
-    assert!(command.contains(" --feature share.version=0 "), "{command}");
-    run_tool("org.apache.kafka.tools.FeatureCommand", &command.split(' ').collect::<Vec<_>>());
 }
 
 fn until_both_serve(node: &Broker) -> serde_json::Value {
@@ -55,7 +42,6 @@ fn our_brokers_join_apache_kafkas_controllers_and_share_the_work() {
     let quorum = format!("controller.quorum.bootstrap.servers={controller}");
     let settings = [&SETTINGS[..], &["offsets.topic.replication.factor=3"]].concat();
     let mut kafka = KafkaNode::founder(&controller, &quorum, &settings);
-    lower_features(&joining(2, &quorum, &[]));
     let mut nodes = vec![kafka.as_broker()];
     for node in [2, 3] {
         let ours = join(&joining(node, &quorum, &SETTINGS));
@@ -94,7 +80,6 @@ fn our_broker_goes_and_comes_back_until_the_cluster_has_an_acl() {
     let quorum = format!("controller.quorum.voters={KAFKA}@{controller}");
     let kafka = KafkaNode::founder(&controller, &quorum, &[MANY_CHECKPOINTS]);
     let options = joining(OURS, &quorum, &[]);
-    lower_features(&options);
     let mut ours = join(&options);
     let kafkas = kafka.as_broker();
     let topic = unique("kept");

@@ -1,4 +1,4 @@
-//! Nodes of Apache Kafka 4.3.1, unmodified: a broker that joins the controllers of another cluster, and nodes that
+//! Nodes of Apache Kafka, unmodified: a broker that joins the controllers of another cluster, and nodes that
 //! found one.
 
 use std::fmt::Write as _;
@@ -12,16 +12,20 @@ use rustix::process::{Signal, kill_process};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
+use super::kafka_release::KafkaRelease;
 use crate::foreign_clients::session::{Process, java};
 use crate::harness::{Broker, exits_in_time, keeps, pid_of, unused_address};
-use crate::tools::kafka_tool;
+use crate::tools::output_of;
 
 /// The id of the clusters that nodes of Apache Kafka found.
 pub const CLUSTER: &str = "LO2UPbEzRpOvGJVYrP2oxA";
 
+const STORAGE_TOOL: &str = "kafka.tools.StorageTool";
+
 /// A running or stopped node of Apache Kafka. Dropping the value kills the process and, if the test failed, prints the
 /// last lines of its log.
 pub struct KafkaNode {
+    release: KafkaRelease,
     bootstrap: String,
     process: Option<Child>,
     home: TempDir,
@@ -31,22 +35,35 @@ impl KafkaNode {
     /// Formats a directory for the broker `node` of the cluster `cluster`, and starts the broker. `quorum` is the
     /// setting by which it finds the controllers, `more` are other settings.
     pub fn broker(cluster: &str, node: i64, quorum: &str, more: &[&str]) -> KafkaNode {
-        let bootstrap = unused_address();
-        let settings = format!("process.roles=broker\nnode.id={node}\n{quorum}\nlisteners=PLAINTEXT://{bootstrap}");
-        // With controller.quorum.voters, the tool doesn't accept this option.
-        let has_voters = quorum.starts_with("controller.quorum.voters");
-        let options: &[&str] = if has_voters { &[] } else { &["--no-initial-controllers"] };
-        KafkaNode::start(cluster, bootstrap, &settings, more, options)
+        KafkaNode::broker_of(&KafkaRelease::chosen(), cluster, node, quorum, more)
     }
 
-    /// Founds the cluster [`CLUSTER`] with a node that is only a controller, and listens at `controller`.
-    /// `more` has further settings for that Kafka node.
-    pub fn controller(node: i64, controller: &str, more: &[&str]) -> KafkaNode {
-        let settings = format!(
-            "process.roles=controller\nnode.id={node}\ncontroller.quorum.bootstrap.servers={controller}\n\
-             listeners=CONTROLLER://{controller}"
-        );
-        KafkaNode::start(CLUSTER, controller.to_owned(), &settings, more, &["--standalone"])
+    /// Starts a broker of `release`, like [`KafkaNode::broker`].
+    pub(super) fn broker_of(
+        release: &KafkaRelease,
+        cluster: &str,
+        node: i64,
+        quorum: &str,
+        more: &[&str],
+    ) -> KafkaNode {
+        let bootstrap = unused_address();
+        let settings = format!("process.roles=broker\nnode.id={node}\n{quorum}\nlisteners=PLAINTEXT://{bootstrap}");
+        let options = quorum_option(quorum, "--no-initial-controllers");
+        KafkaNode::start(release, cluster, bootstrap, &[&[&*settings], more].concat(), options.as_slice())
+    }
+
+    /// Founds the cluster [`CLUSTER`] with a node of `release` that is only a controller, and listens at `address`.
+    /// `quorum` is the setting that names the controller, `more` are other settings.
+    pub(super) fn controller(
+        release: &KafkaRelease,
+        node: i64,
+        address: &str,
+        quorum: &str,
+        more: &[&str],
+    ) -> KafkaNode {
+        let settings = format!("process.roles=controller\nnode.id={node}\n{quorum}\nlisteners=CONTROLLER://{address}");
+        let options = quorum_option(quorum, "--standalone");
+        KafkaNode::start(release, CLUSTER, address.to_owned(), &[&[&*settings], more].concat(), options.as_slice())
     }
 
     /// Founds the cluster [`CLUSTER`] with nodes that are only controllers. Each listens at one of `addresses`, and
@@ -59,7 +76,8 @@ impl KafkaNode {
                 "process.roles=controller\nnode.id={node}\ncontroller.quorum.bootstrap.servers={}\nlisteners=CONTROLLER://{address}",
                 addresses.join(",")
             );
-            KafkaNode::start(CLUSTER, address.clone(), &settings, &[], &["--initial-controllers", &voters])
+            let options = ["--initial-controllers", &voters];
+            KafkaNode::start(&KafkaRelease::chosen(), CLUSTER, address.clone(), &[&settings], &options)
         };
         (first..).zip(addresses).map(start).collect()
     }
@@ -74,23 +92,34 @@ impl KafkaNode {
              authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n\
              listeners=CONTROLLER://{controller},PLAINTEXT://{bootstrap}"
         );
-        let has_voters = quorum.starts_with("controller.quorum.voters");
-        let options: &[&str] = if has_voters { &[] } else { &["--standalone"] };
-        let node = KafkaNode::start(CLUSTER, bootstrap, &settings, more, options);
+        let (settings, options) = ([&[&*settings], more].concat(), quorum_option(quorum, "--standalone"));
+        let node = KafkaNode::start(&KafkaRelease::chosen(), CLUSTER, bootstrap, &settings, options.as_slice());
         // The controller serves brokers earlier than this node's own broker serves clients.
         node.await_port();
         node
     }
 
     /// Formats a directory and starts a node with `settings`. Clients and tools connect to it at `bootstrap`.
-    fn start(cluster: &str, bootstrap: String, settings: &str, more: &[&str], options: &[&str]) -> KafkaNode {
-        kafka_tool("kafka.Kafka");
+    fn start(
+        release: &KafkaRelease,
+        cluster: &str,
+        bootstrap: String,
+        settings: &[&str],
+        options: &[&str],
+    ) -> KafkaNode {
+        let mut storage_tool = release.command(STORAGE_TOOL);
         let home = tempfile::Builder::new().prefix("ottla-kafka-").tempdir().unwrap();
         let file = home.path().join("server.properties");
-        fs::write(&file, properties(settings, &home) + &more.join("\n")).unwrap();
-        let format = ["format", "--cluster-id", cluster, "--config", file.to_str().expect("the path is UTF-8")];
-        run_tool("kafka.tools.StorageTool", &[&format, options].concat());
-        let mut node = KafkaNode { bootstrap, process: None, home };
+        fs::write(&file, properties(&home) + &settings.join("\n")).unwrap();
+        let mut format = vec!["format", "--cluster-id", cluster, "--config", file.to_str().expect("the path is UTF-8")];
+        format.extend(options);
+        format.extend(release.metadata_version.iter().flat_map(|name| ["--release-version", name]));
+        if release.is_of_tools() {
+            run_tool(STORAGE_TOOL, &format);
+        } else {
+            output_of(storage_tool.args(format), b"");
+        }
+        let mut node = KafkaNode { release: release.clone(), bootstrap, process: None, home };
         node.start_again();
         node
     }
@@ -99,7 +128,7 @@ impl KafkaNode {
     pub fn start_again(&mut self) {
         assert!(self.process.is_none(), "the node was started while it still runs");
         let log = File::options().create(true).append(true).open(self.home.path().join("log")).unwrap();
-        let mut command = kafka_tool("kafka.Kafka");
+        let mut command = self.release.command("kafka.Kafka");
         command.arg(self.settings_file());
         command.stdin(Stdio::null()).stdout(log.try_clone().unwrap()).stderr(log);
         self.process = Some(command.spawn().unwrap());
@@ -195,9 +224,16 @@ impl Drop for KafkaNode {
     }
 }
 
-fn properties(settings: &str, home: &TempDir) -> String {
+/// Returns `option` for the tool that formats a directory, unless the setting `quorum` names the voters. The tool
+/// accepts no such option then.
+fn quorum_option(quorum: &str, option: &'static str) -> Option<&'static str> {
+    (!quorum.starts_with("controller.quorum.voters")).then_some(option)
+}
+
+/// Returns the settings that all nodes have, unless later lines replace them.
+fn properties(home: &TempDir) -> String {
     let mut text = format!(
-        "{settings}\ncontroller.listener.names=CONTROLLER\n\
+        "controller.listener.names=CONTROLLER\n\
          listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT\n\
          log.dirs={}\ngroup.initial.rebalance.delay.ms=0\n",
         home.path().join("data").display()

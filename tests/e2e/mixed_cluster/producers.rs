@@ -34,14 +34,14 @@ pub struct Writer<T> {
 }
 
 /// The signals of a test to the thread that writes, and back.
-struct Signals {
+pub struct Signals {
     is_over: Arc<AtomicBool>,
     finished: Sender<()>,
 }
 
 impl Signals {
     /// Tells the test that a round is finished. Returns `false` if it was the last one.
-    fn end_round(&self) -> bool {
+    pub fn end_round(&self) -> bool {
         // The test may have ended.
         let _ = self.finished.send(());
         testkit::pass_time(PACE, "the pace of the load");
@@ -50,7 +50,8 @@ impl Signals {
 }
 
 impl<T: Send + 'static> Writer<T> {
-    fn start(write: impl FnOnce(Signals) -> T + Send + 'static) -> Writer<T> {
+    /// Starts a thread that runs `write`.
+    pub fn start(write: impl FnOnce(Signals) -> T + Send + 'static) -> Writer<T> {
         let (is_over, (sender, finished)) = (Arc::new(AtomicBool::new(false)), mpsc::channel());
         let signals = Signals { is_over: Arc::clone(&is_over), finished: sender };
         Writer { is_over, finished, thread: thread::spawn(move || write(signals)) }
@@ -210,6 +211,7 @@ async fn read_committed(client: &Client, topic: &str, partition: PartitionIndex)
     try_read_rest(&mut consumer).await.unwrap()
 }
 
-fn number(text: &[u8]) -> usize {
+/// Returns the number that a key or a value has as text.
+pub fn number(text: &[u8]) -> usize {
     std::str::from_utf8(text).unwrap().parse().unwrap()
 }

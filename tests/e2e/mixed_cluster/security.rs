@@ -4,7 +4,7 @@
 use std::fs;
 use std::process::Command;
 
-use super::kafka_controllers::{join, joining, lower_features};
+use super::kafka_controllers::{join, joining};
 use super::kafka_node::{KafkaNode, ask};
 use super::{TOPICS, eventually, lines_in, produce};
 use crate::harness::{Broker, ottla_binary, unused_address};
@@ -67,7 +67,6 @@ fn users_acls_and_quotas_of_apache_kafka_hold_while_its_node_is_replaced() {
     let controller = unused_address();
     let quorum = format!("controller.quorum.bootstrap.servers={controller}");
     let mut kafka = KafkaNode::founder(&controller, &quorum, &[]);
-    lower_features(&joining(2, &quorum, &[]));
     let secured = SecuredBroker::join(&quorum);
     let kafkas = kafka.as_broker();
     for (topic, broker) in [("allowed", "2"), ("forbidden", "2"), ("kafkas", "1")] {

@@ -23,8 +23,8 @@ const PARTITIONS: i32 = 6;
 /// The number of records that each partition must accept between two restarts.
 const BETWEEN: usize = 50;
 
-/// Replaces the binary of three nodes, one after the other, by the present one. No producer may see an error, no record
-/// may be lost or doubled, and the last change of a setting must count.
+/// Replaces the binary of three nodes, one after the other, by the present one, and raises the features. No producer
+/// may see an error, no record may be lost or doubled, and the last change of a setting must count.
 ///
 /// Upgrades from any revision whose nodes form clusters, which is the case if its `ottla serve` has the option
 /// `--join`. The test is skipped for earlier revisions.
@@ -65,6 +65,8 @@ fn three_nodes_are_upgraded_one_by_one_under_load() {
             *node = Server::start_on(Path::new(ottla_binary()), home, &address, &[]);
             await_records(&accepted);
         }
+        raise_features(nodes[0].address());
+        await_records(&accepted);
         drop(end);
         let written: Vec<u32> = writers.into_iter().map(|writer| writer.join().unwrap()).collect();
         (written, administrator.join().unwrap())
@@ -73,6 +75,17 @@ fn three_nodes_are_upgraded_one_by_one_under_load() {
     let found = Connection::to(nodes[0].address()).describe(TOPIC, "load", Some(&["retention.ms"])).configs.remove(0);
     assert_eq!(found.value.as_deref(), Some(last_setting.to_string().as_str()));
     nodes.iter_mut().for_each(Server::stop);
+}
+
+/// Raises all features, among them those that the earlier revision lacks.
+fn raise_features(address: &str) {
+    // The last node may still be registering as a controller.
+    testkit::wait_for_ok(|| {
+        let ended =
+            run(Command::new(ottla_binary()).args(["cluster", "features", "raise", "--bootstrap", address]), b"");
+        let said = String::from_utf8([ended.stdout, ended.stderr].concat()).unwrap();
+        if said.contains("raised metadata.version from 30 to ") { Ok(()) } else { Err(said) }
+    });
 }
 
 fn forms_clusters(program: &Path) -> bool {
