@@ -14,6 +14,7 @@ use metrics::requests;
 use net::{DeferredResponse, Lane, Outbox};
 use partitions::fetch::FullFetchPartitions;
 use partitions::view::View;
+use queues::ConnectionSessions;
 use security::authentication::{LoginState, SaslAnswer};
 use security::authorization::ClientAuthorization;
 use security::listeners::audience::ListenerAudience;
@@ -121,6 +122,8 @@ pub struct Connection {
     pub limits: RefCell<CachedClientQuotas>,
     /// The partitions that the client has fetched without a session; empty until its first such fetch.
     pub fetched: OnceCell<Arc<Mutex<FullFetchPartitions>>>,
+    /// The share sessions that the client has opened on this connection. They end with it.
+    pub share_sessions: ConnectionSessions,
     /// The lane in which the connection's present turn runs; between two turns, that of the next one.
     pub lane: Lane,
     /// The bytes that the client has produced lately.
@@ -298,8 +301,13 @@ impl Responder {
     /// Apache Kafka. Partitions without records would say that the log has none. The response adds no debt, or the
     /// clients of one quota could keep each other waiting for ever.
     pub fn respond_in_debt(&self, session_id: i32, outbox: &mut Outbox) {
-        self.clone().limited(None).respond(outbox, &FetchResponse { session_id, ..Default::default() });
-        self.let_pause(ApiKey::FETCH, 0, outbox);
+        self.respond_in_debt_with(&FetchResponse { session_id, ..Default::default() }, outbox);
+    }
+
+    /// Writes `response`, which has no records, to a client in debt, like [`Responder::respond_in_debt`].
+    pub fn respond_in_debt_with<'r, R: Response + Message<'r>>(&self, response: &R, outbox: &mut Outbox) {
+        self.clone().limited(None).respond(outbox, response);
+        self.let_pause(R::API_KEY, 0, outbox);
     }
 
     /// Lets the client pause if it has used up a quota, after a request of `api` that gets no response.

@@ -15,6 +15,13 @@ use crate::clients::produce_rate::ProduceRate;
 use crate::node::Node;
 use slow_dirs::LogsUsed;
 
+const HEARTBEATS: [ApiKey; 4] = [
+    ApiKey::HEARTBEAT,
+    ApiKey::CONSUMER_GROUP_HEARTBEAT,
+    ApiKey::SHARE_GROUP_HEARTBEAT,
+    ApiKey::STREAMS_GROUP_HEARTBEAT,
+];
+
 /// The requests that share a lane. A number is the index of a slow log directory in `log.dirs`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Traffic {
@@ -70,7 +77,7 @@ fn beside_slow_dir(node: &Node, view: &View, rate: &ProduceRate, used: LogsUsed,
             let dir = slow_dirs::of_produce(node, view, body, version)?;
             Some(if rate.is_bulk() { Traffic::SlowBulk(dir) } else { Traffic::SlowWrites(dir) })
         }
-        LogsUsed::OfGroup if matches!(api, ApiKey::HEARTBEAT | ApiKey::CONSUMER_GROUP_HEARTBEAT) => {
+        LogsUsed::OfGroup if HEARTBEATS.contains(&api) => {
             slow_dirs::of_group(node, body, version).map(Traffic::SlowHeartbeats)
         }
         LogsUsed::OfGroup => slow_dirs::of_group(node, body, version).map(Traffic::SlowWrites),

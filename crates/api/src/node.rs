@@ -11,6 +11,7 @@ use metadata::decide::{CreateTopics, NewTopic, TopicDefaults};
 use metrics::Metrics;
 use partitions::Partitions;
 use partitions::view::View;
+use queues::Queues;
 use record::Uuid;
 use security::NodeSecurityState;
 
@@ -32,6 +33,8 @@ pub struct Node {
     pub partitions: Partitions,
     /// The coordinators of groups and transactions.
     pub coordinators: Coordinators,
+    /// The share partitions that this node leads, and the share sessions of their members.
+    pub queues: Queues,
     /// The controller, the quorum and the other nodes.
     pub cluster: Cluster,
     /// The logins, certificates, audit log and quotas.

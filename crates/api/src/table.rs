@@ -136,6 +136,8 @@ pub const TABLE: &[Api] = &[
     api!(topics::describe_topic_partitions::DescribeTopicPartitionsRequest),
     api!(share_groups::share_group_heartbeat::ShareGroupHeartbeatRequest),
     api!(share_groups::share_group_describe::ShareGroupDescribeRequest),
+    api!(share_records::share_fetch::ShareFetchRequest),
+    api!(share_records::share_acknowledge::ShareAcknowledgeRequest),
     api!(decided quorum::add_raft_voter::AddRaftVoterRequest),
     api!(decided quorum::remove_raft_voter::RemoveRaftVoterRequest),
     api!(decided between nodes quorum::update_raft_voter::UpdateRaftVoterRequest),

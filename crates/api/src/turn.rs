@@ -16,6 +16,7 @@ use net::{
     RequestHandlingResult, Service,
 };
 use partitions::view::View;
+use queues::ConnectionSessions;
 use record::Timestamp;
 use security::authentication::{LoginState, RequestAuthenticationCheck};
 use security::authorization::ClientAuthorization;
@@ -68,6 +69,7 @@ impl Service for RequestService {
             software: RefCell::default(),
             limits: RefCell::default(),
             fetched: OnceCell::new(),
+            share_sessions: ConnectionSessions::default(),
             lane: Lane::COMMON,
             produce_rate: ProduceRate::default(),
         };

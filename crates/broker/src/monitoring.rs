@@ -2,6 +2,7 @@
 
 pub mod http_endpoints;
 mod metrics_page;
+mod queue_metrics;
 mod quorum_metrics;
 mod replica_metrics;
 mod transaction_metrics;

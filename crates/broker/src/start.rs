@@ -221,6 +221,7 @@ fn serving(node: &Node, server: &net::Server, protected: &[Option<Arc<EncryptedL
         loops: server.observers(),
         coordinators: Some(Arc::clone(&node.coordinators.groups)),
         transactions: Some(Arc::clone(&node.coordinators.transactions)),
+        queues: Some(node.queues.clone()),
         encrypted: protected.iter().flatten().cloned().collect(),
         logins: node.security.authentication.listeners.iter().flatten().cloned().collect(),
     }
@@ -384,7 +385,7 @@ fn prepare(bound: BoundNode<'_>, observed: &MonitoredNode, options: &ServeOption
         replication_parts(&config, &between_brokers, &published, &trash, &metrics);
     let (replica_fetchers, throttles) = (replication.followers.clone(), Arc::clone(&replication.throttles));
     let (first_users, view) = (first_users(options, &config, placement, &rng), Arc::clone(&published));
-    let coordinators = CoordinatorParts { to_coordinators, to_queues, blocking_work: pools.blocking_work.clone() };
+    let coordinators = CoordinatorParts { to_coordinators, to_queues, pools: &pools };
     let parts = ThreadParts {
         joined,
         protection,
@@ -413,14 +414,15 @@ fn prepare(bound: BoundNode<'_>, observed: &MonitoredNode, options: &ServeOption
         producer_ids: ProducerIdAllocator::default(),
     };
     let (log_dirs, logs_open) = (started.log_dirs, started.logs_open);
-    let fetch_sessions = FetchSessions::new(config.fetch_sessions_max);
-    let quotas = Quotas::new(clock.clone(), config.quotas);
+    let (fetch_sessions, quotas) =
+        (FetchSessions::new(config.fetch_sessions_max), Quotas::new(clock.clone(), config.quotas));
     let node = Arc::new(Node {
         clock,
         rng,
         pools,
         partitions: Partitions { published, log_dirs, trash, logs_open, fetch_sessions, replica_fetchers, throttles },
         coordinators: started.coordinators.handles,
+        queues: started.queues,
         cluster,
         security: NodeSecurityState { authentication, certificates, audit: audit.log.clone(), quotas },
         clients: Clients::new(&config),

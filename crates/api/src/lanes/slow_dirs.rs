@@ -30,6 +30,8 @@ impl LogsUsed {
             ApiKey::PRODUCE => LogsUsed::Produced,
             ApiKey::HEARTBEAT
             | ApiKey::CONSUMER_GROUP_HEARTBEAT
+            | ApiKey::SHARE_GROUP_HEARTBEAT
+            | ApiKey::STREAMS_GROUP_HEARTBEAT
             | ApiKey::JOIN_GROUP
             | ApiKey::SYNC_GROUP
             | ApiKey::LEAVE_GROUP
@@ -39,6 +41,16 @@ impl LogsUsed {
             ApiKey::OFFSET_FETCH
             | ApiKey::DESCRIBE_GROUPS
             | ApiKey::CONSUMER_GROUP_DESCRIBE
+            | ApiKey::SHARE_GROUP_DESCRIBE
+            | ApiKey::STREAMS_GROUP_DESCRIBE
+            | ApiKey::DESCRIBE_SHARE_GROUP_OFFSETS
+            | ApiKey::ALTER_SHARE_GROUP_OFFSETS
+            | ApiKey::DELETE_SHARE_GROUP_OFFSETS
+            | ApiKey::INITIALIZE_SHARE_GROUP_STATE
+            | ApiKey::READ_SHARE_GROUP_STATE
+            | ApiKey::WRITE_SHARE_GROUP_STATE
+            | ApiKey::DELETE_SHARE_GROUP_STATE
+            | ApiKey::READ_SHARE_GROUP_STATE_SUMMARY
             | ApiKey::EXPLAIN_GROUP
             | ApiKey::LIST_GROUPS
             | ApiKey::DELETE_GROUPS
@@ -48,6 +60,7 @@ impl LogsUsed {
             | ApiKey::DESCRIBE_TRANSACTIONS
             | ApiKey::LIST_TRANSACTIONS
             | ApiKey::DESCRIBE_PRODUCERS => LogsUsed::Several,
+            // Also ShareFetch and ShareAcknowledge: while a disk is slow, another thread stores their changes.
             _ => LogsUsed::None,
         }
     }

@@ -17,11 +17,13 @@ use net::http::{Handler, HttpResponse};
 use net::{EventLoopObserver, LoopObservers};
 use partitions::log_dirs::LogDirs;
 use partitions::view::View;
+use queues::Queues;
 use record::BrokerId;
 use security::authentication::SaslListener;
 use security::encryption::EncryptedListener;
 
 use super::metrics_page::{self, MetricsScrapeSources};
+use super::queue_metrics::QueueFigures;
 
 /// The time within which each event loop must answer a health check. After it the loop counts as stuck.
 const PATIENCE: Duration = Duration::from_secs(5);
@@ -59,6 +61,8 @@ pub struct MonitoredServices {
     pub coordinators: Option<Arc<GroupCoordinators>>,
     /// The transaction coordinators, whose transactions `/metrics` counts.
     pub transactions: Option<Arc<TransactionCoordinators>>,
+    /// The share partitions, whose records `/metrics` counts.
+    pub queues: Option<Queues>,
     /// The encrypted listeners, whose certificates have metrics.
     pub encrypted: Vec<Arc<EncryptedListener>>,
     /// The listeners with SASL, whose logins are counted.
@@ -88,9 +92,11 @@ pub fn handler(node: Arc<MonitoredNode>) -> Handler {
         let node = Arc::clone(&node);
         Box::pin(async move {
             match path.as_str() {
-                "/metrics" => {
-                    HttpResponse { status: 200, content_type: METRICS_TYPE, body: node.metrics_text().into_bytes() }
-                }
+                "/metrics" => HttpResponse {
+                    status: 200,
+                    content_type: METRICS_TYPE,
+                    body: node.metrics_text().await.into_bytes(),
+                },
                 "/health" => node.health().await,
                 "/ready" => status(node.not_ready(), "ready"),
                 _ => HttpResponse::text(404, "there are /metrics, /health and /ready\n"),
@@ -116,8 +122,12 @@ impl MonitoredNode {
         }
     }
 
-    fn metrics_text(&self) -> String {
+    async fn metrics_text(&self) -> String {
         let serving = self.serving.get();
+        let queues = match serving.and_then(|serving| serving.queues.as_ref()) {
+            Some(queues) => QueueFigures::of(queues).await,
+            None => QueueFigures::default(),
+        };
         let view = serving.map_or_else(Arc::default, |serving| serving.published.load_full());
         let no_loops = LoopObservers::default();
         let sources = MetricsScrapeSources {
@@ -127,6 +137,7 @@ impl MonitoredNode {
             loops: serving.map_or(&no_loops, |serving| &serving.loops),
             coordinators: serving.and_then(|serving| serving.coordinators.as_deref()),
             transactions: serving.and_then(|serving| serving.transactions.as_deref()),
+            queues: &queues,
             encrypted: serving.map_or(&[], |serving| &serving.encrypted),
             logins: serving.map_or(&[], |serving| &serving.logins),
             quorum: serving.map(|serving| serving.peers.quorum_health(self.metrics.clock.monotonic())),
@@ -273,6 +284,7 @@ mod tests {
             loops,
             coordinators: None,
             transactions: None,
+            queues: None,
             encrypted,
             logins,
         });

@@ -29,6 +29,7 @@ use security::encryption::EncryptedListener;
 use storage::LogDir;
 use wire::ApiKey;
 
+use super::queue_metrics::{self, QueueFigures};
 use super::{quorum_metrics, replica_metrics, transaction_metrics};
 
 /// The longest time that one scrape spends on querying the page cache. The query that is running at its end is
@@ -49,6 +50,8 @@ pub struct MetricsScrapeSources<'s> {
     pub coordinators: Option<&'s GroupCoordinators>,
     /// The transaction coordinators, whose transactions are counted; `None` until the node serves clients.
     pub transactions: Option<&'s TransactionCoordinators>,
+    /// The figures of the share sessions and share partitions.
+    pub queues: &'s QueueFigures,
     /// The encrypted listeners, whose certificates have metrics.
     pub encrypted: &'s [Arc<EncryptedListener>],
     /// The listeners with SASL, whose logins are counted.
@@ -78,6 +81,7 @@ pub fn text(metrics: &Metrics, of: &MetricsScrapeSources<'_>) -> String {
     followers(&mut text, metrics);
     groups(&mut text, metrics, of);
     transaction_metrics::write(&mut text, of.transactions);
+    queue_metrics::write(&mut text, of.queues);
     text.finish()
 }
 

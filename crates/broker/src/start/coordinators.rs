@@ -1,7 +1,9 @@
-//! Creates the coordinators of groups, transactions and share partitions, and starts their threads.
+//! Creates the coordinators of groups, transactions and share partitions, and starts their threads. Also creates the
+//! queues, which depend on them.
 
 use std::sync::Arc;
 
+use api::thread_pools::ThreadPools;
 use arc_swap::ArcSwap;
 use config::Config;
 use coordinator_runtime::Coordinators;
@@ -10,12 +12,13 @@ use coordinator_runtime::groups::{CoordinatorDependencies, GroupCoordinatorThrea
 use coordinator_runtime::share_groups::ShareGroupOperations;
 use coordinator_runtime::share_state::{ShareCoordinatorDependencies, ShareCoordinatorThread};
 use coordinator_runtime::transactions::TransactionCoordinatorThreads;
-use host::Pool;
+use host::{Clock, Pool};
 use metrics::Metrics;
-use net::BlockingPool;
 use partitions::broker_connections::BrokerConnectOptions;
-use partitions::log_dirs::Trash;
+use partitions::log_dirs::{LogDirs, Trash};
 use partitions::view::View;
+use queues::dead_letters::{DeadLetterContext, DeadLetterWriter};
+use queues::{Queues, QueuesContext};
 
 use super::error::StartError;
 use crate::running_node::CoordinatorThreads;
@@ -29,13 +32,13 @@ pub struct StartedCoordinators {
 }
 
 /// The parts of a starting node that only its coordinators use.
-pub struct CoordinatorParts {
+pub struct CoordinatorParts<'p> {
     /// The route of transaction coordinators to other brokers.
     pub to_coordinators: BrokerConnectOptions,
     /// The route to other brokers for the work of share groups.
     pub to_queues: BrokerConnectOptions,
     /// The threads for work that blocks on the disk.
-    pub blocking_work: BlockingPool,
+    pub pools: &'p ThreadPools,
 }
 
 /// Creates the coordinators, and starts their threads.
@@ -44,7 +47,7 @@ pub fn start_coordinators(
     published: &Arc<ArcSwap<View>>,
     metrics: &Arc<Metrics>,
     trash: &Trash,
-    parts: CoordinatorParts,
+    parts: CoordinatorParts<'_>,
 ) -> Result<StartedCoordinators, StartError> {
     // A pool of its own, because a load takes long and must not delay other blocking work.
     let loads = Pool::new("loads", 1).map(Arc::new).map_err(StartError::Threads)?;
@@ -52,7 +55,7 @@ pub fn start_coordinators(
     let dependencies = ShareCoordinatorDependencies {
         published: Arc::clone(published),
         loads: Arc::downgrade(&loads),
-        blocking_work: parts.blocking_work,
+        blocking_work: parts.pools.blocking_work.clone(),
         trash: trash.clone(),
         metrics: Arc::clone(metrics),
         settings: config.share_state.clone(),
@@ -89,4 +92,32 @@ pub fn start_coordinators(
     let share_groups = ShareGroupOperations::start(&groups, share_state_client.clone(), &background);
     let handles = Coordinators { groups, transactions, share_state, share_state_client, share_groups, background };
     Ok(StartedCoordinators { handles, threads })
+}
+
+/// Creates the queues, which store their state through `coordinators`.
+pub fn create_queues(
+    config: &Config,
+    published: &Arc<ArcSwap<View>>,
+    clock: &Clock,
+    log_dirs: &Arc<LogDirs>,
+    pools: &ThreadPools,
+    coordinators: &Coordinators,
+) -> Queues {
+    let dead_letters = DeadLetterWriter::new(DeadLetterContext {
+        published: Arc::clone(published),
+        background: Arc::clone(&coordinators.background),
+        pool: Arc::clone(&pools.general),
+        clock: clock.clone(),
+        config,
+    });
+    Queues::new(QueuesContext {
+        settings: config.queues.clone(),
+        clock: clock.clone(),
+        published: Arc::clone(published),
+        log_dirs: Arc::clone(log_dirs),
+        disk_lookups: pools.disk_lookups.clone(),
+        state: coordinators.share_state_client.clone(),
+        background: Arc::clone(&coordinators.background),
+        dead_letters: Arc::new(dead_letters),
+    })
 }

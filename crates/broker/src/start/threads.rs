@@ -26,10 +26,11 @@ use partitions::log_dirs::{LogDirs, Trash};
 use partitions::maintenance::periodic_tasks::{PeriodicTasksSignal, signal_channel};
 use partitions::partition::FLUSHES_MAX;
 use partitions::view::View;
+use queues::Queues;
 use security::authentication::ScramUser;
 use tokio::sync::watch;
 
-use super::coordinators::{CoordinatorParts, StartedCoordinators, start_coordinators};
+use super::coordinators::{CoordinatorParts, StartedCoordinators, create_queues, start_coordinators};
 use super::directories::DataDirectories;
 use super::error::StartError;
 use super::metadata_source::{JoinedCluster, MetadataSource};
@@ -37,7 +38,7 @@ use crate::monitoring::MonitoredNode;
 use crate::threads::hosting::{LogHostingThread, MetadataApplier};
 
 /// The parts of a starting node that go to its threads for metadata, partitions and groups.
-pub struct ThreadParts {
+pub struct ThreadParts<'p> {
     /// The cluster of the node, with the source of its metadata.
     pub joined: JoinedCluster,
     /// The protection of connections to other nodes.
@@ -53,7 +54,7 @@ pub struct ThreadParts {
     /// The parts that replicate partitions.
     pub replication: ReplicationContext,
     /// The parts for the coordinators.
-    pub coordinators: CoordinatorParts,
+    pub coordinators: CoordinatorParts<'p>,
 }
 
 /// The running threads for metadata, partitions and groups, with the handles to them.
@@ -64,6 +65,8 @@ pub struct RunningNodeThreads {
     pub hosting: LogHostingThread,
     /// The coordinators, with their threads.
     pub coordinators: StartedCoordinators,
+    /// The share partitions and share sessions, of which there are none yet.
+    pub queues: Queues,
     /// The log directories of the node.
     pub log_dirs: Arc<LogDirs>,
     /// The channel to the thread for periodic tasks of each log directory.
@@ -99,7 +102,7 @@ pub fn start_threads(
     config: &Config,
     observed: &MonitoredNode,
     trash: &Trash,
-    parts: ThreadParts,
+    parts: ThreadParts<'_>,
 ) -> Result<RunningNodeThreads, StartError> {
     let ThreadParts { joined, protection, first_users, registration, directories, published, replication, .. } = parts;
     let metrics = &observed.metrics;
@@ -113,7 +116,9 @@ pub fn start_threads(
         (RegisterBroker { previous_epoch, continued_epoch, ..registration }, integrity.doubts());
     let replicas = ReplicaDirs { dirs: Arc::clone(&log_dirs), published: Arc::clone(&published) };
     let signals: Vec<_> = log_dirs.all().iter().map(|_| signal_channel()).collect();
+    let pools = parts.coordinators.pools;
     let coordinators = start_coordinators(config, &published, metrics, trash, parts.coordinators)?;
+    let queues = create_queues(config, &published, &metrics.clock, &log_dirs, pools, &coordinators.handles);
     let (state, quorum) = watch::channel(Arc::default());
     let listener = config.listeners.get(listener_for_nodes(config)).map(|listener| listener.name.clone());
     let connecting = PeerConnectOptions { protection, listener: listener.unwrap_or_default() };
@@ -128,19 +133,18 @@ pub fn start_threads(
         tasks: signals.iter().map(|(signals, _)| signals.clone()).collect(),
         metrics: Arc::clone(metrics),
         coordinators: coordinators.handles.clone(),
+        queues: queues.clone(),
         incarnation: registration.incarnation,
         broker: config.broker_id(),
         images,
         logs_open: Arc::clone(&logs_open),
     };
-    let (clock, is_open) = (metrics.clock.clone(), logs_open.subscribe());
-    let (registered, timing, images) = (registration.clone(), timing(config), image_receiver);
     let lifecycle = BrokerLifecycleContext {
-        registration: registered,
-        timing,
-        clock,
-        images,
-        logs_open: is_open,
+        registration: registration.clone(),
+        timing: timing(config),
+        clock: metrics.clock.clone(),
+        images: image_receiver,
+        logs_open: logs_open.subscribe(),
         replicas,
         led,
         doubts,
@@ -159,7 +163,18 @@ pub fn start_threads(
     let source = start_source(joined, parts, registration, &inbox)?;
     peers.set_control(source.control.clone());
     let hosting = LogHostingThread::start(applier, inbox).map_err(StartError::Threads)?;
-    Ok(RunningNodeThreads { source, hosting, coordinators, log_dirs, signals, lifecycle, peers, quorum, logs_open })
+    Ok(RunningNodeThreads {
+        source,
+        hosting,
+        coordinators,
+        queues,
+        log_dirs,
+        signals,
+        lifecycle,
+        peers,
+        quorum,
+        logs_open,
+    })
 }
 
 /// The parts of a node that the source of the cluster metadata uses.

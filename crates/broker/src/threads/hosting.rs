@@ -16,6 +16,7 @@ use partitions::hosting::{FinishedFutureLog, HostedLogs, KnownTopics, LogsLoaded
 use partitions::log_dirs::DuplicateLogError;
 use partitions::maintenance::periodic_tasks::PeriodicTasksSignal;
 use partitions::view::View;
+use queues::Queues;
 use record::{BrokerId, Uuid};
 use tokio::sync::{mpsc, watch};
 
@@ -36,6 +37,8 @@ pub struct MetadataApplier {
     pub metrics: Arc<Metrics>,
     /// The coordinators, which are notified of each new view of the cluster.
     pub coordinators: Coordinators,
+    /// The share partitions, which are notified of each new view too.
+    pub queues: Queues,
     /// The random id of this process. The logs open when the metadata has the registration with this id: older metadata
     /// may lack partitions that this node has.
     pub incarnation: Uuid,
@@ -207,6 +210,7 @@ impl MetadataApplier {
         self.coordinators.share_state.published(view, &next);
         self.coordinators.groups.published(view, &next);
         self.coordinators.transactions.published(&next);
+        self.queues.published(&next);
         // The view changes also without new metadata, when a partition has moved to another log directory.
         self.images.send_modify(|_| {});
     }

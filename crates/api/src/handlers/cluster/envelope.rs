@@ -44,6 +44,7 @@ pub fn handle(call: &Call<'_>, request: EnvelopeRequest<'_>, outbox: &mut Outbox
         fetched: OnceCell::new(),
         host: call.connection.host.clone(),
         peer,
+        share_sessions: Default::default(),
         ..*call.connection
     };
     let forwarded = Call {
