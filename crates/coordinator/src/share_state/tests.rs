@@ -16,7 +16,29 @@ use super::*;
 use crate::records::EncodedRecord;
 use crate::{CoordinatorStateMachine, CoordinatorStep, Now, StoredRecord as _};
 
-const TOPIC: Uuid = Uuid([7; 16]);
+/// The topic and the time of [`KAFKAS_RECORDS`].
+const TOPIC: Uuid = Uuid(0x8aac_2ef3_6a92_420b_b857_8ddd_155c_35fa_u128.to_be_bytes());
+const NOW: Timestamp = Timestamp(0x1a2_b34b_6e44);
+
+/// The keys and values that Apache Kafka 4.3.1 wrote for an initialization, a read, a write and a deletion.
+const KAFKAS_RECORDS: [(&str, Option<&str>); 4] = [
+    (
+        "00000001678aac2ef36a92420bb8578ddd155c35fa00000000",
+        Some("00000000000000000003000000000000000000000007000001a2b34b6e44000001a2b34b6e440101000400000000"),
+    ),
+    (
+        "00010001678aac2ef36a92420bb8578ddd155c35fa00000000",
+        Some("0000000000000000000500000000000000070101000400000000"),
+    ),
+    (
+        "00010001678aac2ef36a92420bb8578ddd155c35fa00000000",
+        Some(
+            "00000000000000000005000000000000000a03000000000000000a000000000000000b000002\
+             00000000000000000c000000000000000e0400050001000400000003",
+        ),
+    ),
+    ("00000001678aac2ef36a92420bb8578ddd155c35fa00000000", None),
+];
 
 /// A shard with its log, in a cluster with one topic of two partitions.
 struct Fixture {
@@ -37,7 +59,7 @@ fn given(updates_per_snapshot: u32) -> Fixture {
 
 impl Fixture {
     fn step<T>(&mut self, work: impl FnOnce(&mut ShareStates, &mut ShareStateStep<'_>) -> T) -> T {
-        let now = Now { wall: Timestamp(1_700_000_000_000), monotonic: Duration::ZERO };
+        let now = Now { wall: NOW, monotonic: Duration::ZERO };
         let mut step = CoordinatorStep::new(now, &self.image, Uuid::ZERO);
         let value = work(&mut self.states, &mut step);
         self.log.extend(step.records().iter().map(ShareStateRecord::encode));
@@ -94,9 +116,26 @@ fn write((state_epoch, leader_epoch): (i32, i32), start: i64, batches: &[StateBa
 }
 
 #[test]
+fn the_records_are_those_of_apache_kafka_byte_for_byte() {
+    let mut shard = given(500);
+    let batches = [batch(10, 11, Available, 2), batch(12, 14, Archived, 5)];
+    shard.run(0, StateOperation::Initialize { state_epoch: 3, start: Some(Offset(7)) }).unwrap();
+    shard.read(0, 5).unwrap();
+    shard.run(0, write((3, 5), 10, &batches)).unwrap();
+    shard.restart();
+    assert_eq!(shard.read(0, 5), Ok(StoredState { state_epoch: 3, start: Some(Offset(10)), batches: batches.into() }));
+    shard.run(0, StateOperation::Delete).unwrap();
+    let bytes = |hex: &str| (0..hex.len() / 2).map(|at| u8::from_str_radix(&hex[2 * at..][..2], 16).unwrap()).collect();
+    assert_eq!(
+        shard.log,
+        KAFKAS_RECORDS.map(|(key, value)| EncodedRecord { key: bytes(key), value: value.map(bytes) })
+    );
+}
+
+#[test]
 fn a_key_has_kafkas_text_and_its_group_may_contain_colons() {
     let key = SharePartitionKey { group: "a:b".into(), ..key(12) };
-    assert_eq!(key.to_string(), "a:b:BwcHBwcHBwcHBwcHBwcHBw:12");
+    assert_eq!(key.to_string(), "a:b:iqwu82qSQgu4V43dFVw1-g:12");
     assert_eq!(SharePartitionKey::parse(&key.to_string()), Some(key));
     for text in ["", "g", "g:1", "g:short:1", " :BwcHBwcHBwcHBwcHBwcHBw:1", "g:BwcHBwcHBwcHBwcHBwcHBw:x"] {
         assert_eq!(SharePartitionKey::parse(text), None, "{text}");

@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
+use config::effective_settings::queue_settings;
 use config::{Config, TopicConfig};
 use coordinator_runtime::background::Background;
 use host::{Clock, Pool};
@@ -13,7 +14,7 @@ use partitions::broker_connections::BrokerConnections;
 use partitions::error_codes::{append_failure, invalid_batch};
 use partitions::partition::{AckCondition, Partition};
 use partitions::view::View;
-use record::Timestamp;
+use record::{BrokerId, Timestamp};
 use storage::AppendOutcomes;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
@@ -56,8 +57,9 @@ pub struct DeadLetterWriter {
     calls: Semaphore,
     clock: Clock,
     topic_defaults: TopicConfig,
-    topic_prefix: String,
-    creates_topics: bool,
+    /// The settings as read at startup. Those for dead letters may change at run time.
+    settings: share::Settings,
+    broker: BrokerId,
     /// The time of the last warning about each group, on the monotonic clock.
     warned_at: Mutex<HashMap<Arc<str>, Duration>>,
 }
@@ -74,8 +76,8 @@ impl DeadLetterWriter {
             calls: Semaphore::new(CALLS_MAX),
             clock,
             topic_defaults: config.topic_defaults.clone(),
-            topic_prefix: config.queues.dead_letter_topic_prefix.clone(),
-            creates_topics: config.queues.creates_dead_letter_topics,
+            settings: config.queues.clone(),
+            broker: config.broker_id(),
             warned_at: Mutex::default(),
         }
     }
@@ -128,7 +130,8 @@ impl DeadLetterWriter {
 
     /// Returns the partition for the letters. Creates its topic if that is missing and the settings allow it.
     async fn destination(&self, letters: &DeadLetters) -> Result<Destination, DeadLetterError> {
-        check_name(&letters.topic, &self.topic_prefix)?;
+        let settings = queue_settings(&self.settings, self.published.load().image(), self.broker);
+        check_name(&letters.topic, &settings.dead_letter_topic_prefix)?;
         let find = || {
             Destination::find(
                 self.published.load().image(),
@@ -138,7 +141,7 @@ impl DeadLetterWriter {
             )
         };
         match find() {
-            Err(DeadLetterError::Missing) if self.creates_topics => {}
+            Err(DeadLetterError::Missing) if settings.creates_dead_letter_topics => {}
             found => return found,
         }
         let configs = vec![("errors.deadletterqueue.group.enable".to_owned(), Some("true".to_owned()))];
