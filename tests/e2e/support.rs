@@ -10,4 +10,5 @@ pub mod codecs;
 pub mod harness;
 pub mod random;
 pub mod raw;
+pub mod share_calls;
 pub mod tools;

@@ -53,7 +53,7 @@ pub fn records(connection: &mut Connection, topic: &str, partition: i32, from: i
 
 /// Returns the batches in a response that a consumer hands out. `aborted` has the first offset and the producer of each
 /// aborted transaction, as the response lists them.
-fn committed_in<'b>(batches: &[&'b [u8]], mut aborted: Vec<(i64, i64)>) -> Vec<&'b [u8]> {
+pub fn committed_in<'b>(batches: &[&'b [u8]], mut aborted: Vec<(i64, i64)>) -> Vec<&'b [u8]> {
     aborted.sort_unstable();
     let (mut next, mut skipped, mut committed) = (aborted.into_iter().peekable(), HashSet::new(), Vec::new());
     for &batch in batches {

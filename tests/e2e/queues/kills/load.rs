@@ -1,0 +1,110 @@
+//! The threads of the campaign's producers and workers.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+use std::thread::{self, JoinHandle};
+
+use verdict::{Event, Kind, Phase};
+
+use super::final_reads::{await_drained, note_dead_letters, note_log};
+use super::library_worker;
+use super::producers::Producer;
+use super::queue::Queue;
+use super::worker::{Progress, Worker};
+use crate::random::Random;
+use crate::recorder::{LedgerDirectory, Recorder};
+use crate::replication::Nodes;
+
+const WORKERS: u16 = 6;
+/// The number of acceptances in each partition that count as progress: the records of about ten rounds.
+const ACCEPTED_LEAST: u64 = 60;
+
+struct LoadState {
+    queue: Queue,
+    progress: Progress,
+    stops_producers: AtomicBool,
+    stops_workers: AtomicBool,
+}
+
+/// The running clients. Dropping the value ends them.
+pub struct Load {
+    shared: Arc<LoadState>,
+    producers: Vec<JoinHandle<()>>,
+    workers: Vec<JoinHandle<()>>,
+    /// The ledger of the test itself, with the kills and the final reads.
+    recorder: Recorder,
+}
+
+impl Load {
+    /// Starts the clients, which write their ledgers to `dir`.
+    pub fn start(queue: Queue, dir: &Path, seed: u64) -> Load {
+        let accepted = queue.partitions.iter().map(|_| AtomicU64::default()).collect();
+        let progress = Progress { accepted, ..Progress::default() };
+        let (stops_producers, stops_workers) = Default::default();
+        let shared = Arc::new(LoadState { queue, progress, stops_producers, stops_workers });
+        let (ledgers, mut seeds) = (LedgerDirectory::new(dir), Random(!seed));
+        let mut spawn = |client: u16, work: fn(&LoadState, Recorder, u64)| {
+            let (shared, recorder, seed) = (Arc::clone(&shared), ledgers.recorder(client), seeds.below(u64::MAX));
+            thread::spawn(move || work(&shared, recorder, seed))
+        };
+        let producers = vec![
+            spawn(1, |load, recorder, seed| Producer::new(recorder, seed).write(&load.queue, &load.stops_producers)),
+            spawn(2, |load, recorder, seed| {
+                Producer::new(recorder, seed).write_transactions(&load.queue, &load.stops_producers);
+            }),
+        ];
+        let work: fn(&LoadState, Recorder, u64) = |LoadState { queue, progress, stops_workers, .. }, recorder, seed| {
+            Worker { queue, progress, recorder, random: Random(seed) }.run(stops_workers);
+        };
+        let mut workers: Vec<_> = (10..10 + WORKERS).map(|client| spawn(client, work)).collect();
+        workers.push(spawn(9, |LoadState { queue, progress, stops_workers, .. }, recorder, seed| {
+            library_worker::run(Worker { queue, progress, recorder, random: Random(seed) }, stops_workers);
+        }));
+        Load { shared, producers, workers, recorder: ledgers.recorder(1000) }
+    }
+
+    pub fn queue(&self) -> &Queue {
+        &self.shared.queue
+    }
+
+    /// Waits until new members have joined the group, the library has committed, and workers have accepted more records
+    /// of each partition.
+    #[track_caller]
+    pub fn await_progress(&self) {
+        let Progress { accepted, joined, commits_of_library } = &self.shared.progress;
+        let counters = [(joined, 2), (commits_of_library, 5)].into_iter();
+        let counters = counters.chain(accepted.iter().map(|counter| (counter, ACCEPTED_LEAST)));
+        let goals: Vec<_> = counters.map(|(counter, more)| (counter, counter.load(Relaxed) + more)).collect();
+        let has_progressed = || {
+            let has_failed = self.producers.iter().chain(&self.workers).any(JoinHandle::is_finished);
+            assert!(!has_failed, "a client has failed; its message is above");
+            goals.iter().all(|(counter, goal)| counter.load(Relaxed) >= *goal)
+        };
+        assert_eventually!(has_progressed(), "joins, the library's commits and acceptances, with goals: {goals:?}");
+    }
+
+    /// Notes in the ledgers that a node was killed.
+    pub fn note_kill(&mut self) {
+        self.recorder.write(Event::new(Kind::Kill, Phase::Ok), &[]);
+    }
+
+    /// Ends the producers, and the workers when they have finished all records. Then notes what the topics have.
+    pub fn end(mut self, nodes: &Nodes) {
+        let LoadState { queue, stops_producers, stops_workers, .. } = &*self.shared;
+        stops_producers.store(true, Relaxed);
+        self.producers.drain(..).for_each(|producer| producer.join().expect("a producer failed"));
+        queue.partitions.iter().for_each(|partition| await_drained(nodes, partition));
+        stops_workers.store(true, Relaxed);
+        self.workers.drain(..).for_each(|worker| worker.join().expect("a worker failed"));
+        queue.partitions.iter().for_each(|partition| note_log(&mut self.recorder, nodes, partition));
+        note_dead_letters(&mut self.recorder, nodes, queue);
+    }
+}
+
+impl Drop for Load {
+    fn drop(&mut self) {
+        self.shared.stops_producers.store(true, Relaxed);
+        self.shared.stops_workers.store(true, Relaxed);
+    }
+}
