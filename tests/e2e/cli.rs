@@ -6,6 +6,8 @@ mod describe;
 mod groups;
 mod partial_failures;
 mod produce;
+mod queues;
+mod queues_page;
 
 use std::process::{Command, Output};
 

@@ -7,6 +7,7 @@ mod faults;
 mod groups;
 mod producer;
 mod proxy;
+mod share;
 mod transactions;
 
 use client::{Client, ClientConfig, Consumer, ConsumerConfig, ConsumerRecord, Isolation, NewTopic, PollError, Start};

@@ -69,6 +69,22 @@ impl CommandError {
         }
     }
 
+    /// Returns the failure for a request about a share group, which says what to do if the cluster has none.
+    pub fn of_share_group(error: &RequestError) -> CommandError {
+        let (message, hint) = match error {
+            RequestError::Refused(refusal) if refusal.code == ErrorCode::UNSUPPORTED_VERSION => (
+                "share groups are switched off in this cluster: its feature `share.version` is 0".to_owned(),
+                "`ottla cluster features` shows the features, and `ottla cluster features raise` switches them on",
+            ),
+            RequestError::Call(CallError::Unsupported { address, .. }) => (
+                format!("the broker at {address} has no share groups"),
+                "upgrade the brokers, then run `ottla cluster features raise`",
+            ),
+            error => return error.into(),
+        };
+        CommandError::failed(message).with_hint(Some(hint))
+    }
+
     /// Joins the messages of several failures. The first one decides the exit code. Returns `Ok` if there are none.
     pub fn of_all(failures: impl IntoIterator<Item = CommandError>) -> Result<(), CommandError> {
         let all = failures.into_iter().reduce(|mut all, next| {

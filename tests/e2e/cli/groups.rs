@@ -16,16 +16,16 @@ fn prepared(broker: &Broker) -> (String, String) {
     (topic, unique("readers"))
 }
 
-fn output(broker: &Broker, args: &[&str]) -> String {
+pub fn output(broker: &Broker, args: &[&str]) -> String {
     String::from_utf8(output_of(&mut ottla(broker, args), b"")).unwrap()
 }
 
-fn lines(broker: &Broker, args: &[&str]) -> Vec<Value> {
+pub fn lines(broker: &Broker, args: &[&str]) -> Vec<Value> {
     json_lines(&output_of(&mut ottla(broker, &[args, &["--json"]].concat()), b""))
 }
 
 /// Runs `ottla` with `args` that must fail, and returns its exit code and stderr.
-fn failed(broker: &Broker, args: &[&str]) -> (Option<i32>, String) {
+pub fn failed(broker: &Broker, args: &[&str]) -> (Option<i32>, String) {
     let ended = run(&mut ottla(broker, args), b"");
     (ended.status.code(), String::from_utf8(ended.stderr).unwrap())
 }

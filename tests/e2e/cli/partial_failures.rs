@@ -28,7 +28,7 @@ fn a_refused_command_changes_nothing() {
 }
 
 #[test]
-fn a_deletion_that_acls_allow_in_part_deletes_nothing() {
+fn a_command_that_acls_allow_in_part_changes_nothing() {
     let authorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
     let broker = Broker::own(&["--set", authorizer, "--set", "allow.everyone.if.no.acl.found=true"]);
     let done = |args: &[&str]| output_of(&mut ottla(&broker, args), b"");
@@ -39,6 +39,11 @@ fn a_deletion_that_acls_allow_in_part_deletes_nothing() {
     }
     allow(&["describe", "--topic", "guarded", "--group", "guarded"]);
     allow(&["alter,describe", "--cluster"]);
+    let reset = ["group", "reset", "open", "--topic", "other", "--topic", "guarded", "--to-earliest", "--execute"];
+    done(&["topic", "create", "other"]);
+    assert!(!run(&mut ottla(&broker, &reset), b"").status.success());
+    assert_eq!(json_lines(&done(&["group", "lag", "open", "--json"])).len(), 1, "`other` must have no offset");
+    done(&["topic", "delete", "other"]);
     let count = |kind| json_lines(&done(&[kind, "list", "--json"])).len();
     for kind in ["group", "topic"] {
         assert!(!run(&mut ottla(&broker, &[kind, "delete", "open", "guarded"]), b"").status.success(), "{kind}");

@@ -11,6 +11,8 @@ mod group;
 mod partitioners;
 #[path = "../../../crates/client/examples/produce.rs"]
 mod produce;
+#[path = "../../../crates/client/examples/queue.rs"]
+mod queue;
 
 use super::{block_on, connect, read_all, topic};
 use crate::harness::{Broker, unique};
@@ -34,6 +36,9 @@ fn the_examples_run() {
             // The second group member starts after the offsets that the first one committed.
             assert_eq!(group::run(broker.bootstrap(), &topic, protocol, 11).await.unwrap(), 11);
         }
+        let earliest = [("share.auto.offset.reset".to_owned(), Some("earliest".to_owned()))];
+        client.admin().alter_configs(&client::ConfigResource::Group(topic.clone()), &earliest).await.unwrap();
+        assert_eq!(queue::run(broker.bootstrap(), &topic, &topic, 22).await.unwrap(), 22);
         let scratch = unique("scratch");
         admin::run(broker.bootstrap(), &scratch).await.unwrap();
         assert!(client.admin().list_topics().await.unwrap().iter().all(|topic| topic.name != scratch));

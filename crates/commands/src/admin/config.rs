@@ -74,7 +74,8 @@ pub struct ConfigDescribeArgs {
 Examples:
   ottla config alter --broker 1 --set log.retention.ms=86400000
   ottla config alter --broker-defaults --unset log.retention.ms
-  ottla config alter --group readers --set consumer.session.timeout.ms=60000")]
+  ottla config alter --group readers --set consumer.session.timeout.ms=60000
+  ottla config alter --group workers --set share.delivery.count.limit=3")]
 pub struct ConfigAlterArgs {
     #[command(flatten)]
     of: ConfigResourceArgs,

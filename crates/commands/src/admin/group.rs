@@ -1,12 +1,16 @@
-//! `ottla group`: lists, describes, resets and deletes groups of consumers, and shows their lag and history.
+//! `ottla group`: lists, describes, resets and deletes groups of all types, and shows their lag and history.
 
 mod describe;
 mod event_history;
 mod lag;
+mod lag_columns;
 mod reset;
 mod reset_plan;
+mod share_lag;
+mod stored_offsets;
+mod streams_tasks;
 
-use client::{Admin, ErrorCode, GroupDescription, GroupListing, Operation, Refusal};
+use client::{Admin, AnyGroup, ErrorCode, GroupListing, Operation, Refusal};
 use serde_json::json;
 
 use crate::command_error::CommandError;
@@ -24,7 +28,7 @@ Examples:
   ottla group reset readers --all-topics --to-earliest --execute
   ottla group explain readers";
 
-/// Show groups of consumers with their members, offsets and lag, and change their offsets
+/// Show consumer groups, share groups (queues) and streams groups with their members, offsets and lag, and change their offsets
 #[derive(Debug, clap::Subcommand)]
 #[command(after_help = EXAMPLES)]
 pub enum GroupCommand {
@@ -47,12 +51,12 @@ pub struct GroupListArgs {
     /// Show only groups in this state, such as Stable or Empty; can be repeated
     #[arg(long, value_name = "STATE")]
     state: Vec<String>,
-    /// Show only groups of this type, classic or consumer; can be repeated
+    /// Show only groups of this type: classic, consumer, share or streams; can be repeated
     #[arg(long = "type", value_name = "TYPE")]
     types: Vec<String>,
 }
 
-/// Delete groups without members, with all their offsets
+/// Delete groups without members, with all their offsets; the internal topics of a streams group stay
 #[derive(Debug, clap::Args)]
 #[command(after_help = "\
 Examples:
@@ -131,14 +135,14 @@ async fn delete(args: &GroupDeleteArgs, admin: &Admin, output: OutputFormat) -> 
 /// delete the others.
 async fn check_deletable(groups: &[&str], admin: &Admin) -> Result<(), CommandError> {
     let refusal = |group: String, code| Refusal { subject: format!("group `{group}`"), code, message: None };
-    let obstacle = |(group, described): (String, Result<GroupDescription, Refusal>)| match described {
-        Ok(described) if described.members.is_empty() => None,
+    let obstacle = |(group, described): (String, Result<AnyGroup, Refusal>)| match described {
+        Ok(described) if described.description().members.is_empty() => None,
         Ok(_) => Some(refusal(group, ErrorCode::NON_EMPTY_GROUP)),
         // The message of the broker only repeats the name.
         Err(refusal) => Some(Refusal { message: None, ..refusal }),
     };
     CommandError::of_all(
-        admin.describe_groups(groups).await?.into_iter().filter_map(obstacle).map(CommandError::from),
+        admin.describe_any_groups(groups).await?.into_iter().filter_map(obstacle).map(CommandError::from),
     )?;
     let unauthorized = admin.unauthorized_groups(groups, Operation::Delete).await?.into_iter();
     CommandError::of_all(unauthorized.map(|group| refusal(group, ErrorCode::GROUP_AUTHORIZATION_FAILED).into()))

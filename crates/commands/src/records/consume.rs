@@ -3,6 +3,8 @@
 mod args;
 mod format;
 mod group;
+mod queue;
+mod stdout_writer;
 
 use std::io::{self, BufWriter, Write};
 
@@ -25,6 +27,9 @@ pub async fn run(args: ConsumeArgs, connect: &ConnectionArgs, output: OutputForm
     partitions.dedup();
     if let Some(name) = &args.group {
         return group::run(&args, name, &formatter, connect).await;
+    }
+    if let Some(name) = &args.queue {
+        return queue::run(&args, name, &formatter, connect).await;
     }
     let isolation = if args.read_committed { Isolation::ReadCommitted } else { Isolation::ReadUncommitted };
     let config = ConsumerConfig { until_end: !args.follow, reset: Reset::Fail, isolation, ..ConsumerConfig::default() };

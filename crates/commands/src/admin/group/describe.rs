@@ -1,13 +1,14 @@
 //! `ottla group describe`: shows the members of groups and their partitions.
 
-use client::{Admin, GroupDescription, GroupMember, TopicPartition};
+use client::{Admin, AnyGroup, GroupDescription, GroupMember, TopicPartition};
 use serde_json::{Value, json};
 
+use super::streams_tasks;
 use crate::command_error::CommandError;
 use crate::output::formatting::{or_dash, plural};
 use crate::output::{OutputFormat, table};
 
-/// Show the state, coordinator and members of groups, with the partitions of each member
+/// Show the state, coordinator and members of groups, with the partitions or tasks of each member
 #[derive(Debug, clap::Args)]
 #[command(after_help = "\
 Examples:
@@ -23,7 +24,7 @@ pub struct GroupDescribeArgs {
 pub async fn run(args: &GroupDescribeArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
     let groups: Vec<&str> = args.groups.iter().map(String::as_str).collect();
     let mut failed = Vec::new();
-    for (_, described) in admin.describe_groups(&groups).await? {
+    for (_, described) in admin.describe_any_groups(&groups).await? {
         match described {
             Ok(group) => show(&group, output)?,
             Err(refusal) => failed.push(CommandError::from(refusal)),
@@ -32,11 +33,13 @@ pub async fn run(args: &GroupDescribeArgs, admin: &Admin, output: OutputFormat) 
     CommandError::of_all(failed)
 }
 
-fn show(group: &GroupDescription, output: OutputFormat) -> Result<(), CommandError> {
+fn show(any: &AnyGroup, output: OutputFormat) -> Result<(), CommandError> {
     if output.json {
-        return Ok(output.line("", &described(group))?);
+        return Ok(output.line("", &described(any))?);
     }
-    let kind = if group.is_consumer_group { "consumer protocol" } else { "classic protocol" };
+    let group = any.description();
+    let kind =
+        format!("{} {}", any.type_name(), if matches!(any, AnyGroup::Consumer(_)) { "protocol" } else { "group" });
     let epoch = group.epoch.map(|epoch| format!(", epoch {epoch}")).unwrap_or_default();
     let head = format!(
         "{} ({}, {kind}{epoch}, assignor {}, {}, coordinator {} at {})",
@@ -48,9 +51,29 @@ fn show(group: &GroupDescription, output: OutputFormat) -> Result<(), CommandErr
         group.coordinator.address,
     );
     output.line(&head, &Value::Null)?;
-    if group.members.is_empty() {
-        return Ok(());
+    match any {
+        AnyGroup::Streams(_, application) => Ok(streams_tasks::show(group, application, output)?),
+        _ if group.members.is_empty() => Ok(()),
+        AnyGroup::Share(_) => show_share_members(group, output),
+        AnyGroup::Consumer(_) => show_members(group, output),
     }
+}
+
+fn show_share_members(group: &GroupDescription, output: OutputFormat) -> Result<(), CommandError> {
+    let mut table = table(&["  MEMBER", "CLIENT", "HOST", "EPOCH", "PARTITIONS"], &[3]);
+    for member in &group.members {
+        table.add_row([
+            format!("  {}", member.member_id),
+            or_dash(&member.client_id),
+            or_dash(&member.host),
+            member.epoch.map_or("-".to_owned(), |epoch| epoch.to_string()),
+            partitions(&member.assigned),
+        ]);
+    }
+    Ok(output.table(&table)?)
+}
+
+fn show_members(group: &GroupDescription, output: OutputFormat) -> Result<(), CommandError> {
     let mut table = table(&["  MEMBER", "INSTANCE", "CLIENT", "HOST", "EPOCH", "PARTITIONS", "TARGET"], &[4]);
     for member in &group.members {
         let target = member.target.as_deref().filter(|target| *target != member.assigned);
@@ -77,18 +100,23 @@ fn partitions(partitions: &[TopicPartition]) -> String {
     or_dash(&topics.join(" "))
 }
 
-fn described(group: &GroupDescription) -> Value {
-    json!({
+fn described(any: &AnyGroup) -> Value {
+    let group = any.description();
+    let mut described = json!({
         "group": group.group_id,
         "state": group.state,
-        "type": if group.is_consumer_group { "consumer" } else { "classic" },
+        "type": any.type_name(),
         "protocol": group.protocol_type,
         "assignor": group.assignor,
         "epoch": group.epoch,
         "assignment_epoch": group.assignment_epoch,
         "coordinator": group.coordinator.id.0,
         "members": group.members.iter().map(member).collect::<Vec<_>>(),
-    })
+    });
+    if let AnyGroup::Streams(_, application) = any {
+        streams_tasks::add_fields(&mut described, application);
+    }
+    described
 }
 
 fn member(member: &GroupMember) -> Value {

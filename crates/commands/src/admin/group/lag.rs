@@ -2,11 +2,13 @@
 
 use std::collections::{HashMap, HashSet};
 
-use client::{Admin, GroupDescription, Offset, OffsetSpec, PartitionLag, TopicPartition};
+use client::{Admin, AnyGroup, GroupDescription, Offset, OffsetSpec, PartitionLag, TopicPartition};
 use serde_json::{Value, json};
 
+use super::lag_columns::{number, reader_name, total};
+use super::share_lag;
 use crate::command_error::CommandError;
-use crate::output::formatting::{count, or_dash, plural};
+use crate::output::formatting::or_dash;
 use crate::output::{OutputFormat, table};
 
 /// Show the number of unread records of groups, by partition; without a committed offset all records count
@@ -15,7 +17,9 @@ use crate::output::{OutputFormat, table};
 Examples:
   ottla group lag readers
   ottla group lag                                   all groups
-  ottla group lag readers --json | jq -s 'map(.lag) | add'")]
+  ottla group lag readers --json | jq -s 'map(.lag) | add'
+
+The lag of a share group counts the records that wait or are with a member. All before START are finished.")]
 pub struct GroupLagArgs {
     /// Groups to show [default: all]
     groups: Vec<String>,
@@ -32,14 +36,17 @@ struct GroupLagRow {
 pub async fn run(args: &GroupLagArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
     let mut groups = args.groups.clone();
     if groups.is_empty() {
-        let is_consumer = |group: &client::GroupListing| matches!(group.protocol_type.as_str(), "consumer" | "");
+        let is_consumer = |group: &client::GroupListing| {
+            matches!(group.protocol_type.as_str(), "consumer" | "share" | "streams" | "")
+        };
         let listed = admin.list_groups(&[], &[]).await?;
         groups.extend(listed.into_iter().filter(is_consumer).map(|group| group.group_id));
     }
     let borrowed: Vec<&str> = groups.iter().map(String::as_str).collect();
     let mut failed = Vec::new();
-    for (group, described) in admin.describe_groups(&borrowed).await? {
+    for (group, described) in admin.describe_any_groups(&borrowed).await? {
         match described {
+            Ok(AnyGroup::Share(described)) => share_lag::show(&described, admin, output).await?,
             Ok(described) => show(&group, &described, admin, output).await?,
             Err(refusal) => failed.push(CommandError::from(refusal)),
         }
@@ -47,23 +54,19 @@ pub async fn run(args: &GroupLagArgs, admin: &Admin, output: OutputFormat) -> Re
     CommandError::of_all(failed)
 }
 
-async fn show(
-    group: &str,
-    described: &GroupDescription,
-    admin: &Admin,
-    output: OutputFormat,
-) -> Result<(), CommandError> {
+async fn show(group: &str, any: &AnyGroup, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
+    let described = any.description();
     let readers = readers(described);
     let rows = rows(group, readers.keys().map(|&partition| partition.clone()).collect(), admin).await?;
     let reader = |row: &GroupLagRow| readers.get(&row.offsets.partition).map_or("", String::as_str);
     if output.json {
-        return Ok(rows.iter().try_for_each(|row| output.line("", &line(group, row, reader(row))))?);
+        return Ok(rows.iter().try_for_each(|row| output.line("", &line(group, any.type_name(), row, reader(row))))?);
     }
-    output.line(&format!("{group} ({}, {})", described.state, total(&rows)), &Value::Null)?;
+    output
+        .line(&format!("{group} ({}, {})", described.state, total(rows.iter().map(|row| row.unread))), &Value::Null)?;
     let mut table = table(&["  TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "READ BY"], &[1, 2, 3, 4]);
     for row in &rows {
         let PartitionLag { partition, committed, end } = &row.offsets;
-        let number = |number: Option<i64>| number.map_or("-".to_owned(), |number| number.to_string());
         table.add_row([
             format!("  {}", partition.topic),
             partition.partition.to_string(),
@@ -101,31 +104,19 @@ async fn rows(group: &str, assigned: Vec<TopicPartition>, admin: &Admin) -> Resu
     Ok(lags.into_iter().map(row).collect())
 }
 
-/// Describes the lag in all partitions together, such as `1,200 behind`.
-fn total(rows: &[GroupLagRow]) -> String {
-    let known = count(rows.iter().filter_map(|row| row.unread).sum::<i64>().unsigned_abs());
-    match rows.iter().filter(|row| row.unread.is_none()).count() {
-        0 => format!("{known} behind"),
-        unknown => format!("at least {known} behind, unknown in {}", plural(unknown as u64, "partition")),
-    }
-}
-
 /// Returns for each partition the member that reads it: the member's instance id or else its client id, and its host.
 fn readers(group: &GroupDescription) -> HashMap<&TopicPartition, String> {
-    let of_member = |member: &'_ client::GroupMember| {
-        let name = member.instance_id.as_ref().unwrap_or(&member.client_id);
-        format!("{name} {}", member.host)
-    };
     let pairs = group.members.iter().flat_map(|member| {
-        let name = of_member(member);
+        let name = reader_name(member);
         member.assigned.iter().map(move |partition| (partition, name.clone()))
     });
     pairs.collect()
 }
 
-fn line(group: &str, GroupLagRow { offsets: lag, unread }: &GroupLagRow, reader: &str) -> Value {
+fn line(group: &str, kind: &str, GroupLagRow { offsets: lag, unread }: &GroupLagRow, reader: &str) -> Value {
     json!({
         "group": group,
+        "type": kind,
         "topic": lag.partition.topic,
         "partition": lag.partition.partition.0,
         "committed": lag.committed.as_ref().map(|committed| committed.offset.0),

@@ -4,23 +4,21 @@ use std::collections::{BTreeMap, HashMap};
 use std::io::Read;
 use std::path::PathBuf;
 
-use client::{
-    Admin, CommittedOffset, ErrorCode, Offset, OffsetFound, OffsetSpec, PartitionIndex, Refusal, Timestamp,
-    TopicPartition,
-};
+use client::{Admin, ErrorCode, Offset, OffsetFound, OffsetSpec, PartitionIndex, Refusal, Timestamp, TopicPartition};
 use config::text_encoding::decode;
 use serde_json::{Value, json};
 
 use super::reset_plan::{
     OffsetResetTarget, PartitionOffsets, TopicPartitionSelection, from_file, new_offset, topic_partitions,
 };
+use super::stored_offsets::{CommitResults, GroupTypeArg, StoredOffsets};
 use crate::command_error::CommandError;
 use crate::input::datetime;
 use crate::input::error::InvalidInput;
 use crate::output::formatting::plural;
 use crate::output::{OutputFormat, table};
 
-/// Change the committed offsets of a group; without --execute only show the changes
+/// Change the committed offsets of a group, or the start offsets of a share group; without --execute only show the changes
 #[derive(Debug, clap::Args)]
 #[command(after_help = "\
 Examples:
@@ -29,15 +27,20 @@ Examples:
   ottla group reset readers --topic orders:0,3 --shift-by -100 --execute
   ottla group reset readers --topic orders --by-duration 2h --execute
   ottla group reset readers --from-file offsets.csv --execute
+  ottla group reset workers --type share --topic jobs --to-earliest --execute
 
-The group must have no members. An offset that a partition does not have becomes its first offset or its end.")]
+The group must have no members. An offset that a partition does not have becomes its first offset or its end.
+A share group delivers all records from the new offsets on, also accepted ones. A streams group keeps its state.")]
 pub struct GroupResetArgs {
     /// Group to change, which is created if it does not exist
     group: String,
+    /// Type of the group if it does not exist [default: consumer]
+    #[arg(long = "type", value_name = "TYPE", value_enum)]
+    group_type: Option<GroupTypeArg>,
     /// Topic to change, with all partitions or some of them; can be repeated
     #[arg(long, value_name = "TOPIC[:P,..]", value_parser = topic_partitions)]
     topic: Vec<TopicPartitionSelection>,
-    /// Change all topics for which the group has committed offsets
+    /// Change all topics for which the group has offsets, except the repartition topics of a streams group
     #[arg(long, conflicts_with = "topic")]
     all_topics: bool,
     #[command(flatten)]
@@ -86,13 +89,14 @@ struct CommittedOffsetChange {
 
 /// Computes the new committed offsets, shows them, and with `--execute` commits them.
 pub async fn run(args: &GroupResetArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
-    let committed = committed(&args.group, admin).await?;
-    let chosen = chosen_partitions(args, &committed, admin).await?;
-    let changes = plan(args, chosen, &committed, admin).await?;
+    let stored = StoredOffsets::read(&args.group, args.group_type, admin).await?;
+    let chosen = chosen_partitions(args, &stored.topics, admin).await?;
+    let changes = plan(args, chosen, &stored.offsets, admin).await?;
     if !args.execute {
         return show(&changes, None, output);
     }
-    let outcomes = execute(&args.group, &changes, admin).await?;
+    let offsets = changes.iter().map(|change| (change.partition.clone(), change.after)).collect();
+    let outcomes = stored.replace(offsets, admin).await?;
     show(&changes, Some(&outcomes), output)?;
     let failed = changes
         .iter()
@@ -100,29 +104,17 @@ pub async fn run(args: &GroupResetArgs, admin: &Admin, output: OutputFormat) -> 
     failed.map_or(Ok(()), |refusal| Err(refusal.into()))
 }
 
-/// The result of committing the new offset of each partition: success, or the broker's refusal.
-type CommitResults = HashMap<TopicPartition, Result<(), Refusal>>;
-
 /// Returns the error for a partition that is missing in the broker's response to a commit of offsets.
 fn no_outcome() -> Option<Refusal> {
     let message = Some("the broker did not confirm all offsets".to_owned());
     Some(Refusal { subject: "the offsets".to_owned(), code: ErrorCode::UNKNOWN_SERVER_ERROR, message })
 }
 
-/// Returns the committed offset of a group for each partition; none if the group doesn't exist.
-async fn committed(group: &str, admin: &Admin) -> Result<BTreeMap<TopicPartition, Offset>, CommandError> {
-    match admin.group_offsets(group, None).await {
-        Ok(offsets) => offsets.into_iter().map(|(of, committed)| Ok((of, committed?.offset))).collect(),
-        Err(error) if error.code() == Some(ErrorCode::GROUP_ID_NOT_FOUND) => Ok(BTreeMap::new()),
-        Err(error) => Err(error.into()),
-    }
-}
-
 /// Returns the partitions whose committed offsets the user wants to change, each with its new offset if `--from-file`
-/// is given.
+/// is given. `topics` are those of `--all-topics`.
 async fn chosen_partitions(
     args: &GroupResetArgs,
-    committed: &BTreeMap<TopicPartition, Offset>,
+    topics: &[String],
     admin: &Admin,
 ) -> Result<BTreeMap<TopicPartition, Option<Offset>>, CommandError> {
     if let Some(path) = &args.to.from_file {
@@ -134,19 +126,14 @@ async fn chosen_partitions(
         return Ok(offsets.into_iter().map(|(partition, offset)| (partition, Some(offset))).collect());
     }
     if args.all_topics {
-        if committed.is_empty() {
+        if topics.is_empty() {
             return Err(CommandError::failed(format!(
                 "group `{}` has no committed offsets: choose topics with --topic",
                 args.group
             )));
         }
-        let mut topics: Vec<TopicPartitionSelection> = Vec::new();
-        for partition in committed.keys() {
-            if topics.last().is_none_or(|last| last.topic != partition.topic) {
-                topics.push(TopicPartitionSelection { topic: partition.topic.clone(), partitions: Vec::new() });
-            }
-        }
-        return partitions(&topics, admin).await;
+        let whole = |topic: &String| TopicPartitionSelection { topic: topic.clone(), partitions: Vec::new() };
+        return partitions(&topics.iter().map(whole).collect::<Vec<_>>(), admin).await;
     }
     if args.topic.is_empty() {
         return Err(CommandError::usage("choose topics with --topic, or all of them with --all-topics"));
@@ -277,20 +264,4 @@ fn line(change: &CommittedOffsetChange, is_done: bool) -> Value {
         "lag": change.latest - change.after,
         "executed": is_done,
     })
-}
-
-/// Commits the new offsets of the group. Returns the broker's result for each partition.
-async fn execute(group: &str, changes: &[CommittedOffsetChange], admin: &Admin) -> Result<CommitResults, CommandError> {
-    let offsets: BTreeMap<TopicPartition, CommittedOffset> =
-        changes.iter().map(|change| (change.partition.clone(), change.after.into())).collect();
-    let outcomes: CommitResults = admin.alter_group_offsets(group, &offsets).await?.into_iter().collect();
-    if outcomes.values().any(|outcome| outcome.as_ref().is_err_and(|refusal| has_members(refusal.code))) {
-        return Err(CommandError::failed(format!("group `{group}` has members: stop them first; nothing was changed")));
-    }
-    Ok(outcomes)
-}
-
-/// Returns whether an error code of a commit means that the group has members. Only they may commit offsets then.
-fn has_members(code: ErrorCode) -> bool {
-    matches!(code, ErrorCode::UNKNOWN_MEMBER_ID | ErrorCode::REBALANCE_IN_PROGRESS | ErrorCode::ILLEGAL_GENERATION)
 }

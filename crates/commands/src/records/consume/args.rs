@@ -2,7 +2,7 @@
 
 use std::io::{self, IsTerminal};
 
-use client::{Offset, Start, Timestamp};
+use client::{Acknowledgement, Offset, Start, Timestamp};
 
 use super::format::{RecordFormat, RecordFormatter};
 use crate::input::datetime;
@@ -19,7 +19,12 @@ Examples:
   ottla consume greetings --from 2026-11-21T14:00        records since a time in UTC
   ottla consume greetings --json | jq .value
   ottla consume greetings --group readers                records that the group has not read yet
-  ottla consume greetings orders --group readers -f --protocol consumer --instance-id reader-1";
+  ottla consume greetings orders --group readers -f --protocol consumer --instance-id reader-1
+  ottla consume jobs --queue workers                     unfinished records of a queue, which are then accepted
+  ottla consume jobs --queue workers -f --exec ./work.sh
+
+With --exec, the command gets the value on stdin (with another --format, that line) and the variables
+OTTLA_RECORD_QUEUE, _TOPIC, _PARTITION, _OFFSET, _TIMESTAMP, _KEY and _DELIVERY_COUNT.";
 
 /// Consume records and print one line for each
 #[derive(Debug, clap::Args)]
@@ -37,6 +42,17 @@ pub struct ConsumeArgs {
     /// Fixed name of this member, which gets its partitions back after a restart
     #[arg(long, value_name = "NAME", requires = "group")]
     pub instance_id: Option<String>,
+    /// Take records as a member of this share group, which gives each record to one member at a time; without --follow,
+    /// until all records are finished. The group's configs decide where it begins and whether it reads committed
+    #[arg(short, long, value_name = "GROUP", conflicts_with_all = ["group", "partition", "from", "read_committed"])]
+    pub queue: Option<String>,
+    /// What becomes of a record of the queue once it is printed
+    #[arg(long, value_enum, value_name = "HOW", default_value_t = AckArg::Accept, requires = "queue")]
+    pub ack: AckArg,
+    /// Run this shell command for each record of the queue, instead of printing it: exit status 0 accepts the record,
+    /// 65 rejects it, any other releases it for a retry
+    #[arg(long, value_name = "COMMAND", requires = "queue", conflicts_with = "ack")]
+    pub exec: Option<String>,
     /// Read only this partition; can be repeated
     #[arg(short, long, value_name = "N", conflicts_with = "group")]
     pub partition: Vec<i32>,
@@ -76,6 +92,27 @@ pub enum GroupProtocolArg {
     Classic,
     /// The broker distributes the partitions (KIP-848)
     Consumer,
+}
+
+/// The acknowledgement of a printed record of a queue.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub enum AckArg {
+    /// The record is done
+    Accept,
+    /// The record goes back to the queue, and has used one of its deliveries; without --follow when the command ends
+    Release,
+    /// The record is not delivered again, and becomes a dead letter if the group has a topic for them
+    Reject,
+}
+
+impl From<AckArg> for Acknowledgement {
+    fn from(ack: AckArg) -> Acknowledgement {
+        match ack {
+            AckArg::Accept => Acknowledgement::Accept,
+            AckArg::Release => Acknowledgement::Release,
+            AckArg::Reject => Acknowledgement::Reject,
+        }
+    }
 }
 
 /// The first record that a consumer reads in each partition.
@@ -121,7 +158,7 @@ impl ConsumeArgs {
             with_topic: self.topics.len() > 1,
             key_separator: self.key_separator.clone().into_bytes(),
             null: self.null_marker.clone().into_bytes(),
-            is_terminal: io::stdout().is_terminal(),
+            is_terminal: self.exec.is_none() && io::stdout().is_terminal(),
         }
     }
 }

@@ -4,7 +4,7 @@ use std::io::{self, Write};
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use client::ConsumerRecord;
+use client::{ConsumerRecord, ShareRecord};
 
 use crate::output::escape::{KeptControlChars, escaped};
 use crate::output::formatting::time;
@@ -48,8 +48,17 @@ impl RecordFormatter {
                 self.write_field(out, record.value.as_deref())?;
             }
             RecordFormat::Full => self.write_full(out, record)?,
-            RecordFormat::Json => write_json(out, record)?,
+            RecordFormat::Json => write_json(out, record, None)?,
         }
+        out.write_all(b"\n")
+    }
+
+    /// Writes the line for a record of a queue, with its line end. In JSON it also has the delivery count.
+    pub fn write_delivery(&self, out: &mut impl Write, delivery: &ShareRecord) -> io::Result<()> {
+        if self.format != RecordFormat::Json {
+            return self.write(out, &delivery.record);
+        }
+        write_json(out, &delivery.record, Some(delivery.delivery_count))?;
         out.write_all(b"\n")
     }
 
@@ -85,11 +94,14 @@ impl RecordFormatter {
 /// Writes a record as JSON. Bytes that aren't UTF-8 are written in base64, in a field whose name ends with `_base64`.
 ///
 /// Builds no JSON value first, because a consumer prints up to a million records per second.
-fn write_json(out: &mut impl Write, record: &ConsumerRecord) -> io::Result<()> {
+fn write_json(out: &mut impl Write, record: &ConsumerRecord, delivery_count: Option<i16>) -> io::Result<()> {
     out.write_all(b"{\"topic\":")?;
     serde_json::to_writer(&mut *out, &*record.topic)?;
     let (partition, offset, timestamp) = (record.partition, record.offset, record.timestamp);
     write!(out, ",\"partition\":{partition},\"offset\":{offset},\"timestamp\":{timestamp},")?;
+    if let Some(count) = delivery_count {
+        write!(out, "\"delivery_count\":{count},")?;
+    }
     write_bytes(out, "key", record.key.as_deref())?;
     out.write_all(b",")?;
     write_bytes(out, "value", record.value.as_deref())?;

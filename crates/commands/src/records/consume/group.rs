@@ -1,26 +1,23 @@
 //! `ottla consume --group`: reads as a member of a group, and commits the offsets of printed records.
 
 use std::collections::HashMap;
-use std::io::{self, Write};
 use std::time::Duration;
 
 use client::{
     Admin, Assignor, Client, ConsumerConfig, GroupConfig, GroupConsumer, GroupEvent, GroupProtocol, Isolation, Offset,
     OffsetSpec, Reset, Start, TopicPartition,
 };
-use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, timeout_at};
 
 use super::args::{ConsumeArgs, GroupProtocolArg, StartPosition};
 use super::format::RecordFormatter;
+use super::stdout_writer::{BUFFER_BYTES, StdoutWriter};
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
 use crate::input::signals::SignalListener;
 
 /// The time between two commits of the offsets of printed records.
 const COMMIT_INTERVAL: Duration = Duration::from_secs(1);
-/// The number of bytes of formatted records that are collected before they are written to stdout.
-const BUFFER_BYTES: usize = 256 << 10;
 /// The longest time that the command waits at its end for the member to commit its last offsets and leave the group.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -50,7 +47,7 @@ pub async fn run(
     };
     let read = reader.read(&mut consumer, &mut signals).await;
     let flushed = match read {
-        Ok(()) => reader.out.flush(&mut signals).await,
+        Ok(()) => flush(&mut reader.out, &mut signals).await,
         failed => failed,
     };
     let finished = match flushed {
@@ -63,46 +60,13 @@ pub async fn run(
     finished.and(closed.map_err(CommandError::from))
 }
 
-/// Standard output, written by a separate thread, so that the member's heartbeats continue while the reader of the
-/// output is slow.
-struct StdoutWriter {
-    /// The formatted lines that are not handed to the writing thread yet.
-    formatted: Vec<u8>,
-    writer: mpsc::Sender<WriteRequest>,
-}
-
-/// The lines to write to stdout, and the channel that returns their buffer empty, or the error.
-type WriteRequest = (Vec<u8>, oneshot::Sender<io::Result<Vec<u8>>>);
-
-impl StdoutWriter {
-    fn start() -> StdoutWriter {
-        let (writer, mut written) = mpsc::channel::<WriteRequest>(1);
-        std::thread::spawn(move || {
-            let mut out = io::stdout().lock();
-            while let Some((mut formatted, done)) = written.blocking_recv() {
-                let outcome = out.write_all(&formatted).and_then(|()| out.flush());
-                formatted.clear();
-                // After a signal the receiver is gone.
-                let _ = done.send(outcome.map(|()| formatted));
-            }
-        });
-        StdoutWriter { formatted: Vec::with_capacity(BUFFER_BYTES), writer }
-    }
-
-    /// Writes all lines to stdout and waits until that is done. Fails after a signal, because it is then unknown which
-    /// lines were written.
-    async fn flush(&mut self, signals: &mut SignalListener) -> Result<(), CommandError> {
-        if self.formatted.is_empty() {
-            return Ok(());
-        }
-        let (done, written) = oneshot::channel();
-        let gone = || CommandError::failed("cannot write to standard output");
-        self.writer.send((std::mem::take(&mut self.formatted), done)).await.map_err(|_| gone())?;
-        tokio::select! {
-            outcome = written => self.formatted = outcome.map_err(|_| gone())??,
-            () = signals.next() => return Err(CommandError::failed("interrupted while standard output was blocked")),
-        }
-        Ok(())
+/// Writes all lines to stdout and waits until that is done. Fails after a signal, because it is then unknown which lines
+/// were written.
+async fn flush(out: &mut StdoutWriter, signals: &mut SignalListener) -> Result<(), CommandError> {
+    tokio::select! {
+        biased;
+        flushed = out.flush() => flushed,
+        () = signals.next() => Err(CommandError::failed("interrupted while standard output was blocked")),
     }
 }
 
@@ -169,7 +133,7 @@ impl GroupConsumeState<'_> {
                 self.formatter.write(&mut self.out.formatted, &record)?;
                 self.left -= 1;
                 if self.out.formatted.len() >= BUFFER_BYTES {
-                    self.out.flush(signals).await?;
+                    flush(&mut self.out, signals).await?;
                 }
                 continue;
             }
@@ -177,7 +141,7 @@ impl GroupConsumeState<'_> {
                 break;
             }
             // No record is waiting, so this is the time to show the earlier ones.
-            self.out.flush(signals).await?;
+            flush(&mut self.out, signals).await?;
             if self.last_commit.elapsed() >= COMMIT_INTERVAL {
                 // After the flush above, so that the commit covers only printed records.
                 self.last_commit = Instant::now();
@@ -219,7 +183,7 @@ impl GroupConsumeState<'_> {
             }
             // The next call gives the partitions up, so their records are printed and committed now.
             GroupEvent::Revoked(partitions) => {
-                self.out.flush(signals).await?;
+                flush(&mut self.out, signals).await?;
                 if let Err(error) = consumer.commit().await.or_else(ignore_not_member) {
                     tracing::warn!(%error, "cannot commit offsets: the next reader of these partitions gets some records again");
                 }

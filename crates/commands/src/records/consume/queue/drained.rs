@@ -1,0 +1,77 @@
+//! The end of `ottla consume --queue` without `--follow`: the moment at which no record is left to wait for.
+
+use std::time::Duration;
+
+use client::{Admin, SharePartitionLag};
+use tokio::time::Instant;
+
+use crate::command_error::CommandError;
+
+/// The time without a record after which a partition counts as finished if its lag does not tell.
+const QUIET: Duration = Duration::from_secs(2);
+
+/// A check whether a queue has unfinished records: those that wait, wait for a retry, or are with other members.
+pub struct DrainWatch<'a> {
+    admin: Admin,
+    queue: &'a str,
+    topics: &'a [String],
+    /// `true` if this member holds its records until the end, so that the lag never falls.
+    holds_records: bool,
+    idle_since: Option<Instant>,
+}
+
+impl<'a> DrainWatch<'a> {
+    /// Returns a check of these topics of the share group `queue`.
+    pub fn new(admin: Admin, queue: &'a str, topics: &'a [String], holds_records: bool) -> DrainWatch<'a> {
+        DrainWatch { admin, queue, topics, holds_records, idle_since: None }
+    }
+
+    /// Returns whether the command can stop. `is_idle` says that the member has partitions but has just got no record.
+    pub async fn is_drained(&mut self, is_idle: bool) -> Result<bool, CommandError> {
+        if !is_idle {
+            self.idle_since = None;
+            return Ok(false);
+        }
+        let is_quiet = self.idle_since.get_or_insert_with(Instant::now).elapsed() >= QUIET;
+        if self.holds_records {
+            return Ok(is_quiet);
+        }
+        Ok(is_finished(&self.admin.share_group_lag(self.queue).await?, self.topics, is_quiet))
+    }
+}
+
+fn is_finished(lags: &[SharePartitionLag], topics: &[String], is_quiet: bool) -> bool {
+    topics.iter().all(|topic| {
+        let mut of_topic = lags.iter().filter(|lag| lag.partition.topic == *topic).peekable();
+        // Kafka knows no lag before the first acknowledgement. Without a leader, nobody knows what is left.
+        let is_done = |lag: &SharePartitionLag| lag.lag.map_or(is_quiet && lag.end.is_some(), |lag| lag == 0);
+        (is_quiet || of_topic.peek().is_some()) && of_topic.all(is_done)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use client::{Offset, PartitionIndex, TopicPartition};
+
+    use super::*;
+
+    #[test]
+    fn a_queue_is_finished_without_lag_and_only_silence_replaces_an_unknown_lag() {
+        let of = |topic: &str, end: Option<i64>, lag| SharePartitionLag {
+            partition: TopicPartition { topic: topic.to_owned(), partition: PartitionIndex(0) },
+            start: None,
+            end: end.map(Offset),
+            lag,
+        };
+        let rows = [
+            (vec![of("t", Some(5), Some(0)), of("other", Some(5), Some(5))], [true, true]),
+            (vec![of("t", Some(5), Some(0)), of("t", Some(5), Some(1))], [false, false]),
+            (vec![of("t", Some(5), None)], [false, true]),
+            (vec![of("t", None, None)], [false, false]),
+            (vec![], [false, true]),
+        ];
+        for (lags, expected) in rows {
+            assert_eq!([false, true].map(|quiet| is_finished(&lags, &["t".to_owned()], quiet)), expected, "{lags:?}");
+        }
+    }
+}
