@@ -24,8 +24,8 @@ use crate::groups::classic_group::{ClassicGroup, names_protocols};
 use crate::records::GroupMetadata;
 use crate::shard::Group;
 use crate::{
-    ClientIdentity, CoordinatorStep, JoinOrSyncRequestId, JoinResponse, LeaveGroupMemberResult, LeaveResponse,
-    RebalanceCause, Record, Response, Shard, SyncResponse,
+    ClientIdentity, CoordinatorStep, GroupEvent, JoinOrSyncRequestId, JoinResponse, LeaveGroupMemberResult,
+    LeaveResponse, RebalanceCause, Record, Response, Shard, SyncResponse,
 };
 
 pub use self::describe::{DescribedGroup, DescribedMember};
@@ -74,15 +74,21 @@ impl Shard {
     }
 
     /// Creates the group that `request` joins if there is none. Returns whether the group is new. Only a request
-    /// without a member id creates a group; the new group also replaces a consumer group without members.
+    /// without a member id creates a group; the new group also replaces an empty consumer or streams group.
     fn group_to_join(
         &mut self,
         step: &mut CoordinatorStep<'_>,
         request: &JoinGroupRequest<'_>,
     ) -> Result<bool, ErrorCode> {
         self.check_join(request)?;
-        if let Some(Group::Classic(_)) = self.groups.get(request.group_id) {
-            return Ok(false);
+        match self.groups.get(request.group_id) {
+            Some(Group::Classic(_)) => return Ok(false),
+            // A share group never changes its kind, and a streams group only while it is empty (KIP-1071).
+            Some(Group::Share(_)) => return Err(ErrorCode::INCONSISTENT_GROUP_PROTOCOL),
+            Some(Group::Streams(group)) if group.member_count() > 0 => {
+                return Err(ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
+            }
+            Some(Group::Consumer(_) | Group::Streams(_)) | None => {}
         }
         // The id is from a group that no longer exists. The error makes the client join again without one.
         if !request.member_id.is_empty() {
@@ -92,13 +98,11 @@ impl Shard {
             return Err(ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
         }
         let name: Arc<str> = request.group_id.into();
-        if let Some(Group::Consumer(group)) = self.groups.get(&name) {
-            // The tombstones precede the new group's record, so that a replay never has two groups of one name.
-            for tombstone in group.tombstones(&name) {
-                self.replay(&tombstone);
-                step.write(tombstone);
-            }
+        if let Some(Group::Streams(_)) = self.groups.get(&name) {
+            self.history.note(&name, step.now.wall, GroupEvent::Converted { to: "classic" });
         }
+        // The tombstones precede the new group's record, so that a replay never has two groups of one name.
+        self.delete_group_records(step, &name);
         self.replay_classic(&first_record(&name, step.now.wall.0));
         Ok(true)
     }

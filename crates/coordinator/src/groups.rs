@@ -12,4 +12,5 @@ pub(crate) mod group_configs;
 pub(crate) mod pending_transactional_offsets;
 pub(crate) mod share_group;
 pub(crate) mod streams_group;
+pub(crate) mod streams_topology;
 pub(crate) mod topic_hash;

@@ -49,7 +49,7 @@ pub struct ListedGroup {
     pub protocol_type: Arc<str>,
     /// The state of the group as Kafka names it, such as `Stable` or `Empty`.
     pub state: &'static str,
-    /// The type of the group: `classic` or `consumer`.
+    /// The type of the group: `classic`, `consumer`, `share` or `streams`.
     pub group_type: &'static str,
 }
 

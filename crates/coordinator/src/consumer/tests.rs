@@ -26,21 +26,31 @@ use crate::records::Partitions;
 use crate::runtime::operation_input_and_result::Now;
 use crate::runtime::timers::GroupTimer;
 
-/// A shard with one consumer group, a clock and topics for tests. The fixture checks after each request and timer that
+/// A shard with one group, a clock and topics for tests. The fixture checks after each request and timer that
 /// no partition has two owners.
-pub(super) struct Fixture {
-    pub(super) shard: Shard,
-    pub(super) image: Image,
+pub(crate) struct Fixture {
+    pub(crate) shard: Shard,
+    pub(crate) image: Image,
     pub(super) now: Duration,
     /// The records that all requests and timers of the test have written to the log so far.
-    pub(super) log: Vec<Record>,
+    pub(crate) log: Vec<Record>,
     /// The records that the last request or timer of the test wrote to the log.
-    pub(super) written: Vec<Record>,
+    pub(crate) written: Vec<Record>,
     /// The responses to JoinGroup and SyncGroup requests that the last request or timer of the test produced.
-    pub(super) responses: Vec<(crate::JoinOrSyncRequestId, crate::Response)>,
+    pub(crate) responses: Vec<(crate::JoinOrSyncRequestId, crate::Response)>,
     /// The topics that the clients of the next requests may not know.
     pub(super) hidden: Vec<&'static str>,
     steps: u64,
+}
+
+/// A generator of random numbers, with its seed.
+pub(crate) struct Random(pub(crate) u64);
+
+impl Random {
+    pub(crate) fn below(&mut self, bound: u64) -> u64 {
+        self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+        (self.0 >> 33) % bound
+    }
 }
 
 /// Returns the id that a topic has in these tests.
@@ -61,7 +71,7 @@ pub(super) fn heartbeat_of<'a>(member: &'a str, epoch: i32) -> ConsumerGroupHear
 }
 
 /// Returns the ConsumerGroupHeartbeat request by which a member joins and subscribes to `topics`.
-pub(super) fn join<'a>(member: &'a str, topics: &[&'a str]) -> ConsumerGroupHeartbeatRequest<'a> {
+pub(crate) fn join<'a>(member: &'a str, topics: &[&'a str]) -> ConsumerGroupHeartbeatRequest<'a> {
     ConsumerGroupHeartbeatRequest {
         rebalance_timeout_ms: 60_000,
         subscribed_topic_names: Some(topics.to_vec().into()),
@@ -92,14 +102,15 @@ fn tick(shard: &mut Shard, step: &mut CoordinatorStep<'_>) {
             GroupTimer::JoinPhase(group) => shard.join_phase_ended(step, &group),
             GroupTimer::SyncPhase(group) => shard.sync_phase_ended(step, &group),
             GroupTimer::PendingMember(group, member) => shard.pending_member_expired(step, &group, &member),
-            GroupTimer::OffsetExpiry | GroupTimer::DeletedTopics => {}
+            GroupTimer::Streams(timer) => shard.streams_timer_expired(step, timer),
+            GroupTimer::OffsetExpiry | GroupTimer::DeletedTopics | GroupTimer::Share(_) => {}
         }
     }
 }
 
 impl Fixture {
     /// Creates a shard and topics with the given names and numbers of partitions. The assignment interval is 0.
-    pub(super) fn new(topics: &[(&str, i32)]) -> Fixture {
+    pub(crate) fn new(topics: &[(&str, i32)]) -> Fixture {
         let mut settings = Settings::default();
         settings.consumer.assignment_interval = Duration::ZERO;
         let mut fixture = Fixture {
@@ -116,7 +127,7 @@ impl Fixture {
         fixture
     }
 
-    pub(super) fn with(mut self, change: impl FnOnce(&mut Settings)) -> Fixture {
+    pub(crate) fn with(mut self, change: impl FnOnce(&mut Settings)) -> Fixture {
         let mut settings = (*self.shard.settings).clone();
         change(&mut settings);
         self.shard.configure(Arc::new(settings));
@@ -124,7 +135,7 @@ impl Fixture {
     }
 
     /// Creates a topic or adds partitions to it, and notifies the shard of the change.
-    pub(super) fn topic(&mut self, name: &str, partitions: i32) {
+    pub(crate) fn topic(&mut self, name: &str, partitions: i32) {
         let have = self.image.topic(name).map_or(0, |topic| topic.partitions.len() as i32);
         let mut records: Vec<metadata::Record> = Vec::new();
         if self.image.topic(name).is_none() {
@@ -137,7 +148,7 @@ impl Fixture {
         self.publish(name, records);
     }
 
-    pub(super) fn delete_topic(&mut self, name: &str) {
+    pub(crate) fn delete_topic(&mut self, name: &str) {
         self.publish(name, vec![RemoveTopicRecord { topic_id: id(name) }.into()]);
     }
 
@@ -149,7 +160,7 @@ impl Fixture {
     }
 
     /// Sets a config of the group, such as `consumer.session.timeout.ms`.
-    pub(super) fn config(&mut self, key: &str, value: &str) {
+    pub(crate) fn config(&mut self, key: &str, value: &str) {
         let resource = ConfigResource::Group("g".into());
         self.publish("", vec![ConfigRecord::new(&resource, key, Some(value.into())).into()]);
     }
@@ -158,7 +169,7 @@ impl Fixture {
         Timestamp(1_700_000_000_000 + self.now.as_millis() as i64)
     }
 
-    pub(super) fn step<T>(&mut self, run: impl FnOnce(&mut Shard, &mut CoordinatorStep<'_>) -> T) -> T {
+    pub(crate) fn step<T>(&mut self, run: impl FnOnce(&mut Shard, &mut CoordinatorStep<'_>) -> T) -> T {
         self.steps += 1;
         let mut fresh = [9; 16];
         fresh[..8].copy_from_slice(&self.steps.to_be_bytes());
@@ -200,7 +211,7 @@ impl Fixture {
     }
 
     /// Advances the clock by `time`, and runs the timers that have expired then.
-    pub(super) fn after(&mut self, time: Duration) {
+    pub(crate) fn after(&mut self, time: Duration) {
         let end = self.now + time;
         while let Some(due) = self.shard.next_due().filter(|due| *due <= end) {
             self.now = self.now.max(due);
@@ -228,21 +239,22 @@ impl Fixture {
     }
 
     /// Returns the events in the history of the group.
-    pub(super) fn events(&self) -> Vec<GroupEvent> {
+    pub(crate) fn events(&self) -> Vec<GroupEvent> {
         self.shard.history().of("g").map(|entry| entry.event.clone()).collect()
     }
 
     /// Returns a new shard, restored from the records that the tested shard has written so far.
-    pub(super) fn replayed(&self) -> Shard {
+    pub(crate) fn replayed(&self) -> Shard {
         let mut shard = Shard::new(Arc::clone(&self.shard.settings));
         self.log.iter().for_each(|record| shard.replay(record));
         shard
     }
 
     /// Replaces the shard by one that is restored from the log, as after a restart of the broker.
-    pub(super) fn restart(&mut self) {
+    pub(crate) fn restart(&mut self) {
         self.shard = self.replayed();
         self.step(|shard, step| shard.loaded_consumer(step));
+        self.step(|shard, step| shard.loaded_streams(step));
     }
 
     pub(super) fn assert_replays(&self) {

@@ -9,6 +9,7 @@ use wire::messages::offset_delete::OffsetDeleteRequest;
 
 use super::expiry::{DELETED_PER_STEP_MAX, STEP_INTERVAL};
 use crate::runtime::timers::GroupTimer;
+use crate::shard::Group;
 use crate::{CoordinatorStep, Record, Shard};
 
 impl Shard {
@@ -16,7 +17,7 @@ impl Shard {
     /// partition, in the order of the request. A partition without an offset is no error.
     ///
     /// # Errors
-    /// The group does not exist, or it has members whose subscriptions are unknown.
+    /// The group does not exist, is a share group, or has members whose subscriptions are unknown.
     pub fn offset_delete(
         &mut self,
         step: &mut CoordinatorStep<'_>,
@@ -25,7 +26,8 @@ impl Shard {
         if request.group_id.is_empty() {
             return Err(ErrorCode::INVALID_GROUP_ID);
         }
-        let Some((name, group)) = self.groups.get_key_value(request.group_id) else {
+        let found = self.groups.get_key_value(request.group_id);
+        let Some((name, group)) = found.filter(|(_, group)| !matches!(group, Group::Share(_))) else {
             return Err(ErrorCode::GROUP_ID_NOT_FOUND);
         };
         if !group.is_empty() && !group.has_known_subscriptions() {
@@ -126,8 +128,8 @@ impl Shard {
         self.apply_record(step, Record::OffsetCommit { group, topic, partition, value: None });
     }
 
-    /// Removes a group that has neither members nor offsets by writing tombstones for its records.
-    pub(super) fn delete_group_records(&mut self, step: &mut CoordinatorStep<'_>, name: &Arc<str>) {
+    /// Removes a group that has no members by writing tombstones for its records. Its offsets stay.
+    pub(crate) fn delete_group_records(&mut self, step: &mut CoordinatorStep<'_>, name: &Arc<str>) {
         let tombstones = self.groups.get(name).map(|group| group.tombstones(name));
         for tombstone in tombstones.into_iter().flatten() {
             self.apply_record(step, tombstone);

@@ -72,7 +72,7 @@ impl Group {
     /// Returns whether the topics that the members subscribe to are known. Only then can the offsets of other topics be
     /// removed.
     pub(super) fn has_known_subscriptions(&self) -> bool {
-        self.protocol_type() == "consumer"
+        matches!(self, Group::Streams(_)) || self.protocol_type() == "consumer"
     }
 
     pub(super) fn expiry(&self) -> OffsetExpiryRule {
@@ -94,6 +94,7 @@ impl Group {
     pub(super) fn validate_offset_fetch(&self, member: Option<(&str, i32)>) -> Result<(), ErrorCode> {
         match (self, member) {
             (Group::Consumer(group), Some((member_id, epoch))) => group.validate_offset_fetch(member_id, epoch),
+            (Group::Streams(group), Some((member_id, epoch))) => group.validate_offset_fetch(member_id, epoch),
             _ => Ok(()),
         }
     }
@@ -134,7 +135,13 @@ impl Shard {
                 self.validate_classic_commit(step, &name, member, request.group_instance_id, generation)?
             }
             Group::Consumer(group) => validate_in_consumer_group(group, step.image, version, request)?,
-            Group::Share(_) | Group::Streams(_) => return Err(ErrorCode::GROUP_ID_NOT_FOUND),
+            Group::Streams(group) => {
+                let partitions = request.topics.iter().flat_map(|topic| {
+                    topic.partitions.into_iter().map(move |partition| (topic.name, partition.partition_index))
+                });
+                group.validate_offset_commit(member, generation, version, partitions)?;
+            }
+            Group::Share(_) => return Err(ErrorCode::GROUP_ID_NOT_FOUND),
         }
         Ok(name)
     }

@@ -12,7 +12,10 @@ impl Shard {
         let is_listed = |wanted: &[&str], name: &str| {
             wanted.is_empty() || wanted.iter().any(|wanted| wanted.eq_ignore_ascii_case(name))
         };
-        let states: Vec<&str> = states.iter().map(|state| state.trim()).collect();
+        // Kafka's filter knows the state `NotReady` of streams groups as `not_ready`.
+        let states = states.iter().map(|state| state.trim());
+        let states: Vec<&str> =
+            states.map(|state| if state.eq_ignore_ascii_case("not_ready") { "NotReady" } else { state }).collect();
         let listed = |(name, group): (&Arc<str>, &crate::shard::Group)| ListedGroup {
             group: Arc::clone(name),
             protocol_type: group.protocol_type().into(),

@@ -20,7 +20,7 @@ use crate::{CoordinatorStep, Record, Shard};
 impl Shard {
     /// Stores the offsets in a TxnOffsetCommit request until the transaction of the producer ends. Returns one error
     /// code for each partition, in the order of the request. The caller must have removed unknown topics and
-    /// partitions.
+    /// partitions. Before version 6 it must report GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH as ILLEGAL_GENERATION.
     pub fn txn_offset_commit(
         &mut self,
         step: &mut CoordinatorStep<'_>,
@@ -65,9 +65,10 @@ impl Shard {
         let (member, instance, generation) = (request.member_id, request.group_instance_id, request.generation_id);
         let Some((name, group)) = self.groups.get_key_value(request.group_id) else {
             let is_free = generation < 0;
-            return is_free.then(|| request.group_id.into()).ok_or(ErrorCode::ILLEGAL_GENERATION);
+            return is_free.then(|| request.group_id.into()).ok_or(ErrorCode::GROUP_ID_NOT_FOUND);
         };
         match group {
+            Group::Share(_) => return Err(ErrorCode::GROUP_ID_NOT_FOUND),
             _ if generation < 0 && member.is_empty() && instance.is_none() => {}
             Group::Classic(group) => match group.validate_offset_commit(member, instance, generation) {
                 // A member has the generation from JoinGroup. Its producer would have to abort after this error.
@@ -75,7 +76,12 @@ impl Shard {
                 Err(code) => return Err(code),
             },
             Group::Consumer(group) => validate_in_consumer_group(group, image, request)?,
-            Group::Share(_) | Group::Streams(_) => return Err(ErrorCode::GROUP_ID_NOT_FOUND),
+            Group::Streams(group) => {
+                let partitions = request.topics.iter().flat_map(|topic| {
+                    topic.partitions.into_iter().map(move |partition| (topic.name, partition.partition_index))
+                });
+                group.validate_offset_commit(member, generation, i16::MAX, partitions)?;
+            }
         }
         Ok(Arc::clone(name))
     }
@@ -111,9 +117,8 @@ fn validate_in_consumer_group(
         partitions.all(|partition| group.accepts_older_commit(member, epoch, id, partition.partition_index))
     };
     match group.validate_offset_commit(member, epoch, i16::MAX) {
-        // Producers know generations, not member epochs.
-        Err(ErrorCode::STALE_MEMBER_EPOCH | ErrorCode::ILLEGAL_GENERATION) => {
-            request.topics.iter().all(accepts).then_some(()).ok_or(ErrorCode::ILLEGAL_GENERATION)
+        Err(ErrorCode::STALE_MEMBER_EPOCH | ErrorCode::ILLEGAL_GENERATION) if request.topics.iter().all(accepts) => {
+            Ok(())
         }
         result => result,
     }

@@ -101,8 +101,8 @@ fn a_member_without_the_tag_uses_the_classic_protocol() {
 }
 
 #[test]
-fn records_of_other_group_types_are_ignored() {
-    for kind in [4_i16, 9, 12, 15, 17, 21, 300, -1] {
+fn records_of_unknown_types_are_ignored() {
+    for kind in [4_i16, 9, 18, 24, 300, -1] {
         assert_eq!(Record::decode(&kind.to_be_bytes(), Some(b"\xff\xff\xff")), Ok(None), "kind {kind}");
     }
 }

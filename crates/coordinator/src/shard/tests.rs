@@ -112,7 +112,7 @@ fn empties(fixture: &mut Fixture, name: &str) {
             ];
             write(fixture, gone);
         }
-        None => {}
+        Some(Group::Share(_) | Group::Streams(_)) | None => {}
     }
 }
 

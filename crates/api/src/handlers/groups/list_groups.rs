@@ -8,13 +8,22 @@ use wire::messages::list_groups::{ListGroupsRequest, ListGroupsResponse, ListedG
 
 use crate::call::{Call, HandlerResult};
 
-/// The states that groups can have, of both types. A filter for another state matches no group.
-const STATES: [&str; 7] =
-    ["Empty", "PreparingRebalance", "CompletingRebalance", "Stable", "Assigning", "Reconciling", "Dead"];
+/// The states that groups can have, of all types. A filter for another state matches no group.
+const STATES: [&str; 9] = [
+    "Empty",
+    "PreparingRebalance",
+    "CompletingRebalance",
+    "Stable",
+    "Assigning",
+    "Reconciling",
+    "NotReady",
+    "not_ready",
+    "Dead",
+];
 /// The types of groups that the broker coordinates: `consumer` groups use the protocol of KIP-848.
-const TYPES: [&str; 2] = ["classic", "consumer"];
+const TYPES: [&str; 4] = ["classic", "consumer", "share", "streams"];
 
-/// Responds with the consumer groups that this node coordinates, or with an error while some are being loaded.
+/// Responds with the groups that this node coordinates, or with an error while some are being loaded.
 pub fn handle(call: &Call<'_>, request: ListGroupsRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let states = known_names(request.states_filter.iter().map(str::trim), &STATES);
     let types = known_names(request.types_filter.iter(), &TYPES);

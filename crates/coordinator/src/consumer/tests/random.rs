@@ -3,15 +3,6 @@
 
 use super::*;
 
-struct Random(u64);
-
-impl Random {
-    fn below(&mut self, bound: u64) -> u64 {
-        self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-        (self.0 >> 33) % bound
-    }
-}
-
 /// A client of a consumer group, with the epoch and partitions that it knows.
 struct Consumer {
     id: String,

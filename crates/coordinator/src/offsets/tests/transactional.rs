@@ -89,7 +89,7 @@ fn a_member_commits_in_each_epoch_since_it_owns_the_partition() {
         has.epochs = [(super::topic_id(9), [(0, 3)].into())].into();
     }
     let mut fixture = given(records);
-    let (taken, stale) = (ErrorCode::NONE, ErrorCode::ILLEGAL_GENERATION);
+    let (taken, stale) = (ErrorCode::NONE, ErrorCode::STALE_MEMBER_EPOCH);
     assert_eq!([2, 3, 4, 5, 6].map(|epoch| fixture.hold(1, ("m", epoch), 0, 10)), [stale, taken, taken, taken, stale]);
     assert_eq!([4, 5].map(|epoch| fixture.hold(1, ("m", epoch), 1, 10)), [stale, taken], "the partition of another");
     assert_eq!(fixture.hold(1, ("nobody", 5), 0, 10), ErrorCode::UNKNOWN_MEMBER_ID);
