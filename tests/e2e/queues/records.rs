@@ -1,1 +1,353 @@
-//! Tests of ShareFetch and ShareAcknowledge.
+//! Tests of the share-partition leader: ShareFetch and ShareAcknowledge (KIP-932). Crate `share` tests the rules for
+//! single records; these tests cover what needs a log, a share coordinator, a clock or several connections.
+
+mod worker;
+
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+
+use kafka_protocol::messages::UpdateFeaturesRequest;
+use kafka_protocol::messages::update_features_request::FeatureUpdateKey;
+use record::Uuid;
+use wire::ErrorCode;
+use wire::messages::share_fetch::{FetchPartition, FetchTopic, ShareFetchRequest};
+
+use crate::batch::{self, Identity, Record};
+use crate::cli::ottla;
+use crate::harness::{Broker, unique};
+use crate::operations::http::{observed, scrape};
+use crate::operations::page_cache::evict;
+use crate::raw::Connection;
+use crate::replication::Nodes;
+use crate::tools::output_of;
+use crate::transactions::writer::Writer;
+use worker::*;
+
+const ONE_SHARD: [&str; 2] = ["--set", "share.coordinator.state.topic.num.partitions=1"];
+
+type RequestChange = fn(&mut ShareFetchRequest<'_>);
+
+/// Starts a broker with more `settings`, and returns it with the address of its metrics.
+fn start(settings: &[&str]) -> (Broker, String) {
+    observed(&ONE_SHARD.into_iter().chain(settings.iter().flat_map(|setting| ["--set", setting])).collect::<Vec<_>>())
+}
+
+fn await_parked(http: &str, count: usize) {
+    let parked = || scrape(http).value("ottla_requests_waiting", &[("api", "ShareFetch")]);
+    assert_eventually!(parked() == Some(count as f64), "{:?} fetches wait", parked());
+}
+
+/// Returns the metric `ottla_share_NAME` of a share partition.
+fn metric(http: &str, jobs: &Jobs, name: &str) -> Option<f64> {
+    scrape(http)
+        .value(&format!("ottla_share_{name}"), &[("group", &jobs.group), ("topic", &jobs.topic), ("partition", "0")])
+}
+
+fn now_ms() -> i64 {
+    SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis().try_into().unwrap()
+}
+
+fn produce_at(broker: &Broker, jobs: &Jobs, timestamp: i64) {
+    let batch = batch::at(timestamp, &batch::encode(Identity::NONE, &[Record::of("job")]));
+    Connection::open(broker).produce(&jobs.topic, 0, batch).unwrap();
+}
+
+#[test]
+fn workers_share_records_and_confirmed_results_survive_a_crash() {
+    let mut broker = Broker::own(&ONE_SHARD);
+    let jobs = Jobs::create(&broker);
+    jobs.produce(&broker, &[4, 4, 4, 4]);
+    let (mut first, mut second) = (jobs.worker(&broker), jobs.worker(&broker));
+    let whole = first.fetch_with(&[], |request| request.max_records = 5);
+    assert_eq!((whole.ranges, whole.batches), (vec![(0, 7, 1)], vec![0, 4]));
+    let strict = second.fetch_with(&[], strictly(2));
+    assert_eq!((strict.ranges, strict.batches), (vec![(8, 9, 1)], vec![8]));
+    let within_bytes = second.fetch_with(&[], |request| request.max_bytes = 150);
+    assert_eq!((within_bytes.ranges, within_bytes.batches), (vec![(10, 11, 1)], vec![8]));
+
+    assert_eq!(second.acknowledge(&[(7, 8, ACCEPT)]), ErrorCode::INVALID_RECORD_STATE);
+    assert_eq!(first.acknowledge(&[(0, 1, ACCEPT), (2, 2, RELEASE), (3, 3, REJECT), (4, 4, GAP)]), ErrorCode::NONE);
+    assert_eq!(jobs.stored(&broker), (2, 2));
+    assert_eq!(second.fetch(&[(8, 11, ACCEPT)]), [(2, 2, 2), (12, 15, 1)]);
+
+    broker.kill();
+    broker.start_again();
+    // Neither the backlog nor the index is in memory, so a lookup thread finds the batches.
+    evict(&broker, &jobs.topic, 0);
+    assert_eq!(jobs.worker(&broker).await_records(), [(2, 2, 2), (5, 7, 1), (12, 15, 1)]);
+}
+
+#[test]
+fn each_record_wakes_one_worker_and_none_is_left_waiting() {
+    let (broker, http) = start(&["num.network.threads=2", "group.share.partition.max.record.locks=100"]);
+    let jobs = Jobs::create(&broker);
+    let mut workers = [(); 5].map(|()| jobs.worker(&broker));
+    for (count, worker) in (1..).zip(&mut workers) {
+        // This gives the worker its place in the order.
+        assert_eq!(worker.fetch(&[]), []);
+        worker.send_fetch(&[], |request| {
+            (request.max_wait_ms, request.max_records, request.share_acquire_mode) = (FOR_EVER, 40, 1)
+        });
+        await_parked(&http, count);
+    }
+    jobs.produce(&broker, &[1]);
+    assert_eq!(workers[0].receive().succeeded(), [(0, 0, 1)]);
+    // One append has records for several, and each worker passes the rest on, up to the limit of locks.
+    jobs.produce(&broker, &[150]);
+    let got = [1, 2, 3].map(|index| workers[index].receive().succeeded());
+    assert_eq!(got, [[(1, 40, 1)], [(41, 80, 1)], [(81, 99, 1)]]);
+    await_parked(&http, 1);
+    assert_eq!(workers[1].acknowledge(&[(1, 5, ACCEPT)]), ErrorCode::NONE);
+    assert_eq!(workers[4].receive().succeeded(), [(100, 104, 1)], "a record that is held stops nothing behind it");
+}
+
+#[test]
+fn records_come_back_when_their_session_their_connection_or_their_lock_ends() {
+    let (broker, http) = start(&["group.share.min.record.lock.duration.ms=1000", "group.share.delivery.count.limit=9"]);
+    let jobs = Jobs::create(&broker);
+    jobs.produce(&broker, &[2]);
+    let [mut closing, mut vanishing, mut slow, mut last] = [(); 4].map(|()| jobs.worker(&broker));
+    assert_eq!(closing.fetch(&[]), [(0, 1, 1)]);
+    closing.epoch = 0;
+    assert_eq!(closing.fetch(&[]), [], "a new session of the member keeps its locks");
+    vanishing.send_fetch(&[], |request| request.max_wait_ms = FOR_EVER);
+    await_parked(&http, 1);
+    closing.close(&[(0, 0, ACCEPT)]);
+    assert_eq!(vanishing.receive().succeeded(), [(1, 1, 2)]);
+    assert_eq!(vanishing.acknowledge(&[(1, 1, RENEW)]), ErrorCode::NONE);
+
+    jobs.set(&broker, &[("share.record.lock.duration.ms", "1000")]);
+    let before = Instant::now();
+    drop(vanishing);
+    assert_eq!(slow.await_records(), [(1, 1, 3)]);
+    assert_eq!(last.await_records(), [(1, 1, 4)]);
+    assert!(before.elapsed() >= Duration::from_secs(1));
+    assert_eq!(slow.acknowledge(&[(1, 1, ACCEPT)]), ErrorCode::INVALID_RECORD_STATE);
+}
+
+#[test]
+fn a_start_that_is_missing_is_chosen_once_and_stored_at_once() {
+    let broker = Broker::own(&ONE_SHARD);
+    let first = Jobs::create(&broker);
+    [7200, 60, 0].into_iter().for_each(|age| produce_at(&broker, &first, now_ms() - age * 1000));
+    for (reset, start) in [("latest", 3), ("earliest", 0), ("by_duration:PT1H", 1)] {
+        let jobs = Jobs::of(&broker, &first.topic);
+        jobs.set(&broker, &[("share.auto.offset.reset", reset)]);
+        jobs.initialize(&broker, 1, -1);
+        let got = jobs.worker(&broker).fetch(&[]);
+        assert_eq!((got.first().map_or(3, |range| range.0), jobs.stored(&broker).0), (start, start), "{reset}");
+    }
+}
+
+#[test]
+fn a_reset_reaches_the_next_worker_and_the_metrics_at_once() {
+    let (broker, http) = start(&[]);
+    let jobs = Jobs::create(&broker);
+    produce_at(&broker, &jobs, now_ms() - 3_600_000);
+    jobs.produce(&broker, &[5]);
+    let mut lingering = jobs.worker(&broker);
+    assert_eq!(lingering.fetch_with(&[], strictly(4)).succeeded(), [(0, 3, 1)]);
+    let gauges = || ["waiting_records", "acquired_records"].map(|name| metric(&http, &jobs, name).unwrap());
+    assert_eq!(gauges(), [2.0, 4.0]);
+    assert!(metric(&http, &jobs, "oldest_record_age_seconds").unwrap() >= 3600.0);
+    assert_eq!(lingering.fetch(&[(0, 3, ACCEPT)]), [(4, 5, 1)]);
+
+    jobs.initialize(&broker, 2, 1);
+    let mut next = jobs.worker(&broker);
+    assert_eq!(next.fetch(&[]), [(1, 5, 1)]);
+    assert_eq!(lingering.acknowledge(&[(4, 5, ACCEPT)]), ErrorCode::INVALID_RECORD_STATE);
+    next.close(&[(1, 5, ACCEPT)]);
+    lingering.close(&[]);
+    assert_eq!((gauges(), metric(&http, &jobs, "oldest_record_age_seconds")), ([0.0, 0.0], Some(0.0)));
+
+    // Without any worker: new records, then a reset that keeps the state epoch, as a Kafka coordinator's may.
+    jobs.produce(&broker, &[3]);
+    assert_eq!(gauges(), [3.0, 0.0]);
+    jobs.initialize(&broker, 2, 2);
+    assert_eq!(gauges(), [7.0, 0.0]);
+    let accepted = [("group", &*jobs.group), ("topic", &jobs.topic), ("partition", "0"), ("type", "accept")];
+    assert_eq!(scrape(&http).value("ottla_share_acknowledgements_total", &accepted), Some(9.0));
+}
+
+#[test]
+fn aborted_and_deleted_records_are_passed_over() {
+    let (broker, http) = start(&["transaction.state.log.num.partitions=1"]);
+    let jobs = Jobs::create(&broker);
+    jobs.set(&broker, &[("share.isolation.level", "read_committed")]);
+    let (mut writer, mut worker) = (Writer::start(&broker, &unique("writer"), 60_000), jobs.worker(&broker));
+    (0..5).for_each(|_| _ = writer.write(&jobs.topic, 0, &vec![Record::of("aborted"); 1000]));
+    jobs.produce(&broker, &[1]);
+    worker.send_fetch(&[], |request| (request.max_wait_ms, request.max_records) = (FOR_EVER, 1));
+    await_parked(&http, 1);
+    writer.abort();
+    let fetched = worker.receive();
+    assert_eq!((fetched.ranges, fetched.batches), (vec![(5000, 5000, 1)], vec![5000]));
+    assert_eventually!(jobs.stored(&broker) == (5000, 0), "the start stays before the transaction");
+
+    writer.write(&jobs.topic, 0, &[Record::of("committed")]);
+    assert_eq!(worker.fetch(&[]), [(5001, 5001, 1)], "the marker comes, but no record of an open transaction");
+    writer.commit();
+    assert_eq!(worker.await_records(), [(5002, 5003, 1)]);
+
+    jobs.produce(&broker, &[4]);
+    Connection::open(&broker).delete_records(2, &jobs.topic, 0, 5006).unwrap();
+    assert_eq!(worker.fetch(&[]), [(5006, 5007, 1)]);
+    assert_eq!(worker.acknowledge(&[(5000, 5003, RELEASE), (5006, 5007, ACCEPT)]), ErrorCode::NONE);
+    assert_eq!(jobs.stored(&broker), (5008, 0));
+}
+
+#[test]
+fn records_that_compaction_has_removed_are_archived() {
+    let (broker, _) = start(&["log.cleaner.backoff.ms=20"]);
+    let (mut connection, topic) = (Connection::open(&broker), unique("jobs"));
+    let configs = [("cleanup.policy", "compact"), ("min.cleanable.dirty.ratio", "0.01"), ("segment.ms", "60000")];
+    connection.create_topic_with(&topic, 1, &configs);
+    let jobs = Jobs::of(&broker, &topic);
+    jobs.initialize(&broker, 1, 0);
+    let mut produce = |key: &str, timestamp| {
+        let record = Record { key: Some(key.into()), ..Record::of("job") };
+        connection.produce(&topic, 0, batch::at(timestamp, &batch::encode(Identity::NONE, &[record]))).unwrap();
+    };
+    let (mut worker, earlier) = (jobs.worker(&broker), now_ms() - 120_000);
+    produce("a", earlier);
+    assert_eq!(worker.fetch(&[]), [(0, 0, 1)]);
+    assert_eq!(worker.acknowledge(&[(0, 0, RELEASE)]), ErrorCode::NONE);
+    ["b", "a", "a"].into_iter().for_each(|key| produce(key, earlier));
+    produce("c", now_ms());
+    let mut offsets =
+        || batch::split(&connection.fetch_all(&topic, 0)).into_iter().map(batch::base_offset).collect::<Vec<_>>();
+    assert_eventually!(offsets() == [1, 3, 4], "the log is not compacted");
+
+    assert_eq!(worker.fetch(&[]), [(1, 1, 1), (3, 3, 1)]);
+    assert_eq!(worker.fetch(&[(1, 1, ACCEPT), (3, 3, ACCEPT)]), [(4, 4, 1)]);
+    assert_eq!(jobs.stored(&broker), (4, 0));
+}
+
+#[test]
+fn a_delay_a_back_off_and_min_bytes_hold_records_back() {
+    let (broker, _) = start(&[]);
+    let jobs = Jobs::create(&broker);
+    jobs.set(&broker, &[("ottla.share.delivery.delay.ms", "600000"), ("ottla.share.retry.backoff.ms", "200")]);
+    let mut worker = jobs.worker(&broker);
+    let due = now_ms() + 200;
+    produce_at(&broker, &jobs, due - 600_000);
+    produce_at(&broker, &jobs, now_ms());
+    assert_eq!((worker.await_records(), now_ms() >= due), (vec![(0, 0, 1)], true));
+    let released = Instant::now();
+    assert_eq!(worker.acknowledge(&[(0, 0, RELEASE)]), ErrorCode::NONE);
+    assert_eq!(worker.await_records(), [(0, 0, 2)]);
+    assert!(released.elapsed() >= Duration::from_millis(200));
+
+    worker.send_fetch(&[], |request| (request.max_wait_ms, request.min_bytes) = (FOR_EVER, 500));
+    jobs.set(&broker, &[("ottla.share.delivery.delay.ms", "0")]);
+    jobs.produce(&broker, &[100]);
+    assert_eq!(worker.receive().succeeded(), [(1, 101, 1)]);
+}
+
+/// The codes are those of Kafka's `KafkaApis.handleShareFetchRequest` and `SharePartitionManager`.
+#[test]
+fn bad_requests_get_kafkas_errors_and_leave_nothing_behind() {
+    let (broker, http) = start(&["group.share.max.share.sessions=2", "group.share.max.size=2"]);
+    let jobs = Jobs::create(&broker);
+    let mut worker = jobs.worker(&broker);
+    let refused: [(RequestChange, _); 7] = [
+        (|request| request.group_id = None, ErrorCode::INVALID_REQUEST),
+        (|request| request.member_id = Some(""), ErrorCode::INVALID_REQUEST),
+        (|request| request.member_id = Some("a member id of thirty-seven characters"), ErrorCode::INVALID_REQUEST),
+        (|request| request.is_renew_ack = true, ErrorCode::INVALID_REQUEST),
+        (|request| request.share_session_epoch = 1, ErrorCode::SHARE_SESSION_NOT_FOUND),
+        (|request| request.share_session_epoch = -1, ErrorCode::SHARE_SESSION_NOT_FOUND),
+        (|request| request.topics = unknown_partitions(501), ErrorCode::SHARE_SESSION_LIMIT_REACHED),
+    ];
+    for (index, (change, error)) in refused.into_iter().enumerate() {
+        assert_eq!(worker.fetch_with(&[], change).error, error, "request {index}");
+    }
+    assert_eq!(worker.fetch_with(&[(0, 0, ACCEPT)], |_| ()).error, ErrorCode::INVALID_REQUEST);
+    assert_eq!(worker.acknowledge(&[]), ErrorCode::INVALID_SHARE_SESSION_EPOCH);
+    assert_eq!(scrape(&http).sum("ottla_share_sessions"), 0.0);
+
+    let unknown = worker.fetch_with(&[], |request| request.topics = unknown_partitions(1));
+    assert_eq!(unknown.partition_error, ErrorCode::UNKNOWN_TOPIC_ID);
+    assert_eq!(
+        worker.fetch_with(&[], |request| request.share_session_epoch = 5).error,
+        ErrorCode::INVALID_SHARE_SESSION_EPOCH
+    );
+    assert_eq!(worker.acknowledge(&[(0, 0, ACCEPT)]), ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
+    assert_eq!(worker.acknowledge(&[(1, 0, ACCEPT)]), ErrorCode::INVALID_REQUEST);
+
+    let invented = Jobs::of(&broker, &jobs.topic);
+    let mut stranger = invented.worker(&broker);
+    assert_eq!(stranger.fetch_with(&[], |_| ()).partition_error, ErrorCode::UNKNOWN_SERVER_ERROR);
+    assert_eq!(stranger.acknowledge(&[(0, 0, ACCEPT)]), ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, "it was not kept");
+    assert_eq!(jobs.worker(&broker).fetch_with(&[], |_| ()).error, ErrorCode::SHARE_SESSION_LIMIT_REACHED);
+    drop((worker, stranger));
+    assert_eventually!(scrape(&http).sum("ottla_share_sessions") == 0.0, "sessions outlast their connections");
+
+    let mut worker = jobs.worker(&broker);
+    assert_eq!(worker.fetch(&[]), []);
+    let off = FeatureUpdateKey::default().with_feature("share.version".into()).with_upgrade_type(2);
+    assert_eq!(
+        worker.connection.call(1, &UpdateFeaturesRequest::default().with_feature_updates(vec![off])).error_code,
+        0
+    );
+    assert_eq!(worker.fetch_with(&[], |_| ()).error, ErrorCode::UNSUPPORTED_VERSION);
+    assert_eq!(
+        (worker.acknowledge(&[]), scrape(&http).sum("ottla_share_sessions")),
+        (ErrorCode::UNSUPPORTED_VERSION, 0.0)
+    );
+}
+
+fn unknown_partitions<'a>(count: i32) -> wire::Array<'a, FetchTopic<'a>> {
+    let partitions = (0..count).map(|partition_index| FetchPartition { partition_index, ..Default::default() });
+    one(FetchTopic { topic_id: Uuid([9; 16]), partitions: partitions.collect() })
+}
+
+#[test]
+fn acls_and_quotas_apply_within_a_session() {
+    let authorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+    let (broker, _) = start(&[authorizer, "allow.everyone.if.no.acl.found=true"]);
+    let run = |args: &[&str]| output_of(&mut ottla(&broker, args), b"");
+    let (jobs, limited) = (Jobs::create(&broker), Jobs::create(&broker));
+    jobs.produce(&broker, &[1, 1]);
+    let mut worker = jobs.worker(&broker);
+    assert_eq!(worker.fetch_with(&[], strictly(1)).succeeded(), [(0, 0, 1)]);
+    run(&["acl", "add", "--user", "ANONYMOUS", "--deny", "--do", "read", "--topic", &jobs.topic]);
+    let denied = worker.fetch_with(&[(0, 0, ACCEPT)], |_| ());
+    assert_eq!([denied.partition_error, denied.acknowledge_error], [ErrorCode::TOPIC_AUTHORIZATION_FAILED; 2]);
+    assert_eq!((denied.ranges, jobs.stored(&broker).0), (vec![], 0));
+
+    limited.produce(&broker, &[5000, 1]);
+    run(&["quota", "set", "--user", "*", "consumer_byte_rate=10"]);
+    let (mut first, mut second) = (limited.worker(&broker), limited.worker(&broker));
+    let causing = first.fetch_with(&[], strictly(10));
+    let in_debt = second.fetch_with(&[], |_| ());
+    assert!(causing.throttle_time_ms > 0 && in_debt.throttle_time_ms > 0, "{causing:?} {in_debt:?}");
+    assert_eq!((causing.ranges, in_debt.ranges), (vec![(0, 9, 1)], vec![]));
+}
+
+#[test]
+fn a_new_leader_continues_and_the_old_one_sends_workers_there() {
+    let mut nodes = Nodes::start_with(3, &ONE_SHARD);
+    let topic = nodes.create("jobs", &["--partitions", "1"]);
+    let old = nodes.partitions(&topic)[0].leader;
+    let jobs = Jobs::of(nodes.node(old), &topic);
+    jobs.initialize(nodes.node(old), 1, 0);
+    nodes.until_in_sync("__share_group_state");
+    jobs.produce(nodes.node(old), &[6]);
+    let misled = jobs.worker(nodes.node(nodes.others(old)[0])).fetch_with(&[], |_| ());
+    assert_eq!((misled.partition_error, misled.leader), (ErrorCode::NOT_LEADER_OR_FOLLOWER, old));
+
+    let mut worker = jobs.worker(nodes.node(old));
+    assert_eq!(worker.await_records(), [(0, 5, 1)]);
+    assert_eq!(worker.acknowledge(&[(0, 0, ACCEPT), (3, 4, ACCEPT)]), ErrorCode::NONE);
+    worker.send_fetch(&[], |request| request.max_wait_ms = FOR_EVER);
+    nodes.node(old).interrupt();
+    assert_eq!(worker.receive().partition_error, ErrorCode::NOT_LEADER_OR_FOLLOWER);
+    nodes.node_mut(old).wait();
+
+    let new = nodes.until_led_by_another(&topic, 0, old);
+    let mut worker = jobs.worker(nodes.node(new));
+    let ranges = testkit::wait_for("the new leader serves", || {
+        Some(worker.fetch_with(&[], |_| ()).ranges).filter(|ranges| !ranges.is_empty())
+    });
+    assert_eq!(ranges, [(1, 2, 1), (5, 5, 1)]);
+}

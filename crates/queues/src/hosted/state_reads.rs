@@ -130,6 +130,9 @@ impl HostedSharePartition {
         if is_same {
             return;
         }
+        if state.records.is_some() {
+            tracing::info!(share_partition = %self.key, start = start.0, "the offsets of a share group were reset");
+        }
         let log_end = self.partition.reader().end().offset;
         if *start > log_end {
             tracing::warn!(
