@@ -386,16 +386,8 @@ fn prepare(bound: BoundNode<'_>, observed: &MonitoredNode, options: &ServeOption
     let (replica_fetchers, throttles) = (replication.followers.clone(), Arc::clone(&replication.throttles));
     let (first_users, view) = (first_users(options, &config, placement, &rng), Arc::clone(&published));
     let coordinators = CoordinatorParts { to_coordinators, to_queues, pools: &pools };
-    let parts = ThreadParts {
-        joined,
-        protection,
-        first_users,
-        registration,
-        directories,
-        published: view,
-        replication,
-        coordinators,
-    };
+    let parts =
+        ThreadParts { joined, protection, first_users, registration, directories, view, replication, coordinators };
     let audit = open_audit_log(&disk, &config, &metrics)?;
     let started = start_threads(&disk, &config, observed, &trash, parts)?;
     let peer_admission =
@@ -422,7 +414,7 @@ fn prepare(bound: BoundNode<'_>, observed: &MonitoredNode, options: &ServeOption
         pools,
         partitions: Partitions { published, log_dirs, trash, logs_open, fetch_sessions, replica_fetchers, throttles },
         coordinators: started.coordinators.handles,
-        queues: started.queues,
+        queues: started.coordinators.queues,
         cluster,
         security: NodeSecurityState { authentication, certificates, audit: audit.log.clone(), quotas },
         clients: Clients::new(&config),

@@ -27,6 +27,8 @@ use crate::running_node::CoordinatorThreads;
 pub struct StartedCoordinators {
     /// The coordinators, as request handlers use them.
     pub handles: Coordinators,
+    /// The share partitions and share sessions, of which there are none yet.
+    pub queues: Queues,
     /// The threads of the coordinators.
     pub threads: CoordinatorThreads,
 }
@@ -46,7 +48,7 @@ pub fn start_coordinators(
     config: &Config,
     published: &Arc<ArcSwap<View>>,
     metrics: &Arc<Metrics>,
-    trash: &Trash,
+    (trash, log_dirs): (&Trash, &Arc<LogDirs>),
     parts: CoordinatorParts<'_>,
 ) -> Result<StartedCoordinators, StartError> {
     // A pool of its own, because a load takes long and must not delay other blocking work.
@@ -91,11 +93,12 @@ pub fn start_coordinators(
     };
     let share_groups = ShareGroupOperations::start(&groups, share_state_client.clone(), &background);
     let handles = Coordinators { groups, transactions, share_state, share_state_client, share_groups, background };
-    Ok(StartedCoordinators { handles, threads })
+    let queues = create_queues(config, published, &metrics.clock, log_dirs, parts.pools, &handles);
+    Ok(StartedCoordinators { handles, queues, threads })
 }
 
 /// Creates the queues, which store their state through `coordinators`.
-pub fn create_queues(
+fn create_queues(
     config: &Config,
     published: &Arc<ArcSwap<View>>,
     clock: &Clock,

@@ -26,11 +26,10 @@ use partitions::log_dirs::{LogDirs, Trash};
 use partitions::maintenance::periodic_tasks::{PeriodicTasksSignal, signal_channel};
 use partitions::partition::FLUSHES_MAX;
 use partitions::view::View;
-use queues::Queues;
 use security::authentication::ScramUser;
 use tokio::sync::watch;
 
-use super::coordinators::{CoordinatorParts, StartedCoordinators, create_queues, start_coordinators};
+use super::coordinators::{CoordinatorParts, StartedCoordinators, start_coordinators};
 use super::directories::DataDirectories;
 use super::error::StartError;
 use super::metadata_source::{JoinedCluster, MetadataSource};
@@ -50,7 +49,7 @@ pub struct ThreadParts<'p> {
     /// The data directories of the node, which are not open yet.
     pub directories: DataDirectories,
     /// The view of the cluster that request handlers read.
-    pub published: Arc<ArcSwap<View>>,
+    pub view: Arc<ArcSwap<View>>,
     /// The parts that replicate partitions.
     pub replication: ReplicationContext,
     /// The parts for the coordinators.
@@ -65,8 +64,6 @@ pub struct RunningNodeThreads {
     pub hosting: LogHostingThread,
     /// The coordinators, with their threads.
     pub coordinators: StartedCoordinators,
-    /// The share partitions and share sessions, of which there are none yet.
-    pub queues: Queues,
     /// The log directories of the node.
     pub log_dirs: Arc<LogDirs>,
     /// The channel to the thread for periodic tasks of each log directory.
@@ -104,8 +101,8 @@ pub fn start_threads(
     trash: &Trash,
     parts: ThreadParts<'_>,
 ) -> Result<RunningNodeThreads, StartError> {
-    let ThreadParts { joined, protection, first_users, registration, directories, published, replication, .. } = parts;
-    let metrics = &observed.metrics;
+    let ThreadParts { joined, protection, first_users, registration, directories, replication, .. } = parts;
+    let (published, metrics) = (parts.view, &observed.metrics);
     let (queue, max_lag) = (replication.alterations.clone(), config.replication.max_lag);
     let led = IsrUpdateContext { queue, published: Arc::clone(&published), max_lag, clock: metrics.clock.clone() };
     let origin = RosterExchangeContext::new(disk, config, directories.metadata_id());
@@ -116,9 +113,7 @@ pub fn start_threads(
         (RegisterBroker { previous_epoch, continued_epoch, ..registration }, integrity.doubts());
     let replicas = ReplicaDirs { dirs: Arc::clone(&log_dirs), published: Arc::clone(&published) };
     let signals: Vec<_> = log_dirs.all().iter().map(|_| signal_channel()).collect();
-    let pools = parts.coordinators.pools;
-    let coordinators = start_coordinators(config, &published, metrics, trash, parts.coordinators)?;
-    let queues = create_queues(config, &published, &metrics.clock, &log_dirs, pools, &coordinators.handles);
+    let coordinators = start_coordinators(config, &published, metrics, (trash, &log_dirs), parts.coordinators)?;
     let (state, quorum) = watch::channel(Arc::default());
     let listener = config.listeners.get(listener_for_nodes(config)).map(|listener| listener.name.clone());
     let connecting = PeerConnectOptions { protection, listener: listener.unwrap_or_default() };
@@ -133,7 +128,7 @@ pub fn start_threads(
         tasks: signals.iter().map(|(signals, _)| signals.clone()).collect(),
         metrics: Arc::clone(metrics),
         coordinators: coordinators.handles.clone(),
-        queues: queues.clone(),
+        queues: coordinators.queues.clone(),
         incarnation: registration.incarnation,
         broker: config.broker_id(),
         images,
@@ -163,18 +158,7 @@ pub fn start_threads(
     let source = start_source(joined, parts, registration, &inbox)?;
     peers.set_control(source.control.clone());
     let hosting = LogHostingThread::start(applier, inbox).map_err(StartError::Threads)?;
-    Ok(RunningNodeThreads {
-        source,
-        hosting,
-        coordinators,
-        queues,
-        log_dirs,
-        signals,
-        lifecycle,
-        peers,
-        quorum,
-        logs_open,
-    })
+    Ok(RunningNodeThreads { source, hosting, coordinators, log_dirs, signals, lifecycle, peers, quorum, logs_open })
 }
 
 /// The parts of a node that the source of the cluster metadata uses.
