@@ -99,13 +99,13 @@ fn a_batch_upon_an_old_image_is_committed_but_does_not_count() {
 fn each_batch_begins_at_the_end_of_the_log() {
     let mut quorum = open(&disk());
     let begin = quorum.image().end();
-    assert_eq!(begin, LogEnd { offset: Offset(3), epoch: LeaderEpoch(1) }, "a new cluster has three features");
+    assert_eq!(begin, LogEnd { offset: Offset(5), epoch: LeaderEpoch(1) }, "a new cluster has five features");
     let first = commit(&mut quorum, 1);
-    assert_eq!(first, LogEnd { offset: Offset(4), epoch: LeaderEpoch(2) });
+    assert_eq!(first, LogEnd { offset: Offset(6), epoch: LeaderEpoch(2) });
     quorum.propose([level(2), level(3)].concat(), NOW_MS).unwrap();
     quorum.ready().unwrap();
-    assert_eq!(quorum.image().end().offset, Offset(6));
-    assert_eq!(quorum.status().high_watermark, Offset(6));
+    assert_eq!(quorum.image().end().offset, Offset(8));
+    assert_eq!(quorum.status().high_watermark, Offset(8));
 }
 
 #[test]
