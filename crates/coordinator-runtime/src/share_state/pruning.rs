@@ -88,7 +88,7 @@ impl Pruner {
             Ok(None) => return Ok(()),
             Err(error) => {
                 let log = partition.reader().log_name();
-                tracing::warn!(log, %error, "a log keeps its old records, because this version cannot read one of them");
+                tracing::warn!(log, %error, "a log keeps its old records: this version cannot read one of them");
                 return Ok(());
             }
         };
