@@ -1,5 +1,5 @@
-//! Runs the commands of `docs/queues.md` as they stand there, and compares their output and the defaults of the settings
-//! with those of the page.
+//! Runs the commands of `docs/queues.md` as they stand there, and compares their output and the defaults of the
+//! settings with those of the page.
 
 use std::path::Path;
 use std::process::Command;

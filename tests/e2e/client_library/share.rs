@@ -62,12 +62,16 @@ impl Queue {
         described.description().members.len()
     }
 
+    async fn has_no_lag(&self) -> bool {
+        let lags = self.client.admin().share_group_lag(&self.group).await;
+        lags.is_ok_and(|lags| !lags.is_empty() && lags.iter().all(|lag| lag.lag == Some(0)))
+    }
+
     /// Lets `member` fetch until the group has no lag. It must get no further record.
     async fn until_finished(&self, member: &mut ShareConsumer) {
         eventually("the queue has no lag", async || {
             assert_eq!(member.poll(Duration::from_millis(10)).await.unwrap(), []);
-            let lags = self.client.admin().share_group_lag(&self.group).await.unwrap();
-            !lags.is_empty() && lags.iter().all(|lag| lag.lag == Some(0))
+            self.has_no_lag().await
         })
         .await;
     }
@@ -260,27 +264,30 @@ fn a_member_follows_leaders_and_coordinators_through_a_restart_of_each_node() {
     until(&nodes[0], &["cluster"], |cluster| cluster["brokers"].as_array().is_some_and(|all| all.len() == 3));
     block_on(async {
         let queue = Queue::new(&nodes[0], 3, &[]).await;
-        let (mut member, mut confirmed) = (queue.member(1), BTreeSet::new());
+        let (mut member, mut delivered, mut confirmed) = (queue.member(1), BTreeSet::new(), BTreeSet::new());
         for round in 0..3_u32 {
             for partition in 0..3 {
                 let first = round * 6 + partition * 2;
                 queue.add(partition as i32, first..first + 2).await;
             }
-            let mut record = next(&mut member).await;
+            let mut held = vec![next(&mut member).await];
             let node = &mut nodes[round as usize];
             node.stop();
             node.start_again_there();
-            loop {
-                assert!(!confirmed.contains(&seen(&record).0), "{record:?} came after its acceptance");
-                member.acknowledge(&record, Accept);
-                if commit(&mut member).await == [None] {
-                    confirmed.insert(seen(&record).0);
+            eventually("all records are accepted", async || {
+                for record in held.drain(..) {
+                    assert!(!confirmed.contains(&seen(&record).0), "{record:?} came after its acceptance");
+                    member.acknowledge(&record, Accept);
+                    // An acknowledgement that gets an error may have been stored or not.
+                    delivered.insert(seen(&record).0);
+                    if commit(&mut member).await == [None] {
+                        confirmed.insert(seen(&record).0);
+                    }
                 }
-                if confirmed.len() as u32 == (round + 1) * 6 {
-                    break;
-                }
-                record = next(&mut member).await;
-            }
+                held = member.poll(Duration::from_millis(100)).await.unwrap();
+                held.is_empty() && delivered.len() as u32 == (round + 1) * 6 && queue.has_no_lag().await
+            })
+            .await;
         }
         member.close(PATIENCE).await;
         assert_eq!(queue.members().await, 0);

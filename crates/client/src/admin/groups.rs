@@ -38,7 +38,8 @@ pub struct GroupListing {
     pub protocol_type: String,
     /// The state of the group, such as `Stable`; empty if the broker is older than KIP-518.
     pub state: String,
-    /// The type of the group, such as `Classic`, `Consumer`, `Share` or `Streams`, in any case; empty if the broker is older than KIP-848.
+    /// The type of the group, such as `classic`, `consumer`, `share` or `streams`, perhaps with a capital letter;
+    /// empty if the broker is older than KIP-848.
     pub group_type: String,
 }
 

@@ -22,6 +22,8 @@ use crate::{ErrorCode, Refusal, RequestError};
 const JOINS: i32 = 0;
 /// The member epoch in a heartbeat by which a member leaves its group.
 const LEAVES: i32 = -1;
+/// The number of further attempts to leave. They are few, because the caller waits for them in `close`.
+const LEAVE_RETRIES: u32 = 3;
 /// The first pause between the heartbeats of a member without partitions. It doubles up to the broker's interval. Kafka
 /// assigns a new partition only in a later heartbeat, when its state is initialized.
 const FIRST_PAUSE: Duration = Duration::from_millis(50);
@@ -152,14 +154,18 @@ impl ShareMember {
         }
         self.forget_membership();
         let mut left = self.exchange(LEAVES, None).await;
-        if left.as_ref().is_err_and(RequestError::is_retriable) {
+        for tries in 0..LEAVE_RETRIES {
+            if !left.as_ref().is_err_and(RequestError::is_retriable) {
+                break;
+            }
             // The coordinator may have moved since the last heartbeat.
             self.shared.coordinator.forget();
+            self.shared.client().pause(tries).await;
             left = self.exchange(LEAVES, None).await;
         }
         // Without a response the member's session times out, which has the same effect.
         if let Err(error) = left {
-            tracing::debug!(group = self.shared.config.group_id, %error, "the member left the group without a response");
+            tracing::debug!(group = self.shared.config.group_id, %error, "the member left without a response");
         }
     }
 

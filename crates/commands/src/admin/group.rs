@@ -28,7 +28,7 @@ Examples:
   ottla group reset readers --all-topics --to-earliest --execute
   ottla group explain readers";
 
-/// Show consumer groups, share groups (queues) and streams groups with their members, offsets and lag, and change their offsets
+/// Show consumer groups, queues and streams groups with their members, offsets and lag, and change their offsets
 #[derive(Debug, clap::Subcommand)]
 #[command(after_help = EXAMPLES)]
 pub enum GroupCommand {

@@ -18,7 +18,7 @@ use crate::input::error::InvalidInput;
 use crate::output::formatting::plural;
 use crate::output::{OutputFormat, table};
 
-/// Change the committed offsets of a group, or the start offsets of a share group; without --execute only show the changes
+/// Change the offsets at which a group of any type goes on; without --execute only show the changes
 #[derive(Debug, clap::Args)]
 #[command(after_help = "\
 Examples:

@@ -60,8 +60,8 @@ pub async fn run(
     finished.and(closed.map_err(CommandError::from))
 }
 
-/// Writes all lines to stdout and waits until that is done. Fails after a signal, because it is then unknown which lines
-/// were written.
+/// Writes all lines to stdout and waits until that is done. Fails after a signal, because it is then unknown which
+/// lines were written.
 async fn flush(out: &mut StdoutWriter, signals: &mut SignalListener) -> Result<(), CommandError> {
     tokio::select! {
         biased;
