@@ -54,7 +54,7 @@ pub struct HostedSharePartition {
 }
 
 impl HostedSharePartition {
-    /// Creates a share partition, which its first fetcher loads. It holds `load_permit` until that load has ended.
+    /// Creates a share partition that is not loaded yet. It holds `load_permit` until its first load has ended.
     pub fn new(
         key: SharePartitionKey,
         topic_name: &Arc<str>,

@@ -5,6 +5,7 @@
 //! - `table` has the share partitions that are loaded, and `hosted` runs one of them: it reads the log, calls the share
 //!   coordinator and keeps the timer.
 //! - `waiting` chooses the one fetch that new records wake.
+//! - `discovery` loads the share partitions of groups without workers, for their metrics.
 //! - [`dead_letters`] writes the records that a group gives up to another topic.
 //!
 //! The order of locks is: a session, the table of share partitions, a share partition, the waiters of its log, its
@@ -12,6 +13,7 @@
 
 mod context;
 pub mod dead_letters;
+mod discovery;
 mod fetch;
 mod hosted;
 mod sessions;
@@ -24,6 +26,7 @@ use std::time::Duration;
 use metadata::Image;
 use partitions::view::View;
 use share::{GroupSettings, SessionError};
+use tokio::sync::Notify;
 
 pub use context::QueuesContext;
 pub use fetch::{FetchLimits, FetchedPartition, RequestTimers, ShareFetchError};
@@ -39,6 +42,7 @@ pub struct Queues {
     context: Arc<QueuesContext>,
     partitions: Arc<SharePartitionTable>,
     sessions: Arc<Sessions>,
+    scraped: Arc<Notify>,
 }
 
 impl Queues {
@@ -47,7 +51,7 @@ impl Queues {
         let context = Arc::new(context);
         let partitions = SharePartitionTable::start(&context);
         let sessions = Arc::new(Sessions::new(context.settings.sessions_max, Arc::clone(&partitions)));
-        Queues { context, partitions, sessions }
+        Queues { scraped: discovery::start(&partitions), context, partitions, sessions }
     }
 
     /// Returns whether the cluster has switched share groups on, with the feature `share.version`.
@@ -88,7 +92,9 @@ impl Queues {
     }
 
     /// Returns the figures of all loaded share partitions that their share coordinators confirm within a second.
+    /// Those that are not loaded are searched, for later reports.
     pub async fn report(&self) -> Vec<SharePartitionReport> {
+        self.scraped.notify_one();
         hosted::report(self.partitions.all()).await
     }
 

@@ -1,7 +1,7 @@
 //! The share partitions of a node, by group and partition.
 //!
-//! An entry begins with its first fetcher. It stays only if the share coordinator has a state for it, so names that
-//! clients invent take no memory beyond their sessions.
+//! An entry stays only if the share coordinator has a state for it, so names that clients invent take no memory beyond
+//! their sessions.
 
 use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
@@ -79,21 +79,43 @@ impl SharePartitionTable {
         partition: &Arc<Partition>,
         signal: &Arc<FetchSignal>,
     ) -> Result<Attachment, KafkaError> {
-        let (id, fetcher) =
-            (PartitionId { topic: partition.topic_id(), index: partition.index() }, Fetcher::new(signal));
+        let fetcher = Fetcher::new(signal);
+        let hosted = self.find_or_create(group, topic_name, partition, |hosted| hosted.attach(&fetcher))?;
+        Ok(Attachment { table: Arc::clone(self), hosted, fetcher })
+    }
+
+    /// Loads the share partition of `group` in `partition` without a session, unless it is loaded.
+    ///
+    /// # Errors
+    /// Those of [`SharePartitionTable::attach`].
+    pub fn load(&self, group: &Arc<str>, topic_name: &Arc<str>, partition: &Arc<Partition>) -> Result<(), KafkaError> {
+        self.find_or_create(group, topic_name, partition, |hosted| !hosted.is_closed())?.check_if_idle();
+        Ok(())
+    }
+
+    /// Returns the share partition of `group` in `partition`. `enter` returns `false` for one that is closed, which a
+    /// new one then replaces.
+    fn find_or_create(
+        &self,
+        group: &Arc<str>,
+        topic_name: &Arc<str>,
+        partition: &Arc<Partition>,
+        enter: impl Fn(&Arc<HostedSharePartition>) -> bool,
+    ) -> Result<Arc<HostedSharePartition>, KafkaError> {
+        let id = PartitionId { topic: partition.topic_id(), index: partition.index() };
         let mut by_group = lock(&self.by_group);
         let known = by_group.get(group).and_then(|partitions| partitions.get(&id));
-        if let Some(hosted) = known.filter(|hosted| hosted.attach(&fetcher)) {
-            return Ok(Attachment { table: Arc::clone(self), hosted: Arc::clone(hosted), fetcher });
+        if let Some(hosted) = known.filter(|hosted| enter(hosted)) {
+            return Ok(Arc::clone(hosted));
         }
         let permit = Arc::clone(&self.loads).try_acquire_owned().map_err(|_| ErrorCode::NOT_LEADER_OR_FOLLOWER)?;
         let key = SharePartitionKey { group: Arc::clone(group), topic: id.topic, partition: id.index };
         let hosted = HostedSharePartition::new(key, topic_name, partition, &self.context, permit);
-        if !hosted.attach(&fetcher) {
+        if !enter(&hosted) {
             return Err(ErrorCode::NOT_LEADER_OR_FOLLOWER.into());
         }
         by_group.entry(Arc::clone(group)).or_default().insert(id, Arc::clone(&hosted));
-        Ok(Attachment { table: Arc::clone(self), hosted, fetcher })
+        Ok(hosted)
     }
 
     /// Applies the settings of groups in `image`, and removes the share partitions that this node no longer leads.

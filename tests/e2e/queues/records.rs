@@ -5,16 +5,18 @@ mod worker;
 
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use kafka_protocol::messages::UpdateFeaturesRequest;
+use kafka_protocol::messages::create_topics_request::{CreatableReplicaAssignment, CreatableTopic};
 use kafka_protocol::messages::update_features_request::FeatureUpdateKey;
+use kafka_protocol::messages::{CreateTopicsRequest, UpdateFeaturesRequest};
 use record::Uuid;
 use wire::ErrorCode;
 use wire::messages::share_fetch::{FetchPartition, FetchTopic, ShareFetchRequest};
 
 use crate::batch::{self, Identity, Record};
+use crate::calls::topic_name;
 use crate::cli::ottla;
 use crate::harness::{Broker, unique};
-use crate::operations::http::{observed, scrape};
+use crate::operations::http::{address_in, observed, scrape};
 use crate::operations::page_cache::evict;
 use crate::raw::Connection;
 use crate::replication::Nodes;
@@ -166,6 +168,19 @@ fn a_reset_reaches_the_next_worker_and_the_metrics_at_once() {
     assert_eq!(gauges(), [7.0, 0.0]);
     let accepted = [("group", &*jobs.group), ("topic", &jobs.topic), ("partition", "0"), ("type", "accept")];
     assert_eq!(scrape(&http).value("ottla_share_acknowledgements_total", &accepted), Some(9.0));
+}
+
+#[test]
+fn a_group_without_workers_has_its_metrics_after_a_restart() {
+    let (mut broker, _) = start(&["offsets.topic.num.partitions=1"]);
+    let jobs = Jobs::of(&broker, &Jobs::create(&broker).topic);
+    jobs.produce(&broker, &[5]);
+    jobs.create_group(&broker, 2);
+    broker.stop();
+    broker.start_again();
+    let stderr = broker.stderr();
+    let http = address_in(&stderr[stderr.rfind("http://").unwrap()..]).unwrap();
+    assert_eq!(testkit::wait_for("the group is found", || metric(&http, &jobs, "waiting_records")), 3.0);
 }
 
 #[test]
@@ -322,6 +337,34 @@ fn acls_and_quotas_apply_within_a_session() {
     let in_debt = second.fetch_with(&[], |_| ());
     assert!(causing.throttle_time_ms > 0 && in_debt.throttle_time_ms > 0, "{causing:?} {in_debt:?}");
     assert_eq!((causing.ranges, in_debt.ranges), (vec![(0, 9, 1)], vec![]));
+}
+
+#[test]
+fn an_acknowledgement_outlasts_the_absence_of_its_coordinator() {
+    let one_replica = ["replication.factor", "min.isr"].map(|key| format!("share.coordinator.state.topic.{key}=1"));
+    let mut nodes =
+        Nodes::start_with(3, &[&ONE_SHARD[..], &["--set", &one_replica[0], "--set", &one_replica[1]]].concat());
+    let first = nodes.create("first", &["--partitions", "1"]);
+    Jobs::of(nodes.running(), &first).initialize(nodes.running(), 1, 0);
+    let coordinator = nodes.until("__share_group_state", "it has a leader", |all| !all.is_empty())[0].leader;
+    let leader = nodes.others(coordinator)[0];
+    let there = CreatableReplicaAssignment::default().with_broker_ids(vec![leader.into()]);
+    let topic = CreatableTopic::default().with_name(topic_name("jobs")).with_assignments(vec![there]);
+    let topics = vec![topic.with_num_partitions(-1).with_replication_factor(-1)];
+    let mut connection = Connection::open(nodes.node(leader));
+    assert_eq!(connection.call(7, &CreateTopicsRequest::default().with_topics(topics)).topics[0].error_code, 0);
+    connection.await_leader("jobs", 0);
+    let jobs = Jobs::of(nodes.node(leader), "jobs");
+    jobs.initialize(nodes.node(leader), 1, 0);
+    jobs.produce(nodes.node(leader), &[3]);
+    let mut worker = jobs.worker(nodes.node(leader));
+    assert_eq!(worker.await_records(), [(0, 2, 1)]);
+
+    nodes.node_mut(coordinator).stop();
+    assert_eq!(worker.acknowledge(&[(0, 1, ACCEPT)]), ErrorCode::COORDINATOR_NOT_AVAILABLE);
+    nodes.node_mut(coordinator).start_again_there();
+    assert_eventually!(jobs.stored(nodes.node(leader)) == (2, 0), "the acknowledgement is not stored");
+    assert_eq!(worker.acknowledge(&[(0, 2, ACCEPT)]), ErrorCode::NONE);
 }
 
 #[test]

@@ -14,8 +14,8 @@ use wire::messages::share_fetch::{
     AcknowledgementBatch, FetchPartition, FetchTopic, ShareFetchRequest, ShareFetchResponse,
 };
 use wire::messages::{
-    find_coordinator, incremental_alter_configs as alter, initialize_share_group_state as initialize,
-    read_share_group_state_summary as summary,
+    alter_share_group_offsets as reset, find_coordinator, incremental_alter_configs as alter,
+    initialize_share_group_state as initialize, read_share_group_state_summary as summary,
 };
 use wire::{Array, ErrorCode, Message, Request, Response};
 
@@ -115,6 +115,22 @@ impl Jobs {
             let frame = call(&mut self.coordinator(broker)?, 0, &request);
             let response: initialize::InitializeShareGroupStateResponse<'_> = decoded(&frame, 0);
             checked(only(&only(&response.results).partitions).error_code)
+        });
+    }
+
+    /// Has the group coordinator create the group without members, by setting its start offset.
+    pub fn create_group(&self, broker: &Broker, start_offset: i64) {
+        let mut connection = Connection::open(broker);
+        let find = FindCoordinatorRequest { coordinator_keys: one(&*self.group), ..Default::default() };
+        let partitions = one(reset::AlterShareGroupOffsetsRequestPartition { partition_index: 0, start_offset });
+        let topics = one(reset::AlterShareGroupOffsetsRequestTopic { topic_name: &self.topic, partitions });
+        let request = reset::AlterShareGroupOffsetsRequest { group_id: &self.group, topics };
+        testkit::wait_for_ok(|| {
+            // This creates the topic of the coordinators.
+            call(&mut connection, 6, &find);
+            checked(
+                decoded::<reset::AlterShareGroupOffsetsResponse<'_>>(&call(&mut connection, 0, &request), 0).error_code,
+            )
         });
     }
 
