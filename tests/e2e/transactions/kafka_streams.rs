@@ -8,7 +8,9 @@ use crate::cli::ottla;
 use crate::foreign_clients::clients::require_java;
 use crate::foreign_clients::session::java;
 use crate::harness::Broker;
+use crate::raw::Connection;
 use crate::replication::Nodes;
+use crate::streams_groups::streams_groups;
 use crate::tools::output_of;
 
 const KEYS: usize = 5;
@@ -18,6 +20,8 @@ const PIECE: usize = 2000;
 /// The application in `tests/foreign/java/Counter.java` at work.
 struct StreamsCounter {
     bootstrap: String,
+    /// The value of `group.protocol`.
+    protocol: &'static str,
     application: Child,
     state: tempfile::TempDir,
     written: usize,
@@ -25,21 +29,21 @@ struct StreamsCounter {
 
 impl StreamsCounter {
     /// Creates the topics and starts the application.
-    fn start(bootstrap: String, broker: &Broker) -> StreamsCounter {
+    fn start(bootstrap: String, broker: &Broker, protocol: &'static str) -> StreamsCounter {
         require_java();
         for (topic, partitions) in [("words", "3"), ("counts", "1")] {
             output_of(&mut ottla(broker, &["topic", "create", topic, "--partitions", partitions]), b"");
         }
         librdkafka("counts.py", &[&bootstrap, "counts", "0"]);
         let state = tempfile::tempdir().unwrap();
-        let application = StreamsCounter::launch(&bootstrap, &state);
-        StreamsCounter { bootstrap, application, state, written: 0 }
+        let application = StreamsCounter::launch(&bootstrap, &state, protocol);
+        StreamsCounter { bootstrap, protocol, application, state, written: 0 }
     }
 
-    fn launch(bootstrap: &str, state: &tempfile::TempDir) -> Child {
+    fn launch(bootstrap: &str, state: &tempfile::TempDir, protocol: &str) -> Child {
         let log = std::fs::File::create(state.path().join("log")).unwrap();
         let mut command = java("Counter");
-        command.args([bootstrap, state.path().to_str().unwrap()]).stdin(Stdio::null());
+        command.args([bootstrap, state.path().to_str().unwrap(), protocol]).stdin(Stdio::null());
         command.stdout(log.try_clone().unwrap()).stderr(log).spawn().unwrap()
     }
 
@@ -54,7 +58,7 @@ impl StreamsCounter {
     fn restart(&mut self) {
         self.application.kill().unwrap();
         self.application.wait().unwrap();
-        self.application = StreamsCounter::launch(&self.bootstrap, &self.state);
+        self.application = StreamsCounter::launch(&self.bootstrap, &self.state, self.protocol);
     }
 
     /// Waits until all words are counted, and checks that no count is missing or doubled.
@@ -78,25 +82,50 @@ impl Drop for StreamsCounter {
     }
 }
 
-#[test(needs_tools)]
-fn streams_count_exactly_once_through_kills_of_the_broker_and_the_application() {
-    let mut broker = Broker::own(&["--set", "group.initial.rebalance.delay.ms=0"]);
-    let mut counting = StreamsCounter::start(broker.bootstrap().to_owned(), &broker);
-    counting.write(&broker);
+/// Counts words while first the broker and then the application is killed.
+fn count_through_kills(broker: &mut Broker, protocol: &'static str) -> StreamsCounter {
+    let mut counting = StreamsCounter::start(broker.bootstrap().to_owned(), broker, protocol);
+    counting.write(broker);
     counting.assert_exact();
-    counting.write(&broker);
+    counting.write(broker);
     broker.kill();
     broker.start_again_there();
-    counting.write(&broker);
+    counting.write(broker);
     counting.restart();
-    counting.write(&broker);
+    counting.write(broker);
     counting.assert_exact();
+    counting
+}
+
+#[test(needs_tools)]
+fn streams_count_exactly_once_through_kills_of_the_broker_and_the_application() {
+    count_through_kills(&mut Broker::own(&["--set", "group.initial.rebalance.delay.ms=0"]), "classic");
+}
+
+/// KIP-1071. The tasks of the killed application move when its sessions end, so these are short.
+#[test(needs_tools)]
+fn a_streams_group_counts_exactly_once_through_kills_of_the_broker_and_the_application() {
+    let settings = [
+        "group.streams.initial.rebalance.delay.ms=0",
+        "group.streams.min.heartbeat.interval.ms=200",
+        "group.streams.heartbeat.interval.ms=200",
+        "group.streams.min.session.timeout.ms=5000",
+        "group.streams.session.timeout.ms=5000",
+    ];
+    let mut broker = Broker::own(settings.map(|setting| ["--set", setting]).as_flattened());
+    let _counting = count_through_kills(&mut broker, "streams");
+    let mut connection = Connection::open(&broker);
+    assert_eq!(streams_groups(&mut connection, &[]), ["counter"]);
+    let topics = connection.topics();
+    for internal in ["counter-seen-changelog", "counter-seen-repartition"] {
+        assert!(topics.iter().any(|topic| topic == internal), "{topics:?}");
+    }
 }
 
 #[test(needs_tools)]
 fn streams_count_exactly_once_while_each_node_is_killed() {
     let mut nodes = Nodes::start(3);
-    let mut counting = StreamsCounter::start(nodes.addresses(), nodes.running());
+    let mut counting = StreamsCounter::start(nodes.addresses(), nodes.running(), "classic");
     for id in 1..=3 {
         counting.write(nodes.running());
         nodes.node_mut(id).kill();
