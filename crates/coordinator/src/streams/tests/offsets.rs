@@ -1,4 +1,4 @@
-//! The committed offsets of streams groups, and the requests of other kinds of groups to them.
+//! The committed offsets of streams groups, and requests to a group of another kind.
 
 use wire::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol};
 use wire::messages::offset_commit::OffsetCommitRequest;
@@ -9,6 +9,7 @@ use wire::messages::txn_offset_commit::{
 
 use super::*;
 use crate::offsets::tests::{at, named};
+use crate::records::share::{ShareGroupMetadata, ShareGroupPart, ShareRecord};
 use crate::{JoinOrSyncRequestId, Response};
 
 impl Fixture {
@@ -141,4 +142,22 @@ fn offsets_and_the_group_go_only_when_it_is_empty() {
     let last: BTreeMap<_, _> = fixture.log.iter().map(Record::encode).map(|one| (one.key, one.value)).collect();
     assert!(last.values().all(Option::is_none), "each key must end with a tombstone");
     fixture.assert_streams_replay();
+}
+
+/// A share group has its offsets elsewhere, so a group that replaced it would lose them.
+#[test]
+fn an_empty_share_group_takes_no_other_members_and_no_offsets() {
+    let mut fixture = counting_fixture(1);
+    let part = ShareGroupPart::GroupMetadata(Some(ShareGroupMetadata { epoch: 1, metadata_hash: 0 }));
+    fixture.shard.replay(&Record::Share(ShareRecord { group: "g".into(), part }));
+    let not_found = ErrorCode::GROUP_ID_NOT_FOUND;
+    assert_eq!(fixture.join_as_classic(), Some(ErrorCode::INCONSISTENT_GROUP_PROTOCOL));
+    assert_eq!(fixture.error_of(&join("a")), not_found);
+    assert_eq!(
+        [fixture.commit_as(9, ("", -1), "in", 0), fixture.commit_in_transaction_as(("", -1), 0)],
+        [not_found; 2]
+    );
+    let request = OffsetDeleteRequest { group_id: "g", ..Default::default() };
+    assert_eq!(fixture.step(|shard, step| shard.offset_delete(step, &request)), Err(not_found));
+    assert_eq!((fixture.fetch_as(None), fixture.group_type(), fixture.log.len()), (Ok(-1), Some("share"), 0));
 }
