@@ -4,7 +4,7 @@ use std::io::Write as _;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context as _, Result, anyhow};
+use anyhow::{Context as _, Result, anyhow, ensure};
 
 use super::workers::Workers;
 use crate::load::cpu_meter::CpuMeter;
@@ -44,7 +44,7 @@ impl Lengths {
     pub const FULL: Lengths = Lengths { batches: 40_000, at_full_speed: Duration::from_secs(1), at_fixed_rate: 2_000 };
     /// The sizes for `--quick`.
     pub const QUICK: Lengths =
-        Lengths { batches: 1_000, at_full_speed: Duration::from_millis(200), at_fixed_rate: 200 };
+        Lengths { batches: 4_000, at_full_speed: Duration::from_millis(200), at_fixed_rate: 200 };
 }
 
 /// A server with a backlog, which each round reads with a new group.
@@ -73,6 +73,9 @@ impl<'a> Backlog<'a> {
     fn at_full_speed(&self, count: u16, figures: &mut Rounds) -> Result<()> {
         let mut workers = Workers::start(self.server, &format!("fast-{}", self.rounds), BACKLOG, count, self.batch)?;
         let records = self.lengths.batches * u64::from(self.batch);
+        while !workers.are_all_answered() {
+            workers.work(|_| ())?;
+        }
         let (meter, before) = (CpuMeter::begin(self.server)?, workers.accepted());
         let until = Instant::now() + self.lengths.at_full_speed;
         // On a cold JVM the time may pass without an acceptance.
@@ -80,6 +83,7 @@ impl<'a> Backlog<'a> {
             workers.work(|_| ())?;
         }
         let run = meter.end(workers.accepted() - before, 0, Vec::new())?;
+        ensure!(run.records > 0, "the backlog was gone before all workers had begun");
         figures.add(RATE, run.records as f64 / run.wall.as_secs_f64());
         figures.add(CPU, run.cpu_ns as f64 / 1e3 / run.records as f64);
         workers.finish()
@@ -95,7 +99,8 @@ impl<'a> Backlog<'a> {
         // The record at offset 0 is not measured. Its delivery shows that the group is ready.
         socket.write_all(&frame)?;
         let mut workers = Workers::start(self.server, &name, &name, count, self.batch)?;
-        let begin = Instant::now() + Duration::from_millis(50);
+        // Meanwhile the server opens the other share sessions.
+        let begin = Instant::now() + Duration::from_millis(200);
         let due = move |offset: u64| begin + Duration::from_nanos(offset * 1_000_000_000 / PER_SECOND);
         let meter = CpuMeter::begin(self.server)?;
         let producer = thread::spawn(move || {

@@ -81,6 +81,11 @@ impl Workers {
         Ok(workers)
     }
 
+    /// Returns true if each worker has had a response, so that the server has opened all share sessions.
+    pub fn are_all_answered(&self) -> bool {
+        self.group.workers.iter().all(|worker| worker.epoch > 0)
+    }
+
     /// Returns the number of records that the workers have got.
     pub fn delivered(&self) -> u64 {
         self.group.delivered

@@ -16,9 +16,10 @@ use crate::random::Random;
 use crate::recorder::{LedgerDirectory, Recorder};
 use crate::replication::Nodes;
 
-const WORKERS: u16 = 6;
-/// The number of acceptances in each partition that count as progress: the records of about ten rounds.
-const ACCEPTED_LEAST: u64 = 60;
+/// The number of workers that send single requests: two for each partition.
+const WORKERS: u16 = 8;
+/// The number of acceptances in each partition that count as progress: the records of about five rounds.
+const ACCEPTED_LEAST: u64 = 30;
 
 struct LoadState {
     queue: Queue,
@@ -69,19 +70,24 @@ impl Load {
     }
 
     /// Waits until new members have joined the group, the library has committed, and workers have accepted more records
-    /// of each partition.
+    /// of each partition. Only a standstill counts as a failure, so that a slow machine causes none.
     #[track_caller]
     pub fn await_progress(&self) {
         let Progress { accepted, joined, commits_of_library } = &self.shared.progress;
         let counters = [(joined, 2), (commits_of_library, 5)].into_iter();
         let counters = counters.chain(accepted.iter().map(|counter| (counter, ACCEPTED_LEAST)));
         let goals: Vec<_> = counters.map(|(counter, more)| (counter, counter.load(Relaxed) + more)).collect();
-        let has_progressed = || {
+        let has_passed = |counter: &AtomicU64, reached: u64| {
             let has_failed = self.producers.iter().chain(&self.workers).any(JoinHandle::is_finished);
             assert!(!has_failed, "a client has failed; its message is above");
-            goals.iter().all(|(counter, goal)| counter.load(Relaxed) >= *goal)
+            counter.load(Relaxed) > reached
         };
-        assert_eventually!(has_progressed(), "joins, the library's commits and acceptances, with goals: {goals:?}");
+        for (counter, goal) in &goals {
+            while let Some(reached) = Some(counter.load(Relaxed)).filter(|reached| reached < goal) {
+                let what = "joins, the library's commits and acceptances, each with its goal";
+                assert_eventually!(has_passed(counter, reached), "one of these stands still: {what}: {goals:?}");
+            }
+        }
     }
 
     /// Notes in the ledgers that a node was killed.

@@ -2,7 +2,7 @@
 //! dies.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use kafka_protocol::messages::FindCoordinatorRequest;
 use kafka_protocol::protocol::StrBytes;
@@ -17,8 +17,8 @@ use crate::recorder::Recorder;
 use crate::support::share_calls::{LAST_EPOCH, SHARE, ShareMember, topic_metadata};
 
 const BACKOFF: Duration = Duration::from_millis(25);
-/// The largest number of fetches in the life of a member.
-const FETCHES_MAX: u64 = 40;
+/// The longest time for which a member works.
+const LIFE_MS_MAX: u64 = 2_000;
 
 /// The achievements of all workers, which show that the group goes on.
 #[derive(Default)]
@@ -92,21 +92,26 @@ impl Worker<'_> {
         None
     }
 
-    /// Works on all partitions of one leader. Leaders don't check the assignment, and more workers meet this way.
+    /// Works on all partitions of the node that leads the worker's own one. Leaders don't check the assignment, and
+    /// this way several workers meet in each partition at all times.
     fn work(&mut self, member: &ShareMember, dies: bool) -> Option<()> {
-        let partition = &self.queue.partitions[self.random.below(self.queue.partitions.len() as u64) as usize];
+        let partition = &self.queue.partitions[usize::from(self.recorder.client()) % self.queue.partitions.len()];
         let all = topic_metadata(&mut self.any_node()?, &partition.topic)?.partitions;
         let leader = *all.iter().find(|one| one.partition_index == partition.index)?.leader_id;
         let Worker { queue, progress, recorder, random } = self;
         let mut session = ShareSession::connect(queue, leader, member, recorder, &progress.accepted)?;
         let max_records = [1, 5, 20, 500][random.below(4) as usize];
-        for _ in 0..=random.below(FETCHES_MAX) {
+        let ends_at = Instant::now() + Duration::from_millis(random.below(LIFE_MS_MAX));
+        loop {
             session.fetch(max_records)?;
             match random.below(200) {
                 0 => testkit::pass_time(LOCK + LOCK / 10, "the worker's locks expire"),
                 _ => testkit::pass_time(Duration::from_millis(random.below(10)), "the worker holds its records"),
             }
             session.decide(|record| decide(record, random));
+            if Instant::now() > ends_at {
+                break;
+            }
             if random.below(4) == 0 {
                 session.acknowledge()?;
             }
