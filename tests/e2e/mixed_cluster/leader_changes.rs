@@ -1,9 +1,12 @@
 //! Clients go on while the nodes of a mixed cluster stop, die and come back, and while leaderships and replicas move
 //! between both kinds of nodes.
 
+use kafka_protocol::messages::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
+use kafka_protocol::messages::{AlterPartitionReassignmentsRequest, BrokerId, ElectLeadersRequest};
 use serde_json::json;
 
 use super::kafka_node::{KafkaNode, ask};
+use crate::calls::topic_name;
 use crate::foreign_clients::clients::Client;
 use crate::foreign_clients::members::MemberKind;
 use crate::replication::load::Load;
@@ -88,4 +91,28 @@ pub fn move_replicas(nodes: &Nodes, topics: &[&str], target: impl Fn(&PartitionS
                 .all(|(partition, target)| partition.replicas == *target && partition.isr.len() == target.len())
         });
     }
+}
+
+/// Makes `leader` the preferred replica and the leader of all partitions of `topics`, which have a replica on every
+/// node. Uses none of Kafka's tools, whose JVM would cost more than the rest.
+pub fn lead(nodes: &Nodes, topics: &[&str], leader: i32) {
+    let replicas: Vec<BrokerId> = [leader].into_iter().chain(nodes.others(leader)).map(BrokerId).collect();
+    let partition = |partition: PartitionState| {
+        ReassignablePartition::default().with_partition_index(partition.index).with_replicas(Some(replicas.clone()))
+    };
+    let topic = |name: &&str| {
+        let partitions = nodes.partitions(name).into_iter().map(partition).collect();
+        ReassignableTopic::default().with_name(topic_name(name)).with_partitions(partitions)
+    };
+    let request = AlterPartitionReassignmentsRequest::default().with_topics(topics.iter().map(topic).collect());
+    assert_eq!(nodes.connection().call(0, &request).error_code, 0);
+    let is_led = |name: &&str| nodes.partitions(name).iter().all(|partition| partition.leader == leader);
+    // A replica is elected only once it is in sync.
+    assert_eventually!(
+        {
+            nodes.connection().call(2, &ElectLeadersRequest::default().with_topic_partitions(None));
+            topics.iter().all(is_led)
+        },
+        "node {leader} doesn't lead {topics:?}"
+    );
 }

@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use super::kafka_controllers::{join, joining};
 use super::kafka_node::{CLUSTER, KafkaNode};
 use super::kafka_release::KafkaRelease;
-use super::leader_changes::{elect_preferred, move_replicas};
+use super::leader_changes::{elect_preferred, lead, move_replicas};
 use super::producers::{
     HELD, PARTITIONS, Writer, assert_committed, committed_values, open_transaction, rows, write_rows,
     write_transactions,
@@ -39,10 +39,9 @@ const CONTROLLER: i64 = 100;
 const KAFKAS: [i32; 3] = [1, 2, 3];
 const NEW_NODE: i32 = 4;
 /// The settings of all nodes besides [`SETTINGS`]. The internal topics survive the loss of a node, and compactions come
-/// soon. Sessions last longer, because Kafka's controller drops all heartbeats for seconds after its start on a busy
-/// machine.
+/// soon. Sessions last longer, because Kafka's controller drops all heartbeats for seconds on a busy machine.
 const MORE_SETTINGS: [&str; 9] = [
-    "broker.session.timeout.ms=3000",
+    "broker.session.timeout.ms=6000",
     "offsets.topic.replication.factor=3",
     "transaction.state.log.replication.factor=3",
     "log.cleaner.backoff.ms=1000",
@@ -258,12 +257,6 @@ fn replace_small_cluster(release: KafkaRelease) -> (Cluster, Broker) {
     clients.go_on(&cluster.nodes);
     clients.end(&cluster.nodes);
     (cluster, controller)
-}
-
-/// Makes `leader` the leader of all partitions of `topics`, which have a replica on each of the brokers 1 to 3.
-fn lead(nodes: &Nodes, topics: &[&str], leader: i32) {
-    move_replicas(nodes, topics, |_| (0..3).map(|place| (leader - 1 + place) % 3 + 1).collect());
-    elect_preferred(nodes, topics);
 }
 
 /// Puts the share coordinators on Kafka's broker and the other two roles on one of Ottla, and then the other way round.
