@@ -1,6 +1,8 @@
 //! Tests of streams groups over sockets, request by request (KIP-1071). `transactions/kafka_streams.rs` runs a real
 //! application.
 
+mod commands;
+
 use bytes::Bytes;
 use kafka_protocol::messages::update_features_request::FeatureUpdateKey;
 use kafka_protocol::messages::{ListGroupsRequest, UpdateFeaturesRequest};
