@@ -1,4 +1,4 @@
-//! The work of share groups that needs the share coordinators or the leaders of partitions, which may be on other nodes.
+//! The work of share groups that needs the share coordinators or the leaders of partitions, perhaps on other nodes.
 //!
 //! Crate `coordinator` decides before and after each piece of work. The work itself runs on the thread `queues`, so a
 //! client that disconnects leaves nothing half done.

@@ -17,6 +17,8 @@ mod initialization;
 mod offsets;
 mod subscribed_topics;
 mod target_assignment;
+#[cfg(test)]
+mod tests;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -21,6 +21,8 @@ use crate::shards::HostedShard;
 
 /// The pause after the first failed try. It doubles up to `group.share.initialize.retry.interval.ms`.
 const FIRST_PAUSE: Duration = Duration::from_millis(50);
+/// The number of failed tries that the broker doesn't log. Their pauses add up to about 6 s.
+const TRIES_BEFORE_WARNING: u64 = 7;
 
 impl ShareGroupOperations {
     /// Returns the response to a heartbeat that is held until the monotonic time `deadline`, as soon as the member's
@@ -93,7 +95,7 @@ impl ShareGroupOperations {
     }
 
     async fn initialize_group(self: Arc<Self>, work: Arc<GroupWork>) {
-        let mut pause = FIRST_PAUSE;
+        let (mut pause, mut tries) = (FIRST_PAUSE, 0_u64);
         loop {
             let requests = work.requests.load(Ordering::SeqCst);
             // A leader that is always slow gets more time with each try.
@@ -106,7 +108,16 @@ impl ShareGroupOperations {
                 }
                 Ok(()) => {}
                 Err(error) => {
-                    tracing::debug!(group = &*work.group, %error, "partitions of a share group are not initialized yet");
+                    // Short failures are normal while leaders change.
+                    if tries >= TRIES_BEFORE_WARNING {
+                        let group = &*work.group;
+                        tracing::warn!(
+                            group,
+                            %error,
+                            "new partitions of a share group could not be initialized; the broker tries again"
+                        );
+                    }
+                    tries += 1;
                     let _ = timeout(pause, work.requested.notified()).await;
                     let longest = self.groups.context().settings.load().share.initialize_retry_interval;
                     pause = (pause * 2).min(longest).max(FIRST_PAUSE);

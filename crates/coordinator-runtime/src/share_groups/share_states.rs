@@ -40,8 +40,8 @@ impl InitializeCalls {
         InitializeCalls { client: client.clone(), unanswered: calls.collect(), errors: PartitionErrors::new() }
     }
 
-    /// Returns the results of the calls that end within [`PATIENCE`]; `None` when all results were returned before. So a
-    /// share coordinator that is down doesn't delay the partitions of the others.
+    /// Returns the results of the calls that end within [`PATIENCE`]; `None` when all results were returned before.
+    /// So a share coordinator that is down doesn't delay the partitions of the others.
     pub async fn next(&mut self) -> Option<InitializationResult> {
         if self.unanswered.is_empty() {
             return None;

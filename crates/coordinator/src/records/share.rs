@@ -1,6 +1,8 @@
 //! The records of share groups in `__consumer_offsets` (KIP-932).
 
 mod codec;
+#[cfg(test)]
+mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

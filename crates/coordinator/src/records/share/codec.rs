@@ -226,7 +226,7 @@ fn decode_topics(value: StatePartitionMetadataValue<'_>) -> ShareTopics {
     for info in &value.initialized_topics {
         entry(&mut topics, info.topic_id, info.topic_name).initialized.extend(&info.partitions);
     }
-    for info in &value.initializing_topics {
+    for info in value.initializing_topics.iter().filter(|info| !info.partitions.is_empty()) {
         // Kafka lists a partition twice while its offset is altered. It must not be initialized once more.
         let ShareTopic { initializing, initialized, .. } = entry(&mut topics, info.topic_id, info.topic_name);
         initializing.extend(info.partitions.iter().filter(|partition| !initialized.contains(partition)));
