@@ -14,11 +14,13 @@ use crate::listener_view::CurrentLeaderHints;
 /// The results of the acknowledgements of one request, ordered by partition. Each partition has one.
 pub type AcknowledgeResults = SmallVec<[(PartitionId, Result<(), KafkaError>); 1]>;
 
+/// The result of applying the acknowledgements of one partition; `None` if the request names it without any.
+type AppliedToPartition = Result<Option<PendingAcknowledgements>, KafkaError>;
+
 /// The acknowledgements of one request, which have taken effect or were refused.
 #[derive(Default)]
 pub struct AppliedAcknowledgements {
-    /// The result for each partition; `None` for one that the request names without acknowledgements.
-    partitions: SmallVec<[(PartitionId, Result<Option<PendingAcknowledgements>, KafkaError>); 1]>,
+    partitions: SmallVec<[(PartitionId, AppliedToPartition); 1]>,
     /// `true` once acknowledgements have reached a share partition.
     has_any: bool,
 }
