@@ -64,6 +64,8 @@ pub struct ShareSession {
     asked_ns: u64,
     /// The records that the session has acquired, each with the index of its last delivery.
     acquired: HashMap<RecordKey, usize>,
+    /// True if the worker has ended the session. The result of its last acknowledgements may still follow.
+    is_ended: bool,
 }
 
 /// All records that workers have acquired, or that have dead letters.
@@ -79,12 +81,18 @@ impl Deliveries {
     /// not acquired, because that is a bug of the test's clients.
     pub fn note(&mut self, event: &Event, entries: &[Entry], session: &mut ShareSession) -> Result<(), Violation> {
         match (event.kind, event.phase) {
-            (Kind::Acquire, Phase::Invoke) => session.asked_ns = event.time_ns,
+            (Kind::Acquire, Phase::Invoke) => {
+                if session.is_ended {
+                    *session = ShareSession::default();
+                }
+                session.asked_ns = event.time_ns;
+            }
             (Kind::Acquire, Phase::Ok) => entries.iter().for_each(|entry| self.acquire(event, entry, session)),
             (Kind::Acknowledge, _) => entries.iter().try_for_each(|entry| self.acknowledge(event, entry, session))?,
             (Kind::EndSession, _) => {
-                for (key, index) in session.acquired.drain() {
-                    let delivery = self.delivery(key, index);
+                session.is_ended = true;
+                for (key, index) in &session.acquired {
+                    let delivery = self.delivery(*key, *index);
                     delivery.held_until_ns = delivery.held_until_ns.min(event.time_ns);
                 }
             }

@@ -524,6 +524,15 @@ fn of_acknowledgements() -> Vec<Case> {
             h.acquire(3, Exactly(5), 1);
             h.last(P, 1, &[]);
         }),
+        // The request that closes a session may acknowledge records; the next session can't.
+        (ViolationClass::BadLedger, STRICT, |h, bad| {
+            acknowledged(h, ACCEPT, Phase::Invoke);
+            h.ask(2, Kind::EndSession, P, -1, -1);
+            if bad {
+                h.ask(2, Kind::Acquire, P, -1, -1);
+            }
+            h.acknowledge(2, ACCEPT, Phase::Ok, Exactly(4));
+        }),
         (ViolationClass::Unfinished, STRICT, |h, bad| {
             acknowledged(h, ACCEPT, if bad { Phase::Fail } else { Phase::Info });
             h.dead_letters(&[]);
