@@ -4,6 +4,8 @@ use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 
 use coordinator::Record;
+use coordinator::records::share::ShareGroupPart;
+use coordinator::records::streams::StreamsRecord;
 
 /// The counters of all consumer groups of this node, since the start of the process.
 #[derive(Debug, Default)]
@@ -34,11 +36,13 @@ impl GroupCounters {
     }
 }
 
-/// Returns whether `record` holds the assignment of a classic group, or the target assignment of a consumer group.
+/// Returns whether `record` holds the assignment of a classic group, or the target assignment of any other kind.
 fn is_assignment(record: &Record) -> bool {
     match record {
         Record::GroupMetadata { value: Some(group), .. } => !group.members.is_empty(),
         Record::ConsumerGroupTargetAssignmentMetadata { value: Some(_), .. } => true,
+        Record::Share(record) => matches!(record.part, ShareGroupPart::TargetAssignmentMetadata(Some(_))),
+        Record::Streams(StreamsRecord::TargetEpoch { value: Some(_), .. }) => true,
         _ => false,
     }
 }
