@@ -4,7 +4,7 @@ use std::process::Output;
 
 use super::kafka_node::{KafkaNode, ask, run_tool};
 use super::leader_changes::leaderships_go_to_and_fro;
-use super::{MANY_CHECKPOINTS, is_down, lines_in, produce, serves, share_the_work};
+use super::{MANY_CHECKPOINTS, lines_in, produce, row, serves, share_the_work};
 use crate::cli::ottla;
 use crate::cluster::{shown, until};
 use crate::harness::{Broker, NEEDS_OPERATOR, unique, unused_address};
@@ -23,6 +23,11 @@ pub fn joining(node: i64, quorum: &str, more: &[&str]) -> Vec<String> {
     let own = ["process.roles=broker".to_owned(), format!("node.id={node}"), quorum.to_owned()];
     let settings = own.into_iter().chain(more.iter().map(|&setting| setting.to_owned()));
     settings.flat_map(|setting| ["--set".to_owned(), setting]).collect()
+}
+
+/// Returns whether `ottla cluster` shows our broker as out of service. A broker of Kafka 3.9 doesn't list fenced ones.
+fn is_ours_out(cluster: &serde_json::Value) -> bool {
+    row(cluster, OURS).is_none()
 }
 
 fn until_both_serve(node: &Broker) -> serde_json::Value {
@@ -88,13 +93,13 @@ fn our_broker_goes_and_comes_back_until_the_cluster_has_an_acl() {
     produce(&kafkas, &topic, 0..1_000);
 
     ours.kill();
-    until(&kafkas, &["cluster"], |cluster| is_down(cluster, OURS));
+    until(&kafkas, &["cluster"], |cluster| is_ours_out(cluster));
     ours.start_again_there();
     until_both_serve(&kafkas);
     assert_eq!(lines_in(&ours, &topic), 1_000);
 
     assert!(ours.stop().success());
-    assert!(is_down(&shown(&kafkas, &["cluster"]), OURS), "a broker that stops in order is fenced at once");
+    assert!(is_ours_out(&shown(&kafkas, &["cluster"])), "a broker that stops in order is fenced at once");
     ours.start_again_there();
     until_both_serve(&kafkas);
     assert_eq!(lines_in(&kafkas, &topic), 1_000);
@@ -104,7 +109,7 @@ fn our_broker_goes_and_comes_back_until_the_cluster_has_an_acl() {
     run_tool("org.apache.kafka.tools.AclCommand", &[&["--bootstrap-controller", &controller], &acl[..]].concat());
     assert_eq!(ours.wait().code(), Some(NEEDS_OPERATOR), "{}", ours.stderr());
     assert!(ours.stderr().contains("for User:alice on"), "{}", ours.stderr());
-    assert!(is_down(&shown(&kafkas, &["cluster"]), OURS), "the broker has handed over its partitions");
+    assert!(is_ours_out(&shown(&kafkas, &["cluster"])), "the broker has handed over its partitions");
     let Output { status, stderr, .. } = run(&mut ours.command(), b"");
     let reason = String::from_utf8(stderr).unwrap();
     assert!(status.code() == Some(NEEDS_OPERATOR) && reason.contains("for User:alice on"), "{status}: {reason}");
