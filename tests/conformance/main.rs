@@ -4,7 +4,7 @@
 //! its reason. A listed difference that no longer exists fails the test too.
 //!
 //! [`authorizer`] compares what clients may do. [`web_consoles`] sends the requests of web consoles to Ottla alone.
-//! [`sequences`] compares the results of random sequences of transactions, groups and compactions.
+//! [`sequences`] compares the results of random sequences of transactions, groups, compactions and share groups.
 //!
 //! - Java and `target/foreign/kafka/libs` are required; `tests/foreign/setup.sh` installs them. Without them the
 //!   comparisons are reported as not run, or fail with `CI=true`.
@@ -39,6 +39,8 @@ mod authorizer;
 mod compared_broker;
 mod comparison;
 mod differences;
+mod group_members;
+mod kafka_4_4;
 mod normalization;
 mod open_transactions;
 mod requests;
@@ -48,6 +50,7 @@ mod three_nodes;
 mod tool_runner;
 mod tools;
 mod web_consoles;
+mod wire_calls;
 
 use apache_kafka::Kafka;
 use compared_broker::ComparedBroker;

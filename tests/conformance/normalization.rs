@@ -1,6 +1,8 @@
 //! Replaces values in responses and output that two brokers cannot have in common: ids, addresses, times, directories
 //! and speeds.
 
+use crate::kafka_4_4::has_new_key;
+
 /// Texts to replace in the responses of one broker because the other cannot have them, such as its address, each with
 /// its replacement.
 pub struct Replacements(pub Vec<(String, &'static str)>);
@@ -50,6 +52,38 @@ pub fn response(text: &str) -> String {
     lines.map(|line| ids(&bounds(&numbers(line)))).collect::<Vec<_>>().join("\n")
 }
 
+/// The fields that the comparison of messages of `wire` leaves out: texts for people, bytes with timestamps, a
+/// leader that clients read only after certain errors, and an interval that Kafka fills in from 4.4 on.
+const NOT_COMPARED: [&str; 6] = [
+    "error_message",
+    "acknowledge_error_message",
+    "status_detail",
+    "records",
+    "current_leader",
+    "task_offset_interval_ms",
+];
+
+/// Returns the text of a message of `wire` without the fields [`NOT_COMPARED`], and with ids and ports replaced. `text`
+/// has one field per line, and nested ones are indented.
+pub fn wire_response(text: &str) -> String {
+    let indent = |line: &str| line.len() - line.trim_start().len();
+    let (mut lines, mut kept) = (text.lines(), Vec::new());
+    while let Some(line) = lines.next() {
+        let (field, value) = line.split_once(": ").unwrap_or_default();
+        if NOT_COMPARED.contains(&field.trim_start()) {
+            // The value ends with the next line that is indented like its first one.
+            if !line.ends_with(',') {
+                lines.find(|next| indent(next) == indent(line));
+            }
+        } else if value.starts_with("Uuid(") && !value.starts_with("Uuid(AAAAAAAAAAAAAAAAAAAAAA)") {
+            kept.push(format!("{field}: some id,"));
+        } else {
+            kept.push(numbers(line));
+        }
+    }
+    kept.join("\n")
+}
+
 /// Replaces the two limits for timestamps in an error message by their difference, because they depend on the current
 /// time.
 fn bounds(line: &str) -> String {
@@ -93,10 +127,11 @@ fn ids(line: &str) -> String {
 }
 
 /// Replaces the values in the output of a command-line tool that may differ between Kafka and Ottla, such as ids and
-/// times, and removes stack traces.
+/// times, and removes stack traces and the configs that are new in Kafka 4.4.
 pub fn tool(text: &str) -> String {
     // The stack trace of an exception depends on which of the tool's requests got its response first.
     let lines = text.lines().filter(|line| !line.starts_with("\tat ") && !line.starts_with("\t... "));
+    let lines = lines.filter(|line| !has_new_key(line));
     lines.map(|line| figures(&duration(&times(&tool_id(line.trim_end()))))).collect::<Vec<_>>().join("\n")
 }
 

@@ -11,6 +11,8 @@ mod malformed_frames;
 mod metadata;
 mod offsets;
 mod produce;
+mod share_groups;
+mod streams_groups;
 mod topics;
 
 use std::ops::RangeInclusive;
@@ -23,7 +25,9 @@ use kafka_protocol::protocol::StrBytes;
 use crate::compared_broker::ComparedBroker;
 use crate::comparison::Comparison;
 use crate::normalization;
+use crate::raw::Connection;
 use crate::round_trip::{RequestOutcome, SentRequest, ask, exchange, header, key_of};
+use crate::wire_calls::{self, Frame};
 
 /// A list of requests that the test sends to Kafka and Ottla, for one family of APIs: the name of the list, and the
 /// function that returns the requests.
@@ -41,6 +45,8 @@ pub const FAMILIES: &[RequestFamily] = &[
     RequestFamily("configs", configs::cases),
     RequestFamily("administration", administration::cases),
     RequestFamily("groups", groups::cases),
+    RequestFamily("share", share_groups::cases),
+    RequestFamily("streams", streams_groups::cases),
     RequestFamily("frames", malformed_frames::cases),
     RequestFamily("nodes", inter_node::cases),
 ];
@@ -69,6 +75,37 @@ enum Payload {
     /// The key of an API, and bytes to send as the body of a request to it. The bytes may be invalid, so that no
     /// library could encode them.
     Body(i16, Vec<u8>),
+    /// A function that sends many requests over one connection, each under a name of its own.
+    Conversation(fn(&mut Conversation)),
+}
+
+/// A connection to one broker for requests that belong together, such as those of a share session, with the responses
+/// so far. The requests are messages of the crate `wire`.
+struct Conversation {
+    connection: Connection,
+    /// The name of each request with its version, and the response.
+    answers: Vec<(String, String)>,
+}
+
+impl Conversation {
+    /// Sends `request` in each of `versions`, and notes the text that `render` makes of each response.
+    fn ask<'a>(
+        &mut self,
+        name: &str,
+        versions: RangeInclusive<i16>,
+        request: &(impl wire::Request + wire::Message<'a>),
+        render: impl Fn(&Frame) -> String,
+    ) {
+        for version in versions {
+            let frame = wire_calls::call(&mut self.connection, version, request);
+            self.answers.push((format!("{name} v{version}"), render(&frame)));
+        }
+    }
+}
+
+/// Returns a case that lets `talk` send its requests to both brokers, and compares all responses.
+fn conversation(talk: fn(&mut Conversation)) -> RequestCase {
+    RequestCase { name: "a conversation".to_owned(), versions: 0..=0, payload: Payload::Conversation(talk) }
 }
 
 /// Returns a case that sends a request to both brokers in each of `versions`, and compares the responses. `request`
@@ -130,18 +167,25 @@ fn answers(cases: &[RequestCase], subject: &ComparedBroker) -> Vec<(String, Stri
     let asked = cases.iter().flat_map(|case| case.versions.clone().map(move |version| (case, version)));
     let answer = |(case, version): (&RequestCase, i16)| {
         let (name, began) = (format!("{} v{version}", case.name), Instant::now());
-        let answer = case.answer(version, subject);
+        let answers = case.answers(&name, version, subject);
         if began.elapsed() > SLOW {
             eprintln!("{:?} for {}: {name}", began.elapsed(), subject.address());
         }
-        (name, answer)
+        answers
     };
-    asked.map(answer).collect()
+    asked.flat_map(answer).collect()
 }
 
 impl RequestCase {
-    fn answer(&self, version: i16, subject: &ComparedBroker) -> String {
-        match &self.payload {
+    /// Returns the response under `name`, or for a conversation all responses under their own names.
+    fn answers(&self, name: &str, version: i16, subject: &ComparedBroker) -> Vec<(String, String)> {
+        let answer = match &self.payload {
+            Payload::Conversation(talk) => {
+                let mut conversation =
+                    Conversation { connection: Connection::to(subject.address()), answers: Vec::new() };
+                talk(&mut conversation);
+                return conversation.answers;
+            }
             Payload::Body(api, body) => exchange_body(subject, *api, version, body),
             Payload::Unawaited(request) => {
                 let request = request(version, subject);
@@ -166,7 +210,8 @@ impl RequestCase {
                 }
                 render(subject, answer)
             }
-        }
+        };
+        vec![(name.to_owned(), answer)]
     }
 }
 

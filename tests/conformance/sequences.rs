@@ -6,8 +6,8 @@
 //! done. Each sequence has its own topic, group and transactional ids, so many run side by side and their waits
 //! overlap.
 //!
-//! - `OTTLA_SEQUENCES=N` runs N sequences, and `OTTLA_SEED` gives the seed of the first one. The seed alone runs one
-//!   sequence.
+//! - `OTTLA_SEQUENCES=N` runs N sequences, and `OTTLA_SHARE_SEQUENCES=N` runs N for share groups ([`share_group`]).
+//!   `OTTLA_SEED` gives the seed of the first one. The seed alone runs one sequence of each kind.
 //! - `OTTLA_BINARY=PATH` compares another build of `ottla`, such as an earlier release.
 //! - `OTTLA_PATIENCE=SECONDS` shortens the wait for a broker that is stuck.
 
@@ -23,6 +23,7 @@ mod player;
 mod producers;
 mod resource_names;
 mod retrying_connection;
+mod share_group;
 mod steps;
 
 use std::collections::BTreeMap;
@@ -34,6 +35,7 @@ use player::Transcript;
 use steps::Sequence;
 
 const SEQUENCES_IN_CI: u64 = 40;
+const SHARE_SEQUENCES_IN_CI: u64 = 12;
 /// The number of sequences after which both brokers start anew.
 /// The topics of finished sequences slow down the log cleaners.
 const SEQUENCES_PER_START: usize = 300;
@@ -44,54 +46,73 @@ const SIDE_BY_SIDE: usize = 12;
 fn random_sequences_have_the_same_results_in_kafka_and_ottla() {
     let number = |name| std::env::var(name).ok().map(|value| value.parse::<u64>().expect("a number"));
     let seed = number("OTTLA_SEED");
-    let count = number("OTTLA_SEQUENCES").unwrap_or(if seed.is_some() { 1 } else { SEQUENCES_IN_CI });
-    let sequences: Vec<Sequence> = (seed.unwrap_or(1)..).take(count as usize).map(generator::sequence).collect();
-    let (mut differing, mut excused, mut equal_steps) = (Vec::new(), BTreeMap::new(), 0);
-    for sequences in sequences.chunks(SEQUENCES_PER_START) {
-        let sequences = [&[generator::opening()], sequences].concat();
+    let seeds = |name, in_ci| -> Vec<u64> {
+        let count = number(name).unwrap_or(if seed.is_some() { 1 } else { in_ci });
+        (seed.unwrap_or(1)..).take(count as usize).collect()
+    };
+    let (seeds, share_seeds) =
+        (seeds("OTTLA_SEQUENCES", SEQUENCES_IN_CI), seeds("OTTLA_SHARE_SEQUENCES", SHARE_SEQUENCES_IN_CI));
+    let mut differing = Vec::new();
+    for start in 0..seeds.len().max(share_seeds.len()).div_ceil(SEQUENCES_PER_START) {
+        let of_start = |seeds: &[u64]| seeds.chunks(SEQUENCES_PER_START).nth(start).unwrap_or_default().to_vec();
+        let sequences = of_start(&seeds).into_iter().map(generator::sequence);
+        let sequences: Vec<Sequence> = [generator::opening()].into_iter().chain(sequences).collect();
         let brokers = BrokerPair::start(&sequences);
-        let [of_kafka, of_ottla] = thread::scope(|scope| {
-            let sequences = &sequences;
-            let players = brokers.addresses().map(|address| scope.spawn(move || play_all(address, sequences)));
-            players.map(|player| player.join().unwrap())
-        });
-        for (sequence, (kafka, ottla)) in sequences.iter().zip(of_kafka.iter().zip(&of_ottla)) {
-            let pairs = kafka.answers.iter().zip(&ottla.answers);
-            let at = pairs.take_while(|(kafka, ottla)| kafka == ottla && kafka.is_ok()).count();
-            equal_steps += at;
-            let reason = match (sequence.steps.get(at), kafka.answers.get(at), ottla.answers.get(at)) {
-                (_, None, None) => continue,
-                (step, Some(Ok(kafka)), Some(Ok(ottla))) => known_differences::reason(step, kafka, ottla),
-                _ => None,
-            };
-            if let Some(reason) = reason {
-                *excused.entry(reason).or_insert(0) += 1;
-            } else {
-                eprintln!("{}", report(sequence, at, kafka, ottla));
-                differing.push(sequence.seed);
-            }
+        differing.extend(compare(brokers.addresses(), &sequences));
+        differing.extend(share_group::compare(brokers.addresses(), &of_start(&share_seeds)));
+    }
+    assert!(differing.is_empty(), "the sequences with these seeds differ: {differing:?}");
+}
+
+/// Plays `sequences` on Kafka and on Ottla. Prints a report for each one that differs, and returns their seeds.
+fn compare(addresses: [&str; 2], sequences: &[Sequence]) -> Vec<u64> {
+    let [of_kafka, of_ottla] = thread::scope(|scope| {
+        let players = addresses.map(|address| scope.spawn(move || play_all(address, sequences)));
+        players.map(|player| player.join().unwrap())
+    });
+    let (mut differing, mut excused, mut equal_steps) = (Vec::new(), BTreeMap::new(), 0);
+    for (sequence, (kafka, ottla)) in sequences.iter().zip(of_kafka.iter().zip(&of_ottla)) {
+        let pairs = kafka.answers.iter().zip(&ottla.answers);
+        let at = pairs.take_while(|(kafka, ottla)| kafka == ottla && kafka.is_ok()).count();
+        equal_steps += at;
+        let reason = match (sequence.steps.get(at), kafka.answers.get(at), ottla.answers.get(at)) {
+            (_, None, None) => continue,
+            (step, Some(Ok(kafka)), Some(Ok(ottla))) => known_differences::reason(step, kafka, ottla),
+            _ => None,
+        };
+        if let Some(reason) = reason {
+            *excused.entry(reason).or_insert(0) += 1;
+        } else {
+            eprintln!("{}", report(sequence, at, kafka, ottla));
+            differing.push(sequence.seed);
         }
     }
-    eprintln!("{count} sequences, {equal_steps} equal steps; ended by known differences: {excused:?}");
-    assert!(differing.is_empty(), "the sequences with these seeds differ: {differing:?}");
+    eprintln!("{} sequences, {equal_steps} equal steps; ended by known differences: {excused:?}", sequences.len());
+    differing
+}
+
+/// Plays all `sequences`, [`SIDE_BY_SIDE`] at a time. Returns the results in their order.
+fn side_by_side<S: Sync, R: Send>(sequences: &[S], play: impl Fn(&S) -> R + Sync) -> Vec<R> {
+    let next = AtomicUsize::new(0);
+    let work = || {
+        let indexes = std::iter::repeat_with(|| next.fetch_add(1, Ordering::Relaxed));
+        indexes.map_while(|index| Some((index, play(sequences.get(index)?)))).collect::<Vec<_>>()
+    };
+    let mut played: Vec<(usize, R)> = thread::scope(|scope| {
+        let workers: Vec<_> = (0..SIDE_BY_SIDE).map(|_| scope.spawn(work)).collect();
+        workers.into_iter().flat_map(|worker| worker.join().unwrap()).collect()
+    });
+    played.sort_by_key(|(index, _)| *index);
+    played.into_iter().map(|(_, result)| result).collect()
 }
 
 /// Plays all sequences on the new broker at `address`: the first one alone, then the others side by side. At last it
 /// compacts `__consumer_offsets`, which all of them share.
 fn play_all(address: &str, sequences: &[Sequence]) -> Vec<Transcript> {
-    let mut played = vec![(0, player::play(address, &sequences[0]))];
-    let next = AtomicUsize::new(1);
-    let work = || {
-        let indexes = std::iter::repeat_with(|| next.fetch_add(1, Ordering::Relaxed));
-        indexes.map_while(|index| Some((index, player::play(address, sequences.get(index)?)))).collect::<Vec<_>>()
-    };
-    thread::scope(|scope| {
-        let workers: Vec<_> = (0..SIDE_BY_SIDE).map(|_| scope.spawn(work)).collect();
-        played.extend(workers.into_iter().flat_map(|worker| worker.join().unwrap()));
-    });
-    played.sort_by_key(|(index, _)| *index);
+    let mut played = vec![player::play(address, &sequences[0])];
+    played.extend(side_by_side(&sequences[1..], |sequence| player::play(address, sequence)));
     let batches = retrying_connection::caught(|| offsets_topic::compact(address));
-    let finish = |(_, mut transcript): (usize, Transcript)| {
+    let finish = |mut transcript: Transcript| {
         let left = batches.as_ref().map(|batches| offsets_topic::left_of(&transcript.producer_ids, batches));
         transcript.answers.push(left.map_err(String::clone));
         transcript

@@ -11,6 +11,7 @@
 //! - `file NAME TEXT` writes a file, which later commands can use as `$FILES/NAME`.
 //! - `begin ID TOPIC` begins a transaction of the producer ID, with a record in partition 0 of a topic.
 //! - `skip-producer-ids ID` takes producer ids from the broker, so that the next producer gets ID.
+//! - `join KIND GROUP TOPIC` adds a member to a `share` or `streams` group, and `leave KIND GROUP` removes it.
 //! - Lines that begin with `#` are comments.
 
 use std::path::Path;
@@ -21,23 +22,28 @@ use tempfile::TempDir;
 use crate::apache_kafka::Kafka;
 use crate::compared_broker::ComparedBroker;
 use crate::comparison::Comparison;
+use crate::group_members;
 use crate::harness::Broker;
 use crate::normalization;
 use crate::normalization::Replacements;
 use crate::open_transactions;
+use crate::raw::Connection;
 use crate::tool_runner::ToolRunner;
+use crate::wire_calls::call;
 
 /// Lists of commands, each with the beginning of the names of its cases.
 type Lists = [(&'static str, &'static str)];
 
 /// The commands for a single node.
-pub const ONE_NODE: [(&str, &str); 6] = [
+pub const ONE_NODE: [(&str, &str); 8] = [
     ("tools/topics", include_str!("tools/topics.txt")),
     ("tools/configs", include_str!("tools/configs.txt")),
     ("tools/records", include_str!("tools/records.txt")),
     ("tools/cluster", include_str!("tools/cluster.txt")),
     ("tools/groups", include_str!("tools/groups.txt")),
     ("tools/transactions", include_str!("tools/transactions.txt")),
+    ("tools/share", include_str!("tools/share_groups.txt")),
+    ("tools/streams", include_str!("tools/streams_groups.txt")),
 ];
 /// The commands for three nodes.
 pub const THREE_NODES: [(&str, &str); 1] = [("nodes/tools", include_str!("tools/nodes.txt"))];
@@ -52,6 +58,7 @@ const TOOLS: &[(&str, &str)] = &[
     ("configs", "kafka.admin.ConfigCommand"),
     ("console-consumer", "org.apache.kafka.tools.consumer.ConsoleConsumer"),
     ("console-producer", "org.apache.kafka.tools.ConsoleProducer"),
+    ("console-share-consumer", "org.apache.kafka.tools.consumer.ConsoleShareConsumer"),
     ("consumer-groups", "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand"),
     ("delete-records", "org.apache.kafka.tools.DeleteRecordsCommand"),
     ("dump-log", "org.apache.kafka.tools.DumpLogSegments"),
@@ -63,6 +70,8 @@ const TOOLS: &[(&str, &str)] = &[
     ("metadata-quorum", "org.apache.kafka.tools.MetadataQuorumCommand"),
     ("producer-perf-test", "org.apache.kafka.tools.ProducerPerformance"),
     ("reassign-partitions", "org.apache.kafka.tools.reassign.ReassignPartitionsCommand"),
+    ("share-groups", "org.apache.kafka.tools.consumer.group.ShareGroupCommand"),
+    ("streams-groups", "org.apache.kafka.tools.streams.StreamsGroupCommand"),
     ("topics", "org.apache.kafka.tools.TopicCommand"),
     ("transactions", "org.apache.kafka.tools.TransactionsCommand"),
     ("verifiable-consumer", "org.apache.kafka.tools.VerifiableConsumer"),
@@ -94,8 +103,7 @@ struct BrokerWithTools {
 /// Runs the commands of `lists` with the first node of Kafka and of Ottla at the same time, and adds the comparison of
 /// the tools' output to `comparison`.
 pub fn compare(lists: &Lists, kafka: &[Kafka], ottla: &[Broker], comparison: &mut Comparison) {
-    let commands: Vec<Command> =
-        commands(lists).filter(|command| command.is_preparation() || comparison.wants(&command.case())).collect();
+    let commands: Vec<Command> = commands(lists).filter(|command| command.is_wanted(comparison)).collect();
     let sides: [(Vec<&str>, _); 2] = [
         (kafka.iter().map(Kafka::address).collect(), kafka[0].data_dir()),
         (ottla.iter().map(Broker::bootstrap).collect(), ottla[0].data_dir()),
@@ -123,7 +131,14 @@ fn commands(lists: &Lists) -> impl Iterator<Item = Command> {
 impl Command {
     /// Returns whether the line runs no tool, but prepares something for later commands.
     fn is_preparation(&self) -> bool {
-        ["file ", "begin ", "skip-producer-ids "].iter().any(|word| self.line.starts_with(word))
+        ["file ", "begin ", "skip-producer-ids ", "join ", "leave "].iter().any(|word| self.line.starts_with(word))
+    }
+
+    /// Returns whether the test runs the line. Preparations run even if the filter lacks them, unless it names another
+    /// list.
+    fn is_wanted(&self, comparison: &Comparison) -> bool {
+        let is_needed = self.is_preparation() && comparison.wants_list(&format!("{}:", self.list));
+        is_needed || comparison.wants(&self.case())
     }
 
     fn case(&self) -> String {
@@ -181,6 +196,10 @@ impl BrokerWithTools {
             );
             return String::new();
         }
+        if line.starts_with("join ") || line.starts_with("leave ") {
+            change_members(&mut Connection::to(self.subject.address()), line);
+            return String::new();
+        }
         let (line, unordered) = line.strip_prefix("unordered ").map_or((line, false), |line| (line, true));
         let (line, is_shape) = line.strip_prefix("shape ").map_or((line, false), |line| (line, true));
         let (command, input) = line.split_once(" << ").unwrap_or((line, ""));
@@ -201,6 +220,17 @@ impl BrokerWithTools {
             if unordered || is_shape { sorted(&text) } else { text }
         };
         format!("exit {}\n{}\nstderr:\n{}", ended.status, clean(&ended.stdout), clean(&ended.stderr))
+    }
+}
+
+/// Runs a line that begins with `join` or `leave`.
+fn change_members(connection: &mut Connection, line: &str) {
+    match line.split(' ').collect::<Vec<_>>()[..] {
+        ["join", "share", group, topic] => _ = group_members::join_share_group(connection, group, "member", topic),
+        ["join", "streams", group, topic] => _ = group_members::join_streams_group(connection, group, topic),
+        ["leave", "share", group] => _ = call(connection, 1, &group_members::share_heartbeat(group, "member", -1)),
+        ["leave", "streams", group] => _ = call(connection, 0, &group_members::streams_heartbeat(group, -1)),
+        _ => panic!("no such change of members: {line}"),
     }
 }
 

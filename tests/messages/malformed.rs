@@ -16,7 +16,8 @@ fn reason<'a, M: Message<'a> + std::fmt::Debug>(bytes: &'a [u8], version: i16) -
 fn every_truncation_of_every_message_is_an_error() {
     for (seed, subject) in (1..=8).flat_map(|seed| MESSAGE_TYPES.iter().map(move |subject| (seed, subject))) {
         subject.each(seed, |version, value, _| {
-            for len in 0..value.bytes.len() {
+            // The time grows with the square of the length, so the few very long values are cut at fewer places.
+            for len in (0..value.bytes.len()).step_by(1 + (value.bytes.len() / 2_000).pow(2)) {
                 let cut = (subject.decode)(&value.bytes[..len], version);
                 assert!(cut.is_err(), "{} v{version}: {len} of {:?}", subject.name, value.bytes);
             }

@@ -17,8 +17,8 @@ pub struct MessageType {
     pub versions: Versions,
     /// The first version of the message with the flexible encoding (KIP-482).
     pub flexible: i16,
-    /// The highest version of the message that the oracle, the `kafka-protocol` crate, supports; -1 for the messages that
-    /// it lacks: those of Ottla's own APIs, and Kafka's newest ones.
+    /// The highest version of the message that the oracle, the `kafka-protocol` crate, supports; -1 for the messages
+    /// that it lacks: those of Ottla's own APIs, and Kafka's newest ones.
     pub oracle_max: i16,
     /// Generates a random valid message in the given version, encoded and as text.
     pub random: fn(&mut Random, i16) -> Value,

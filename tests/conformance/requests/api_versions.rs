@@ -4,6 +4,7 @@
 use kafka_protocol::messages::{ApiVersionsRequest, RequestKind, ResponseKind};
 
 use super::{RequestCase, body, case, groups, text};
+use crate::kafka_4_4::has_new_key;
 
 pub fn cases() -> Vec<RequestCase> {
     vec![
@@ -13,7 +14,7 @@ pub fn cases() -> Vec<RequestCase> {
         case("a software version that is empty", 3..=4, |v, _| asked(v, "words", "")),
         case("a software version that begins with a dash", 3..=4, |v, _| asked(v, "words", "-1")),
         case("a software name with an umlaut", 3..=4, |v, _| asked(v, "wörter", "1")),
-        body("a version of the future", 18, 5..=6, &[0; 8]),
+        body("a version of the future", 18, 6..=7, &[0; 8]),
         body("a version before the first", 18, -1..=-1, &[]),
     ]
 }
@@ -27,7 +28,8 @@ fn asked(version: i16, name: &str, software: &str) -> RequestKind {
 }
 
 /// Sorts the lists in a response, because the compared brokers may return them in any order. Also limits the epoch of
-/// the finalized features to 1, because it counts changes of the metadata and differs.
+/// the finalized features to 1, because it counts changes of the metadata and differs, and leaves out the configs that
+/// are new in Kafka 4.4.
 pub fn sorted(response: ResponseKind) -> ResponseKind {
     match response {
         ResponseKind::ApiVersions(mut served) => {
@@ -47,6 +49,8 @@ pub fn sorted(response: ResponseKind) -> ResponseKind {
         }
         ResponseKind::CreateTopics(mut created) => {
             created.topics.sort_by_key(|topic| topic.name.to_string());
+            let configs = created.topics.iter_mut().flat_map(|topic| &mut topic.configs);
+            configs.for_each(|configs| configs.retain(|config| !has_new_key(&config.name)));
             ResponseKind::CreateTopics(created)
         }
         ResponseKind::DeleteTopics(mut deleted) => {
@@ -61,10 +65,10 @@ pub fn sorted(response: ResponseKind) -> ResponseKind {
             ResponseKind::Produce(produced)
         }
         ResponseKind::DescribeConfigs(mut described) => {
-            described
-                .results
-                .iter_mut()
-                .for_each(|result| result.configs.sort_by_key(|config| config.name.to_string()));
+            for result in &mut described.results {
+                result.configs.retain(|config| !has_new_key(&config.name));
+                result.configs.sort_by_key(|config| config.name.to_string());
+            }
             ResponseKind::DescribeConfigs(described)
         }
         ResponseKind::DescribeLogDirs(mut described) => {

@@ -27,11 +27,13 @@ log.cleaner.backoff.ms=100
 /// Kafka's has room for all: with a full map it misses records of committed transactions (docs/coming-from-kafka.md).
 const SETTINGS_OF_OTTLA: &str = "log.cleaner.dedupe.buffer.size=240\n";
 /// The settings that make Kafka do at once what Ottla always does at once. Its log cleaner clears the whole map of keys
-/// for each compaction, so a smaller one saves time.
+/// for each compaction, so a smaller one saves time. A single network thread sees the end of a connection before the
+/// next request of another one.
 const SETTINGS_OF_KAFKA: &str = "\
 transaction.abort.timed.out.transaction.cleanup.interval.ms=100
 group.consumer.assignor.offload.enable=false
 log.cleaner.dedupe.buffer.size=1100000
+num.network.threads=1
 ";
 /// The first producer id of the transactional ids that exist from the start. No broker hands out that many.
 const FIRST_PRODUCER_ID: i64 = 1 << 40;

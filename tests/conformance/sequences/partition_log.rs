@@ -18,11 +18,12 @@ use super::steps::{LogStep, PARTITIONS, RecordChange, Setup};
 use crate::batch::{self, Identity, Record};
 use crate::raw::error_name;
 
-/// The position in a batch of the byte with the flags [`TRANSACTIONAL`] and `CONTROL`.
+/// The position in a batch of the byte with the flags [`TRANSACTIONAL`] and [`CONTROL`].
 pub const ATTRIBUTES_AT: usize = 22;
 /// The flag of a batch that belongs to a transaction.
 pub const TRANSACTIONAL: u8 = 0x10;
-const CONTROL: u8 = 0x20;
+/// The flag of a batch with a transaction marker.
+pub const CONTROL: u8 = 0x20;
 /// The key of an abort marker: version 0 and type 0.
 const ABORT: [u8; 4] = [0; 4];
 /// The time by which timestamps jump to begin a new segment. It is longer than `segment.ms`, which no test lasts.
@@ -152,6 +153,18 @@ impl PartitionLog {
 
     fn delete_records(&mut self, link: &mut RetryingConnection, percent: i64) -> String {
         let offset = self.offset_at(link, percent);
+        self.delete_below(link, offset, percent == 100)
+    }
+
+    /// Deletes the batches that lie wholly in the first `percent` of the log.
+    pub fn delete_batches(&mut self, link: &mut RetryingConnection, percent: i64) -> String {
+        let offset = self.offset_at(link, percent);
+        let response = self.fetch(link, offset, 1, Isolation::Uncommitted);
+        let offset = batches(&response).first().map_or(offset, |first| batch::base_offset(first));
+        self.delete_below(link, offset, percent == 100)
+    }
+
+    fn delete_below(&mut self, link: &mut RetryingConnection, offset: i64, is_all: bool) -> String {
         let partition = DeleteRecordsPartition::default().with_partition_index(self.partition).with_offset(offset);
         let topic = DeleteRecordsTopic::default().with_name(self.topic.clone()).with_partitions(vec![partition]);
         let request = DeleteRecordsRequest::default().with_topics(vec![topic]).with_timeout_ms(60_000);
@@ -159,7 +172,7 @@ impl PartitionLog {
         let response = &response.topics[0].partitions[0];
         self.start_offset = self.start_offset.max(response.low_watermark);
         // Each broker replaces the segment of a log without records at a time of its own.
-        self.may_change |= self.rolls > 0 && percent == 100;
+        self.may_change |= self.rolls > 0 && is_all;
         format!("below {offset}: {}, start {}", error_name(response.error_code), response.low_watermark)
     }
 
