@@ -27,7 +27,8 @@ const ASSIGN_AT_ONCE: &str = "group.share.assignment.interval.ms=0";
 #[derive(clap::Args)]
 pub struct Options {
     /// The numbers of workers, which all share one partition.
-    #[arg(long, value_delimiter = ',', default_value = "1,10,100", value_parser = clap::value_parser!(u16).range(1..=200))]
+    #[arg(long, value_delimiter = ',', default_value = "1,10,100")]
+    #[arg(value_parser = clap::value_parser!(u16).range(1..=200))]
     workers: Vec<u16>,
     /// The number of records in a batch of the backlog, and in a fetch.
     #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u16).range(1..=1000))]
@@ -57,6 +58,8 @@ pub fn run(setup: &Setup, options: &Options, outputs: &ReportOutputs) -> Result<
     };
     let mut report = Report::new("queue", COLUMNS).in_markdown();
     for (figure, goal) in FIGURES {
+        // Beside a cold JVM, any goal would be met.
+        let goal = goal.filter(|_| !options.quick);
         for ((workers, ottla), kafka) in options.workers.iter().zip(&ottla).zip(&kafka) {
             let case = format!("{workers} worker{}", if *workers == 1 { "" } else { "s" });
             report.add(row(figure, &case, [ottla.spread(figure), kafka.spread(figure)], goal));

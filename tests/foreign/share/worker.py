@@ -1,4 +1,4 @@
-"""A worker of a share group with confluent-kafka: `worker.py HOST:PORT GROUP TOPIC`. ../README.md describes the jobs."""
+"""A worker of a share group with confluent-kafka: `worker.py HOST:PORT GROUP TOPIC`. ../README.md lists the jobs."""
 
 import json
 import sys

@@ -108,7 +108,7 @@ impl Workers {
         Ok(())
     }
 
-    /// Closes all share sessions. Fails unless each record up to the last delivered one was delivered once and accepted.
+    /// Closes all share sessions. Fails unless each record, up to the last delivery, came once and was accepted.
     pub fn finish(mut self) -> Result<()> {
         self.group.is_closing = true;
         while self.group.closed < self.group.workers.len() {
