@@ -9,6 +9,10 @@ use client::{CallError, ClientError, ConnectError, ErrorCode, GroupError, PollEr
 
 use crate::output::escape::{KeptControlChars, escaped};
 
+/// The hint for a change that only a group without members takes.
+pub const STOP_MEMBERS_HINT: &str = "stop the members of the group first; `ottla group describe` lists them. A member \
+                                     that was killed stays until its session ends, 45 s by default";
+
 /// The kind of a command's failure. Its number is the exit code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CommandFailureKind {
@@ -74,11 +78,11 @@ impl CommandError {
         let (message, hint) = match error {
             RequestError::Refused(refusal) if refusal.code == ErrorCode::UNSUPPORTED_VERSION => (
                 "share groups are switched off in this cluster: its feature `share.version` is 0".to_owned(),
-                "`ottla cluster features` shows the features, and `ottla cluster features raise` switches them on",
+                "`ottla cluster features raise share.version=1` switches them on",
             ),
             RequestError::Call(CallError::Unsupported { address, .. }) => (
                 format!("the broker at {address} has no share groups"),
-                "upgrade the brokers, then run `ottla cluster features raise`",
+                "upgrade the brokers, then run `ottla cluster features raise share.version=1`",
             ),
             error => return error.into(),
         };
@@ -259,7 +263,7 @@ fn of_code(code: ErrorCode) -> (CommandFailureKind, Option<&'static str>) {
         }
         ErrorCode::GROUP_ID_NOT_FOUND => (CommandFailureKind::Existence, Some("`ottla group list` lists the groups")),
         ErrorCode::NON_EMPTY_GROUP | ErrorCode::GROUP_SUBSCRIBED_TO_TOPIC => {
-            (CommandFailureKind::Failed, Some("stop the members of the group first; `ottla group describe` lists them"))
+            (CommandFailureKind::Failed, Some(STOP_MEMBERS_HINT))
         }
         ErrorCode::FENCED_INSTANCE_ID | ErrorCode::UNRELEASED_INSTANCE_ID => {
             (CommandFailureKind::Failed, Some("another member uses the same --instance-id"))

@@ -103,6 +103,7 @@ fn the_exit_status_of_a_command_is_the_acknowledgement() {
     let (stdout, stderr) = (String::from_utf8(ended.stdout).unwrap(), String::from_utf8(ended.stderr).unwrap());
     assert_eq!((ended.status.code(), &*stdout), (Some(0), "0 k0 0 1\n65 k1 1 1\n7 k2 2 1\n7 k2 2 2\n"), "{stderr}");
     assert!(stderr.contains("rejected offset 1") && stderr.contains("released offset 2"), "{stderr}");
+    assert_eq!(stderr.matches("gave up offset 2").count(), 1, "{stderr}");
 }
 
 #[test]
@@ -112,6 +113,17 @@ fn a_command_that_cannot_run_uses_up_no_record() {
         assert_eq!(run(&mut queue.consume(&["--exec", script]), b"").status.code(), Some(code), "{script}");
     }
     assert_eq!(queue.rest(), ["a 2", "b 1"]);
+}
+
+#[test]
+fn a_command_that_has_only_failed_stops_its_worker() {
+    let queue = Queue::with("a\nb\nc\nd\ne\nf\n");
+    let ended = run(&mut queue.consume(&["--follow", "--exec", "exit 2"]), b"");
+    let stderr = String::from_utf8(ended.stderr).unwrap();
+    assert!(ended.status.code() == Some(1) && stderr.contains("failed in all its 10 runs"), "{stderr}");
+    // After one acceptance, no number of failures stops a worker.
+    let printed = queue.printed(&["--exec", r#"job=$(cat); echo "$job"; [ "$job" = c ]"#]);
+    assert_eq!(printed.replace('\n', ""), "cdddddeeeeefffff");
 }
 
 #[test]
@@ -189,15 +201,41 @@ fn share_groups_are_listed_described_reset_and_deleted() {
 #[test]
 fn surprises_at_the_start_are_explained() {
     let Queue { broker, topic, .. } = &Queue::with("a\n");
-    let [late, early, readers] = ["late", "early", "readers"].map(unique);
+    let [late, early, readers] = ["it's late", "early", "readers"].map(unique);
     let (code, stderr) = failed(broker, &["consume", topic, "--queue", &late]);
-    assert!(code == Some(0) && stderr.contains("--to-earliest"), "{stderr}");
+    assert!(code == Some(0) && stderr.contains(r"ottla group reset 'it'\''s late"), "{stderr}");
+    assert_eq!(failed(broker, &["consume", topic, "--queue", &late]), (Some(0), String::new()));
+    let other = unique("other");
+    output(broker, &["topic", "create", &other, "--partitions", "1"]);
+    output_of(&mut ottla(broker, &["produce", &other]), b"b\n");
+    let (_, stderr) = failed(broker, &["consume", &other, "--queue", &late]);
+    assert!(stderr.contains(&format!("begins at the end of `{other}`")), "{stderr}");
+    for protocol in ["classic", "consumer"] {
+        let (code, stderr) = failed(broker, &["consume", topic, "--group", &late, "--protocol", protocol]);
+        assert!(code == Some(1) && stderr.contains("is a share group"), "{stderr}");
+    }
     output(broker, &["group", "reset", &early, "--type", "share", "--topic", topic, "--to-earliest", "--execute"]);
     assert_eq!(output(broker, &["consume", topic, "--queue", &early]), "a\n");
-    output(broker, &["group", "reset", &readers, "--topic", topic, "--to-earliest", "--execute"]);
+    let reset = ["group", "reset", &readers, "--topic", topic, "--to-earliest", "--execute"];
+    assert_eq!([(); 2].map(|()| output(broker, &reset).contains("created consumer group")), [true, false]);
     let (code, stderr) = failed(broker, &["consume", topic, "--queue", &readers]);
     assert!(code == Some(1) && stderr.contains("is a classic group"), "{stderr}");
     assert_eq!(failed(broker, &["consume", "no-such-topic", "--queue", &late]).0, Some(4));
+}
+
+#[test]
+fn a_worker_warns_of_a_topic_that_takes_no_dead_letters() {
+    let broker = Broker::own(&[]);
+    output(&broker, &["topic", "create", "jobs"]);
+    output(&broker, &["topic", "create", "dlq.plain"]);
+    output(&broker, &["topic", "create", "dlq.fit", "--config", "errors.deadletterqueue.group.enable=true"]);
+    let rows = [("dlq.none", "does not exist"), ("dlq.a b", "invalid name"), ("dlq.plain", "lacks"), ("dlq.fit", "")];
+    for (topic, fault) in rows {
+        let config = format!("errors.deadletterqueue.topic.name={topic}");
+        output(&broker, &["config", "alter", "--group", "workers", "--set", &config]);
+        let (code, stderr) = failed(&broker, &["consume", "jobs", "--queue", "workers"]);
+        assert!(code == Some(0) && stderr.contains(fault) && stderr.is_empty() == fault.is_empty(), "{stderr}");
+    }
 }
 
 #[test]
@@ -210,9 +248,12 @@ fn a_cluster_without_share_groups_names_the_command_that_switches_them_on() {
     let consume = ["consume", "jobs", "--queue", "workers"];
     for args in [&consume[..], &["group", "reset", "workers", "--type", "share", "--topic", "jobs", "--to-latest"]] {
         let (code, stderr) = failed(&broker, args);
-        assert!(code == Some(1) && stderr.contains("`ottla cluster features raise`"), "{args:?}: {stderr}");
+        assert!(
+            code == Some(1) && stderr.contains("`ottla cluster features raise share.version=1`"),
+            "{args:?}: {stderr}"
+        );
     }
     assert_eq!(failed(&broker, &["group", "describe", "workers"]).0, Some(4));
-    output(&broker, &["cluster", "features", "raise"]);
+    output(&broker, &["cluster", "features", "raise", "share.version=1"]);
     output(&broker, &consume);
 }

@@ -101,6 +101,10 @@ pub async fn run(args: &GroupResetArgs, admin: &Admin, output: OutputFormat) -> 
     let failed = changes
         .iter()
         .find_map(|change| outcomes.get(&change.partition).map_or_else(no_outcome, |outcome| outcome.clone().err()));
+    if failed.is_none() && stored.is_new && args.group_type.is_none() && !output.json {
+        let note = format!("created consumer group `{}`; --type share creates a queue", args.group);
+        output.line(&note, &Value::Null)?;
+    }
     failed.map_or(Ok(()), |refusal| Err(refusal.into()))
 }
 

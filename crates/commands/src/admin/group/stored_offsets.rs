@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use client::{Admin, AnyGroup, ErrorCode, Offset, Operation, Refusal, TopicPartition};
 
-use crate::command_error::CommandError;
+use crate::command_error::{CommandError, STOP_MEMBERS_HINT};
 
 /// The types of groups that keep their offsets in different ways.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
@@ -22,6 +22,8 @@ pub type CommitResults = HashMap<TopicPartition, Result<(), Refusal>>;
 pub struct StoredOffsets<'a> {
     group: &'a str,
     kind: GroupTypeArg,
+    /// `true` if the group doesn't exist.
+    pub is_new: bool,
     /// The offset of each partition that has one; none if the group doesn't exist.
     pub offsets: BTreeMap<TopicPartition, Offset>,
     /// The topics that `--all-topics` means, sorted.
@@ -53,7 +55,7 @@ impl<'a> StoredOffsets<'a> {
             topics.retain(|topic| application.subtopologies.iter().all(|one| !one.repartition_topics.contains(topic)));
         }
         let offsets = found.into_iter().filter_map(|(partition, offset)| Some((partition, offset?))).collect();
-        Ok(StoredOffsets { group, kind, offsets, topics })
+        Ok(StoredOffsets { group, kind, is_new: described.is_none(), offsets, topics })
     }
 
     /// Stores new offsets for the group. Returns the broker's result for each partition.
@@ -64,8 +66,10 @@ impl<'a> StoredOffsets<'a> {
     ) -> Result<CommitResults, CommandError> {
         check_authorized(&offsets, admin).await?;
         let group = self.group;
-        let has_members =
-            || CommandError::failed(format!("group `{group}` has members: stop them first; nothing was changed"));
+        let has_members = || {
+            CommandError::failed(format!("group `{group}` has members; nothing was changed"))
+                .with_hint(Some(STOP_MEMBERS_HINT))
+        };
         let outcomes = match self.kind {
             GroupTypeArg::Consumer => {
                 let offsets = offsets.into_iter().map(|(partition, offset)| (partition, offset.into())).collect();

@@ -4,15 +4,15 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use client::{
-    Admin, Assignor, Client, ConsumerConfig, GroupConfig, GroupConsumer, GroupEvent, GroupProtocol, Isolation, Offset,
-    OffsetSpec, Reset, Start, TopicPartition,
+    Admin, AnyGroup, Assignor, Client, ConsumerConfig, GroupConfig, GroupConsumer, GroupEvent, GroupProtocol,
+    Isolation, Offset, OffsetSpec, Reset, Start, TopicPartition,
 };
 use tokio::time::{Instant, timeout_at};
 
 use super::args::{ConsumeArgs, GroupProtocolArg, StartPosition};
 use super::format::RecordFormatter;
 use super::stdout_writer::{BUFFER_BYTES, StdoutWriter};
-use crate::command_error::CommandError;
+use crate::command_error::{CommandError, CommandFailureKind};
 use crate::connection::options::ConnectionArgs;
 use crate::input::signals::SignalListener;
 
@@ -48,7 +48,7 @@ pub async fn run(
     let read = reader.read(&mut consumer, &mut signals).await;
     let flushed = match read {
         Ok(()) => flush(&mut reader.out, &mut signals).await,
-        failed => failed,
+        Err(error) => Err(share_group_error(&error, &reader.admin, name).await.unwrap_or(error)),
     };
     let finished = match flushed {
         // Offsets of records that weren't printed are not committed.
@@ -58,6 +58,17 @@ pub async fn run(
     // The member leaves even after an error, so that its partitions go to others at once.
     let closed = consumer.close(CLOSE_TIMEOUT).await;
     finished.and(closed.map_err(CommandError::from))
+}
+
+/// Returns a better error if `name` is a share group, because the broker's refusal does not say that.
+async fn share_group_error(error: &CommandError, admin: &Admin, name: &str) -> Option<CommandError> {
+    if !matches!(error.kind(), CommandFailureKind::Failed | CommandFailureKind::Existence) {
+        return None;
+    }
+    let (_, described) = admin.describe_any_groups(&[name]).await.ok()?.pop()?;
+    matches!(described, Ok(AnyGroup::Share(_))).then(|| {
+        CommandError::failed(format!("group `{name}` is a share group")).with_hint(Some("use --queue, not --group"))
+    })
 }
 
 /// Writes all lines to stdout and waits until that is done. Fails after a signal, because it is then unknown which

@@ -20,6 +20,7 @@ use command::RecordCommand;
 use drained::DrainWatch;
 use member::{QueueMember, StopRequests, warn};
 use printer::RecordPrinter;
+use start::QueueAtStart;
 
 /// The number of records that one fetch acquires for printing.
 const PRINTED_AT_ONCE: u64 = 500;
@@ -41,8 +42,8 @@ struct QueueWorker<'a> {
     left: u64,
     /// `None` with `--follow`.
     drain: Option<DrainWatch<'a>>,
-    /// A warning that waits until the member has joined, because it is wrong if that fails.
-    warning: Option<String>,
+    /// Warnings that wait until the member has joined, because they are wrong if that fails.
+    warnings: Vec<String>,
 }
 
 /// Takes records as a member of the share group `name` until all are finished, the largest number of records, or a
@@ -56,13 +57,16 @@ pub async fn run(
     // A record that is released at once comes back at once, until it reaches the delivery limit and is lost. The end
     // of the command releases the held records instead.
     let holds = args.ack == AckArg::Release && !args.follow;
-    let handler = match &args.exec {
+    let mut handler = match &args.exec {
         Some(command) => RecordHandler::Run(RecordCommand::new(command, name, formatter)?),
         None => RecordHandler::Print(RecordPrinter::new(formatter, (!holds).then_some(args.ack.into()))),
     };
     let client = connect.client().await?;
     let topics: Vec<&str> = args.topics.iter().map(String::as_str).collect();
-    let warning = start::check(&client.admin(), name, &topics).await?;
+    let QueueAtStart { warnings, delivery_limit } = start::check(&client.admin(), name, &topics).await?;
+    if let RecordHandler::Run(command) = &mut handler {
+        command.delivery_limit = delivery_limit;
+    }
     // A signal after the join must not end the process before the member has left the group.
     let signals = StopRequests::listen()?;
     // Each record that is acquired but not handled uses up one of its deliveries.
@@ -74,7 +78,7 @@ pub async fn run(
         handler,
         left: args.max.unwrap_or(u64::MAX),
         drain: (!args.follow).then(|| DrainWatch::new(client.admin(), name, &args.topics, holds)),
-        warning,
+        warnings,
     };
     let worked = worker.work().await;
     // Also after an error, so that the unfinished records go to other members at once.
@@ -90,8 +94,10 @@ impl QueueWorker<'_> {
             check_stdout_is_open()?;
             let records = self.take(wait).await?;
             let is_assigned = !self.member.consumer.assignment().is_empty();
-            if let Some(warning) = self.warning.take_if(|_| is_assigned) {
-                warn(&warning);
+            if is_assigned {
+                for warning in self.warnings.drain(..) {
+                    warn(&warning);
+                }
             }
             if let Some(drain) = &mut self.drain
                 && !self.member.signals.is_stopping

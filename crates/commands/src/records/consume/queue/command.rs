@@ -22,6 +22,8 @@ const SHELL: &str = "/bin/sh";
 const REJECTS: i32 = 65;
 /// The exit statuses of a shell for a program that cannot be executed, and for one that is not found.
 const CANNOT_RUN: [i32; 2] = [126, 127];
+/// The number of runs after which a command that has only failed counts as broken. Each failure uses up a delivery.
+const TRIAL_RUNS: u32 = 10;
 const KEY_VARIABLE: &str = "OTTLA_RECORD_KEY";
 /// The length of the longest key that is passed in a variable. Linux starts no program with one of 128 KiB.
 const MAX_KEY_BYTES: usize = 64 << 10;
@@ -31,6 +33,10 @@ pub struct RecordCommand<'a> {
     script: &'a str,
     queue: &'a str,
     formatter: &'a RecordFormatter,
+    /// The number of deliveries after which the group gives a record up, as it was at the start of the worker.
+    pub delivery_limit: Option<i64>,
+    /// The number of runs so far; `None` once the command has accepted or rejected a record.
+    failed_runs: Option<u32>,
 }
 
 impl<'a> RecordCommand<'a> {
@@ -45,24 +51,35 @@ impl<'a> RecordCommand<'a> {
             let reason = String::from_utf8_lossy(&checked.stderr);
             return Err(CommandError::usage(format!("the command of --exec is invalid: {}", reason.trim())));
         }
-        Ok(RecordCommand { script, queue, formatter })
+        Ok(RecordCommand { script, queue, formatter, delivery_limit: None, failed_runs: Some(0) })
     }
 
     /// Runs the command for one record, and commits the acknowledgement that its exit status means.
-    pub async fn run(&self, delivery: &ShareRecord, member: &mut QueueMember) -> Result<(), CommandError> {
+    pub async fn run(&mut self, delivery: &ShareRecord, member: &mut QueueMember) -> Result<(), CommandError> {
         let status = self.run_to_end(delivery, member).await?;
         let acknowledgement = acknowledgement_for(status);
         member.consumer.acknowledge(delivery, acknowledgement);
         member.commit().await;
         if acknowledgement != Acknowledgement::Accept {
-            let verb = if acknowledgement == Acknowledgement::Reject { "rejected" } else { "released" };
             let (record, count) = (&delivery.record, delivery.delivery_count);
+            let verb = match acknowledgement {
+                Acknowledgement::Reject => "rejected",
+                _ if self.delivery_limit == Some(i64::from(count)) => "gave up",
+                _ => "released",
+            };
             let place = format!("offset {} of {}-{}", record.offset, record.topic, record.partition);
             warn(&format!("{verb} {place} in delivery {count}: the command ended with {status}"));
         }
         if status.code().is_some_and(|code| CANNOT_RUN.contains(&code)) {
             let hint = "check the name and the permissions of each program in --exec";
             let message = format!("the command cannot be run ({status}), so this worker takes no further records");
+            return Err(CommandError::failed(message).with_hint(Some(hint)));
+        }
+        self.failed_runs = self.failed_runs.filter(|_| acknowledgement == Acknowledgement::Release).map(|n| n + 1);
+        if self.failed_runs == Some(TRIAL_RUNS) {
+            let hint = "repair the command before the next start, because each failure uses up a delivery of a record";
+            let message =
+                format!("the command has failed in all its {TRIAL_RUNS} runs, so this worker takes no further records");
             return Err(CommandError::failed(message).with_hint(Some(hint)));
         }
         Ok(())

@@ -5,10 +5,14 @@ use std::time::Duration;
 use client::{Admin, SharePartitionLag};
 use tokio::time::Instant;
 
+use super::member::warn;
 use crate::command_error::CommandError;
+use crate::output::formatting::plural;
 
 /// The time without a record after which a partition counts as finished if its lag does not tell.
 const QUIET: Duration = Duration::from_secs(2);
+/// The time without a record after which the command says what it waits for.
+const LONG_WAIT: Duration = Duration::from_secs(10);
 
 /// A check whether a queue has unfinished records: those that wait, wait for a retry, or are with other members.
 pub struct DrainWatch<'a> {
@@ -18,12 +22,13 @@ pub struct DrainWatch<'a> {
     /// `true` if this member holds its records until the end, so that the lag never falls.
     holds_records: bool,
     idle_since: Option<Instant>,
+    has_warned: bool,
 }
 
 impl<'a> DrainWatch<'a> {
     /// Returns a check of these topics of the share group `queue`.
     pub fn new(admin: Admin, queue: &'a str, topics: &'a [String], holds_records: bool) -> DrainWatch<'a> {
-        DrainWatch { admin, queue, topics, holds_records, idle_since: None }
+        DrainWatch { admin, queue, topics, holds_records, idle_since: None, has_warned: false }
     }
 
     /// Returns whether the command can stop. `is_idle` says that the member has partitions but has just got no record.
@@ -32,12 +37,31 @@ impl<'a> DrainWatch<'a> {
             self.idle_since = None;
             return Ok(false);
         }
-        let is_quiet = self.idle_since.get_or_insert_with(Instant::now).elapsed() >= QUIET;
+        let idle = self.idle_since.get_or_insert_with(Instant::now).elapsed();
+        let is_quiet = idle >= QUIET;
         if self.holds_records {
             return Ok(is_quiet);
         }
-        Ok(is_finished(&self.admin.share_group_lag(self.queue).await?, self.topics, is_quiet))
+        let lags = self.admin.share_group_lag(self.queue).await?;
+        if let Some(warning) = waiting_warning(&lags, self.topics, idle).filter(|_| !self.has_warned) {
+            warn(&warning);
+            self.has_warned = true;
+        }
+        Ok(is_finished(&lags, self.topics, is_quiet))
     }
+}
+
+/// Returns what a member waits for that has got no record for the time `idle`, if that is long.
+fn waiting_warning(lags: &[SharePartitionLag], topics: &[String], idle: Duration) -> Option<String> {
+    let of_topics = lags.iter().filter(|lag| topics.contains(&lag.partition.topic));
+    let count = of_topics.filter_map(|lag| u64::try_from(lag.lag?).ok()).fold(0, u64::saturating_add);
+    (idle >= LONG_WAIT && count > 0).then(|| {
+        format!(
+            "waiting for {}: with other workers, in a back-off or delay, or dead letters that cannot be written (see \
+             the broker's log)",
+            plural(count, "unfinished record")
+        )
+    })
 }
 
 fn is_finished(lags: &[SharePartitionLag], topics: &[String], is_quiet: bool) -> bool {
@@ -55,14 +79,21 @@ mod tests {
 
     use super::*;
 
+    fn of(topic: &str, end: Option<i64>, lag: Option<i64>) -> SharePartitionLag {
+        let partition = TopicPartition { topic: topic.to_owned(), partition: PartitionIndex(0) };
+        SharePartitionLag { partition, start: None, end: end.map(Offset), lag }
+    }
+
+    #[test]
+    fn a_long_wait_is_explained_with_the_records_of_the_own_topics() {
+        let lags = [of("t", Some(5), Some(3)), of("t", None, None), of("other", Some(5), Some(5))];
+        let warning = |lags, idle| waiting_warning(lags, &["t".to_owned()], idle);
+        assert!(warning(&lags[..], LONG_WAIT).unwrap().starts_with("waiting for 3 unfinished records:"));
+        assert_eq!([warning(&lags[..], QUIET), warning(&lags[1..], LONG_WAIT)], [None, None]);
+    }
+
     #[test]
     fn a_queue_is_finished_without_lag_and_only_silence_replaces_an_unknown_lag() {
-        let of = |topic: &str, end: Option<i64>, lag| SharePartitionLag {
-            partition: TopicPartition { topic: topic.to_owned(), partition: PartitionIndex(0) },
-            start: None,
-            end: end.map(Offset),
-            lag,
-        };
         let rows = [
             (vec![of("t", Some(5), Some(0)), of("other", Some(5), Some(5))], [true, true]),
             (vec![of("t", Some(5), Some(0)), of("t", Some(5), Some(1))], [false, false]),

@@ -1,12 +1,19 @@
 //! Checks before `ottla consume --queue` joins its share group.
 
-use client::{Admin, AnyGroup, ConfigResource, OffsetSpec, TopicPartition};
+use client::{Admin, AnyGroup, Config, ConfigResource, ErrorCode, OffsetSpec, TopicPartition};
 
 use crate::command_error::CommandError;
 
-/// Fails if a topic does not exist, or the group is of another type. Returns a warning if the group is about to skip
-/// the records that a topic has.
-pub async fn check(admin: &Admin, queue: &str, topics: &[&str]) -> Result<Option<String>, CommandError> {
+/// What a worker learns about its queue before it joins.
+pub struct QueueAtStart {
+    /// Warnings about records that the group is about to skip, and about dead letters that cannot be written.
+    pub warnings: Vec<String>,
+    /// The group's `share.delivery.count.limit`; `None` if the broker does not tell.
+    pub delivery_limit: Option<i64>,
+}
+
+/// Fails if a topic does not exist, or the group is of another type.
+pub async fn check(admin: &Admin, queue: &str, topics: &[&str]) -> Result<QueueAtStart, CommandError> {
     let mut partitions = Vec::new();
     // A group could wait for a topic, but a user has probably mistyped its name.
     for (topic, described) in admin.describe_topics(topics).await? {
@@ -15,29 +22,67 @@ pub async fn check(admin: &Admin, queue: &str, topics: &[&str]) -> Result<Option
     }
     // The join reports other refusals.
     match admin.describe_any_groups(&[queue]).await?.pop().and_then(|(_, described)| described.ok()) {
-        Some(AnyGroup::Share(_)) => Ok(None),
+        Some(AnyGroup::Share(_)) => match admin.share_group_lag(queue).await {
+            Ok(known) => partitions.retain(|new| known.iter().all(|lag| lag.partition.topic != new.topic)),
+            Err(_) => partitions.clear(),
+        },
         Some(other) => {
             let message = format!("group `{queue}` is a {} group, not a share group", other.type_name());
             let hint = "choose another name for --queue, or remove the group with `ottla group delete`";
-            Err(CommandError::failed(message).with_hint(Some(hint)))
+            return Err(CommandError::failed(message).with_hint(Some(hint)));
         }
-        None => Ok(skipped_topic(admin, queue, partitions).await.map(|topic| {
-            format!(
-                "the new queue `{queue}` begins at the end of `{topic}`; for the earlier records, stop its workers and \
-                 run `ottla group reset {queue} --topic {topic} --to-earliest --execute`"
-            )
-        })),
+        None => {}
     }
+    // A worker needs no right to read configs.
+    let configs = admin.describe_configs(&ConfigResource::Group(queue.to_owned())).await.unwrap_or_default();
+    let mut warnings = Vec::new();
+    if !partitions.is_empty() && value_of(&configs, "share.auto.offset.reset") == Some("latest") {
+        warnings.extend(skipped_records_warning(admin, queue, partitions).await);
+    }
+    if let Some(topic) = value_of(&configs, "errors.deadletterqueue.topic.name").filter(|name| !name.is_empty()) {
+        warnings.extend(dead_letters_warning(admin, topic).await);
+    }
+    let delivery_limit = value_of(&configs, "share.delivery.count.limit").and_then(|limit| limit.parse().ok());
+    Ok(QueueAtStart { warnings, delivery_limit })
 }
 
-/// Returns a topic with records that a new group skips; `None` also if the user may not find that out.
-async fn skipped_topic(admin: &Admin, queue: &str, partitions: Vec<TopicPartition>) -> Option<String> {
-    let configs = admin.describe_configs(&ConfigResource::Group(queue.to_owned())).await.ok()?;
-    let reset = configs.iter().find(|config| config.key == "share.auto.offset.reset")?;
-    if reset.value.as_deref() != Some("latest") {
-        return None;
-    }
+fn value_of<'a>(configs: &'a [Config], key: &str) -> Option<&'a str> {
+    configs.iter().find(|config| config.key == key)?.value.as_deref()
+}
+
+/// Returns a warning if one of the partitions, which are new to the group, has records.
+async fn skipped_records_warning(admin: &Admin, queue: &str, partitions: Vec<TopicPartition>) -> Option<String> {
     let specs: Vec<_> = partitions.into_iter().map(|partition| (partition, OffsetSpec::Latest)).collect();
     let mut ends = admin.list_offsets(&specs).await.ok()?.into_iter();
-    ends.find_map(|(partition, end)| (end.ok()?.offset?.0 > 0).then_some(partition.topic))
+    let topic = ends.find_map(|(partition, end)| (end.ok()?.offset?.0 > 0).then_some(partition.topic))?;
+    Some(format!(
+        "the queue `{queue}` begins at the end of `{topic}`; for the earlier records, stop its workers and run \
+         `ottla group reset {} --topic {topic} --to-earliest --execute`",
+        shell_word(queue)
+    ))
+}
+
+/// Returns a warning if `topic` is known to take no dead letters.
+async fn dead_letters_warning(admin: &Admin, topic: &str) -> Option<String> {
+    let fault = match admin.describe_configs(&ConfigResource::Topic(topic.to_owned())).await {
+        Ok(configs) if value_of(&configs, "errors.deadletterqueue.group.enable") == Some("false") => {
+            "lacks errors.deadletterqueue.group.enable=true"
+        }
+        Ok(_) => return None,
+        Err(error) => match error.code()? {
+            ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => "does not exist",
+            ErrorCode::INVALID_TOPIC_EXCEPTION => "has an invalid name",
+            _ => return None,
+        },
+    };
+    Some(format!(
+        "the dead-letter topic `{topic}` {fault}; records that are rejected or given up stay unfinished until their \
+         letters are written"
+    ))
+}
+
+/// Returns `text` as one word of a shell command.
+fn shell_word(text: &str) -> String {
+    let is_plain = text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-".contains(&byte));
+    if is_plain { text.to_owned() } else { format!("'{}'", text.replace('\'', r"'\''")) }
 }
