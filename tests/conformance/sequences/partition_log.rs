@@ -44,7 +44,7 @@ pub struct PartitionLog {
     topic: TopicName,
     pub partition: i32,
     setup: Setup,
-    start_offset: i64,
+    pub start_offset: i64,
     rolls: i64,
     /// `true` if the log cleaner may be at work, so that only the last record of each key is certain.
     may_change: bool,

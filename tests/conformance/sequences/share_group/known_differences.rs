@@ -3,6 +3,9 @@
 
 use super::steps::{ShareSequence, ShareStep};
 
+/// The beginning of the answer to a step that acknowledges offsets below the start of the log.
+pub const DELETED: &str = "deleted ";
+
 /// Returns whether the answers to the step `at` differ in a way that leaves both brokers in the same state, so that the
 /// comparison can go on.
 pub fn is_harmless(sequence: &ShareSequence, at: usize, kafka: &str, ottla: &str) -> bool {
@@ -22,6 +25,9 @@ pub fn is_harmless(sequence: &ShareSequence, at: usize, kafka: &str, ottla: &str
 /// Returns the reason why Kafka and Ottla may give these different answers to `step`, or `None` if they may not. The
 /// brokers are in different states after such a step, so the comparison of its sequence ends there.
 pub fn reason(step: &ShareStep, kafka: &str, ottla: &str) -> Option<&'static str> {
+    if kafka.starts_with(DELETED) && kafka.replacen("}: INVALID_RECORD_STATE", "}: NONE", 1) == ottla {
+        return Some("Kafka still checks acknowledgements of deleted records");
+    }
     let ShareStep::Fetch { .. } = step else { return None };
     let (acknowledged, fetched) = ottla.strip_suffix("})")?.split_once("Ok({")?;
     let of_kafka = kafka.strip_prefix(acknowledged)?;

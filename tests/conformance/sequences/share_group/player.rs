@@ -11,6 +11,7 @@ use wire::messages::share_group_describe::{ShareGroupDescribeRequest, ShareGroup
 use wire::messages::share_group_heartbeat::ShareGroupHeartbeatResponse;
 
 use super::Answers;
+use super::known_differences::DELETED;
 use super::session::{Deliveries, Session, Types};
 use super::steps::{Acknowledgement, Limits, MEMBERS, ShareSequence, ShareSetup, ShareStep};
 use crate::batch::{self, Identity, Record};
@@ -100,7 +101,7 @@ impl<'a> Player<'a> {
             ShareStep::Fetch { member, limits, ref acknowledges } => self.fetch(member, limits, acknowledges.as_ref()),
             ShareStep::Acknowledge(member, ref acknowledgement) => {
                 let types = self.sessions[member].select(acknowledgement, log.end_offset(link));
-                format!("{types:?}: {:?}", self.sessions[member].acknowledge(&types, 0))
+                format!("{}: {:?}", show(&types, log), self.sessions[member].acknowledge(&types, 0))
             }
             ShareStep::SkipEpochs(member, skipped) => {
                 format!("{:?}", self.sessions[member].acknowledge(&Types::new(), skipped))
@@ -143,7 +144,7 @@ impl<'a> Player<'a> {
                 fetched = self.sessions[member].fetch(limits, &Types::new()).1;
             }
         }
-        format!("{types:?}: {acknowledged:?}; {fetched:?}")
+        format!("{}: {acknowledged:?}; {fetched:?}", show(&types, &self.log))
     }
 
     fn close(&mut self, member: usize) -> ErrorCode {
@@ -204,6 +205,12 @@ impl<'a> Player<'a> {
         let errors: Vec<ErrorCode> = response.responses.iter().map(|topic| topic.error_code).collect();
         format!("{:?} {errors:?}", response.error_code)
     }
+}
+
+/// Returns the text of acknowledgements, which begins with [`DELETED`] if the log no longer has some of their offsets.
+fn show(types: &Types, log: &PartitionLog) -> String {
+    let has_deleted = types.keys().any(|offset| *offset < log.start_offset);
+    format!("{}{types:?}", if has_deleted { DELETED } else { "" })
 }
 
 /// Sets the configs of a group. It begins at the earliest offset: with `latest`, Kafka chooses the offset at the first
