@@ -114,10 +114,9 @@ impl HostedSharePartition {
         self.change_records(|records| records.change_settings(settings, self.context.clock.monotonic()));
     }
 
-    /// Reads the stored state again if no session uses the share partition, so that it closes once its group is
-    /// deleted.
+    /// Reads the stored state again if nothing else would show that the group was reset or deleted.
     pub fn check_if_idle(self: &Arc<Self>) {
-        self.update(|state| state.wants_read |= state.fetcher_count == 0);
+        self.update(|state| state.wants_read |= state.is_idle(self.context.clock.monotonic()));
     }
 
     /// Returns whether the share partition serves nobody any more.

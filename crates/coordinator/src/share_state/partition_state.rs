@@ -71,6 +71,12 @@ impl PartitionState {
         if epoch != -1 && epoch < self.highest_state_epoch { Err(ErrorCode::FENCED_STATE_EPOCH) } else { Ok(()) }
     }
 
+    /// Rejects a write to any other state than the stored one. -1 passes. Kafka also takes a higher epoch, but that is
+    /// the epoch of a deleted group, whose progress would make this one skip records.
+    pub fn check_written_state_epoch(&self, epoch: i32) -> Result<(), ErrorCode> {
+        if epoch != -1 && epoch != self.summary.state_epoch { Err(ErrorCode::FENCED_STATE_EPOCH) } else { Ok(()) }
+    }
+
     /// Returns the update that fences the leaders before `epoch`; `None` if the state has that epoch.
     pub fn fencing(&self, epoch: LeaderEpoch) -> Option<ShareUpdate> {
         (epoch > self.summary.leader_epoch).then(|| ShareUpdate { leader_epoch: epoch, ..self.unchanged() })

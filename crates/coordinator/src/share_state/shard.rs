@@ -115,7 +115,7 @@ impl ShareStates {
     ) -> Result<(), KafkaError> {
         let state = self.partitions.get_mut(key).ok_or_else(|| uninitialized("Write"))?;
         state.check_leader_epoch(write.leader_epoch)?;
-        state.check_state_epoch(write.state_epoch)?;
+        state.check_written_state_epoch(write.state_epoch)?;
         check_exists(step.image, key)?;
         let update = state.update(write);
         write_change(step, &self.settings, key, state, update);

@@ -154,6 +154,7 @@ fn a_read_fences_earlier_leaders_also_at_the_next_coordinator() {
     assert_eq!(shard.read(0, 1), Err(ErrorCode::FENCED_LEADER_EPOCH));
     assert_eq!(shard.run(0, write((4, 1), 0, &[])), Err(ErrorCode::FENCED_LEADER_EPOCH));
     assert_eq!(shard.run(0, write((3, 2), 0, &[])), Err(ErrorCode::FENCED_STATE_EPOCH));
+    assert_eq!(shard.run(0, write((5, 2), 0, &[])), Err(ErrorCode::FENCED_STATE_EPOCH), "of a deleted group");
     assert_eq!(shard.initialize(0, 3), Err(ErrorCode::FENCED_STATE_EPOCH));
     assert_eq!(shard.log.len(), 1, "a refused operation writes nothing");
     shard.run(0, write((-1, -1), 9, &[batch(9, 9, Archived, 1)])).unwrap();

@@ -14,6 +14,9 @@ use wire::KafkaError;
 
 use crate::waiting::Fetcher;
 
+/// The time without a read or a write after which a share partition with sessions counts as idle.
+const IDLE_AFTER: Duration = Duration::from_secs(30);
+
 #[derive(Default)]
 pub struct HostedState {
     /// The records; `None` while they load, and once the share partition is closed.
@@ -60,6 +63,11 @@ impl HostedState {
         self.records.as_mut().filter(|_| self.generation == generation)
     }
 
+    /// Returns whether the share partition has no session, or only such that change nothing.
+    pub fn is_idle(&self, now: Duration) -> bool {
+        self.fetcher_count == 0 || now.saturating_sub(self.confirmed_at) >= IDLE_AFTER
+    }
+
     /// Drops the records with their locks. Acknowledgements that are not stored yet fail.
     pub fn drop_records(&mut self) {
         if let Some(records) = self.records.take() {
@@ -71,5 +79,16 @@ impl HostedState {
 
     pub fn wake_store_waiters(&mut self) {
         self.store_waiters.drain(..).for_each(|(_, wake)| wake.wake());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_session_that_stores_nothing_does_not_hide_a_reset_for_ever() {
+        let state = HostedState { fetcher_count: 1, confirmed_at: IDLE_AFTER, ..HostedState::default() };
+        assert_eq!([state.is_idle(IDLE_AFTER), state.is_idle(2 * IDLE_AFTER)], [false, true]);
     }
 }

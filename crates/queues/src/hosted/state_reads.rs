@@ -1,7 +1,8 @@
 //! Reads the stored state of a share partition: to load it, and to notice that the group's offsets were reset.
 //!
-//! Nobody tells a leader of a reset. It needs an empty group, so every member that may see it comes with a new fetcher.
-//! Each new fetcher therefore waits for a read that began after it came.
+//! Nobody tells a leader of a reset. It needs an empty group, so nearly every member comes with a new fetcher, which
+//! waits for a read that began after it came. A session that outlives the reset learns of it when a write is fenced, or
+//! from the periodic read of idle share partitions.
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -33,6 +34,13 @@ struct BegunRead {
 struct ReadState {
     stored: StoredState,
     start: Offset,
+}
+
+impl ReadState {
+    /// Returns the offset after the last one of which the state says anything.
+    fn end(&self) -> Offset {
+        self.stored.batches.iter().map(|batch| Offset(batch.last.0.saturating_add(1))).fold(self.start, Offset::max)
+    }
 }
 
 impl HostedSharePartition {
@@ -120,7 +128,8 @@ impl HostedSharePartition {
     }
 
     /// Replaces the records by the stored ones, unless those are only an earlier version of them.
-    fn take_over(&self, state: &mut HostedState, begun: &BegunRead, ReadState { stored, start }: &ReadState) {
+    fn take_over(&self, state: &mut HostedState, begun: &BegunRead, read: &ReadState) {
+        let ReadState { stored, start } = read;
         state.confirmed_at = state.confirmed_at.max(begun.at);
         // The epoch alone doesn't tell: a group that was deleted and created again may have the same one.
         let is_same = state.records.as_ref().is_some_and(|records| {
@@ -134,12 +143,13 @@ impl HostedSharePartition {
             tracing::info!(share_partition = %self.key, start = start.0, "the offsets of a share group were reset");
         }
         let log_end = self.partition.reader().end().offset;
-        if *start > log_end {
+        if read.end() > log_end {
             tracing::warn!(
                 share_partition = %self.key,
                 start = start.0,
+                state_end = read.end().0,
                 log_end = log_end.0,
-                "a share group starts beyond the end of the log, and gets no records below its start; \
+                "the state of a share group reaches beyond the end of the log, so it skips new records there; \
                  `ottla group reset` changes that"
             );
         }
@@ -165,5 +175,21 @@ impl HostedSharePartition {
             }
         }
         self.close_if_unused(state);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use coordinator::share_state::{DeliveryState, StateBatch};
+
+    use super::*;
+
+    #[test]
+    fn finished_records_behind_the_start_count_for_the_end_of_a_state() {
+        let (start, state) = (Offset(3), DeliveryState::Acknowledged);
+        let end =
+            |batches| ReadState { stored: StoredState { state_epoch: 1, start: Some(start), batches }, start }.end();
+        assert_eq!(end(Vec::new()), start);
+        assert_eq!(end(vec![StateBatch { first: Offset(4), last: Offset(19), state, delivery_count: 1 }]), Offset(20));
     }
 }

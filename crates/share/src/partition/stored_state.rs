@@ -70,10 +70,12 @@ impl SharePartition {
         self.writes.end(id, has_succeeded);
     }
 
-    /// Returns whether a stored state has the same finished records as this one. If all changes were stored before it
-    /// was read and it has others, somebody has reset the group's offsets.
+    /// Returns whether a stored state has the same finished records as this one, and has not lost all delivery counts.
+    /// If all changes were stored before it was read and it disagrees, somebody has reset the group's offsets.
     pub fn agrees_with(&self, start: Offset, stored: &[StateBatch]) -> bool {
-        start == self.start() && finished_ranges(start, stored) == finished_ranges(start, &self.whole_state())
+        let own = self.whole_state();
+        let is_emptied = stored.is_empty() && !own.is_empty();
+        start == self.start() && !is_emptied && finished_ranges(start, stored) == finished_ranges(start, &own)
     }
 
     fn load_run(&mut self, run: Run, state: DeliveryState) {

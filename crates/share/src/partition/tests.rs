@@ -211,3 +211,13 @@ fn a_reset_to_the_same_start_is_noticed() {
     assert!(queue.records.agrees_with(Offset(0), &queue.store.batches()));
     assert!(!queue.records.agrees_with(Offset(0), &[]));
 }
+
+#[test]
+fn a_reset_that_only_clears_delivery_counts_is_noticed() {
+    let mut queue = TestQueue::new(defaults(), &[5]);
+    queue.fetch("a", 5);
+    assert!(queue.records.agrees_with(Offset(0), &[]), "a first delivery is not stored");
+    queue.acknowledge("a", &[(0, 4, &[RELEASE])]).unwrap();
+    queue.store_all();
+    assert!(!queue.records.agrees_with(Offset(0), &[]));
+}
