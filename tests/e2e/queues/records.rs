@@ -171,6 +171,21 @@ fn a_reset_reaches_the_next_worker_and_the_metrics_at_once() {
 }
 
 #[test]
+fn a_record_of_the_topic_for_dead_letters_counts_as_no_letter() {
+    let (broker, http) = start(&[]);
+    Connection::open(&broker).create_topic_with("dlq.loop", 1, &[("errors.deadletterqueue.group.enable", "true")]);
+    let jobs = Jobs::of(&broker, "dlq.loop");
+    jobs.set(&broker, &[("errors.deadletterqueue.topic.name", "dlq.loop")]);
+    jobs.initialize(&broker, 1, 0);
+    jobs.produce(&broker, &[1]);
+    let mut worker = jobs.worker(&broker);
+    assert_eq!(worker.await_records(), [(0, 0, 1)]);
+    assert_eq!(worker.acknowledge(&[(0, 0, REJECT)]), ErrorCode::NONE);
+    assert_eventually!(jobs.stored(&broker) == (1, 0), "the record is not archived");
+    assert_eq!(metric(&http, &jobs, "dead_letters_total"), Some(0.0));
+}
+
+#[test]
 fn a_group_without_workers_has_its_metrics_after_a_restart() {
     let (mut broker, _) = start(&["offsets.topic.num.partitions=1"]);
     let jobs = Jobs::of(&broker, &Jobs::create(&broker).topic);

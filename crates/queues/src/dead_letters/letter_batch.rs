@@ -88,7 +88,9 @@ impl<'f> LetterBatch<'f> {
         let (topic, partition) = &self.format.source;
         let key = self.format.needs_keys.then(|| format!("{}:{topic}:{partition}:{offset}", self.format.group));
         let key = key.as_ref().map(String::as_bytes);
-        let letter = Letter { key: letter.key.or(key), ..letter };
+        // Without a value it would be a tombstone, which compaction removes.
+        let value = self.format.needs_keys.then_some(&[][..]);
+        let letter = Letter { key: letter.key.or(key), value: letter.value.or(value), ..letter };
         let fits = self.builder.len() + letter.bytes_max() <= BATCH_BYTES.min(self.format.bytes_max);
         if self.single.is_some() || (!fits && self.builder.record_count() > 0) {
             return false;
@@ -106,7 +108,8 @@ impl<'f> LetterBatch<'f> {
         if self.single.is_none() {
             // The letter names the offset of its record. Waiting for a higher limit would hold up all letters after it.
             self.too_large += 1;
-            Letter { key, ..Letter::without_copy(&facts, Some("too large")) }.append_to(&mut self.builder, self.now);
+            Letter { key, value, ..Letter::without_copy(&facts, Some("too large")) }
+                .append_to(&mut self.builder, self.now);
         }
         true
     }

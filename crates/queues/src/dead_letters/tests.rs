@@ -99,6 +99,7 @@ fn a_letter_has_the_headers_of_its_record_but_none_that_imitates_the_brokers() {
     assert_eq!((bare.key, bare.value, bare.headers.join(",")), (None, None, facts.to_owned()));
     let keyed = letters(&source, 0, false, &LetterFormat { needs_keys: true, ..format(1000) }).remove(0);
     assert_eq!(keyed.key.unwrap(), b"g:jobs:0:0");
+    assert_eq!(keyed.value, Some(Vec::new()), "compaction would remove a tombstone");
 }
 
 #[test]

@@ -22,15 +22,23 @@ impl HostedSharePartition {
             // A leader that was replaced without knowing it must not write letters for records that others still get.
             && poll_fn(|cx| stored.poll_stored(cx)).await.is_ok()
         {
+            // The writer passes over records that are in the topic for dead letters already.
+            let has_letters = letters.topic != self.topic_name;
             match self.context.dead_letters.write(letters).await {
                 Ok(()) => self.update(|state| {
                     if let Some(records) = state.records_of(stored.generation) {
-                        records.dead_letters_written(&given_up);
+                        match has_letters {
+                            true => records.dead_letters_written(&given_up),
+                            false => records.archive_given_up(&given_up),
+                        }
                     }
                     self.call_fetcher(state);
                 }),
-                // The writer has logged the reason.
-                Err(_) => tokio::time::sleep(RETRY_PAUSE).await,
+                // The writer has logged the reason. This may last for long, and the group may be deleted meanwhile.
+                Err(_) => {
+                    self.update(|state| state.wants_read = true);
+                    tokio::time::sleep(RETRY_PAUSE).await;
+                }
             }
         }
         self.update(|state| state.running.dead_letters = false);

@@ -68,8 +68,13 @@ impl SharePartition {
 
     /// Archives records that [`SharePartition::given_up`] has returned, because their dead letters are written.
     pub fn dead_letters_written(&mut self, written: &[GivenUpRange]) {
-        for range in written {
-            self.totals.dead_letters += range.offsets.end - range.offsets.start;
+        self.totals.dead_letters += written.iter().map(|range| range.offsets.end - range.offsets.start).sum::<i64>();
+        self.archive_given_up(written);
+    }
+
+    /// Archives records that [`SharePartition::given_up`] has returned, and counts no dead letters for them.
+    pub fn archive_given_up(&mut self, given_up: &[GivenUpRange]) {
+        for range in given_up {
             // A record that is given up takes no other state, so all of these runs still are.
             self.runs.take(range.offsets.clone()).iter().for_each(|run| self.archive(run));
         }
