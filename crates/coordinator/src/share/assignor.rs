@@ -1,7 +1,8 @@
 //! The assignor `simple`, which gives each member of a share group at least one partition (KIP-932).
 //!
-//! All partitions get the same number of members: one, or as many as it takes to leave no member idle. The numbers of
-//! partitions of two members differ by at most one. Within these rules a member keeps the partitions that it has.
+//! All partitions get the same number of members: two, so that one busy or dead member stops none (ADR 25), or as many
+//! as it takes to leave no member idle. The numbers of partitions of two members differ by at most one. Within these
+//! rules a member keeps the partitions that it has.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +13,7 @@ pub(super) fn assign(partitions: usize, previous: &[Vec<usize>]) -> Vec<BTreeSet
     if partitions == 0 || previous.is_empty() {
         return assigned;
     }
-    let sharing = previous.len().div_ceil(partitions);
+    let sharing = previous.len().div_ceil(partitions).max(previous.len().min(2));
     let (quota, mut extras) = (sharing * partitions / previous.len(), sharing * partitions % previous.len());
     // The number of members that each partition still needs.
     let mut open = vec![sharing; partitions];
@@ -25,16 +26,26 @@ pub(super) fn assign(partitions: usize, previous: &[Vec<usize>]) -> Vec<BTreeSet
             extras -= usize::from(member.len() > quota);
         }
     }
-    let mut places = open.into_iter().enumerate().flat_map(|(partition, open)| std::iter::repeat_n(partition, open));
-    for member in &mut assigned {
-        // Shared partitions mean a quota of one, so no member gets a partition twice.
-        let missing = quota.saturating_sub(member.len());
-        member.extend(places.by_ref().take(missing));
-    }
-    for partition in places {
-        // There are fewer extras than partitions, which leaves a member that has neither an extra nor this partition.
-        let member = assigned.iter_mut().find(|member| member.len() == quota && !member.contains(&partition));
-        member.expect("a member has room for the partition").insert(partition);
+    // The members, ordered by their numbers of partitions.
+    let mut by_count: BTreeSet<(usize, usize)> = assigned.iter().map(BTreeSet::len).zip(0..).collect();
+    for partition in open.into_iter().enumerate().flat_map(|(partition, open)| std::iter::repeat_n(partition, open)) {
+        let mut lacking = by_count.iter().filter(|(_, member)| !assigned[*member].contains(&partition));
+        let (mut count, mut grown) = *lacking.next().expect("a partition needs no more members than there are");
+        if count < quota + usize::from(extras > 0) {
+            assigned[grown].insert(partition);
+        } else {
+            // All members with room have this partition. A full one takes it, and passes on another one.
+            let mut lacking = std::iter::once(grown).chain(lacking.map(|(_, member)| *member));
+            let full = lacking.find(|member| previous[*member].contains(&partition)).unwrap_or(grown);
+            (count, grown) = *by_count.first().expect("there are members");
+            let passed = *assigned[full].difference(&assigned[grown]).next().expect("the full member has no fewer");
+            assigned[full].remove(&passed);
+            assigned[full].insert(partition);
+            assigned[grown].insert(passed);
+        }
+        extras -= usize::from(count == quota);
+        by_count.remove(&(count, grown));
+        by_count.insert((count + 1, grown));
     }
     assigned
 }

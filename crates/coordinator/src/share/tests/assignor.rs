@@ -18,7 +18,7 @@ fn every_assignment_is_balanced_and_stays() {
             let assigned = assign(partitions, &previous);
             for partition in 0..partitions {
                 let holders = assigned.iter().filter(|member| member.contains(&partition)).count();
-                assert_eq!(holders, usize::div_ceil(members, partitions), "{previous:?}");
+                assert_eq!(holders, usize::div_ceil(members, partitions).max(members.min(2)), "{previous:?}");
             }
             let counts: BTreeSet<usize> = assigned.iter().map(BTreeSet::len).collect();
             assert!(!counts.contains(&0) && counts.last().unwrap() - counts.first().unwrap() <= 1, "{previous:?}");

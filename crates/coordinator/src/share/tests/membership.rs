@@ -11,7 +11,10 @@ fn each_member_gets_partitions_in_its_first_response() {
     let first = fixture.join("a", &["t"]);
     assert_eq!((first.assignment, first.heartbeat_interval), (Some(fixture.parts(&[("t", &[0, 1])])), 5 * SECOND));
     // Within the assignment interval, for which Kafka lets a new member wait.
-    assert_eq!(fixture.join("b", &["t"]).assignment, Some(fixture.parts(&[("t", &[1])])));
+    assert_eq!(fixture.join("b", &["t"]).assignment, Some(fixture.parts(&[("t", &[0, 1])])));
+    for member in ["c", "d"] {
+        assert_eq!(fixture.join(member, &["t"]).assignment, Some(fixture.parts(&[("t", &[1])])));
+    }
     let next = fixture.accepted(&heartbeat_of("a", first.member_epoch));
     assert_eq!(next.assignment, Some(fixture.parts(&[("t", &[0])])));
 
@@ -25,19 +28,20 @@ fn the_others_get_the_partitions_of_a_leaving_member_after_the_assignment_interv
     let mut fixture = Fixture::new(&[("t", 2)]);
     fixture.config("share.assignment.interval.ms", "2000");
     fixture.join("a", &["t"]);
-    let epoch = fixture.join("b", &["t"]).member_epoch;
+    fixture.join("b", &["t"]);
+    let epoch = fixture.join("c", &["t"]).member_epoch;
     fixture.leave("a");
     fixture.pass(SECOND);
-    assert_eq!(fixture.accepted(&heartbeat_of("b", epoch)).assignment, None);
+    assert_eq!(fixture.accepted(&heartbeat_of("c", epoch)).assignment, None);
     fixture.pass(SECOND);
-    assert_eq!(fixture.accepted(&heartbeat_of("b", epoch)).assignment, Some(fixture.parts(&[("t", &[0, 1])])));
+    assert_eq!(fixture.accepted(&heartbeat_of("c", epoch)).assignment, Some(fixture.parts(&[("t", &[0, 1])])));
 }
 
 #[test]
 fn members_with_different_subscriptions_get_only_their_topics() {
     let mut fixture = Fixture::new(&[("t", 2), ("u", 1)]);
     let epoch = fixture.join("a", &["t", "u"]).member_epoch;
-    assert_eq!(fixture.join("b", &["t"]).assignment, Some(fixture.parts(&[("t", &[1])])));
+    assert_eq!(fixture.join("b", &["t"]).assignment, Some(fixture.parts(&[("t", &[0, 1])])));
     assert_eq!(fixture.accepted(&subscribe("a", epoch, &["u"])).assignment, Some(fixture.parts(&[("u", &[0])])));
 }
 
@@ -45,7 +49,9 @@ fn members_with_different_subscriptions_get_only_their_topics() {
 fn a_lost_response_is_repeated_and_other_epochs_are_fenced() {
     let mut fixture = Fixture::new(&[("t", 2)]);
     let before = fixture.join("a", &["t"]).member_epoch;
-    fixture.join("b", &["t"]);
+    for member in ["b", "c", "d"] {
+        fixture.join(member, &["t"]);
+    }
     let lost = fixture.accepted(&heartbeat_of("a", before));
     assert_eq!(fixture.accepted(&heartbeat_of("a", before)), lost);
     for epoch in [before - 1, lost.member_epoch + 1] {
