@@ -79,6 +79,8 @@ fn operators_alter_and_delete_offsets_and_groups() {
     assert_eq!(error_name(group.describe().error_code), "GroupIdNotFound");
     assert_refused(group.alter(&topic, 2, 0), "UnknownTopicOrPartition");
 
+    assert_refused(group.starts(Some((&topic, &vec![0; 50_000]))), "InvalidRequest");
+
     group.alter(&topic, 0, 4).unwrap();
     assert_eq!(group.starts(Some((&topic, &[0, 1, 2]))), Ok(vec![4, -1, -1]));
     assert_eq!((group.lag(&topic, 0), group.lag(&topic, 1)), (6, -1));

@@ -24,6 +24,17 @@ fn check_access(call: &Call<'_>, operation: Operation, group: &str) -> Result<()
     Ok(call.authorization().check(operation, Resource::group(group))?)
 }
 
+/// Checks the number of entries in a request, each of which takes far more memory in the response.
+///
+/// # Errors
+/// INVALID_REQUEST if they are far more than the cluster has partitions.
+fn check_entry_count(call: &Call<'_>, count: usize) -> Result<(), KafkaError> {
+    match call.view.are_too_many_partitions(count) {
+        true => Err(KafkaError::new(ErrorCode::INVALID_REQUEST, "The request names too many partitions or topics.")),
+        false => Ok(()),
+    }
+}
+
 /// Returns the code and the message for a response. An error without a message of its own gets that of its code.
 fn code_and_message(error: Option<&KafkaError>) -> (ErrorCode, Option<&str>) {
     match error {

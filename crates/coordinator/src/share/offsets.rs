@@ -35,13 +35,16 @@ impl Shard {
     /// group if it doesn't exist. The caller must send nothing before the records of the step are committed.
     ///
     /// # Errors
-    /// GROUP_ID_NOT_FOUND for a group of another type; NON_EMPTY_GROUP.
+    /// GROUP_ID_NOT_FOUND for a group of another type; NON_EMPTY_GROUP; INVALID_REQUEST for a blank name.
     pub fn begin_share_offsets_change(
         &mut self,
         step: &mut CoordinatorStep<'_>,
         group: &str,
         starts: StartOffsets,
     ) -> Result<Initialization, KafkaError> {
+        if group.trim().is_empty() {
+            return Err(KafkaError::new(ErrorCode::INVALID_REQUEST, "GroupId can't be empty."));
+        }
         if starts.is_empty() {
             if self.has_group(group) {
                 self.empty_share_context(step, group)?;

@@ -33,7 +33,9 @@ type RequestedTopics = BTreeMap<Box<str>, RequestedTopic>;
 
 /// Replaces the state of each named partition by one with the new start offset. Creates the group if it doesn't exist.
 pub fn handle(call: &Call<'_>, request: AlterShareGroupOffsetsRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
+    let entries = request.topics.iter().map(|topic| topic.partitions.len().max(1)).sum();
     let checked = super::check_access(call, Operation::Read, request.group_id)
+        .and_then(|()| super::check_entry_count(call, entries))
         .and_then(|()| Ok(groups::named_writable_coordinator(call, request.group_id)?));
     if let Err(error) = checked {
         write(&call.responder(), &RequestedTopics::new(), &Err(error), outbox);

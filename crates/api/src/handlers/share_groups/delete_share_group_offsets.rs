@@ -25,6 +25,7 @@ type RequestedTopics = BTreeMap<Box<str>, Result<TopicId, ErrorCode>>;
 /// names it.
 pub fn handle(call: &Call<'_>, request: DeleteShareGroupOffsetsRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let checked = super::check_access(call, Operation::Delete, request.group_id)
+        .and_then(|()| super::check_entry_count(call, request.topics.len()))
         .and_then(|()| Ok(groups::named_writable_coordinator(call, request.group_id)?));
     if let Err(error) = checked {
         write(&call.responder(), &RequestedTopics::new(), &Err(error), outbox);

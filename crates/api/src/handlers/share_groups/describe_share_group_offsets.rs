@@ -20,6 +20,9 @@ use wire::{ErrorCode, KafkaError};
 use crate::call::{Call, HandlerResult};
 use crate::handlers::groups;
 
+/// The largest number of groups in the response to a request that is refused for its size.
+const REFUSED_GROUPS_MAX: usize = 10_000;
+
 /// A topic in the response for one group.
 struct RequestedTopic {
     name: Arc<str>,
@@ -42,9 +45,11 @@ type Described = (Vec<RequestedTopic>, BTreeMap<(TopicId, i32), Result<SharePart
 /// Responds with the start offset and the lag of each requested partition; a partition without a state has -1. There is
 /// one result for each group, however often the request names it.
 pub fn handle(call: &Call<'_>, request: DescribeShareGroupOffsetsRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
-    let mut seen = HashSet::new();
-    let groups = request.groups.iter().filter(|group| seen.insert(group.group_id));
-    let groups: Vec<(Box<str>, _)> = groups.map(|group| (group.group_id.into(), requested(call, &group))).collect();
+    let bounded = super::check_entry_count(call, request.groups.iter().map(|group| entry_count(&group)).sum());
+    let (mut seen, groups_max) = (HashSet::new(), if bounded.is_ok() { usize::MAX } else { REFUSED_GROUPS_MAX });
+    let groups = request.groups.iter().filter(|group| seen.insert(group.group_id)).take(groups_max);
+    let groups: Vec<(Box<str>, _)> =
+        groups.map(|group| (group.group_id.into(), bounded.clone().and_then(|()| requested(call, &group)))).collect();
     let operations = Arc::clone(&call.node.coordinators.share_groups);
     let described = async move {
         let mut described = Vec::with_capacity(groups.len());
@@ -64,6 +69,11 @@ pub fn handle(call: &Call<'_>, request: DescribeShareGroupOffsetsRequest<'_>, _o
         responder
             .respond(outbox, &DescribeShareGroupOffsetsResponse { groups: groups.collect(), ..Default::default() });
     })
+}
+
+/// Returns the number of partitions that the request names for a group. A group or topic without any counts as one.
+fn entry_count(group: &DescribeShareGroupOffsetsRequestGroup<'_>) -> usize {
+    group.topics.iter().flatten().map(|topic| topic.partitions.len().max(1)).sum::<usize>().max(1)
 }
 
 /// Returns the partitions that the request names for a group, or else all of the group that the client may know. As in
