@@ -57,6 +57,7 @@ struct QueuedCall {
 }
 
 /// A call that has begun.
+#[expect(clippy::large_enum_variant, reason = "a box would cost an allocation for each local write")]
 enum BegunCall {
     /// A shard of this node has carried out the call. The rest is there only if its commit is outstanding.
     Local(UncommittedResult, Option<(ShareStateClient, SharePartitionKey, StateOperation, Instant)>),
