@@ -28,6 +28,8 @@ pub struct Shard {
     pub(crate) offsets: CommittedOffsets,
     pub(crate) timers: Timers,
     pub(crate) history: GroupHistories,
+    /// The highest epoch of a deleted share group. State epochs lie above it, which fences the leaders of that group.
+    pub(crate) deleted_share_epoch: i32,
 }
 
 /// A group of any kind. Clients that only store offsets and never join have an empty classic group.
@@ -60,6 +62,7 @@ impl Shard {
             offsets: CommittedOffsets::default(),
             timers: Timers::default(),
             history: GroupHistories::default(),
+            deleted_share_epoch: 0,
         }
     }
 

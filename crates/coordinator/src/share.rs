@@ -43,7 +43,13 @@ pub use subscribed_topics::HEARTBEAT_HOLD_MAX;
 impl Shard {
     pub(crate) fn replay_share(&mut self, ShareRecord { group: id, part }: &ShareRecord) {
         match (self.groups.get_mut(id), part) {
-            (Some(Group::Share(_)), ShareGroupPart::GroupMetadata(None)) => drop(self.groups.remove(id)),
+            (Some(Group::Share(group)), ShareGroupPart::GroupMetadata(None)) => {
+                // One group whose epochs are nearly used up must not use up those of all others.
+                if group.metadata.epoch < i32::MAX / 2 {
+                    self.deleted_share_epoch = self.deleted_share_epoch.max(group.metadata.epoch);
+                }
+                self.groups.remove(id);
+            }
             (Some(Group::Share(group)), _) => group.replay(part),
             // A tombstone creates no group, and leaves a group of another type alone.
             _ if part.is_tombstone() => {}

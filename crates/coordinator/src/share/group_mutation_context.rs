@@ -21,6 +21,8 @@ pub(super) struct ShareGroupContext<'w, 's> {
     pub(super) history: &'w mut GroupHistories,
     /// The broker's settings, with the values that the group's own configs replace.
     pub(super) settings: ShareGroupSettings,
+    /// The highest epoch of the share groups that the shard has deleted.
+    pub(super) deleted_epoch: i32,
     pub(super) step: &'w mut CoordinatorStep<'s>,
 }
 
@@ -45,7 +47,14 @@ impl Shard {
         match self.groups.get_mut(id) {
             Some(Group::Share(group)) => {
                 let settings = settings_of(&self.settings.share, step.image, id);
-                Ok(ShareGroupContext { group, timers: &mut self.timers, history: &mut self.history, settings, step })
+                Ok(ShareGroupContext {
+                    group,
+                    timers: &mut self.timers,
+                    history: &mut self.history,
+                    settings,
+                    deleted_epoch: self.deleted_share_epoch,
+                    step,
+                })
             }
             other => Err(not_found(id, other.is_some())),
         }

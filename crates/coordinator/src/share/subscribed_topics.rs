@@ -91,9 +91,9 @@ impl ShareGroupContext<'_, '_> {
     ///
     /// The share coordinator replaces a state with each InitializeShareGroupState whose epoch is not lower. With a new
     /// epoch for each try, a delayed request can't undo what members have acknowledged since, and a leader that still
-    /// has the old state is fenced.
+    /// has the old state is fenced. That includes the state of a deleted group of the same name.
     pub(super) fn next_state_epoch(&mut self, floor: i32) -> i32 {
-        let epoch = self.group.metadata.epoch.max(floor).saturating_add(1);
+        let epoch = self.group.metadata.epoch.max(floor).max(self.deleted_epoch).saturating_add(1);
         self.apply(ShareGroupPart::GroupMetadata(Some(ShareGroupMetadata { epoch, ..self.group.metadata })));
         epoch
     }

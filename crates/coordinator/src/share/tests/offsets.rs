@@ -77,3 +77,26 @@ fn the_deletion_of_a_group_finds_the_states_that_failed_requests_have_left() {
     assert_eq!(fixture.step(|shard, step| shard.delete_group(step, "g")), ErrorCode::NONE);
     assert!(!fixture.replayed(false).has_group("g") && !fixture.replayed(true).has_group("g"));
 }
+
+#[test]
+fn a_group_has_higher_state_epochs_than_a_deleted_one_of_its_name() {
+    let (mut fixture, mut last) = (Fixture::new(&[("t", 1)]), 0);
+    for changes_coordinator in [false, true, false] {
+        let epoch = fixture.alter("t", 0).unwrap().state_epoch;
+        assert!(epoch > std::mem::replace(&mut last, epoch));
+        let deleted = fixture.begin_deletion(None).unwrap();
+        fixture.finish_deletion(&deleted);
+        assert_eq!(fixture.step(|shard, step| shard.delete_group(step, "g")), ErrorCode::NONE);
+        if changes_coordinator {
+            fixture.shard = fixture.replayed(false);
+        }
+    }
+}
+
+#[test]
+fn altered_offsets_create_no_group_that_nobody_can_join() {
+    let mut fixture = Fixture::new(&[("t", 1)]);
+    let starts = [((fixture.id("t"), 0), None)].into();
+    let refused = fixture.step(|shard, step| shard.begin_share_offsets_change(step, " ", starts)).unwrap_err();
+    assert_eq!((refused.code, fixture.shard.has_group(" ")), (ErrorCode::INVALID_REQUEST, false));
+}
