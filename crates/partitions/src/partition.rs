@@ -223,6 +223,7 @@ impl Partition {
         let topic = &settings.topic;
         ProduceRules {
             max_message_bytes: topic.max_message_bytes,
+            max_decompressed_record_bytes: topic.max_decompressed_record_bytes,
             max_segment_bytes: topic.segment_bytes,
             now,
             timestamp_before_max_ms: topic.timestamp_before_max_ms,

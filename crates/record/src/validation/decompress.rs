@@ -13,13 +13,15 @@ impl ProduceRules {
     /// has accepted.
     ///
     /// [`validate`](crate::validate()) has already read uncompressed records. Compressed records must be read if the
-    /// topic has another codec, if each record needs a key, or if `max_timestamp` may be wrong or does not suffice to
-    /// check the topic's bounds.
+    /// topic has another codec, if each record needs a key or has a limit on its size, or if `max_timestamp` may be
+    /// wrong or does not suffice to check the topic's bounds.
     pub fn must_decompress(&self, header: &BatchHeader) -> bool {
         match header.attributes.compression() {
             Ok(compression) if self.recompresses(compression) => true,
             Ok(Compression::None) | Err(_) => false,
-            Ok(_) => self.keys_required || !self.has_sufficient_times(header),
+            Ok(_) => {
+                self.keys_required || self.max_decompressed_record_bytes.is_some() || !self.has_sufficient_times(header)
+            }
         }
     }
 

@@ -127,6 +127,16 @@ pub enum InvalidBatch {
         /// The index in the batch of the first record without a key, from 0.
         index: i32,
     },
+    /// A record of a compressed batch is larger than `max.decompressed.message.bytes` allows.
+    #[error("record {index} of {size} bytes exceeds the maximum of {max} (max.decompressed.message.bytes)")]
+    RecordTooLarge {
+        /// The index of the record in the batch, from 0.
+        index: i32,
+        /// The size of the decompressed record, in bytes.
+        size: usize,
+        /// The value of `max.decompressed.message.bytes`, in bytes.
+        max: u32,
+    },
     /// A record violates the record format.
     #[error("invalid record {index} in the record batch: {reason}")]
     Record {

@@ -12,6 +12,9 @@ use crate::ids::Timestamp;
 pub struct ProduceRules {
     /// The largest size of a batch with its header, in bytes (`max.message.bytes`).
     pub max_message_bytes: u32,
+    /// The largest size of a record in a compressed batch, in bytes without compression and without the record's length
+    /// field (`max.decompressed.message.bytes`); `None` for no limit.
+    pub max_decompressed_record_bytes: Option<u32>,
     /// The largest size of a segment, in bytes (`segment.bytes`). A batch must fit into one.
     pub max_segment_bytes: u32,
     /// The time at which the broker appends the batch.
@@ -49,6 +52,7 @@ impl ProduceRules {
     pub const fn lenient(now: Timestamp) -> ProduceRules {
         ProduceRules {
             max_message_bytes: u32::MAX,
+            max_decompressed_record_bytes: None,
             max_segment_bytes: u32::MAX,
             now,
             timestamp_before_max_ms: i64::MAX,
@@ -90,6 +94,14 @@ impl ProduceRules {
     pub(crate) fn check_fits_segment(&self, size: usize) -> Result<(), InvalidBatch> {
         let max = self.max_segment_bytes;
         if size > max as usize { Err(InvalidBatch::RecordListTooLarge { size, max }) } else { Ok(()) }
+    }
+
+    /// Checks the size of the record `index` of a compressed batch.
+    pub(crate) fn check_decompressed_size(&self, index: i32, size: usize) -> Result<(), InvalidBatch> {
+        match self.max_decompressed_record_bytes {
+            Some(max) if size > max as usize => Err(InvalidBatch::RecordTooLarge { index, size, max }),
+            _ => Ok(()),
+        }
     }
 
     pub(crate) fn check_message_size(&self, size: usize) -> Result<(), InvalidBatch> {

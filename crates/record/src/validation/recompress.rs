@@ -6,7 +6,7 @@
 use super::invalid_batch::InvalidBatch;
 use super::produce_rules::ProduceRules;
 use super::produced_batch::ProducedBatch;
-use super::record_scan::walk;
+use super::record_scan::{check_sizes, walk};
 use crate::batch::header::{BatchHeader, HEADER_LEN};
 use crate::codec::{CodecError, Compression, DecompressionLimits, decompress};
 
@@ -42,7 +42,9 @@ pub(crate) fn recompress(
             Err(CodecError::Corrupt { .. }) => scratch.capacity(),
         });
         decompressed?;
-        (&scratch[..], walk(&header, &scratch, rules)?)
+        let largest = walk(&header, &scratch, rules)?;
+        check_sizes(&header, &scratch, rules)?;
+        (&scratch[..], largest)
     };
     let mut bytes = vec![0; HEADER_LEN];
     encoding.compress(body, &mut bytes);

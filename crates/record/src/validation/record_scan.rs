@@ -59,6 +59,17 @@ pub(crate) fn walk_compressed(
     largest
 }
 
+/// Checks the size of each record in `body`, the decompressed records of a batch that [`walk`] has accepted.
+pub(crate) fn check_sizes(header: &BatchHeader, mut body: &[u8], rules: &ProduceRules) -> Result<(), InvalidBatch> {
+    for index in (0..header.record_count).take_while(|_| rules.max_decompressed_record_bytes.is_some()) {
+        let mut cursor = ByteCursor::new(body);
+        let size = declared_size(&mut cursor).map_err(|reason| InvalidBatch::Record { index, reason })?;
+        rules.check_decompressed_size(index, size)?;
+        body = cursor.remaining().get(size..).unwrap_or_default();
+    }
+    Ok(())
+}
+
 fn walk_stream(
     header: &BatchHeader,
     stream: &mut Decompressor<'_>,
@@ -66,7 +77,9 @@ fn walk_stream(
 ) -> Result<Timestamp, InvalidBatch> {
     let mut checks = RecordValidator::new(header, rules);
     for index in 0..header.record_count {
-        checks.add(index, &read_next(stream).map_err(|error| error.at(index))?)?;
+        let (fields, size) = read_next(stream).map_err(|error| error.at(index))?;
+        rules.check_decompressed_size(index, size)?;
+        checks.add(index, &fields)?;
     }
     // Reading to the end also makes the codec verify its own checksum.
     if !stream.unread().is_empty() || stream.more()? {
@@ -106,20 +119,26 @@ impl From<CodecError> for RecordStreamError {
     }
 }
 
-/// Reads the next record of `stream`, and returns the fields that a broker checks.
-fn read_next(stream: &mut Decompressor<'_>) -> Result<CheckedRecordFields, RecordStreamError> {
+/// Reads the next record of `stream`, and returns the fields that a broker checks, and the record's size.
+fn read_next(stream: &mut Decompressor<'_>) -> Result<(CheckedRecordFields, usize), RecordStreamError> {
     let unread = stream.unread();
     let mut cursor = ByteCursor::new(unread);
     if let Ok(fields) = RecordFields::read(&mut cursor) {
         let (checked, len) = (CheckedRecordFields::of(&fields), unread.len() - cursor.remaining().len());
+        let size = declared_size(&mut ByteCursor::new(unread))?;
         stream.pass(len);
-        return Ok(checked);
+        return Ok((checked, size));
     }
     // The record is invalid, or its end is in a later piece.
     let mut rest = PartlyReadRecord { stream, left: usize::MAX };
-    let len = rest.read(|rest| rest.varint())?;
-    rest.left = usize::try_from(len).map_err(|_| MalformedRecord::NegativeLength)?;
-    rest.read_fields()
+    let size = rest.read(declared_size)?;
+    rest.left = size;
+    Ok((rest.read_fields()?, size))
+}
+
+/// Reads the length field with which a record begins.
+fn declared_size(cursor: &mut ByteCursor<'_>) -> Result<usize, MalformedRecord> {
+    usize::try_from(cursor.varint()?).map_err(|_| MalformedRecord::NegativeLength)
 }
 
 /// The unread part of a record that spans several decompressed pieces. Keys, values and headers are skipped, so none of

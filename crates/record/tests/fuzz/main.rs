@@ -103,6 +103,7 @@ fn rules(random: &mut Random) -> ProduceRules {
         encoding: (random.below(4) > 1).then(|| CompressionSetting::of(codec)),
         keys_required: random.below(4) == 0,
         headers_are_right: random.below(4) == 0,
+        max_decompressed_record_bytes: None,
     }
 }
 

@@ -10,10 +10,10 @@ use crate::jwt_error::JwtError;
 /// The rules by which a server accepts a token. All of them must hold.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct JwtValidator {
-    /// The only accepted issuer (`iss`).
-    pub issuer: String,
-    /// The audiences (`aud`), one of which a token must have.
-    pub audiences: Vec<String>,
+    /// The only accepted issuer (`iss`); `None` to accept tokens of any issuer, or without one.
+    pub issuer: Option<String>,
+    /// The audiences (`aud`), one of which a token must have; `None` to accept tokens for any audience, or without one.
+    pub audiences: Option<Vec<String>>,
     /// The claim with the name of the user: `sub`, unless the operator chose another one.
     pub user_claim: String,
     /// The largest difference between the clocks of the server and the issuer, in seconds.
@@ -77,22 +77,27 @@ impl JwtValidator {
                 return Err(JwtError::Early(valid_from_s - now_s));
             }
         }
-        let issuer = claims["iss"].as_str().ok_or_else(|| invalid("iss"))?;
-        if issuer != self.issuer {
-            return Err(JwtError::Issuer(issuer.chars().take(200).collect()));
+        if let Some(expected) = &self.issuer {
+            let issuer = claims["iss"].as_str().ok_or_else(|| invalid("iss"))?;
+            if issuer != expected {
+                return Err(JwtError::Issuer(issuer.chars().take(200).collect()));
+            }
         }
-        let is_expected =
-            |audience: &Value| audience.as_str().is_some_and(|one| self.audiences.iter().any(|all| all == one));
-        let is_for_us = match &claims["aud"] {
-            Value::Array(audiences) => audiences.iter().any(is_expected),
-            audience => is_expected(audience),
-        };
-        if !is_for_us {
+        if self.audiences.as_ref().is_some_and(|expected| !has_any(&claims["aud"], expected)) {
             return Err(JwtError::Audience);
         }
         let user = claims[&*self.user_claim].as_str().map(str::trim).filter(|user| !user.is_empty());
         let user = user.ok_or_else(|| invalid(&self.user_claim))?.to_owned();
         Ok(ValidatedJwt { user, expires_ms: expires_s * 1000 })
+    }
+}
+
+/// Returns whether `claim`, which is a text or a list of texts, has one of the texts `expected`.
+fn has_any(claim: &Value, expected: &[String]) -> bool {
+    let is_expected = |value: &Value| value.as_str().is_some_and(|text| expected.iter().any(|one| one == text));
+    match claim {
+        Value::Array(values) => values.iter().any(is_expected),
+        value => is_expected(value),
     }
 }
 

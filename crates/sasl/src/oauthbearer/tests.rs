@@ -59,8 +59,8 @@ impl TestIdentityProvider {
 
 fn rules() -> JwtValidator {
     JwtValidator {
-        issuer: "https://id.example".to_owned(),
-        audiences: vec!["ottla".to_owned(), "kafka".to_owned()],
+        issuer: Some("https://id.example".to_owned()),
+        audiences: Some(vec!["ottla".to_owned(), "kafka".to_owned()]),
         user_claim: "sub".to_owned(),
         clock_skew_s: 30,
     }
@@ -74,6 +74,21 @@ fn claims(change: &Value) -> Value {
         claims[name] = value.clone();
     }
     claims
+}
+
+#[test]
+fn a_claim_that_is_not_verified_may_have_any_value() {
+    let provider = TestIdentityProvider::new();
+    let check = |rules: &JwtValidator, change: Value| {
+        let token = provider.sign(&json!({"alg": "ES256"}), &claims(&change));
+        rules.check(Some(&provider.keys()), &token, NOW_S * 1000).is_ok()
+    };
+    let (any_issuer, any_audience) =
+        (JwtValidator { issuer: None, ..rules() }, JwtValidator { audiences: None, ..rules() });
+    for value in [json!("other"), json!(null)] {
+        assert!(check(&any_issuer, json!({"iss": value})) && !check(&any_issuer, json!({"aud": value})));
+        assert!(check(&any_audience, json!({"aud": value})) && !check(&any_audience, json!({"iss": value})));
+    }
 }
 
 #[test]

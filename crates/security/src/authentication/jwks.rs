@@ -78,10 +78,16 @@ impl JwksCache {
                 }),
                 None => Ok(default),
             };
-        let audiences = needed("sasl.oauthbearer.expected.audience")?.split(',').map(|one| one.trim().to_owned());
+        // As in Kafka, an expected value is verified even if the operator allows unverified ones.
+        let expected = |key, waiver| match value(waiver).is_some_and(|flag| flag.eq_ignore_ascii_case("true")) {
+            true => Ok(value(key)),
+            false => needed(key).map(Some),
+        };
+        let audiences = expected("sasl.oauthbearer.expected.audience", "sasl.oauthbearer.allow.unverified.audience")?;
+        let issuer = expected("sasl.oauthbearer.expected.issuer", "sasl.oauthbearer.allow.unverified.issuer")?;
         let rules = JwtValidator {
-            issuer: needed("sasl.oauthbearer.expected.issuer")?.to_owned(),
-            audiences: audiences.collect(),
+            issuer: issuer.map(str::to_owned),
+            audiences: audiences.map(|list| list.split(',').map(|one| one.trim().to_owned()).collect()),
             user_claim: value("sasl.oauthbearer.sub.claim.name").unwrap_or("sub").to_owned(),
             clock_skew_s: number("sasl.oauthbearer.clock.skew.seconds", 30)?,
         };

@@ -331,6 +331,7 @@ fn settings_with_which_nobody_could_log_in_are_refused() {
         ("sasl.enabled.mechanisms=PLAIN".to_owned(), "PLAIN has no users"),
         (format!("{jaas}\nsasl.enabled.mechanisms=PLAIN"), "listener.name.sasl_plaintext.plain.sasl.jaas.config: "),
         (tokens.to_owned(), "OAUTHBEARER needs sasl.oauthbearer.expected.audience"),
+        (format!("{tokens}sasl.oauthbearer.allow.unverified.audience=true"), "needs sasl.oauthbearer.expected.issuer"),
         (issuer.clone(), "OAUTHBEARER needs sasl.oauthbearer.jwks.endpoint.url"),
         (format!("{issuer}{key}=http://id.example/keys"), "use https"),
         (format!("{issuer}{key}=file:///no/keys"), "sasl.oauthbearer.jwks.endpoint.url=file:///no/keys: "),

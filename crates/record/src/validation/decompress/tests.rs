@@ -54,3 +54,31 @@ fn only_the_header_of_an_opened_batch_changes() {
         }
     }
 }
+
+#[test]
+fn compressed_records_may_be_as_large_as_the_topic_allows() {
+    let plain = three_records(Compression::None);
+    // Each record is shorter than 64 bytes, so its length field is one byte: twice the size.
+    let (mut sizes, mut rest) = (Vec::new(), &plain[HEADER_LEN..]);
+    while let Some((length, after)) = rest.split_first() {
+        sizes.push(u32::from(*length / 2));
+        rest = &after[usize::from(*length / 2)..];
+    }
+    let largest = sizes.into_iter().max().unwrap();
+    for encoding in [None, Some(CompressionSetting::of(Compression::None))] {
+        let check = |codec, max| {
+            let rules = ProduceRules { max_decompressed_record_bytes: Some(max), encoding, ..rules() };
+            let bytes = three_records(codec);
+            let mut batch = validate(&bytes, &rules).unwrap();
+            match rules.must_decompress(batch.header()) {
+                true => decompress_and_check(&mut batch, &rules, &mut 1_000),
+                false => Ok(()),
+            }
+        };
+        for codec in CODECS {
+            assert_eq!(check(codec, largest), Ok(()));
+            assert!(matches!(check(codec, largest - 1), Err(InvalidBatch::RecordTooLarge { .. })), "{codec:?}");
+        }
+        assert_eq!(check(Compression::None, 1), Ok(()), "max.message.bytes limits these");
+    }
+}

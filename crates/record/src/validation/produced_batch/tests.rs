@@ -16,6 +16,7 @@ const RULES: ProduceRules = ProduceRules {
     encoding: None,
     keys_required: false,
     headers_are_right: false,
+    max_decompressed_record_bytes: None,
 };
 
 fn verdict(records: &[u8]) -> Result<(), InvalidBatch> {

@@ -12,6 +12,7 @@ const RULES: ProduceRules = ProduceRules {
     encoding: None,
     keys_required: false,
     headers_are_right: false,
+    max_decompressed_record_bytes: None,
 };
 
 const APPENDED: ProduceRules = ProduceRules { timestamp_type: TimestampType::LogAppendTime, ..RULES };
