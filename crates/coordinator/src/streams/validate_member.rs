@@ -140,7 +140,7 @@ impl StreamsGroup {
 }
 
 /// Returns the tasks in a heartbeat one by one.
-fn tasks_in<'r>(request: &'r StreamsGroupHeartbeatRequest<'_>) -> impl Iterator<Item = Task> {
+fn tasks_in(request: &StreamsGroupHeartbeatRequest<'_>) -> impl Iterator<Item = Task> {
     let lists = TaskRole::ALL.into_iter().zip([&request.active_tasks, &request.standby_tasks, &request.warmup_tasks]);
     let entries = lists.flat_map(|(role, list)| list.iter().flatten().map(move |ids| (role, ids)));
     entries.flat_map(|(role, ids)| {

@@ -85,8 +85,8 @@ impl TestServer {
             plain: PlainUsers::new([("alice", PASSWORD)]),
             accounts: ScramHash::ALL.map(account),
             rules: JwtValidator {
-                issuer: "issuer".to_owned(),
-                audiences: vec!["ottla".to_owned()],
+                issuer: Some("issuer".to_owned()),
+                audiences: Some(vec!["ottla".to_owned()]),
                 user_claim: "sub".to_owned(),
                 clock_skew_s: CLOCK_SKEW_S,
             },

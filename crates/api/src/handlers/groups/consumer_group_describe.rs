@@ -14,12 +14,9 @@ use wire::messages::consumer_group_describe::{
 };
 use wire::{Array, ErrorCode};
 
-use super::PerGroupResults;
 use super::consumer_group_heartbeat::check_served;
+use super::{HIDDEN_TOPICS, PerGroupResults};
 use crate::call::{Call, HandlerResult};
-
-/// Apache Kafka's message for the description of a group that would show topics which the client may not know.
-const HIDDEN_TOPICS: &str = "The group has described topic(s) that the client is not authorized to describe.";
 
 /// Describes consumer groups and their members. Responds with one result for each group, however often the request
 /// names it.
