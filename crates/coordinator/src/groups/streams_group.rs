@@ -6,6 +6,7 @@ use std::sync::Arc;
 use wire::ErrorCode;
 
 use super::assignment_progress::ReconciliationProgress;
+use super::consumer_member::LEAVE_GROUP_STATIC_MEMBER_EPOCH;
 use super::streams_topology::{ConfiguredTopology, IndexedTopology};
 use crate::Record;
 use crate::records::streams::{
@@ -242,7 +243,14 @@ impl StreamsGroup {
             self.volatile.endpoints_changed();
         }
         self.volatile.task_offsets.remove(id);
-        if self.members.is_empty() {
+        self.end_finished_shutdown();
+    }
+
+    /// Forgets a request to shut down when all members have left. Static ones keep their places then, but the
+    /// application that takes these over must not stop again.
+    pub(crate) fn end_finished_shutdown(&mut self) {
+        let has_left = |member: &StreamsMember| member.current.epoch == LEAVE_GROUP_STATIC_MEMBER_EPOCH;
+        if self.volatile.shutdown_requested_by.is_some() && self.members.values().all(has_left) {
             self.volatile.shutdown_requested_by = None;
         }
     }

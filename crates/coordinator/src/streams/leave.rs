@@ -69,7 +69,7 @@ impl Shard {
 }
 
 impl StreamsGroupContext<'_, '_> {
-    /// Lets all heartbeats tell the members to shut down, until the group is empty.
+    /// Lets all heartbeats tell the members to shut down, until all have left.
     pub(super) fn request_shutdown(&mut self, member: &Arc<str>) {
         if self.group.volatile.shutdown_requested_by.is_none() {
             self.group.volatile.shutdown_requested_by = Some(Arc::clone(member));
@@ -89,6 +89,7 @@ impl StreamsGroupContext<'_, '_> {
         let assigned = current.assigned.keys().map(|task| (task.clone(), 0)).collect();
         let (epoch, previous_epoch) = (LEAVE_GROUP_STATIC_MEMBER_EPOCH, current.previous_epoch);
         self.put_current(member, CurrentTasks { epoch, previous_epoch, assigned, ..CurrentTasks::NONE });
+        self.group.end_finished_shutdown();
     }
 
     /// Writes the tombstones of a member and stops its timers.

@@ -103,6 +103,15 @@ fn a_request_to_shut_down_holds_until_the_group_is_empty() {
 }
 
 #[test]
+fn a_request_to_shut_down_ends_when_the_static_members_have_left() {
+    let mut fixture = counting_fixture(2);
+    let as_static = |request| Request { instance_id: Some("i"), ..request };
+    fixture.send(&as_static(join("a")));
+    fixture.send(&Request { shutdown_application: true, ..as_static(beat("a", -2)) });
+    assert_eq!(codes(&fixture.send(&as_static(join("a2")))), []);
+}
+
+#[test]
 fn a_static_member_keeps_its_tasks_while_it_restarts() {
     let mut fixture = counting_fixture(2).with(|settings| settings.streams.members_max = 2);
     let as_static = |request| Request { instance_id: Some("i"), process_id: Some("p"), ..request };
