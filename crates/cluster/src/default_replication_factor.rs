@@ -15,7 +15,7 @@ const SAFE_IN_SYNC: &str = "2";
 /// Returns `wanted`, or the number of brokers that take new partitions if that is lower; at least 1. Brokers that are
 /// down count, so that a topic which is created during a restart has the same number of replicas as the others.
 pub fn possible(image: &Image, wanted: i16) -> i16 {
-    let brokers = image.brokers().filter(|broker| broker.takes_partitions()).count();
+    let brokers = image.brokers().filter(|broker| image.takes_partitions(broker)).count();
     wanted.min(i16::try_from(brokers).unwrap_or(i16::MAX)).max(1)
 }
 

@@ -136,7 +136,7 @@ impl Image {
         // Registrations have no cordons at these levels. The config still tells of a broker that is being drained.
         let is_drained = self.metadata_version() < metadata_version::CORDONED_LOG_DIRS
             && self.broker_configs(broker.id).and_then(|configs| configs.value("cordoned.log.dirs")) == Some("*");
-        broker.takes_partitions() && !is_drained
+        broker.has_uncordoned_log_dir() && !is_drained
     }
 
     /// Returns the registration of the controller with this node id; `None` if there is none.

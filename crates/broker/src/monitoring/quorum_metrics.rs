@@ -25,7 +25,7 @@ pub fn write(text: &mut PrometheusText, health: &QuorumHealth, image: &Image) {
     text.single("ottla_metadata_offset", Gauge, help, image.end().offset.0);
     let fenced = image.brokers().filter(|broker| broker.fenced).count();
     text.single("ottla_fenced_brokers", Gauge, "Number of brokers in the cluster that are down or starting.", fenced);
-    let cordoned = image.brokers().filter(|broker| !broker.takes_partitions()).count();
+    let cordoned = image.brokers().filter(|broker| !image.takes_partitions(broker)).count();
     let help = "Number of brokers in the cluster that get no new partitions.";
     text.single("ottla_cordoned_brokers", Gauge, help, cordoned);
 }

@@ -13,7 +13,7 @@ const SAFE_REPLICAS: usize = 3;
 /// `None` if they won't reach three now, if they have three already, or if somebody has chosen a value.
 pub(super) fn before_raise(image: &Image, topic: &Arc<str>, factor: usize) -> Option<MetadataOp> {
     let (known, for_all) = (image.topic(topic)?, image.default_broker_configs());
-    let takers = image.brokers().filter(|broker| broker.is_active() && broker.takes_partitions()).count();
+    let takers = image.brokers().filter(|broker| broker.is_active() && image.takes_partitions(broker)).count();
     let grows = factor.min(takers) >= SAFE_REPLICAS
         && known.partitions.iter().any(|partition| partition.replicas.len() < SAFE_REPLICAS);
     // The controller itself stores 1 for all brokers when the second one joins, so that value is nobody's choice.

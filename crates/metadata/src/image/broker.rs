@@ -75,7 +75,7 @@ impl Broker {
     }
 
     /// Returns whether the broker has a log directory that takes new partitions.
-    pub fn takes_partitions(&self) -> bool {
+    pub(crate) fn has_uncordoned_log_dir(&self) -> bool {
         let cordoned = self.cordoned_log_dirs.as_deref().unwrap_or_default();
         self.log_dirs.is_empty() || self.log_dirs.iter().any(|id| !cordoned.contains(id))
     }

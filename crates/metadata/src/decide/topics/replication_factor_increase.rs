@@ -35,6 +35,7 @@ pub(crate) fn decide(
     let Some(topic) = image.topic(&intent.topic) else { return ControllerDecision { records, reply: 0 } };
     let all = topic.partitions().map(|(index, partition)| PartitionRef { topic, index, partition });
     let (moving, settled): (Vec<_>, Vec<_>) = all.partition(|known| known.partition.is_reassigning());
+    let can_take = |broker: &Broker| broker.is_active() && image.takes_partitions(broker);
     let takers: Vec<BrokerId> = image.brokers().filter(|broker| can_take(broker)).map(|broker| broker.id).collect();
     let is_short = |known: &PartitionRef<'_>| {
         let replicas = &known.partition.replicas;
@@ -57,10 +58,6 @@ pub(crate) fn decide(
         }
     }
     ControllerDecision { reply: moving.len() + records.len(), records }
-}
-
-fn can_take(broker: &Broker) -> bool {
-    broker.is_active() && broker.takes_partitions()
 }
 
 #[cfg(test)]

@@ -85,7 +85,7 @@ fn a_broker_whose_directories_have_all_failed_gets_no_new_partitions() {
     let image = after(&cluster(), vec![unassigned.into()]);
     let image = committed(&image, &report(&image, &DEFAULTS, &all).unwrap());
     let broker = image.broker(BrokerId(0)).unwrap();
-    assert_eq!((&broker.cordoned_log_dirs, broker.takes_partitions()), (&cordoned(&[200, 210]), false));
+    assert_eq!((&broker.cordoned_log_dirs, broker.has_uncordoned_log_dir()), (&cordoned(&[200, 210]), false));
     assert_eq!(image.topic("t").unwrap().partitions[0].leader, Some(BrokerId(1)));
     assert_eq!(report(&image, &DEFAULTS, &all).unwrap().records, [], "a repeated report changes nothing");
 }
