@@ -45,7 +45,9 @@ impl ClusterFeatures {
         let names = answers.values().flat_map(|answer| answer.levels.keys().chain(answer.supported.keys()));
         let names: BTreeSet<&String> = names.filter(|name| *name != KRAFT_VERSION).collect();
         let feature = |name: &String| {
-            let limit = |answer: &Features| answer.supported.get(name).map_or(0, |levels| *levels.end());
+            // A broker that runs supports the level in force, also of a feature that it doesn't list.
+            let in_force = |answer: &Features| answer.levels.get(name).copied().unwrap_or(0);
+            let limit = |answer: &Features| answer.supported.get(name).map_or(in_force(answer), |levels| *levels.end());
             let highest = answers.values().map(limit).min().unwrap_or(0);
             let differs = answers.values().any(|answer| limit(answer) > highest);
             let limited_by = answers.iter().filter(|(_, answer)| differs && limit(answer) == highest);
