@@ -85,7 +85,7 @@ impl Config {
         // The finest unit takes precedence whatever the order of the keys, so all must be read first.
         loaded.config.resolve_times();
         loaded.config.limit_group_records();
-        GroupBounds::new(&loaded.config).check_defaults()?;
+        loaded.warnings.extend(GroupBounds::new(&loaded.config).check_defaults()?);
         // The listeners are resolved with the protection of the options, and all later checks need them.
         loaded.config.unresolved.listeners.encrypts_all = sources.encrypt;
         loaded.config.unresolved.listeners.authenticates_all = sources.authenticate;

@@ -71,11 +71,20 @@ impl GroupBounds {
         }
     }
 
-    /// Rejects the settings with which Kafka doesn't start either: bounds that leave no value, a default outside of its
-    /// bounds, a heartbeat interval that isn't shorter than the session timeout, and fewer share sessions than one
-    /// share group may have members.
-    pub(crate) fn check_defaults(&self) -> Result<(), ConfigError> {
-        for info in group::KEYS.iter().map(|key| &key.info) {
+    /// Finds the settings with which Kafka doesn't start. Rejects those for consumer groups, and returns warnings about
+    /// the others, because Ottla 0.9.0 starts with them.
+    pub(crate) fn check_defaults(&self) -> Result<Vec<String>, ConfigError> {
+        self.check_defaults_of("consumer")?;
+        let sessions = self.require("group.share.max.share.sessions", AT_LEAST, "group.share.max.size", |a, b| a >= b);
+        let faults = [self.check_defaults_of("share"), self.check_defaults_of("streams"), sessions];
+        let warning = |fault| format!("{fault}; the broker starts with it, which Apache Kafka would not");
+        Ok(faults.into_iter().filter_map(Result::err).map(warning).collect())
+    }
+
+    /// Rejects, for one kind of groups, bounds that leave no value, a default outside of its bounds, and a heartbeat
+    /// interval that isn't shorter than the session timeout.
+    fn check_defaults_of(&self, protocol: &str) -> Result<(), ConfigError> {
+        for info in group::KEYS.iter().map(|key| &key.info).filter(|info| info.name.starts_with(protocol)) {
             let most = bound_name(info.name, "max");
             for key in [most.as_str(), info.synonym] {
                 let Some(value) = self.value(key) else { continue };
@@ -85,11 +94,8 @@ impl GroupBounds {
                 }
             }
         }
-        for protocol in PROTOCOLS {
-            let key = |setting| format!("group.{protocol}.{setting}");
-            self.require(&key("heartbeat.interval.ms"), "less than", &key("session.timeout.ms"), |a, b| a < b)?;
-        }
-        self.require("group.share.max.share.sessions", AT_LEAST, "group.share.max.size", |a, b| a >= b)
+        let key = |setting| format!("group.{protocol}.{setting}");
+        self.require(&key("heartbeat.interval.ms"), "less than", &key("session.timeout.ms"), |a, b| a < b)
     }
 
     /// Rejects the value of the broker's key `key` unless it has `relation` to that of `other`, which `holds` tests.

@@ -213,15 +213,24 @@ fn defaults_of_groups_must_lie_within_the_bounds_for_single_groups() {
             "group.consumer.heartbeat.interval.ms=5000",
             "less than group.consumer.session.timeout.ms",
         ),
-        ("group.share.record.lock.duration.ms=2000", "group.share.record.lock.duration.ms=2000", "min.record.lock"),
-        ("group.share.max.share.sessions=199", "group.share.max.share.sessions=199", "group.share.max.size"),
-        ("group.streams.num.standby.replicas=3", "group.streams.num.standby.replicas=3", "max.standby.replicas"),
     ] {
         let error = refused(file);
         assert!(error.starts_with(key) && error.contains(other), "{error}");
     }
     let short = "group.consumer.min.session.timeout.ms=6000\ngroup.consumer.session.timeout.ms=6000";
     assert!(load(short, &[]).is_ok());
+}
+
+#[test]
+fn defaults_of_share_and_streams_groups_outside_of_their_bounds_get_a_warning() {
+    for (file, other) in [
+        ("group.share.record.lock.duration.ms=2000", "min.record.lock"),
+        ("group.share.max.share.sessions=199", "group.share.max.size"),
+        ("group.streams.num.standby.replicas=3", "max.standby.replicas"),
+    ] {
+        let warnings = load(file, &[]).unwrap().warnings;
+        assert!(matches!(&warnings[..], [one] if one.starts_with(file) && one.contains(other)), "{warnings:?}");
+    }
 }
 
 #[test]
