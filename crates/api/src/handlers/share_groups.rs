@@ -18,7 +18,7 @@ use crate::call::Call;
 /// UNSUPPORTED_VERSION or GROUP_AUTHORIZATION_FAILED.
 fn check_access(call: &Call<'_>, operation: Operation, group: &str) -> Result<(), KafkaError> {
     if call.view.image().feature(SHARE_VERSION) < 1 {
-        let message = "Share groups need the feature share.version 1. `ottla cluster features raise` switches it on.";
+        let message = "Share groups are switched off. `ottla cluster features raise share.version=1` switches them on.";
         return Err(KafkaError::new(ErrorCode::UNSUPPORTED_VERSION, message));
     }
     Ok(call.authorization().check(operation, Resource::group(group))?)

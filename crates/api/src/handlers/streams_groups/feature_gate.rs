@@ -13,7 +13,7 @@ pub(super) fn check_served(call: &Call<'_>) -> Result<(), KafkaError> {
     let reason = if !call.node.config.groups.settings.streams.is_served {
         "Streams groups are disabled: group.coordinator.rebalance.protocols lacks 'streams'."
     } else if call.view.image().feature(STREAMS_VERSION) < 1 {
-        "Streams groups need the feature streams.version 1. 'ottla cluster features raise' switches it on."
+        "Streams groups are switched off. 'ottla cluster features raise streams.version' switches them on."
     } else {
         return Ok(());
     };
