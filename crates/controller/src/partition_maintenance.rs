@@ -92,7 +92,16 @@ impl PartitionMaintenance {
             self.next_look = now + PAUSE;
             self.look(image, now);
         }
-        self.due.pop_front()
+        self.due.pop_front().filter(|change| !self.is_outdated(change, image))
+    }
+
+    /// Returns whether `change` would add a third replica without `min.insync.replicas`, because a broker has come since
+    /// the latest look. The next look plans both.
+    fn is_outdated(&self, change: &MetadataOp, image: &Image) -> bool {
+        let MetadataOp::RaiseReplication(raise) = change else { return false };
+        self.options.chooses_min_in_sync
+            && self.seen != Some(image.end())
+            && min_isr_increase::before_raise(image, &raise.topic, raise.factor).is_some()
     }
 
     fn look(&mut self, image: &Image, now: Duration) {
@@ -168,5 +177,40 @@ impl PartitionMaintenance {
         if *reply == Reply::BalanceLeaders(true) {
             self.due.push_front(intent);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use metadata::records::{ConfigRecord, PartitionRecord, RegisterBrokerRecord, TopicRecord};
+    use metadata::{ConfigResource, Record};
+    use record::{LeaderEpoch, Offset, Uuid};
+
+    use super::*;
+
+    /// Returns a cluster of `brokers`, in which the topic `t` has one replica.
+    fn cluster(brokers: i32) -> Image {
+        let (topic_id, replicas) = (Uuid([7; 16]), vec![BrokerId(1)]);
+        let broker = |id| RegisterBrokerRecord { broker_id: BrokerId(id), fenced: false, ..Default::default() }.into();
+        let mut records: Vec<Record> = (1..=brokers).map(broker).collect();
+        records.extend([
+            TopicRecord { name: "t".into(), topic_id }.into(),
+            PartitionRecord { topic_id, isr: replicas.clone(), replicas, ..Default::default() }.into(),
+            ConfigRecord::new(&ConfigResource::DefaultBroker, "min.insync.replicas", Some("1".into())).into(),
+        ]);
+        let end = LogEnd { offset: Offset(brokers.into()), epoch: LeaderEpoch(1) };
+        Image::restore(Uuid([1; 16]), end, &records).unwrap()
+    }
+
+    #[test]
+    fn a_broker_that_comes_after_a_look_adds_no_third_replica_before_the_config() {
+        let raised = vec![("t".into(), 3)];
+        let options = PartitionMaintenanceOptions { raised, chooses_min_in_sync: true, ..Default::default() };
+        let mut maintenance = PartitionMaintenance::new(options);
+        assert!(matches!(maintenance.next(&cluster(2), Duration::ZERO), Some(MetadataOp::BalanceLeaders(_))));
+        let grown = cluster(3);
+        assert!(maintenance.next(&grown, Duration::ZERO).is_none());
+        let planned: Vec<_> = std::iter::from_fn(|| maintenance.next(&grown, PAUSE)).collect();
+        assert!(matches!(planned[..], [_, MetadataOp::AlterConfigs(_), MetadataOp::RaiseReplication(_)]));
     }
 }
