@@ -1,5 +1,5 @@
-//! What Kafka 4.4 has added, and the Kafka of these comparisons lacks: its configuration keys, which comparisons leave
-//! out, and tests of Ottla alone.
+//! The additions of Kafka 4.4, which the Kafka of these comparisons lacks: its configuration keys, which comparisons
+//! leave out, and tests of Ottla alone.
 
 use record::{Compression, Uuid};
 use wire::ErrorCode;

@@ -17,7 +17,18 @@ const RESTRICTED: &[(&str, &[&str], &str)] = &[
     ("anyhow", &["bench", "commands", "xtask"], "a library returns error types: use thiserror"),
     (
         "tokio",
-        &["net", "client", "security", "partitions", "coordinator-runtime", "cluster", "api", "broker", "commands"],
+        &[
+            "net",
+            "client",
+            "security",
+            "partitions",
+            "coordinator-runtime",
+            "queues",
+            "cluster",
+            "api",
+            "broker",
+            "commands",
+        ],
         "this crate does not wait for events",
     ),
 ];

@@ -13,7 +13,6 @@ use partitions::internal_topics::InternalTopic;
 use wire::{ErrorCode, KafkaError};
 
 use crate::node::Node;
-pub use internal_topics::create_internal_topic;
 
 /// A topic that was not created.
 pub struct TopicCreationFailure {
@@ -21,6 +20,19 @@ pub struct TopicCreationFailure {
     pub name: String,
     /// The reason why the topic was not created, such as TOPIC_ALREADY_EXISTS.
     pub error: KafkaError,
+}
+
+/// Creates the internal topic `name`. Logs a failure instead of returning it: the next view shows whether the topic
+/// exists.
+pub async fn create_internal_topic(node: &Node, name: &str) {
+    let Some(topic) = InternalTopic::named(name, &node.config) else { return };
+    for failed in create(node, vec![internal_topics::new_topic(topic, node)]).await {
+        // Another request may have created the topic meanwhile.
+        if failed.error.code != ErrorCode::TOPIC_ALREADY_EXISTS {
+            let reason = failed.error;
+            tracing::warn!(topic = name, %reason, "could not create an internal topic that clients need");
+        }
+    }
 }
 
 /// Begins to create the topics that the tasks of the thread `queues` ask for, one at a time.

@@ -181,10 +181,7 @@ pub fn start(options: &ServeOptions) -> Result<RunningNode, StartError> {
     let durability = wait_until_in_service(&node, &mut hosting, incarnation, images.clone())?;
     insecure::warn(&node.config, &ListenerSecurityLevel::all(&node.config, &addresses, &protected));
     node.security.authentication.warn(node.partitions.published.load().image());
-    let ignored = config::dynamic::ignored_protection(&node.config, node.partitions.published.load().image());
-    ignored.iter().for_each(|warning| tracing::warn!("{warning}"));
-    api::handlers::cluster::node_status::warn_of_overridden(&node);
-    api::handlers::cluster::node_status::tell_of_unused_features(&node);
+    tell_of_metadata(&node);
     observed.serve(serving(&node, &server, &protected));
     Ok(RunningNode {
         server,
@@ -205,6 +202,14 @@ pub fn start(options: &ServeOptions) -> Result<RunningNode, StartError> {
         endpoint,
         _locks: locks,
     })
+}
+
+/// Logs the settings that the cluster metadata ignores or overrides, and the features that are off.
+fn tell_of_metadata(node: &Node) {
+    let ignored = config::dynamic::ignored_protection(&node.config, node.view().image());
+    ignored.iter().for_each(|warning| tracing::warn!("{warning}"));
+    api::handlers::cluster::node_status::warn_of_overridden(node);
+    api::handlers::cluster::node_status::tell_of_unused_features(node);
 }
 
 fn with_tls(sockets: Vec<net::Listener>, protected: &[Option<Arc<EncryptedListener>>]) -> Vec<net::Listener> {

@@ -95,8 +95,8 @@ impl PartitionMaintenance {
         self.due.pop_front().filter(|change| !self.is_outdated(change, image))
     }
 
-    /// Returns whether `change` would add a third replica without `min.insync.replicas`, because a broker has come since
-    /// the latest look. The next look plans both.
+    /// Returns whether `change` would add a third replica without `min.insync.replicas`, because a broker has come
+    /// since the latest look. The next look plans both.
     fn is_outdated(&self, change: &MetadataOp, image: &Image) -> bool {
         let MetadataOp::RaiseReplication(raise) = change else { return false };
         self.options.chooses_min_in_sync

@@ -3,6 +3,7 @@
 //! A key begins with the record's type as an `i16`, a value with its version as an `i16`. A record without a value is a
 //! tombstone: it removes the state that earlier records with the same key described.
 
+mod assignment;
 mod decode;
 mod encode;
 pub(crate) mod key_and_value;
@@ -18,12 +19,10 @@ use std::sync::Arc;
 
 use record::TopicId;
 
+pub use assignment::{Partitions, TargetAssignmentMetadata};
 pub(crate) use encode::BATCH_OVERHEAD;
 pub use key_and_value::{DecodeError, EncodedRecord};
 pub use serde_trait::StoredRecord;
-
-/// Partitions of several topics: the partition numbers by topic id.
-pub type Partitions = BTreeMap<TopicId, BTreeSet<i32>>;
 
 /// The member epoch in which its owner got each partition, by topic id and partition number.
 pub type PartitionEpochs = BTreeMap<TopicId, BTreeMap<i32, i32>>;
@@ -201,15 +200,6 @@ pub struct ClassicMemberMetadata {
     /// The names of the protocols that the member supports, such as assignors, each with the member's subscription in
     /// its format.
     pub supported_protocols: Vec<(Arc<str>, Arc<[u8]>)>,
-}
-
-/// The epoch and time of a consumer group's target assignment.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct TargetAssignmentMetadata {
-    /// The group epoch for which the consumer group's target assignment was computed.
-    pub assignment_epoch: i32,
-    /// The time at which the consumer group's target assignment was computed, in milliseconds since 1970; 0 if unknown.
-    pub assignment_timestamp: i64,
 }
 
 /// The partitions that a member of a consumer group owns, with its epoch and state.

@@ -416,8 +416,8 @@ impl<'r, S: Service> Connection<'r, S> {
         Ok(())
     }
 
-    /// Sends the response to a parked request when it comes, and reads nothing until `time` is over. Small requests that
-    /// arrive meanwhile don't wake the event loop.
+    /// Sends the response to a parked request when it comes, and reads nothing until `time` is over. Small requests
+    /// that arrive meanwhile don't wake the event loop.
     async fn gather_requests(&mut self, response: PendingResponse, time: Duration) -> Result<(), ConnectionEndReason> {
         let timer = Timer::after(time);
         self.socket.ignore_small_arrivals()?;

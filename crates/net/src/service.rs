@@ -77,8 +77,8 @@ pub enum RequestHandlingResult {
     /// The last frame that was taken gets its response later. The connection handles no further frames until then, as
     /// Kafka mutes the channel.
     Parked(PendingResponse),
-    /// As [`RequestHandlingResult::Parked`], and further requests gather in the socket for at least this time, so that
-    /// one turn takes them all.
+    /// The last frame that was taken gets its response later. Further requests gather in the socket until then, and for
+    /// at least this time, so that one turn takes them all.
     Gathering(PendingResponse, Duration),
     /// The frames that are left must be handled in another lane, which [`Service::lane`] returns from now on.
     Move,

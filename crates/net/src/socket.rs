@@ -122,7 +122,7 @@ impl Socket {
         }
     }
 
-    /// Has the kernel report no event for arriving bytes while they are few. The end of the connection is still reported.
+    /// Has the kernel report no event while only a few bytes have arrived. It still reports the connection's end.
     pub fn ignore_small_arrivals(&self) -> io::Result<()> {
         self.stream.tcp().set_receive_low_water_mark(SMALL_ARRIVALS_BYTES)
     }

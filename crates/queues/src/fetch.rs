@@ -79,7 +79,7 @@ enum Attempt {
     NeedsDisk(usize, ColdListing),
 }
 
-/// What one attempt has found in the partitions that it has tried so far.
+/// The findings of one attempt in the partitions that it has tried so far.
 #[derive(Default)]
 struct Findings {
     with_records: Vec<FetchedPartition>,

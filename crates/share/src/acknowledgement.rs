@@ -6,7 +6,7 @@ use record::Offset;
 use wire::messages::share_fetch::AcknowledgementBatch;
 use wire::{Array, ErrorCode, KafkaError};
 
-/// What a member says about a record that it holds.
+/// The result that a member reports for a record that it holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AcknowledgeType {
     /// The offset has no record for the application: it is a marker, or was compacted away.

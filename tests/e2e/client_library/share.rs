@@ -8,7 +8,8 @@ use client::{
     AnyGroup, Client, ConfigResource, ErrorCode, GroupError, Offset, PartitionIndex, ProducerConfig, ProducerRecord,
     ShareConfig, ShareConsumer, ShareRecord, TopicPartition, TransactionConfig,
 };
-use tokio::time::{Instant, sleep, timeout};
+use tokio::task::yield_now;
+use tokio::time::{Instant, timeout};
 
 use super::{block_on, connect, number, topic};
 use crate::cluster::{cluster_of, until};
@@ -82,7 +83,7 @@ async fn eventually(what: &str, mut condition: impl AsyncFnMut() -> bool) {
     let deadline = Instant::now() + PATIENCE;
     while !condition().await {
         assert!(Instant::now() < deadline, "gave up waiting until {what}");
-        sleep(Duration::from_millis(10)).await;
+        yield_now().await;
     }
 }
 

@@ -1,5 +1,5 @@
-//! The encoding that all records of `__consumer_offsets` share: a key that begins with the type, and a value that begins
-//! with its version.
+//! The encoding that all records of `__consumer_offsets` share: a key that begins with the type, and a value that
+//! begins with its version.
 
 use std::sync::Arc;
 

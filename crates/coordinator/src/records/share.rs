@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use record::{Timestamp, TopicId};
 
-use super::{Partitions, TargetAssignmentMetadata};
+use super::assignment::{Partitions, TargetAssignmentMetadata};
 
 /// A record of a share group with its key and value.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -23,7 +23,7 @@ const LISTINGS_MAX: u32 = 4;
 /// The number of offsets that a listing covers at least, after one that had no record for the group.
 const SKIPPED_AT_ONCE: i64 = 4096;
 
-/// What a fetch may still take, when it comes to one of its partitions.
+/// The limits that a fetch has left when it comes to one of its partitions.
 #[derive(Clone, Copy)]
 pub struct PartitionLimits {
     pub records: AcquireLimits,

@@ -1,4 +1,4 @@
-//! What a share partition needs to know of the log to hand out records: the offsets and timestamps of some batches.
+//! The offsets and timestamps of some batches, which a share partition needs to hand out records.
 
 use std::ops::Range;
 

@@ -54,7 +54,7 @@ pub struct Worker {
     pub epoch: i32,
 }
 
-/// What the response to a ShareFetch says.
+/// The content of the response to a ShareFetch.
 #[derive(Debug, Default)]
 pub struct Fetched {
     pub error: ErrorCode,

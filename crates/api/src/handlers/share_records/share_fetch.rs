@@ -26,7 +26,7 @@ use crate::node::Node;
 /// The acquire mode `record_limit` (KIP-1206).
 const RECORD_LIMIT: i8 = 1;
 
-/// What the response needs beside the results of the partitions.
+/// The values that the response needs beside the results of the partitions.
 struct ShareFetchResponder {
     node: Arc<Node>,
     responder: Responder,

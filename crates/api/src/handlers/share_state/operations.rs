@@ -1,4 +1,4 @@
-//! What the five APIs of the share coordinator have in common: each names a group, and an operation for each of some
+//! The common part of the share coordinator's five APIs: each names a group, and an operation for each of some
 //! partitions.
 
 use std::collections::BTreeMap;

@@ -46,7 +46,7 @@ pub struct ConsumeArgs {
     /// until all records are finished. The group's configs decide where it begins and whether it reads committed
     #[arg(short, long, value_name = "GROUP", conflicts_with_all = ["group", "partition", "from", "read_committed"])]
     pub queue: Option<String>,
-    /// What becomes of a record of the queue once it is printed
+    /// The acknowledgement that a record of the queue gets once it is printed
     #[arg(long, value_enum, value_name = "HOW", default_value_t = AckArg::Accept, requires = "queue")]
     pub ack: AckArg,
     /// Run this shell command for each record of the queue, instead of printing it: exit status 0 accepts the record,

@@ -4,7 +4,7 @@ use client::{Admin, AnyGroup, Config, ConfigResource, ErrorCode, OffsetSpec, Top
 
 use crate::command_error::CommandError;
 
-/// What a worker learns about its queue before it joins.
+/// The facts that a worker learns about its queue before it joins.
 pub struct QueueAtStart {
     /// Warnings about records that the group is about to skip, and about dead letters that cannot be written.
     pub warnings: Vec<String>,
