@@ -93,7 +93,7 @@ fn our_broker_goes_and_comes_back_until_the_cluster_has_an_acl() {
     produce(&kafkas, &topic, 0..1_000);
 
     ours.kill();
-    until(&kafkas, &["cluster"], |cluster| is_ours_out(cluster));
+    until(&kafkas, &["cluster"], is_ours_out);
     ours.start_again_there();
     until_both_serve(&kafkas);
     assert_eq!(lines_in(&ours, &topic), 1_000);
