@@ -164,7 +164,8 @@ pub fn send_burst(random: &mut Random, connection: &mut Connection, shots: &[Fuz
         next += skipped + 1;
         answers += 1;
     }
-    let all_valid = shots[next..].iter().all(|shot| shot.is_valid && !shot.may_be_silent());
+    // A Produce request without acks that fails closes the connection only after the responses of its whole turn.
+    let all_valid = answers == next && shots[next..].iter().all(|shot| shot.is_valid && !shot.may_be_silent());
     assert!(!all_valid, "the broker closed the connection although all requests were valid");
     BurstEnd::Closed
 }
