@@ -6,7 +6,7 @@
 //! the oldest and the newest release that Ottla replaces.
 
 use std::collections::BTreeMap;
-use std::fs;
+use std::fs::{self, File};
 use std::path::Path;
 use std::process::Output;
 
@@ -61,6 +61,8 @@ struct Cluster {
     controller: KafkaNode,
     kafkas: Vec<KafkaNode>,
     nodes: Nodes,
+    /// The lock that lets one replacement run at a time. The JVMs of several would starve each other and other tests.
+    _turn: File,
 }
 
 /// The topics and the clients that go on while nodes are replaced.
@@ -77,6 +79,8 @@ struct Clients {
 impl Cluster {
     /// Starts a controller and `kafkas` brokers of `release`, and then brokers of Ottla up to the id `last`.
     fn start(release: KafkaRelease, kafkas: i64, last: i64) -> Cluster {
+        let turn = File::create(Path::new(env!("CARGO_TARGET_TMPDIR")).join("replacement.lock")).unwrap();
+        turn.lock().unwrap();
         let address = unused_address();
         // Most clusters from the time of Kafka 3 name their controllers in the settings.
         let quorum = match release.has_features_of(4, 0) {
@@ -90,7 +94,7 @@ impl Cluster {
         let kafkas: Vec<KafkaNode> = (1..=kafkas).map(start).collect();
         kafkas.iter().for_each(KafkaNode::await_port);
         let nodes = Nodes::of(kafkas.iter().map(KafkaNode::as_broker).chain(ours).collect());
-        Cluster { release, controller, kafkas, nodes }
+        Cluster { release, controller, kafkas, nodes, _turn: turn }
     }
 
     /// Stops the broker of Apache Kafka with this id, and continues as that broker with Ottla.
