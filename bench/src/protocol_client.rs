@@ -1,7 +1,7 @@
 //! The protocol client of the end-to-end tests (`tests/e2e`), which the benchmarks use too.
 //!
-//! Its files name each other from the root of the crate, so `main.rs` imports `batch`, `calls` and `raw`, and the
-//! benchmarks' own broker as `harness`.
+//! The client's modules import each other from the root of the crate. So `main.rs` imports `batch`, `calls` and `raw`
+//! there, and the benchmarks' own broker under the name `harness`.
 
 #[allow(dead_code, reason = "the end-to-end tests use the rest")]
 #[path = "../../tests/e2e/support/batch.rs"]

@@ -22,8 +22,8 @@ pub struct TopicCreationFailure {
     pub error: KafkaError,
 }
 
-/// Creates the internal topic `name`. Logs a failure instead of returning it: the next view shows whether the topic
-/// exists.
+/// Creates the internal topic `name`, and logs a failure.
+/// The caller learns from the next view of the cluster whether the topic exists.
 pub async fn create_internal_topic(node: &Node, name: &str) {
     let Some(topic) = InternalTopic::named(name, &node.config) else { return };
     for failed in create(node, vec![internal_topics::new_topic(topic, node)]).await {

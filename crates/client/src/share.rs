@@ -102,7 +102,8 @@ impl ShareConsumer {
     /// limits their number.
     ///
     /// # Errors
-    /// Those of [`ShareConsumer::next`].
+    /// - [`GroupError::Poll`]: records cannot be read. The next call tries again.
+    /// - [`GroupError::Group`]: the member cannot stay in the group. All later calls return the same error.
     pub async fn poll(&mut self, wait: Duration) -> Result<Vec<ShareRecord>, GroupError> {
         let Ok(first) = timeout(wait, self.next()).await else { return Ok(Vec::new()) };
         let mut records = vec![first?];
@@ -145,8 +146,8 @@ impl ShareConsumer {
     }
 
     /// Commits, releases all records that are not acknowledged, and leaves the group. Returns the results as
-    /// [`ShareConsumer::commit`] does. Waits for at most `timeout`; the rest goes on in the background, as long as the
-    /// runtime lives.
+    /// [`ShareConsumer::commit`] does. Waits for at most `timeout`.
+    /// Unfinished steps go on in the background, as long as the Tokio runtime runs.
     pub async fn close(mut self, timeout: Duration) -> Outcomes<TopicPartition, ()> {
         let deadline = Instant::now() + timeout;
         self.shared.close();

@@ -13,8 +13,8 @@ use wire::{ErrorCode, KafkaError};
 /// The largest number of topics that wait for their creation. Further callers wait for room.
 const WANTED_TOPICS_MAX: usize = 64;
 
-/// The handle to the thread `queues`. Its tasks must not block. They are dropped when the node stops, before its logs
-/// close.
+/// The handle to the thread `queues`, whose tasks must not block.
+/// A stopping node drops these tasks before closing its logs.
 pub struct Background {
     runtime: Handle,
     route: BrokerConnectOptions,

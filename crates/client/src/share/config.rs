@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-/// Settings of a [`ShareConsumer`](crate::ShareConsumer). A name in brackets is Kafka's name for the setting, where it
-/// differs.
+/// Settings of a [`ShareConsumer`](crate::ShareConsumer).
+/// Where Kafka has another name for a setting, the field's comment gives that name in parentheses.
 ///
 /// The first offset, the isolation level, the duration of locks and the limit of deliveries are configs of the group,
 /// which the brokers keep.
@@ -20,8 +20,8 @@ pub struct ShareConfig {
     /// (`share.acquire.mode=record_limit`, KIP-1206). The consumer then asks one leader after the other. Brokers before
     /// Kafka 4.2 still round up.
     pub strict_limit: bool,
-    /// The largest size of the records in a response, in bytes (`fetch.max.bytes`). A larger single batch is still
-    /// returned.
+    /// The largest size of the records in a response, in bytes (`fetch.max.bytes`).
+    /// A single batch that exceeds this size is still returned.
     pub max_bytes: i32,
     /// The longest time that a broker waits for records before it responds (`fetch.max.wait.ms`). Acknowledgements for
     /// that broker wait meanwhile.

@@ -35,8 +35,8 @@ pub enum Acknowledgement {
     Accept,
     /// The attempt has failed. The record is delivered again, unless it has reached `share.delivery.count.limit`.
     Release,
-    /// No attempt can succeed. The record is not delivered again, and becomes a dead letter if the group has a topic
-    /// for them.
+    /// The record cannot be processed, and is not delivered again.
+    /// The broker writes the record to the dead-letter topic if the group has one.
     Reject,
     /// The work goes on, and the lock starts anew (KIP-1222, from Kafka 4.2 on). Another acknowledgement must follow.
     Renew,

@@ -74,8 +74,8 @@ impl ClusterError {
     }
 
     /// Returns the error if the cluster with the metadata `image` uses features outside of `supported`, or ZooKeeper.
-    /// Its controllers would refuse the registration of this broker, without naming all of these features. The text has
-    /// a command that asks `controller` or a broker.
+    /// The cluster's controllers would refuse this broker without naming all unsupported features. The error's message
+    /// has a command for the operator, which is addressed to `controller` or to a broker.
     pub fn of_features(
         image: &Image,
         supported: &[FeatureRange],

@@ -85,7 +85,7 @@ impl Shard {
     /// result lacks the topics in which the group has no offsets.
     ///
     /// # Errors
-    /// GROUP_ID_NOT_FOUND; NON_EMPTY_GROUP.
+    /// GROUP_ID_NOT_FOUND if no share group has this name, and NON_EMPTY_GROUP if the group has members.
     pub fn begin_share_offsets_deletion(
         &mut self,
         step: &mut CoordinatorStep<'_>,

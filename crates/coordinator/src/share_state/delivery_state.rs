@@ -3,8 +3,8 @@
 use record::{LeaderEpoch, Offset};
 use wire::messages::read_share_group_state::StateBatch as EncodedBatch;
 
-/// The stored state of a record in a share group. The numbers are Kafka's. That a member holds a record is never
-/// stored.
+/// The stored state of a record in a share group. The numbers are Kafka's.
+/// The state Acquired is missing, because locks are never stored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(i8)]
 pub enum DeliveryState {

@@ -25,8 +25,7 @@ use crate::raw::{Connection, error_name, framed};
 pub struct GroupClient {
     pub connection: Connection,
     pub group: String,
-    /// The epoch and the partitions of each member, as its last response had them. Partitions are listed without their
-    /// topics.
+    /// The epoch and the partition numbers that each member got in its last heartbeat response.
     members: BTreeMap<String, (i32, Vec<i32>)>,
 }
 

@@ -21,8 +21,7 @@ const NO_OFFSETS: &str = "There is no offset information to delete.";
 /// The topics that a request names, each with its id or the reason why it is refused.
 type RequestedTopics = BTreeMap<Box<str>, Result<TopicId, ErrorCode>>;
 
-/// Deletes the group's offsets in the named topics. Responds with one result for each topic, however often the request
-/// names it.
+/// Deletes a share group's offsets in the requested topics. Responds with one result for each distinct topic.
 pub fn handle(call: &Call<'_>, request: DeleteShareGroupOffsetsRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let checked = super::check_access(call, Operation::Delete, request.group_id)
         .and_then(|()| super::check_entry_count(call, request.topics.len()))

@@ -19,8 +19,7 @@ use crate::handlers::groups::{self, PerGroupResults};
 /// The name of the only assignor for share groups.
 const ASSIGNOR: &str = "simple";
 
-/// Describes share groups and their members. Responds with one result for each group, however often the request names
-/// it.
+/// Describes share groups and their members. Responds with one result for each distinct group in the request.
 pub fn handle(call: &Call<'_>, request: ShareGroupDescribeRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let describe = |group: &str| match super::check_access(call, Operation::Describe, group) {
         Ok(()) => groups::coordinator(call, group)?.read(|shard| shard.describe_share_group(group)),

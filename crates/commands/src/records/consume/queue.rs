@@ -46,8 +46,8 @@ struct QueueWorker<'a> {
     warnings: Vec<String>,
 }
 
-/// Takes records as a member of the share group `name` until all are finished, the largest number of records, or a
-/// signal.
+/// Takes records as a member of the share group `name`.
+/// Stops when all records are finished, after `--max` records, or on a signal.
 pub async fn run(
     args: &ConsumeArgs,
     name: &str,

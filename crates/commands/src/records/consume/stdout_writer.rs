@@ -56,8 +56,8 @@ impl StdoutWriter {
         StdoutWriter { formatted: Vec::with_capacity(BUFFER_BYTES), writer, progress }
     }
 
-    /// Writes all formatted lines to stdout and waits until that is done. If the call is cancelled, the writing goes
-    /// on.
+    /// Writes all formatted lines to stdout, and waits until they are written.
+    /// Cancelling the call does not stop the write.
     pub async fn flush(&mut self) -> Result<(), CommandError> {
         if self.formatted.is_empty() {
             return Ok(());

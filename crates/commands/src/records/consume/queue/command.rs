@@ -138,8 +138,8 @@ impl<'a> RecordCommand<'a> {
     }
 }
 
-/// Returns a file in memory with `bytes`. Unlike a pipe, it gives the command its whole input even if the worker is
-/// killed.
+/// Returns a file in memory with `bytes`, for the standard input of the command.
+/// Unlike a pipe, the file keeps the whole input even if the worker is killed.
 fn in_memory(bytes: &[u8]) -> io::Result<OwnedFd> {
     let file = memfd_create("record", MemfdFlags::CLOEXEC)?;
     let mut written = 0;
