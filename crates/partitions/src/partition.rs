@@ -70,6 +70,8 @@ pub struct Partition {
     replication: OnceLock<Box<ReplicationState>>,
     /// `true` if the replicas that a reassignment adds don't count for `min.insync.replicas`.
     exempts_adding: AtomicBool,
+    /// `true` while a reassignment adds the replica of this node, and the replica is not in sync.
+    is_being_added: AtomicBool,
     /// The queue of partitions whose in-sync set should change.
     alterations: IsrChangeQueue<Partition>,
     settings: ArcSwap<TopicSettings>,
@@ -142,6 +144,7 @@ impl Partition {
             leadership: SharedLeadership::default(),
             replication: OnceLock::new(),
             exempts_adding: AtomicBool::new(false),
+            is_being_added: AtomicBool::new(false),
             alterations,
             settings: ArcSwap::new(settings),
             reader: log.reader(),

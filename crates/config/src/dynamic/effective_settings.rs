@@ -16,7 +16,7 @@ use crate::settings::Config;
 use crate::settings::connection_limits::{self, ConnectionLimits};
 use crate::settings::group_coordinator::GroupCoordinatorConfig;
 use crate::settings::log_cleaner::{self, CleanerConfig};
-use crate::settings::replication::{FOLLOWER_RATE, LEADER_RATE, ThrottledRates};
+use crate::settings::replication::{FOLLOWER_RATE, LEADER_RATE, REASSIGNMENT_RATE, ThrottledRates};
 use crate::settings::topic::TopicConfig;
 
 /// Returns the settings for topics without own values: `defaults` changed by the stored broker configs `pairs`, such as
@@ -61,7 +61,11 @@ pub fn throttled_rates(at_startup: ThrottledRates, image: &Image, broker: Broker
     let stored = |name| own.and_then(|own| own.value(name)).or_else(|| image.default_broker_configs().value(name));
     // Only valid values are stored.
     let rate = |name, at_startup| stored(name).and_then(|value| value.trim().parse().ok()).unwrap_or(at_startup);
-    ThrottledRates { leader: rate(LEADER_RATE, at_startup.leader), follower: rate(FOLLOWER_RATE, at_startup.follower) }
+    ThrottledRates {
+        leader: rate(LEADER_RATE, at_startup.leader),
+        follower: rate(FOLLOWER_RATE, at_startup.follower),
+        reassignment: rate(REASSIGNMENT_RATE, at_startup.reassignment),
+    }
 }
 
 /// Returns the settings of the log cleaner that apply now: `at_startup`, changed by the stored configs of all brokers,

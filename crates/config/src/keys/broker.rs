@@ -36,7 +36,7 @@ use crate::definition::key_support_level::{ConfigKeySupport, ConfigValueRejectio
 use crate::definition::unsupported_reasons::{ONE_LOGIN_SIZE, UNKNOWN_SASL, UNKNOWN_SSL};
 use crate::definition::validator::ConfigType;
 use crate::settings::Config;
-use crate::settings::replication::{FOLLOWER_RATE, LEADER_RATE};
+use crate::settings::replication::{FOLLOWER_RATE, LEADER_RATE, REASSIGNMENT_RATE};
 use crate::settings::topic::TopicConfig;
 use crate::settings::{connection_limits, cordoned_log_dirs, log_cleaner};
 
@@ -79,8 +79,14 @@ pub const DEAD_LETTER_KEYS: &[&str] =
 
 /// The keys that Ottla obeys not only at startup, but also at run time. Those of the group coordinator, of dead
 /// letters, of the log cleaner and of connections, and those that set defaults of topics, are not in this list.
-const OBEYED_AT_RUN_TIME: &[&str] =
-    &[cordoned_log_dirs::KEY, LEADER_RATE, FOLLOWER_RATE, ottla_only::SCRUB_INTERVAL, AlterConfigs::AUTO_MIN_IN_SYNC];
+const OBEYED_AT_RUN_TIME: &[&str] = &[
+    cordoned_log_dirs::KEY,
+    LEADER_RATE,
+    FOLLOWER_RATE,
+    REASSIGNMENT_RATE,
+    ottla_only::SCRUB_INTERVAL,
+    AlterConfigs::AUTO_MIN_IN_SYNC,
+];
 
 /// The name of the configuration key for the time after which a log forgets an inactive idempotent producer. Topics
 /// have no key for it.

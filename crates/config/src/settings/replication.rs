@@ -14,6 +14,8 @@ use crate::error::InvalidConfigValue;
 pub(crate) const LEADER_RATE: &str = "leader.replication.throttled.rate";
 /// The name of the configuration key for the rate at which throttled replicas on a broker fetch.
 pub(crate) const FOLLOWER_RATE: &str = "follower.replication.throttled.rate";
+/// The name of the configuration key for the rate at which a broker copies the replicas that reassignments add to it.
+pub(crate) const REASSIGNMENT_RATE: &str = "ottla.reassignment.bytes.per.second";
 
 /// The settings of replication between brokers.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -53,13 +55,16 @@ pub struct ReplicationConfig {
 }
 
 /// The largest numbers of bytes per second that this broker copies for throttled replicas; `i64::MAX` for no limit.
-/// Tools set them for the time of a reassignment.
+/// Kafka's tools set `leader` and `follower` for the time of a reassignment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ThrottledRates {
     /// The limit on the bytes that leaders on this broker send (`leader.replication.throttled.rate`).
     pub leader: u64,
     /// The limit on the bytes that followers on this broker fetch (`follower.replication.throttled.rate`).
     pub follower: u64,
+    /// The limit on the bytes that this broker fetches for other replicas that are being added to it
+    /// (`ottla.reassignment.bytes.per.second`); 0 for no limit.
+    pub reassignment: u64,
 }
 
 /// The replicas of one topic that are copied at a limited rate.
@@ -98,7 +103,7 @@ impl Default for ReplicationConfig {
 impl Default for ThrottledRates {
     fn default() -> ThrottledRates {
         let no_limit = i64::MAX.unsigned_abs();
-        ThrottledRates { leader: no_limit, follower: no_limit }
+        ThrottledRates { leader: no_limit, follower: no_limit, reassignment: 50 << 20 }
     }
 }
 

@@ -332,6 +332,11 @@ impl Partition {
         self.settings.load().topic.throttled_followers.contains(self.index, this)
     }
 
+    /// Returns whether a reassignment adds this replica, and the replica is not in sync yet.
+    pub fn is_being_added(&self) -> bool {
+        self.is_being_added.load(Ordering::Relaxed)
+    }
+
     /// Returns the number of times that records were removed from the end of this log. A copy in another log directory
     /// is useless after that.
     pub fn truncations(&self) -> u64 {

@@ -28,6 +28,8 @@ impl Partition {
         if before == next && !is_replicated {
             return;
         }
+        let is_being_added = assignment.adding_replicas().contains(&this) && !assignment.isr.contains(&this);
+        self.is_being_added.store(is_being_added, Ordering::Relaxed);
         let apply = |log: Option<&Log>| {
             if is_replicated {
                 self.replicate(log, next, assignment, this, now);

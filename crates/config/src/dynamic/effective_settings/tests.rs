@@ -32,7 +32,7 @@ fn the_rates_of_throttled_replicas_are_those_of_the_broker_or_of_all() {
     let mut image = Image::default();
     let mut rates = |resource, name: &str, value: Option<&str>| {
         image.apply(&ConfigRecord::new(&resource, name, value.map(Into::into)).into()).unwrap();
-        let ThrottledRates { leader, follower } = throttled_rates(ThrottledRates::default(), &image, this);
+        let ThrottledRates { leader, follower, .. } = throttled_rates(ThrottledRates::default(), &image, this);
         (leader, follower)
     };
     let none = i64::MAX.unsigned_abs();

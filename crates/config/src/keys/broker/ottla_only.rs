@@ -7,6 +7,7 @@ use crate::definition::key::{ConfigKey, ConfigUpdateMode, flag, long, text};
 use crate::definition::value_parsers::{millis, number, put};
 use crate::error::InvalidConfigValue;
 use crate::settings::Config;
+use crate::settings::replication::REASSIGNMENT_RATE;
 
 /// The name of the configuration key for the time in which each old segment is checked once.
 pub const SCRUB_INTERVAL: &str = "ottla.scrub.interval.ms";
@@ -51,6 +52,16 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         .doc(
             "The time for which small Produce requests gather, so that one round of replication or one sync covers \
              many. It applies only to a producer that sends ahead and lingers at least twice as long. 0 turns this off.",
+        ),
+    long(REASSIGNMENT_RATE)
+        .default("52428800")
+        .at_least(0)
+        .scope(ConfigUpdateMode::ClusterWide)
+        .internal()
+        .obeyed(|c: &mut Config, v| put(&mut c.replication.rates.reassignment, number(v)))
+        .doc(
+            "The number of bytes per second that a broker copies for all replicas that are being added to it, on top of \
+             what producers write to them meanwhile. Replicas with a throttle of Kafka obey only that. 0 turns this off.",
         ),
     long(SCRUB_INTERVAL)
         .default("1209600000")
