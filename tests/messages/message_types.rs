@@ -280,6 +280,8 @@ pub const MESSAGE_TYPES: &[MessageType] = subjects! { with_oracle {
     node_state::NodeStateResponse
     quorum_messages::QuorumMessagesRequest
     quorum_messages::QuorumMessagesResponse
+    find_first_records::FindFirstRecordsRequest
+    find_first_records::FindFirstRecordsResponse
     report_logs::ReportLogsRequest
     report_logs::ReportLogsResponse
     streams_group_describe::StreamsGroupDescribeRequest

@@ -96,6 +96,8 @@ pub struct Config {
     pub slow_disk: Duration,
     /// The time for which the requests of a producer that lingers may gather (`ottla.produce.gather.ms`).
     pub gathering_time: Duration,
+    /// The largest number of pairs of a group and a topic with metrics of lag (`ottla.metrics.lag.max.series`).
+    pub lag_series_max: usize,
     /// The settings of replication between brokers.
     pub replication: ReplicationConfig,
     /// The settings of the group coordinator and of its topic `__consumer_offsets`.
@@ -166,6 +168,7 @@ impl Default for Config {
             scrub_interval: Duration::from_secs(14 * 24 * 60 * 60),
             slow_disk: Duration::from_millis(20),
             gathering_time: Duration::from_millis(2),
+            lag_series_max: 2000,
             replication: ReplicationConfig::default(),
             groups: GroupCoordinatorConfig::default(),
             transactions: TransactionCoordinatorConfig::default(),

@@ -3,6 +3,7 @@
 //! Only [`Shard::replay`] changes offsets, with records of type [`Record::OffsetCommit`]. Those of a transaction are
 //! pending until it is committed.
 
+mod all_offsets;
 mod commit;
 mod delete;
 mod expiry;

@@ -106,6 +106,7 @@ api_keys! { OWN_DEFINITIONS:
     20005 NODE_CERTIFICATE "NodeCertificate" 0..=0 0;
     20006 CHECK_ACCESS "CheckAccess" 0..=0 0;
     20007 REPORT_LOGS "ReportLogs" 0..=0 0;
+    20018 FIND_FIRST_RECORDS "FindFirstRecords" 0..=0 0;
 }
 
 api_keys! { DEFINITIONS:

@@ -86,6 +86,11 @@ structs! {
     check_access::CheckAccessResponse<'static> { error_code, error_message, decisions }
     check_access::AccessDecision<'static> { is_allowed, reason }
 
+    find_first_records::FindFirstRecordsRequest<'static> { searches }
+    find_first_records::FirstRecordSearch { topic_id, partition_index, offset }
+    find_first_records::FindFirstRecordsResponse<'static> { error_code, results }
+    find_first_records::FirstRecordResult { error_code, offset, timestamp, is_stable }
+
     report_logs::ReportLogsRequest<'static> { broker_id, broker_epoch, logs }
     report_logs::ReportedLog<'static> {
         topic_id, partition_index, leader_epoch, log_start_offset, log_end_offset, high_watermark, epochs, is_intact,

@@ -44,6 +44,15 @@ pub const KEYS: &[ConfigKey<Config>] = &[
         "Gives a new topic with three or more replicas min.insync.replicas=2 as its own config, unless somebody has set \
          that key for the topic or for the brokers. Setting min.insync.replicas=1 for all brokers at run time turns this off.",
     ),
+    long("ottla.metrics.lag.max.series")
+        .default("2000")
+        .between(0, 1_000_000)
+        .internal()
+        .obeyed(|c: &mut Config, v| put(&mut c.lag_series_max, number(v)))
+        .doc(
+            "The largest number of pairs of a group and a topic whose lag the metrics of this node show. Those with the \
+             worst lag are kept. 0 turns the metrics of lag off.",
+        ),
     long("ottla.produce.gather.ms")
         .default("2")
         .between(0, 1000)
