@@ -4,7 +4,7 @@ mod compaction;
 mod delete_records;
 pub mod kafka_dump_log;
 pub mod kafka_logs;
-mod log_dirs;
+pub mod log_dirs;
 mod retention;
 mod scrubber;
 mod slow_disk;

@@ -124,11 +124,12 @@ fn nullable_from<T: Generate>(nullable: i16, random: &mut Random, version: i16) 
 
 /// Implements [`Generate`] for structs. `field >= n` is nullable from version n on. Every field must be listed, so a
 /// new field of a message causes a compile error here.
+/// After a `;` come the extensions of Ottla with their defaults, because `kafka-protocol` lacks them.
 macro_rules! structs {
-    ($($name:ty { $($field:ident $(>= $nullable:literal)?),* $(,)? })*) => {$(
+    ($($name:ty { $($field:ident $(>= $nullable:literal)?),* $(,)? $(; $($own:ident = $value:expr),+)? })*) => {$(
         impl Generate for $name {
             fn generate(random: &mut Random, version: i16) -> Self {
-                Self { $($field: structs!(@field random version $($nullable)?)),* }
+                Self { $($field: structs!(@field random version $($nullable)?),)* $($($own: $value,)+)? }
             }
         }
     )*};

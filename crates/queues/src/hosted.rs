@@ -6,12 +6,14 @@
 //!
 //! - `acquisition` reads batch headers and acquires records for a fetch.
 //! - `state_reads` loads the stored state, and reads it again to notice that the group's offsets were reset.
+//! - `lost_records` corrects a stored state after the log has lost its tail.
 //! - `state_writes` applies acknowledgements, and stores all changes.
 //! - `giving_up` has dead letters written.
 //! - `reports` returns the figures for metrics.
 
 mod acquisition;
 mod giving_up;
+mod lost_records;
 mod reports;
 mod state;
 mod state_reads;
@@ -23,18 +25,18 @@ use std::time::Duration;
 
 use coordinator::share_state::SharePartitionKey;
 use metadata::Image;
-use partitions::partition::{LeadershipTenure, Partition, ReadUpperBound};
-use record::LeaderEpoch;
+use partitions::partition::{LeadershipTenure, OffsetWaiterId, Partition, ReadUpperBound};
+use record::{LeaderEpoch, Offset};
 use share::{GroupSettings, SharePartition};
 use storage::LogPosition;
 use tokio::sync::OwnedSemaphorePermit;
 use wire::{ErrorCode, KafkaError};
 
 use crate::context::QueuesContext;
-use crate::waiting::{Fetcher, WaitingFetchers, lock};
+use crate::waiting::{Fetcher, LogStartListener, WaitingFetchers, lock};
 pub use acquisition::{AcquiredRecords, ColdListing, PartitionAttempt, PartitionLimits};
 pub use reports::{SharePartitionReport, report};
-use state::HostedState;
+use state::{HostedState, KeptLocks};
 pub use state_writes::PendingAcknowledgements;
 
 /// The longest sleep of a timer. A later deadline takes several.
@@ -124,6 +126,20 @@ impl HostedSharePartition {
         self.update(|state| state.closed.is_some())
     }
 
+    /// Returns whether the share partition is closed, and has no locks for a successor.
+    pub fn is_obsolete(self: &Arc<Self>) -> bool {
+        let now = self.context.clock.monotonic();
+        self.update(|state| {
+            state.closed.is_some() && state.kept_locks.as_ref().is_none_or(|kept| kept.locks.end() <= now)
+        })
+    }
+
+    /// Takes over the locks of the closed share partition whose log has moved to another log directory.
+    pub fn succeed(self: &Arc<Self>, earlier: &HostedSharePartition) {
+        let kept = lock(&earlier.state).kept_locks.take();
+        lock(&self.state).kept_locks = kept.filter(|kept| kept.leader_epoch == self.leader_epoch);
+    }
+
     /// Drops the state without a further write.
     pub fn close(self: &Arc<Self>) {
         self.update(|state| self.close_with(state, ErrorCode::NOT_LEADER_OR_FOLLOWER.into()));
@@ -187,18 +203,27 @@ impl HostedSharePartition {
 
     /// Calls one waiting fetcher if it would get records now. If it lacks only records in the log, has the log call it.
     fn call_fetcher(&self, state: &mut HostedState) {
-        let Some(records) = &state.records else { return };
+        let Some(records) = &mut state.records else { return };
+        if records.next_offset().is_none() && self.waiting.begin_watching_start() {
+            // Retention may free records at the limit of locks. No append passes this offset.
+            state.start_watch =
+                self.watch(Offset(i64::MAX), Arc::new(LogStartListener(Arc::clone(&self.waiting))).into());
+            records.follow_log_start(self.partition.log_start_offset());
+        }
         let Some(next) = records.next_offset() else { return };
         let mut end = self.read_end(records).offset;
         if next >= end && self.waiting.begin_watching() {
-            let listener = Waker::from(Arc::clone(&self.waiting));
-            let waiters = self.partition.waiters(ReadUpperBound::HighWatermark);
-            state.log_watch = waiters.map(|waiters| waiters.register_listener(end, listener));
+            state.log_watch = self.watch(end, Arc::clone(&self.waiting).into());
             end = self.read_end(records).offset;
         }
         if next < end {
             self.waiting.call_next();
         }
+    }
+
+    /// Has the log wake `listener` once, when its high watermark passes `beyond` or its start moves.
+    fn watch(&self, beyond: Offset, listener: Waker) -> Option<OffsetWaiterId> {
+        self.partition.waiters(ReadUpperBound::HighWatermark).map(|waiters| waiters.register_listener(beyond, listener))
     }
 
     /// Returns the position up to which the group reads the log.
@@ -222,10 +247,14 @@ impl HostedSharePartition {
             return;
         }
         state.closed = Some(error);
+        if let Some(records) = state.records.as_ref().filter(|_| self.partition.is_retired()) {
+            let (state_epoch, leader_epoch) = (state.state_epoch, self.partition.leader_epoch());
+            state.kept_locks = Some(KeptLocks { locks: records.locks(), state_epoch, leader_epoch });
+        }
         state.drop_records();
         state.timer.take().inspect(|(_, timer)| timer.abort());
-        if let Some((waiters, watch)) = self.partition.waiters(ReadUpperBound::HighWatermark).zip(state.log_watch) {
-            waiters.withdraw(watch);
+        if let Some(waiters) = self.partition.waiters(ReadUpperBound::HighWatermark) {
+            state.log_watch.into_iter().chain(state.start_watch).for_each(|watch| waiters.withdraw(watch));
         }
         state.unadmitted.drain(..).filter_map(|fetcher| fetcher.upgrade()).for_each(|fetcher| fetcher.admit());
         while self.waiting.call_next() {}

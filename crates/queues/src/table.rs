@@ -111,6 +111,7 @@ impl SharePartitionTable {
         let permit = Arc::clone(&self.loads).try_acquire_owned().map_err(|_| ErrorCode::NOT_LEADER_OR_FOLLOWER)?;
         let key = SharePartitionKey { group: Arc::clone(group), topic: id.topic, partition: id.index };
         let hosted = HostedSharePartition::new(key, topic_name, partition, &self.context, permit);
+        known.inspect(|earlier| hosted.succeed(earlier));
         if !enter(&hosted) {
             return Err(ErrorCode::NOT_LEADER_OR_FOLLOWER.into());
         }
@@ -122,7 +123,7 @@ impl SharePartitionTable {
     pub fn follow(&self, image: &Image) {
         for hosted in self.all() {
             hosted.follow(image);
-            self.remove_if_closed(&hosted);
+            self.remove_if_obsolete(&hosted);
         }
     }
 
@@ -131,8 +132,8 @@ impl SharePartitionTable {
         by_group.values().flat_map(HashMap::values).for_each(HostedSharePartition::close);
     }
 
-    fn remove_if_closed(&self, hosted: &Arc<HostedSharePartition>) {
-        if !hosted.is_closed() {
+    fn remove_if_obsolete(&self, hosted: &Arc<HostedSharePartition>) {
+        if !hosted.is_obsolete() {
             return;
         }
         let SharePartitionKey { group, topic, partition } = &hosted.key;
@@ -151,7 +152,7 @@ impl SharePartitionTable {
 impl Drop for Attachment {
     fn drop(&mut self) {
         self.hosted.detach(&self.fetcher);
-        self.table.remove_if_closed(&self.hosted);
+        self.table.remove_if_obsolete(&self.hosted);
     }
 }
 
@@ -161,7 +162,7 @@ async fn sweep(table: Weak<SharePartitionTable>) {
         tokio::time::sleep(SWEEP_INTERVAL).await;
         let Some(table) = table.upgrade() else { return };
         for hosted in table.all() {
-            table.remove_if_closed(&hosted);
+            table.remove_if_obsolete(&hosted);
             hosted.check_if_idle();
         }
     }

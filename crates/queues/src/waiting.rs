@@ -46,7 +46,12 @@ struct FetcherQueue {
     fetchers: VecDeque<Weak<Fetcher>>,
     /// `true` while the log will report its next records.
     is_watching: bool,
+    /// `true` while the log will report the next move of its start offset.
+    is_watching_start: bool,
 }
+
+/// Calls one of the waiting fetchers when the log start offset has moved.
+pub struct LogStartListener(pub Arc<WaitingFetchers>);
 
 impl FetchSignal {
     /// Accepts calls from now on. A fetch does this before each attempt, so it misses no change.
@@ -137,6 +142,12 @@ impl WaitingFetchers {
         let mut queue = lock(&self.0);
         !queue.fetchers.is_empty() && !std::mem::replace(&mut queue.is_watching, true)
     }
+
+    /// Returns `true` if the caller must register a [`LogStartListener`], because fetchers wait and there is none.
+    pub fn begin_watching_start(&self) -> bool {
+        let mut queue = lock(&self.0);
+        !queue.fetchers.is_empty() && !std::mem::replace(&mut queue.is_watching_start, true)
+    }
 }
 
 /// The log has grown.
@@ -144,6 +155,13 @@ impl std::task::Wake for WaitingFetchers {
     fn wake(self: Arc<Self>) {
         lock(&self.0).is_watching = false;
         self.call_next();
+    }
+}
+
+impl std::task::Wake for LogStartListener {
+    fn wake(self: Arc<Self>) {
+        lock(&self.0.0).is_watching_start = false;
+        self.0.call_next();
     }
 }
 

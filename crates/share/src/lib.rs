@@ -22,8 +22,8 @@ mod settings;
 pub use acknowledgement::{AcknowledgeError, AcknowledgeType, Acknowledgements};
 pub use group_settings::{DeadLetterSettings, GroupSettings, OffsetReset};
 pub use partition::{
-    AcquireLimits, Acquired, AcquiredRange, DeliveryTotals, GiveUpCause, GivenUpRange, LogBatch, LogExcerpt, Now,
-    RecordCounts, SharePartition, StateVersion, StateWrite, StateWriteId,
+    AcquireLimits, Acquired, AcquiredRange, DeliveryTotals, GiveUpCause, GivenUpRange, Locks, LogBatch, LogExcerpt,
+    Now, RecordCounts, SharePartition, StateVersion, StateWrite, StateWriteId,
 };
 pub use sessions::{FINAL_EPOCH, INITIAL_EPOCH, SessionError, ShareSessions};
 pub use settings::Settings;

@@ -16,6 +16,7 @@
 mod acquisition;
 mod completion;
 mod delivery_delay;
+mod locks;
 mod log_excerpt;
 mod runs;
 mod selection;
@@ -30,6 +31,7 @@ use record::Offset;
 use crate::group_settings::GroupSettings;
 use delivery_delay::DeliveryDelay;
 pub use delivery_delay::Now;
+pub use locks::Locks;
 pub use log_excerpt::{LogBatch, LogExcerpt};
 pub use runs::{GiveUpCause, RecordCounts};
 use runs::{Run, RunState, UnfinishedRuns};

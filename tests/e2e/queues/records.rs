@@ -20,6 +20,7 @@ use crate::operations::http::{address_in, observed, scrape};
 use crate::operations::page_cache::evict;
 use crate::raw::Connection;
 use crate::replication::Nodes;
+use crate::storage::log_dirs;
 use crate::tools::output_of;
 use crate::transactions::writer::Writer;
 use worker::*;
@@ -223,6 +224,67 @@ fn aborted_and_deleted_records_are_passed_over() {
     assert_eq!(worker.fetch(&[]), [(5006, 5007, 1)]);
     assert_eq!(worker.acknowledge(&[(5000, 5003, RELEASE), (5006, 5007, ACCEPT)]), ErrorCode::NONE);
     assert_eq!(jobs.stored(&broker), (5008, 0));
+}
+
+#[test]
+fn deleted_records_free_a_worker_that_waits_at_the_limit_of_locks() {
+    let (broker, http) = start(&["group.share.partition.max.record.locks=100"]);
+    let jobs = Jobs::create(&broker);
+    jobs.produce(&broker, &[100, 5]);
+    let (mut holding, mut waiting) = (jobs.worker(&broker), jobs.worker(&broker));
+    assert_eq!((holding.fetch(&[]), waiting.fetch(&[])), (vec![(0, 99, 1)], vec![]));
+    jobs.set(&broker, &[("share.record.lock.duration.ms", "60000")]);
+    assert_eq!(holding.acknowledge(&[(0, 99, RENEW)]), ErrorCode::NONE);
+    waiting.send_fetch(&[], |request| request.max_wait_ms = FOR_EVER);
+    await_parked(&http, 1);
+    Connection::open(&broker).delete_records(2, &jobs.topic, 0, 100).unwrap();
+    assert_eq!(waiting.receive().succeeded(), [(100, 104, 1)]);
+    assert_eq!(metric(&http, &jobs, "acquired_records"), Some(5.0));
+}
+
+#[test]
+fn new_records_at_the_offsets_of_lost_ones_are_delivered() {
+    for (accepted, expected) in [((0, 19), vec![(10, 21, 1)]), ((1, 19), vec![(0, 0, 1), (10, 21, 1)])] {
+        let mut broker = Broker::own(&ONE_SHARD);
+        let jobs = Jobs::create(&broker);
+        jobs.produce(&broker, &[10]);
+        let kept_bytes = broker.log_bytes(&jobs.topic, 0);
+        jobs.produce(&broker, &[10]);
+        let mut worker = jobs.worker(&broker);
+        assert_eq!(worker.fetch(&[]), [(0, 19, 1)]);
+        assert_eq!(worker.acknowledge(&[(accepted.0, accepted.1, ACCEPT)]), ErrorCode::NONE);
+
+        broker.kill();
+        let segment = broker.partition_dir(&jobs.topic, 0).join("00000000000000000000.log");
+        std::fs::File::options().write(true).open(segment).unwrap().set_len(kept_bytes).unwrap();
+        broker.start_again();
+        jobs.produce(&broker, &[12]);
+        let mut worker = jobs.worker(&broker);
+        assert_eq!(worker.await_records(), expected);
+        assert_eq!(worker.acknowledge(&[(10, 15, ACCEPT)]), ErrorCode::NONE);
+
+        // A start without a loss takes nothing back.
+        broker.kill();
+        broker.start_again();
+        assert_eq!(jobs.worker(&broker).await_records().last(), Some(&(16, 21, 1)));
+    }
+}
+
+#[test]
+fn locks_last_through_moves_between_log_directories() {
+    let broker = Broker::with_dirs(&["other"], &ONE_SHARD);
+    let jobs = Jobs::create(&broker);
+    jobs.produce(&broker, &[2, 1]);
+    let mut holding = jobs.worker(&broker);
+    assert_eq!(holding.fetch_with(&[], strictly(2)).succeeded(), [(0, 1, 1)]);
+    for dir in [broker.home().join("other"), broker.data_dir()] {
+        assert_eq!(log_dirs::alter(&mut Connection::open(&broker), &dir, &jobs.topic, 0), "NONE");
+        assert_eventually!(dir.join(format!("{}-0", jobs.topic)).exists(), "the log has not moved");
+    }
+    let mut other = jobs.worker(&broker);
+    let got = testkit::wait_for("records", || Some(other.fetch_with(&[], |_| ()).ranges).filter(|got| !got.is_empty()));
+    assert_eq!(got, [(2, 2, 1)]);
+    assert_eq!(holding.acknowledge(&[(0, 1, ACCEPT)]), ErrorCode::NONE);
 }
 
 #[test]

@@ -92,7 +92,7 @@ fn described(connection: &mut Connection, topic: &str) -> BTreeMap<String, (Stri
 }
 
 /// Sends AlterReplicaLogDirs to move a partition to `dir`, and returns Kafka's name of the error.
-fn alter(connection: &mut Connection, dir: &Path, topic: &str, partition: i32) -> String {
+pub fn alter(connection: &mut Connection, dir: &Path, topic: &str, partition: i32) -> String {
     let wanted = AlterReplicaLogDirTopic::default().with_name(topic_name(topic)).with_partitions(vec![partition]);
     let path = StrBytes::from_string(dir.display().to_string());
     let dir = AlterReplicaLogDir::default().with_path(path).with_topics(vec![wanted]);

@@ -68,14 +68,14 @@ structs! {
     read_share_group_state::ReadShareGroupStateResponse<'static> { results }
     read_share_group_state::ReadStateResult<'static> { topic_id, partitions }
     read_share_group_state::PartitionResult<'static> {
-        partition, error_code, error_message, state_epoch, start_offset, state_batches,
+        partition, error_code, error_message, state_epoch, start_offset, state_batches; log_epoch = -1
     }
     read_share_group_state::StateBatch { first_offset, last_offset, delivery_state, delivery_count }
 
     write_share_group_state::WriteShareGroupStateRequest<'static> { group_id, topics }
     write_share_group_state::WriteStateData<'static> { topic_id, partitions }
     write_share_group_state::PartitionData<'static> {
-        partition, state_epoch, leader_epoch, start_offset, delivery_complete_count, state_batches,
+        partition, state_epoch, leader_epoch, start_offset, delivery_complete_count, state_batches; log_epoch = -1
     }
     write_share_group_state::WriteShareGroupStateResponse<'static> { results }
     write_share_group_state::WriteStateResult<'static> { topic_id, partitions }

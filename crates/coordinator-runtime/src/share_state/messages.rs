@@ -72,6 +72,7 @@ async fn read(to: &BrokerConnections, broker: BrokerId, group_id: &str, all: &Op
         state_epoch: found.state_epoch,
         start: decode_start(found.start_offset),
         batches: found.state_batches.iter().filter_map(|batch| StateBatch::decode(&batch)).collect(),
+        log_epoch: LeaderEpoch(found.log_epoch),
     }))
 }
 
@@ -85,6 +86,7 @@ async fn write(to: &BrokerConnections, broker: BrokerId, group_id: &str, all: &O
             start_offset: encode_start(update.start),
             delivery_complete_count: update.delivery_complete_count,
             state_batches: update.batches.iter().map(StateBatch::encode).collect(),
+            log_epoch: update.log_epoch.0,
         })
     };
     let topics = by_topic(all, partition, |topic_id, partitions| write::WriteStateData { topic_id, partitions });

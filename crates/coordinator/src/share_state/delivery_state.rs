@@ -86,6 +86,9 @@ pub struct StoredState {
     pub start: Option<Offset>,
     /// The ranges from `start` on, ascending and without overlap. Offsets in no range are available.
     pub batches: Vec<StateBatch>,
+    /// The leader epoch of the partition at the last write. The state covers no record of a later epoch. It is -1 after
+    /// an initialization, and if the leader or the coordinator was Kafka.
+    pub log_epoch: LeaderEpoch,
 }
 
 /// A change of the stored state, which the leader of the partition writes.
@@ -103,6 +106,9 @@ pub struct StateUpdate {
     /// The ranges that have changed, in any order. Where ranges overlap with each other or with stored ones, the higher
     /// delivery count wins, then the higher state.
     pub batches: Vec<StateBatch>,
+    /// The present leader epoch of the partition; -1 if unknown. It is above `leader_epoch` if the epoch has risen
+    /// while the leader stayed.
+    pub log_epoch: LeaderEpoch,
 }
 
 /// The stored state of a share partition without its ranges, from which the lag is computed.

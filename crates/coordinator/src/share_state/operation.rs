@@ -45,7 +45,7 @@ impl StateOperation {
             StateOperation::Write(first) => first,
             other => return Some((other.clone(), 1)),
         };
-        let epochs = |update: &StateUpdate| (update.state_epoch, update.leader_epoch);
+        let epochs = |update: &StateUpdate| (update.state_epoch, update.leader_epoch, update.log_epoch);
         let following = operations.map_while(|operation| match operation {
             StateOperation::Write(next) if epochs(next) == epochs(first) => Some(next),
             _ => None,

@@ -21,6 +21,8 @@ pub(super) struct PartitionState {
     highest_leader_epoch: LeaderEpoch,
     /// The leader epoch in which the start offset has last changed.
     start_epoch: LeaderEpoch,
+    /// The leader epoch of the partition at the last write; -1 if unknown.
+    log_epoch: LeaderEpoch,
 }
 
 impl Default for PartitionState {
@@ -39,6 +41,7 @@ impl Default for PartitionState {
             highest_state_epoch: -1,
             highest_leader_epoch: LeaderEpoch::NONE,
             start_epoch: LeaderEpoch::NONE,
+            log_epoch: LeaderEpoch::NONE,
         }
     }
 }
@@ -52,7 +55,7 @@ impl PartitionState {
     /// Returns the state as a leader reads it.
     pub fn stored(&self) -> StoredState {
         let StateSummary { state_epoch, start, .. } = self.summary;
-        StoredState { state_epoch, start, batches: self.ranges.to_batches() }
+        StoredState { state_epoch, start, batches: self.ranges.to_batches(), log_epoch: self.log_epoch }
     }
 
     /// Returns the number of stored ranges.
@@ -84,7 +87,12 @@ impl PartitionState {
 
     /// Returns the update that stores a write. As in Kafka, only a read changes the stored leader epoch.
     pub fn update(&self, write: &StateUpdate) -> ShareUpdate {
-        let unchanged = ShareUpdate { batches: write.batches.clone(), ..self.unchanged() };
+        // A write that arrives late must not lower the log epoch, and one without an epoch may cover any record.
+        let log_epoch = match write.log_epoch {
+            LeaderEpoch::NONE => LeaderEpoch::NONE,
+            epoch => epoch.max(self.log_epoch),
+        };
+        let unchanged = ShareUpdate { batches: write.batches.clone(), log_epoch, ..self.unchanged() };
         // A write that was sent again can arrive after a later one. The ranges below the later start offset are gone,
         // so with the earlier one accepted records would be delivered again.
         let is_late =
@@ -99,8 +107,8 @@ impl PartitionState {
 
     fn unchanged(&self) -> ShareUpdate {
         let StateSummary { leader_epoch, start, delivery_complete_count, .. } = self.summary;
-        let snapshot_epoch = self.snapshot_epoch;
-        ShareUpdate { snapshot_epoch, leader_epoch, start, delivery_complete_count, batches: Vec::new() }
+        let (snapshot_epoch, log_epoch) = (self.snapshot_epoch, self.log_epoch);
+        ShareUpdate { snapshot_epoch, leader_epoch, start, delivery_complete_count, batches: Vec::new(), log_epoch }
     }
 
     /// Returns whether the next change is stored as a snapshot. A snapshot costs as much as it has ranges, so at least
@@ -118,6 +126,7 @@ impl PartitionState {
             // Without a start offset there is no lag.
             delivery_complete_count: if start.is_some() { 0 } else { -1 },
             batches: Vec::new(),
+            log_epoch: LeaderEpoch::NONE,
         };
         ShareSnapshot { state_epoch, created_at: now, written_at: now, content }
     }
@@ -154,6 +163,7 @@ impl PartitionState {
         self.set_start(update.start.or(self.summary.start), self.summary.leader_epoch);
         self.summary.delivery_complete_count = update.delivery_complete_count;
         self.ranges.merge(&update.batches, self.summary.start);
+        self.log_epoch = update.log_epoch;
         self.updates += 1;
     }
 

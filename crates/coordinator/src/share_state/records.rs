@@ -47,6 +47,8 @@ pub struct ShareUpdate {
     pub delivery_complete_count: i32,
     /// The ranges that have changed.
     pub batches: Vec<StateBatch>,
+    /// The leader epoch of the partition at the last write; -1 if unknown. Kafka ignores this tagged field.
+    pub log_epoch: LeaderEpoch,
 }
 
 #[derive(Clone, Debug, PartialEq, Message)]
@@ -67,6 +69,8 @@ struct ShareSnapshotSchema<'a> {
     create_timestamp: i64,
     write_timestamp: i64,
     state_batches: Array<'a, EncodedBatch>,
+    #[kafka(tag = 20000, default = -1)]
+    log_epoch: i32,
 }
 
 #[derive(Clone, Debug, PartialEq, Message)]
@@ -77,6 +81,8 @@ struct ShareUpdateSchema<'a> {
     #[kafka(tag = 0, default = -1)]
     delivery_complete_count: i32,
     state_batches: Array<'a, EncodedBatch>,
+    #[kafka(tag = 20000, default = -1)]
+    log_epoch: i32,
 }
 
 /// The types of records, with which their keys begin.
@@ -110,6 +116,7 @@ fn encode_snapshot(snapshot: &ShareSnapshot) -> Vec<u8> {
         create_timestamp: snapshot.created_at.0,
         write_timestamp: snapshot.written_at.0,
         state_batches: content.batches.iter().map(StateBatch::encode).collect(),
+        log_epoch: content.log_epoch.0,
     };
     flexible(0, &schema)
 }
@@ -121,6 +128,7 @@ fn encode_update(update: &ShareUpdate) -> Vec<u8> {
         start_offset: encode_start(update.start),
         delivery_complete_count: update.delivery_complete_count,
         state_batches: update.batches.iter().map(StateBatch::encode).collect(),
+        log_epoch: update.log_epoch.0,
     };
     flexible(0, &schema)
 }
@@ -141,10 +149,14 @@ fn decode_record(key: &[u8], bytes: Option<&[u8]>) -> Result<Option<ShareStateRe
 }
 
 fn decode_snapshot(schema: ShareSnapshotSchema<'_>) -> ShareSnapshot {
-    let ShareSnapshotSchema { snapshot_epoch, leader_epoch, start_offset, delivery_complete_count, .. } = schema;
-    let state_batches = schema.state_batches;
-    let content =
-        ShareUpdateSchema { snapshot_epoch, leader_epoch, start_offset, delivery_complete_count, state_batches };
+    let content = ShareUpdateSchema {
+        snapshot_epoch: schema.snapshot_epoch,
+        leader_epoch: schema.leader_epoch,
+        start_offset: schema.start_offset,
+        delivery_complete_count: schema.delivery_complete_count,
+        state_batches: schema.state_batches,
+        log_epoch: schema.log_epoch,
+    };
     ShareSnapshot {
         state_epoch: schema.state_epoch,
         created_at: Timestamp(schema.create_timestamp),
@@ -161,5 +173,6 @@ fn decode_update(schema: ShareUpdateSchema<'_>) -> ShareUpdate {
         delivery_complete_count: schema.delivery_complete_count,
         // Offsets in no range are available. So records in an unknown state are delivered again, and not lost.
         batches: schema.state_batches.iter().filter_map(|batch| StateBatch::decode(&batch)).collect(),
+        log_epoch: LeaderEpoch(schema.log_epoch),
     }
 }

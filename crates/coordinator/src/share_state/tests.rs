@@ -112,7 +112,27 @@ fn write((state_epoch, leader_epoch): (i32, i32), start: i64, batches: &[StateBa
         start: decode_start(start),
         delivery_complete_count: 3,
         batches: batches.to_vec(),
+        log_epoch: LeaderEpoch::NONE,
     })
+}
+
+fn stored(state_epoch: i32, start: Option<Offset>, batches: Vec<StateBatch>) -> StoredState {
+    StoredState { state_epoch, start, batches, log_epoch: LeaderEpoch::NONE }
+}
+
+#[test]
+fn the_log_epoch_outlasts_reads_and_late_writes_but_not_a_write_without_one() {
+    for updates_per_snapshot in [0, 500] {
+        let mut shard = given(updates_per_snapshot);
+        shard.run(0, StateOperation::Initialize { state_epoch: 1, start: Some(Offset(0)) }).unwrap();
+        for (leader_epoch, (written, expected)) in (1..).zip([(4, 4), (3, 4), (-1, -1)]) {
+            let StateOperation::Write(update) = write((1, -1), 5, &[]) else { unreachable!() };
+            shard.run(0, StateOperation::Write(StateUpdate { log_epoch: LeaderEpoch(written), ..update })).unwrap();
+            shard.read(0, leader_epoch).unwrap();
+            shard.restart();
+            assert_eq!(shard.read(0, leader_epoch).unwrap().log_epoch, LeaderEpoch(expected));
+        }
+    }
 }
 
 #[test]
@@ -123,7 +143,7 @@ fn the_records_are_those_of_apache_kafka_byte_for_byte() {
     shard.read(0, 5).unwrap();
     shard.run(0, write((3, 5), 10, &batches)).unwrap();
     shard.restart();
-    assert_eq!(shard.read(0, 5), Ok(StoredState { state_epoch: 3, start: Some(Offset(10)), batches: batches.into() }));
+    assert_eq!(shard.read(0, 5), Ok(stored(3, Some(Offset(10)), batches.into())));
     shard.run(0, StateOperation::Delete).unwrap();
     let bytes = |hex: &str| (0..hex.len() / 2).map(|at| u8::from_str_radix(&hex[2 * at..][..2], 16).unwrap()).collect();
     assert_eq!(
@@ -161,7 +181,7 @@ fn a_read_fences_earlier_leaders_also_at_the_next_coordinator() {
 
     shard.initialize(0, 5).unwrap();
     assert_eq!(shard.read(0, 1), Err(ErrorCode::FENCED_LEADER_EPOCH), "an initialization keeps the fence");
-    assert_eq!(shard.read(0, 2), Ok(StoredState { state_epoch: 5, start: None, batches: Vec::new() }));
+    assert_eq!(shard.read(0, 2), Ok(stored(5, None, Vec::new())));
 }
 
 #[test]
@@ -257,7 +277,7 @@ impl Model {
                 _ => batches.push(batch(offset, offset, state, count)),
             }
         }
-        StoredState { state_epoch: 1, start: self.0, batches }
+        stored(1, self.0, batches)
     }
 }
 

@@ -94,9 +94,16 @@ fn check_topology(topology: &Topology) -> Result<(), StreamsGroupError> {
     if topology.epoch < 0 {
         return Err(invalid_topology("The topology epoch must not be negative.".to_owned()));
     }
-    let mut ids = HashSet::new();
+    let (mut ids, mut inputs) = (HashSet::new(), HashSet::new());
     for subtopology in &topology.subtopologies {
-        let fault = if ids.insert(&subtopology.id) { fault_of(subtopology) } else { Some("occurs twice") };
+        // Kafka Streams gives a topic to one subtopology. More would let a small request multiply a topic's tasks.
+        let shares_input = subtopology.inputs().any(|topic| inputs.contains(topic));
+        inputs.extend(subtopology.inputs());
+        let fault = match (ids.insert(&subtopology.id), shares_input) {
+            (false, _) => Some("occurs twice"),
+            (true, true) => Some("reads a topic that another subtopology reads"),
+            (true, false) => fault_of(subtopology),
+        };
         if let Some(fault) = fault {
             return Err(invalid_topology(format!("Subtopology {} {fault}.", abbreviated(&subtopology.id))));
         }

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use net::wake::Wake;
 use partitions::partition::OffsetWaiterId;
-use record::Offset;
-use share::{DeliveryTotals, SharePartition, StateVersion};
+use record::{LeaderEpoch, Offset};
+use share::{DeliveryTotals, Locks, SharePartition, StateVersion};
 use storage::LogPosition;
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::task::AbortHandle;
@@ -44,8 +44,19 @@ pub struct HostedState {
     pub timer: Option<(Duration, AbortHandle)>,
     /// The latest registration with the log, which may have fired.
     pub log_watch: Option<OffsetWaiterId>,
+    /// The latest registration for a move of the log start offset, which may have fired.
+    pub start_watch: Option<OffsetWaiterId>,
+    /// The locks that wait for the next load, after the log has moved to another log directory.
+    pub kept_locks: Option<KeptLocks>,
     /// The position and the end offset of the last batch that was sent. The next fetch mostly begins in it or after it.
     pub last_sent: Option<(LogPosition, Offset)>,
+}
+
+/// The locks of a share partition whose log was closed, with the epochs in which they hold.
+pub struct KeptLocks {
+    pub locks: Locks,
+    pub state_epoch: i32,
+    pub leader_epoch: LeaderEpoch,
 }
 
 /// The tasks of which a share partition has at most one at a time.

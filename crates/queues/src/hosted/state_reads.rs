@@ -7,7 +7,6 @@
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use coordinator::share_state::{StateUpdate, StoredState};
 use partitions::error_codes::read_failure;
 use partitions::partition::ReadUpperBound;
 use record::{Offset, Timestamp};
@@ -15,6 +14,7 @@ use share::{GroupSettings, OffsetReset, SharePartition, StateVersion};
 use wire::{ErrorCode, KafkaError};
 
 use super::HostedSharePartition;
+use super::lost_records::ReadState;
 use super::state::HostedState;
 use crate::waiting::Fetcher;
 
@@ -28,19 +28,6 @@ struct BegunRead {
     /// The version of the records, if all their changes were stored.
     stored_version: Option<StateVersion>,
     fetchers: Vec<Weak<Fetcher>>,
-}
-
-/// A stored state with a start offset.
-struct ReadState {
-    stored: StoredState,
-    start: Offset,
-}
-
-impl ReadState {
-    /// Returns the offset after the last one of which the state says anything.
-    fn end(&self) -> Offset {
-        self.stored.batches.iter().map(|batch| Offset(batch.last.0.saturating_add(1))).fold(self.start, Offset::max)
-    }
 }
 
 impl HostedSharePartition {
@@ -72,18 +59,10 @@ impl HostedSharePartition {
     async fn read_with_start(&self) -> Result<ReadState, KafkaError> {
         let stored = self.context.state.read(&self.key, self.leader_epoch).await?;
         if let Some(start) = stored.start {
-            return Ok(ReadState { stored, start });
+            return self.without_lost_records(ReadState { stored, start }).await;
         }
         let start = self.first_offset().await?;
-        let (state_epoch, leader_epoch) = (stored.state_epoch, self.leader_epoch);
-        let update = StateUpdate {
-            state_epoch,
-            leader_epoch,
-            start: Some(start),
-            delivery_complete_count: 0,
-            batches: Vec::new(),
-        };
-        self.context.state.write(&self.key, update).await?;
+        self.context.state.write(&self.key, self.empty_update(stored.state_epoch, start)).await?;
         Ok(ReadState { stored, start })
     }
 
@@ -143,19 +122,21 @@ impl HostedSharePartition {
             tracing::info!(share_partition = %self.key, start = start.0, "the offsets of a share group were reset");
         }
         let log_end = self.partition.reader().end().offset;
-        if read.end() > log_end {
+        if *start > log_end {
             tracing::warn!(
                 share_partition = %self.key,
                 start = start.0,
-                state_end = read.end().0,
                 log_end = log_end.0,
-                "the state of a share group reaches beyond the end of the log, so it skips new records there; \
+                "a share group starts beyond the end of the log, so it skips the new records up to there; \
                  `ottla group reset` changes that"
             );
         }
         state.drop_records();
         let mut records = SharePartition::load(*start, &stored.batches, self.present_settings());
         records.totals = state.earlier_totals;
+        if let Some(kept) = state.kept_locks.take().filter(|kept| kept.state_epoch == stored.state_epoch) {
+            records.restore_locks(kept.locks);
+        }
         (state.records, state.state_epoch) = (Some(records), stored.state_epoch);
     }
 
@@ -175,21 +156,5 @@ impl HostedSharePartition {
             }
         }
         self.close_if_unused(state);
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use coordinator::share_state::{DeliveryState, StateBatch};
-
-    use super::*;
-
-    #[test]
-    fn finished_records_behind_the_start_count_for_the_end_of_a_state() {
-        let (start, state) = (Offset(3), DeliveryState::Acknowledged);
-        let end =
-            |batches| ReadState { stored: StoredState { state_epoch: 1, start: Some(start), batches }, start }.end();
-        assert_eq!(end(Vec::new()), start);
-        assert_eq!(end(vec![StateBatch { first: Offset(4), last: Offset(19), state, delivery_count: 1 }]), Offset(20));
     }
 }

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use coordinator::share_state::StateUpdate;
 use net::wake::Wake;
+use record::Offset;
 use share::{Acknowledgements, StateVersion, StateWrite, StateWriteId};
 use wire::{ErrorCode, KafkaError};
 
@@ -66,6 +67,18 @@ impl HostedSharePartition {
         })
     }
 
+    /// Returns a write that stores only `start`.
+    pub(super) fn empty_update(&self, state_epoch: i32, start: Offset) -> StateUpdate {
+        StateUpdate {
+            state_epoch,
+            leader_epoch: self.leader_epoch,
+            start: Some(start),
+            delivery_complete_count: 0,
+            batches: Vec::new(),
+            log_epoch: self.partition.leader_epoch(),
+        }
+    }
+
     /// Writes all changes that have gathered, and waits for the result. Meanwhile the next write may begin.
     pub(super) async fn write_state(self: Arc<Self>) {
         let begun =
@@ -73,8 +86,7 @@ impl HostedSharePartition {
         let began_at = self.context.clock.monotonic();
         let submitted =
             begun.map(|(StateWrite { id, start, delivery_complete_count, batches }, generation, state_epoch)| {
-                let (leader_epoch, start) = (self.leader_epoch, Some(start));
-                let update = StateUpdate { state_epoch, leader_epoch, start, delivery_complete_count, batches };
+                let update = StateUpdate { delivery_complete_count, batches, ..self.empty_update(state_epoch, start) };
                 (id, generation, self.context.state.write(&self.key, update))
             });
         self.update(|state| state.running.submission = false);

@@ -90,7 +90,8 @@ impl Run {
         matches!(&self.state, RunState::Acquired { member, .. } if **member == *holder)
     }
 
-    fn deadline(&self) -> Option<(Duration, Offset)> {
+    /// Returns the end of the run's lock or back-off, with its first offset.
+    pub fn deadline(&self) -> Option<(Duration, Offset)> {
         match self.state {
             RunState::BackingOff { until } | RunState::Acquired { until, .. } => Some((until, self.offsets.start)),
             RunState::Available | RunState::GivenUp(_) => None,

@@ -1,5 +1,7 @@
 //! ReadShareGroupState: returns the stored state of share partitions (KIP-932). The leader of a partition sends it to
 //! the share coordinator, which from then on refuses the writes of earlier leaders.
+//!
+//! The tagged field 20000 is an extension of Ottla (ADR 25).
 
 use record::Uuid;
 
@@ -65,6 +67,9 @@ pub struct PartitionResult<'a> {
     pub start_offset: i64,
     /// The states of offsets from the start offset on, in ascending order. Offsets that are missing are available.
     pub state_batches: Array<'a, StateBatch>,
+    /// The leader epoch of the partition at the time of the last write; -1 if unknown.
+    #[kafka(tag = 20000, default = -1)]
+    pub log_epoch: i32,
 }
 
 /// A range of offsets with the same state and delivery count.

@@ -3,6 +3,8 @@
 //!
 //! Changes by version:
 //! - 1: the number of finished records, for the lag (KIP-1226).
+//!
+//! The tagged field 20000 is an extension of Ottla (ADR 25).
 
 use record::Uuid;
 
@@ -44,6 +46,9 @@ pub struct PartitionData<'a> {
     pub delivery_complete_count: i32,
     /// The ranges of offsets whose state has changed.
     pub state_batches: Array<'a, StateBatch>,
+    /// The leader epoch of the partition at the time of the write; -1 if unknown.
+    #[kafka(tag = 20000, default = -1)]
+    pub log_epoch: i32,
 }
 
 /// The result for each partition of a [`WriteShareGroupStateRequest`].

@@ -80,6 +80,7 @@ fn write(talk: &mut Conversation, what: &str, key: Key, epochs: Epochs, start_of
         start_offset,
         delivery_complete_count: 7,
         state_batches: state_batches.collect(),
+        log_epoch: -1,
     });
     let request =
         write::WriteShareGroupStateRequest { group_id, topics: one(write::WriteStateData { topic_id, partitions }) };

@@ -33,6 +33,7 @@ fn partition_result(partition: i32, result: &StateResult) -> PartitionResult<'_>
         state_epoch: state.state_epoch,
         start_offset: encode_start(state.start),
         state_batches: state.batches.iter().map(StateBatch::encode).collect(),
+        log_epoch: state.log_epoch.0,
         ..empty
     }
 }

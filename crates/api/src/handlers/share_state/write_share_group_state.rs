@@ -30,6 +30,7 @@ fn update(data: &PartitionData<'_>) -> Result<StateUpdate, KafkaError> {
         start: decode_start(data.start_offset),
         delivery_complete_count: data.delivery_complete_count,
         batches: batches.ok_or(KafkaError::new(ErrorCode::INVALID_REQUEST, "A delivery state is unknown."))?,
+        log_epoch: LeaderEpoch(data.log_epoch),
     })
 }
 

@@ -44,7 +44,8 @@ fn a_topology_that_can_never_run_is_not_stored() {
     let joining = |group| Subtopology { copartition_groups: vec![group].into(), ..reading() };
     let sized = vec![TopicInfo { name: "log", partitions: 1, ..Default::default() }].into();
     let topologies = [
-        vec![reading(), reading()],
+        vec![reading(), subtopology("0", &["in"], &[], &[])],
+        vec![reading(), subtopology("1", &["missing"], &[], &[])],
         vec![subtopology("0", &[], &[], &[])],
         vec![subtopology("0", &[], &[("x", -1)], &[])],
         vec![subtopology("0", &["in"], &[("unwritten", 0)], &[])],

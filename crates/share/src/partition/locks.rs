@@ -1,0 +1,37 @@
+//! Carries the locks of a share partition over to one that is loaded anew. The share coordinator stores no locks.
+
+use std::time::Duration;
+
+use super::SharePartition;
+use super::runs::{Run, RunState};
+
+/// The records that members hold in a share partition.
+#[derive(Debug)]
+pub struct Locks(Vec<Run>);
+
+impl Locks {
+    /// Returns the time on the monotonic clock at which the last lock ends.
+    pub fn end(&self) -> Duration {
+        self.0.iter().filter_map(Run::deadline).map(|(until, _)| until).max().unwrap_or_default()
+    }
+}
+
+impl SharePartition {
+    /// Returns the present locks.
+    pub fn locks(&self) -> Locks {
+        Locks(self.runs.iter().filter(|run| matches!(run.state, RunState::Acquired { .. })).cloned().collect())
+    }
+
+    /// Gives the members the records of `locks` again, as far as those are still unfinished.
+    pub fn restore_locks(&mut self, locks: Locks) {
+        for held in locks.0 {
+            if self.end < held.offsets.end {
+                self.runs.insert(Run::available(self.end..held.offsets.end, 0));
+                self.end = held.offsets.end;
+            }
+            for run in self.runs.take(held.offsets.clone()) {
+                self.runs.insert(Run { offsets: run.offsets, ..held.clone() });
+            }
+        }
+    }
+}
