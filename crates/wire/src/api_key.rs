@@ -32,6 +32,7 @@ impl fmt::Display for Versions {
 /// The properties of one of Kafka's APIs: its name, its versions, and the first of them with the flexible encoding
 /// (KIP-482).
 struct ApiDefinition {
+    key: ApiKey,
     name: &'static str,
     versions: Versions,
     flexible: i16,
@@ -58,9 +59,9 @@ impl ApiKey {
     pub const OWN_FROM: i16 = 20_000;
 
     fn definition(self) -> Option<&'static ApiDefinition> {
-        match usize::try_from(self.0).ok()?.checked_sub(Self::OWN_FROM as usize + 1) {
-            Some(index) => OWN_DEFINITIONS.get(index),
-            None => DEFINITIONS.get(usize::try_from(self.0).ok()?),
+        match self.0 > Self::OWN_FROM {
+            true => OWN_DEFINITIONS.iter().find(|definition| definition.key == self),
+            false => DEFINITIONS.get(usize::try_from(self.0).ok()?),
         }
     }
 }
@@ -89,7 +90,12 @@ macro_rules! api_keys {
         }
 
         static $table: &[ApiDefinition] = &[
-            $(ApiDefinition { name: $name, versions: Versions { min: $min, max: $max }, flexible: $flexible },)*
+            $(ApiDefinition {
+                key: ApiKey($key),
+                name: $name,
+                versions: Versions { min: $min, max: $max },
+                flexible: $flexible,
+            },)*
         ];
     };
 }
