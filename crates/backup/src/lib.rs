@@ -1,0 +1,1 @@
+//! Backups of a running cluster in a directory, and their restore.
