@@ -272,6 +272,10 @@ pub const MESSAGE_TYPES: &[MessageType] = subjects! { with_oracle {
     check_access::CheckAccessResponse
     explain_group::ExplainGroupRequest
     explain_group::ExplainGroupResponse
+    export_scram_credentials::ExportScramCredentialsRequest
+    export_scram_credentials::ExportScramCredentialsResponse
+    import_scram_credentials::ImportScramCredentialsRequest
+    import_scram_credentials::ImportScramCredentialsResponse
     join_cluster::JoinClusterRequest
     join_cluster::JoinClusterResponse
     node_certificate::NodeCertificateRequest
@@ -284,6 +288,8 @@ pub const MESSAGE_TYPES: &[MessageType] = subjects! { with_oracle {
     find_first_records::FindFirstRecordsResponse
     report_logs::ReportLogsRequest
     report_logs::ReportLogsResponse
+    restore_batches::RestoreBatchesRequest
+    restore_batches::RestoreBatchesResponse
     streams_group_describe::StreamsGroupDescribeRequest
     streams_group_describe::StreamsGroupDescribeResponse
     streams_group_heartbeat::StreamsGroupHeartbeatRequest

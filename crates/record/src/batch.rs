@@ -8,6 +8,7 @@ pub(crate) mod header;
 pub(crate) mod malformed_record;
 pub(crate) mod records;
 pub(crate) mod remove_records;
+pub(crate) mod restored;
 pub(crate) mod transaction_marker;
 pub(crate) mod varint;
 

@@ -113,6 +113,9 @@ api_keys! { OWN_DEFINITIONS:
     20006 CHECK_ACCESS "CheckAccess" 0..=0 0;
     20007 REPORT_LOGS "ReportLogs" 0..=0 0;
     20018 FIND_FIRST_RECORDS "FindFirstRecords" 0..=0 0;
+    20016 RESTORE_BATCHES "RestoreBatches" 0..=0 0;
+    20017 EXPORT_SCRAM_CREDENTIALS "ExportScramCredentials" 0..=0 0;
+    20019 IMPORT_SCRAM_CREDENTIALS "ImportScramCredentials" 0..=0 0;
 }
 
 api_keys! { DEFINITIONS:

@@ -99,6 +99,18 @@ structs! {
     report_logs::ReportedEpoch { epoch, start_offset }
     report_logs::ReportLogsResponse { throttle_time_ms, error_code }
 
+    restore_batches::RestoreBatchesRequest<'static> {
+        topic_id, partition_index, log_end_offset, batches, flush, timeout_ms,
+    }
+    restore_batches::RestoreBatchesResponse<'static> { throttle_time_ms, error_code, error_message, log_end_offset }
+    export_scram_credentials::ExportScramCredentialsRequest<'static> { after_name }
+    export_scram_credentials::ExportScramCredentialsResponse<'static> { throttle_time_ms, error_code, credentials }
+    export_scram_credentials::StoredScramCredential<'static> {
+        name, mechanism, iterations, salt, stored_key, server_key,
+    }
+    import_scram_credentials::ImportScramCredentialsRequest<'static> { credentials, overwrite }
+    import_scram_credentials::ImportScramCredentialsResponse<'static> { throttle_time_ms, error_code, error_message }
+
     explain_group::ExplainGroupRequest<'static> { group_id }
     explain_group::ExplainGroupResponse<'static> { error_code, entries }
     explain_group::ExplainGroupEntry<'static> { timestamp, text }

@@ -279,6 +279,14 @@ pub const KEYS: &[ConfigKey<TopicConfig>] = &[
         .internal()
         .no_effect(OF_TESTS)
         .doc("The largest size of a segment, for tests."),
+    text("ottla.unfinished.restore")
+        .scope(ConfigUpdateMode::RunTime)
+        .internal()
+        .obeyed(|c: &mut TopicConfig, _| put(&mut c.is_being_restored, Ok(true)))
+        .doc(
+            "The backup from which ottla restore is filling the topic. Until the command removes this config, the \
+             topic serves no producers or consumers, and loses no records by retention or compaction.",
+        ),
 ];
 
 const NOT_TIERED: &str = "only topics with tiered storage need it, which is not supported yet";

@@ -76,6 +76,8 @@ pub struct TopicConfig {
     pub retention_bytes: i64,
     /// `true` if share groups may write their dead letters to the topic (`errors.deadletterqueue.group.enable`).
     pub takes_dead_letters: bool,
+    /// `true` while the topic is being restored from a backup (`ottla.unfinished.restore`).
+    pub is_being_restored: bool,
 }
 
 impl Default for TopicConfig {
@@ -108,6 +110,7 @@ impl Default for TopicConfig {
             retention_ms: 7 * DAY_MS,
             retention_bytes: -1,
             takes_dead_letters: false,
+            is_being_restored: false,
         }
     }
 }

@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::fmt;
 use std::sync::Arc;
 
+use wire::messages::restore_batches::UNFINISHED_RESTORE;
+
 use super::decision::ControllerDecision;
 use super::leadership::eligible_leaders;
 use super::leadership::partition_change::MIN_IN_SYNC;
@@ -194,6 +196,7 @@ fn alter(image: &Image, intent: &AlterConfigs, wanted: &ResourceConfigChanges) -
         check_len(&change.key, value.as_deref().unwrap_or_default())?;
         next.insert(&change.key, value);
     }
+    check_unfinished_restore(&wanted.resource, current, &next)?;
     // The result is checked as a whole, because one config can limit another.
     check_whole(intent, &wanted.resource, current, &next)?;
     check_existence(image, &wanted.resource)?;
@@ -214,6 +217,19 @@ fn alter(image: &Image, intent: &AlterConfigs, wanted: &ResourceConfigChanges) -
 fn chooses_one_in_sync(resource: &ConfigResource, next: &BTreeMap<&str, Option<String>>) -> bool {
     let value = next.get(MIN_IN_SYNC).and_then(Option::as_deref);
     *resource == ConfigResource::DefaultBroker && value.is_some_and(|value| value.trim().parse() == Ok(1))
+}
+
+/// Refuses to mark an existing topic as being restored, which would let a client write to it at offsets of its choice.
+fn check_unfinished_restore(
+    resource: &ConfigResource,
+    current: &Configs,
+    next: &BTreeMap<&str, Option<String>>,
+) -> Result<(), Refusal> {
+    let wanted = next.get(UNFINISHED_RESTORE).and_then(Option::as_deref);
+    if matches!(resource, ConfigResource::Topic(_)) && wanted.is_some() && wanted != current.value(UNFINISHED_RESTORE) {
+        return Err(Refusal::InvalidConfig(format!("{UNFINISHED_RESTORE} can only be set when a topic is created")));
+    }
+    Ok(())
 }
 
 /// Refuses a config value that is longer than [`CONFIG_BYTES_MAX`]. Lists grow with each APPEND, and a longer value

@@ -5,12 +5,12 @@
 //! the horizon takes the place of the base timestamp, to which they are relative.
 
 use super::Batch;
-use super::header::{BatchHeader, CRC_COVERS_FROM, HEADER_LEN, LOG_OVERHEAD};
+use super::header::{BatchHeader, HEADER_LEN, LOG_OVERHEAD};
 use super::malformed_record::MalformedRecord;
 use super::records::{RecordError, Records};
+use super::restored::seal;
 use super::varint::{ByteCursor, put_varint, varint_len};
 use crate::codec::{Compression, DecompressionLimits, compress, decompress};
-use crate::crc::crc32c;
 use crate::ids::Timestamp;
 
 /// The decompressed records of a stored batch, of which some may be removed.
@@ -97,10 +97,7 @@ pub fn emptied(header: &BatchHeader) -> Vec<u8> {
 /// Writes `header`, with the right length and checksum, to the start of `bytes`, where the batch has room for it.
 fn sealed(mut header: BatchHeader, mut bytes: Vec<u8>) -> Vec<u8> {
     header.batch_length = i32::try_from(bytes.len() - LOG_OVERHEAD).expect("a record batch is below 2 GiB");
-    // The checksum covers most of the header, so the header is written before and after it.
-    bytes[..HEADER_LEN].copy_from_slice(&header.encode());
-    header.crc = crc32c(&bytes[CRC_COVERS_FROM..]);
-    bytes[..HEADER_LEN].copy_from_slice(&header.encode());
+    seal(header, &mut bytes);
     bytes
 }
 
