@@ -18,7 +18,7 @@ fn the_table_has_a_row_for_each_key() {
 
 #[test]
 fn unknown_and_removed_keys_have_no_versions() {
-    for key in [-1, 95, 999, 20_000, 20_008, i16::MIN, i16::MAX] {
+    for key in [-1, 95, 999, 20_000, 21_000, i16::MIN, i16::MAX] {
         assert_eq!((ApiKey(key).name(), ApiKey(key).versions()), (None, None));
         assert!(!ApiKey(key).is_flexible(0));
     }
