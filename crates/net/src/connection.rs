@@ -15,6 +15,7 @@ mod send_responses;
 mod transfer;
 
 use std::cell::Cell;
+use std::convert::Infallible;
 use std::fmt;
 use std::future::poll_fn;
 use std::io;
@@ -44,8 +45,8 @@ use crate::socket::task_yield::yield_to_others;
 use crate::socket::tls_error::{HandshakeFailure, TlsError};
 use crate::socket::tls_stream::TlsStream;
 use crate::{
-    CloseReason, Config, ConnectedClient, DeferredResponse, Outbox, PendingResponse, RequestHandlingResult, Service,
-    Timer,
+    CloseReason, Config, ConnectedClient, ConnectionEnd, DeferredResponse, Outbox, PendingResponse,
+    RequestHandlingResult, Service, Timer,
 };
 
 /// The number of turns that a connection takes before the other tasks of its event loop run.
@@ -59,25 +60,21 @@ pub(crate) async fn serve<S: Service>(context: Rc<EventLoopContext>, service: Ar
     let registration = ConnectionRegistryEntry::new(context, permit);
     registration.context.stats.connections_opened.add(1);
     // Pinned here: a future that is passed by value would take its memory twice, in each idle connection.
-    let serving = pin!(async {
-        let mut connection = match registration.open(stream, tls).await {
-            Ok((socket, certified_user)) => Connection::new(
-                &registration,
-                &*service,
-                socket,
-                ConnectedClient { address: peer, listener, certified_user },
-            ),
-            Err(end) => return end,
-        };
-        let end = connection.run().await;
-        connection.finish(end, peer)
-    });
-    // The monitor is checked around all of `serving`, so a deadline ends the connection at whichever await it is.
-    let end = registration.run(serving).await;
-    registration.log(peer, &end);
-    if let Some(reason) = registration.handshake_failure(&end) {
-        service.handshake_failed(peer, listener, &reason);
-    }
+    let mut connection = match registration.run(pin!(registration.open(stream, tls))).await {
+        Ok((socket, certified_user)) => {
+            let client = ConnectedClient { address: peer, listener, certified_user };
+            Connection::new(&registration, &*service, socket, client)
+        }
+        Err(end) => {
+            registration.log(peer, &end);
+            if let Some(reason) = registration.handshake_failure(&end) {
+                service.handshake_failed(peer, listener, &reason);
+            }
+            return;
+        }
+    };
+    let Err(end) = registration.run(pin!(connection.run())).await;
+    registration.log(peer, &connection.finish(end, peer));
 }
 
 /// Serves a connection that has come from another event loop, until it ends or moves again.
@@ -91,20 +88,15 @@ pub(crate) async fn resume<S: Service>(
     let EventLoopContext { stats, buffers, tls_buffers, .. } = &*registration.context;
     stats.connections_moved_in.add(1);
     service.connection_moved_in();
-    let serving = pin!(async {
-        let socket = match socket.attach(tls_buffers) {
-            Ok(socket) => socket,
-            Err(error) => return error.into(),
-        };
-        let mut connection = Connection::of_session(&registration, &*service, socket, session, is_trusted);
-        (connection.received, connection.placement) = (received.attach(Rc::clone(buffers)), placement);
-        // The throughput of a peer with a partial frame counts from the frame's first byte, which came before the move.
-        registration.monitor.throughput.add(connection.received.unhandled().len());
-        let end = connection.run().await;
-        connection.finish(end, peer)
-    });
-    let end = registration.run(serving).await;
-    registration.log(peer, &end);
+    let mut connection = match socket.attach(tls_buffers) {
+        Ok(socket) => Connection::of_session(&registration, &*service, socket, session, is_trusted),
+        Err(error) => return registration.log(peer, &error.into()),
+    };
+    (connection.received, connection.placement) = (received.attach(Rc::clone(buffers)), placement);
+    // The throughput of a peer with a partial frame counts from the frame's first byte, which came before the move.
+    registration.monitor.throughput.add(connection.received.unhandled().len());
+    let Err(end) = registration.run(pin!(connection.run())).await;
+    registration.log(peer, &connection.finish(end, peer));
 }
 
 /// The name of the user in the certificate of a client; `None` without a certificate.
@@ -126,6 +118,20 @@ enum ConnectionEndReason {
     Closed(CloseReason),
     /// The connection goes on in another lane.
     Moved,
+}
+
+impl ConnectionEndReason {
+    /// Returns the end as the service learns it; `None` if the connection goes on in another lane.
+    fn for_service(&self) -> Option<ConnectionEnd<'_>> {
+        let reason: &dyn fmt::Display = match self {
+            ConnectionEndReason::BadFrame(bad) => bad,
+            ConnectionEndReason::Refused(reason) | ConnectionEndReason::Closed(reason) => reason,
+            ConnectionEndReason::TooSlow(slow) => slow,
+            ConnectionEndReason::Handshake(error) => error,
+            ConnectionEndReason::Moved => return None,
+        };
+        Some(ConnectionEnd { reason, is_refusal: !matches!(self, ConnectionEndReason::Closed(_)) })
+    }
 }
 
 impl From<EventLoopCloseCause> for ConnectionEndReason {
@@ -198,13 +204,16 @@ impl ConnectionRegistryEntry {
     }
 
     /// Runs `serving`, which serves the connection, until it ends or the event loop has a reason to close the
-    /// connection, such as a passed deadline. Returns the reason for the end.
-    async fn run(&self, mut serving: Pin<&mut impl Future<Output = ConnectionEndReason>>) -> ConnectionEndReason {
+    /// connection. So a deadline ends the connection at whichever await it is.
+    async fn run<T>(
+        &self,
+        mut serving: Pin<&mut impl Future<Output = Result<T, ConnectionEndReason>>>,
+    ) -> Result<T, ConnectionEndReason> {
         poll_fn(|cx| {
             self.monitor.set_waker(cx);
             // Before `serving`, so that a connection that must close handles no further request.
             match self.monitor.close_cause() {
-                Some(cause) => Poll::Ready(cause.into()),
+                Some(cause) => Poll::Ready(Err(cause.into())),
                 None => self.context.stats.timed(|| serving.as_mut().poll(cx)),
             }
         })
@@ -356,14 +365,12 @@ impl<'r, S: Service> Connection<'r, S> {
         }
     }
 
-    async fn run(&mut self) -> ConnectionEndReason {
+    async fn run(&mut self) -> Result<Infallible, ConnectionEndReason> {
         loop {
-            if let Err(end) = self.take_turn().await {
-                return end;
-            }
+            self.take_turn().await?;
             // Here no response is pending, so the next event loop can't send one out of order.
             if self.service.lane(&self.session) != self.placement.lane() {
-                return ConnectionEndReason::Moved;
+                return Err(ConnectionEndReason::Moved);
             }
         }
     }
@@ -371,7 +378,10 @@ impl<'r, S: Service> Connection<'r, S> {
     /// Hands the connection to an event loop of its new lane if `end` says so; otherwise closes it. Returns the reason
     /// for which its task on this event loop ends.
     fn finish(self, end: ConnectionEndReason, peer: SocketAddr) -> ConnectionEndReason {
-        let ConnectionEndReason::Moved = end else { return end };
+        if let Some(ended) = end.for_service() {
+            self.service.disconnect(self.session, ended);
+            return end;
+        }
         let Connection { registration, service, session, socket, received, is_trusted, placement, .. } = self;
         let socket = match socket.detach() {
             Ok(socket) => socket,
@@ -537,6 +547,7 @@ impl<'r, S: Service> Connection<'r, S> {
         let mut frames = Frames::new(self.received.unhandled(), fresh, &is_outbox_full, max);
         let result = self.service.turn(&mut self.session, &mut frames, outbox);
         let left = frames.finish();
+        hand_over_notes(self.service, &mut self.session, outbox);
         context.stats.turns.add(1);
         context.stats.frames.add(left.taken);
         // In the order of arrival: the rest of the kept bytes, then the rest of this read.
@@ -573,11 +584,11 @@ impl<'r, S: Service> Connection<'r, S> {
         });
         match response.await {
             Some(DeferredResponse::Write(write)) => {
-                write(self.outbox());
+                self.write_deferred(write);
                 Ok(())
             }
             Some(DeferredResponse::WriteAndClose(write, reason)) => {
-                write(self.outbox());
+                self.write_deferred(write);
                 self.flush().await?;
                 self.linger().await;
                 Err(ConnectionEndReason::Refused(reason))
@@ -596,9 +607,12 @@ impl<'r, S: Service> Connection<'r, S> {
         let _ = Box::pin(tokio::time::timeout(LINGER, gone)).await;
     }
 
-    fn outbox(&mut self) -> &mut Outbox {
+    /// Has `write` write the response to a parked request to the outbox.
+    fn write_deferred(&mut self, write: Box<dyn FnOnce(&mut Outbox)>) {
         let buffers = &self.registration.context.buffers;
-        self.outbox.get_or_insert_with(|| buffers.take_outbox())
+        let outbox = self.outbox.get_or_insert_with(|| buffers.take_outbox());
+        write(outbox);
+        hand_over_notes(self.service, &mut self.session, outbox);
     }
 
     /// Sends all responses in the outbox. Waits while the peer does not take them.
@@ -658,6 +672,12 @@ impl<'r, S: Service> Connection<'r, S> {
         self.turns_in_a_row = 0;
         yield_now().await;
     }
+}
+
+/// Gives the service the facts about the responses that were just written to `outbox`, and removes them there.
+fn hand_over_notes<S: Service>(service: &S, session: &mut S::Session, outbox: &mut Outbox) {
+    service.responses_written(session, outbox.notes());
+    outbox.notes().clear();
 }
 
 /// Waits for the disk read of the next bytes to send, if there is one. Meanwhile the peer has no deadline.

@@ -67,10 +67,11 @@ pub use lanes::Lane;
 pub use listener::{Listener, bind, is_listening};
 pub use loop_stats::{Counter, EventLoopStats, HandshakeFailures};
 pub use outbox::Outbox;
+pub use outbox::response_notes::{NotedError, ResponseNotes};
 pub use sd_notify::notify;
 pub use server::Server;
 pub use server::loop_observer::{EventLoopObserver, LoopObservers};
-pub use service::{ConnectedClient, DeferredResponse, PendingResponse, RequestHandlingResult, Service};
+pub use service::{ConnectedClient, ConnectionEnd, DeferredResponse, PendingResponse, RequestHandlingResult, Service};
 pub use socket::tls_error::HandshakeFailure;
 pub use timer::Timer;
 

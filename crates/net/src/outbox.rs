@@ -1,6 +1,7 @@
 //! The responses of one connection, in order: encoded bytes, and the file ranges that belong between them.
 
 pub(crate) mod page_cache_probe;
+pub(crate) mod response_notes;
 
 use std::cell::Cell;
 use std::collections::VecDeque;
@@ -12,6 +13,7 @@ use wire::RecordsHole;
 
 use crate::CloseReason;
 use crate::outbox::page_cache_probe::PageCacheProbe;
+use crate::outbox::response_notes::ResponseNotes;
 
 /// The size up to which the body of a response is copied from its file behind the header, in bytes; a larger one is
 /// sent by `sendfile`. Below about 32 KiB one `pread` and a single `send` cost less than `send` and `sendfile`.
@@ -52,6 +54,7 @@ pub struct Outbox {
     pause: Duration,
     /// The index in `encoded` of the field `throttle_time_ms` of the latest response; `None` if the response has none.
     throttle_time_at: Option<usize>,
+    notes: ResponseNotes,
 }
 
 /// A file range that is part of a response. It is sent before the encoded byte at the index `at`.
@@ -124,6 +127,7 @@ impl Outbox {
         }
         let added = pause.saturating_sub(self.pause);
         self.pause = self.pause.max(pause);
+        self.notes.add_pause(added);
         // The response is encoded already, so its field is patched in place.
         if let Some(at) = self.throttle_time_at {
             let ms = i32::try_from(self.pause.as_micros().div_ceil(1000)).unwrap_or(i32::MAX);
@@ -132,6 +136,12 @@ impl Outbox {
         // The requests that have arrived already must wait, too.
         self.is_full.set(true);
         added
+    }
+
+    /// Returns the facts about the latest responses, to which the writer of a response adds.
+    #[inline]
+    pub fn notes(&mut self) -> &mut ResponseNotes {
+        &mut self.notes
     }
 
     /// Takes the time for which the client must pause after the responses; zero without a pause.

@@ -1,5 +1,6 @@
 //! The interface between sockets and the broker: a [`Service`] handles the frames of each connection.
 
+use std::fmt;
 use std::future::Future;
 use std::net::{IpAddr, SocketAddr};
 use std::pin::Pin;
@@ -8,7 +9,7 @@ use std::time::Duration;
 
 use tls::PrincipalError;
 
-use crate::{CloseReason, ConnectionLimits, Frames, Lane, Outbox};
+use crate::{CloseReason, ConnectionLimits, Frames, Lane, Outbox, ResponseNotes};
 
 /// A handler for the request frames of connections, which writes the responses. All methods run on the connection's
 /// event loop. Only a turn outside of the common [`Lane`] may block.
@@ -55,6 +56,22 @@ pub trait Service: Send + Sync + 'static {
     /// Handles the request frames of one turn in order, and writes their responses to `outbox`. Returns when no frame
     /// is left, when a response has to be waited for, or when the connection must move or close.
     fn turn(&self, session: &mut Self::Session, frames: &mut Frames<'_>, outbox: &mut Outbox) -> RequestHandlingResult;
+
+    /// Takes the facts about the responses that a turn or a parked request has just written to the outbox.
+    fn responses_written(&self, _session: &mut Self::Session, _notes: &ResponseNotes) {}
+
+    /// Takes the state of a connection that has ended. A connection that ends while it moves to another event loop only
+    /// drops its session.
+    fn disconnect(&self, _session: Self::Session, _end: ConnectionEnd<'_>) {}
+}
+
+/// The way in which a connection has ended.
+pub struct ConnectionEnd<'e> {
+    /// The reason in words.
+    pub reason: &'e dyn fmt::Display,
+    /// `true` if the node has closed the connection because of its client: for a refused request or login, for bytes
+    /// that are no request, or because the client was too slow.
+    pub is_refusal: bool,
 }
 
 /// A client that has connected.
