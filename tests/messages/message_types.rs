@@ -270,6 +270,8 @@ pub const MESSAGE_TYPES: &[MessageType] = subjects! { with_oracle {
 } without_oracle {
     check_access::CheckAccessRequest
     check_access::CheckAccessResponse
+    describe_clients::DescribeClientsRequest
+    describe_clients::DescribeClientsResponse
     explain_group::ExplainGroupRequest
     explain_group::ExplainGroupResponse
     export_scram_credentials::ExportScramCredentialsRequest

@@ -116,6 +116,7 @@ api_keys! { OWN_DEFINITIONS:
     20016 RESTORE_BATCHES "RestoreBatches" 0..=0 0;
     20017 EXPORT_SCRAM_CREDENTIALS "ExportScramCredentials" 0..=0 0;
     20019 IMPORT_SCRAM_CREDENTIALS "ImportScramCredentials" 0..=0 0;
+    20008 DESCRIBE_CLIENTS "DescribeClients" 0..=0 0;
 }
 
 api_keys! { DEFINITIONS:

@@ -90,6 +90,24 @@ structs! {
     find_first_records::FirstRecordSearch { topic_id, partition_index, offset }
     find_first_records::FindFirstRecordsResponse<'static> { error_code, results }
     find_first_records::FirstRecordResult { error_code, offset, timestamp, is_stable }
+    describe_clients::DescribeClientsRequest<'static> {
+        window_ms, max_connections, closed_within_ms, include_nodes, only_with_errors, only_writers, only_readers,
+        only_members, topic, group, user, host, client_ids,
+    }
+    describe_clients::DescribeClientsResponse<'static> {
+        throttle_time_ms, error_code, error_message, timestamp, window_ms, connections, omitted_connections,
+        forgotten_connections, topics, omitted_topics,
+    }
+    describe_clients::DescribedConnection<'static> {
+        host, port, listener, user, refused_user, client_id, software_name, software_version, is_node,
+        opened_timestamp, last_request_timestamp, closed_timestamp, close_reason, total, in_window, last_error, groups,
+        topics, has_more_topics,
+    }
+    describe_clients::ConnectionCounts { requests, bytes_in, bytes_out, errors, throttled_ms }
+    describe_clients::ConnectionError<'static> { timestamp, api_key, code, topic, message }
+    describe_clients::ConnectionTopic<'static> { name, is_written, is_read, last_use_timestamp, total, in_window }
+    describe_clients::TopicTotal<'static> { name, writers, readers, in_window }
+    describe_clients::TopicCounts { records_written, bytes_written, bytes_read }
 
     report_logs::ReportLogsRequest<'static> { broker_id, broker_epoch, logs }
     report_logs::ReportedLog<'static> {

@@ -27,6 +27,8 @@ pub struct DescribeClientsRequest<'a> {
     pub only_writers: bool,
     /// `true` for only the connections that have read or tried to read, from `topic` if the request has one.
     pub only_readers: bool,
+    /// `true` for only the connections that have sent a member's request for any group.
+    pub only_members: bool,
     /// The topic that a connection must have used; null for no such filter.
     pub topic: Option<&'a str>,
     /// The group for which a connection must have sent a member's request; null for no such filter.
