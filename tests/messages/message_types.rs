@@ -290,6 +290,10 @@ pub const MESSAGE_TYPES: &[MessageType] = subjects! { with_oracle {
     find_first_records::FindFirstRecordsResponse
     report_logs::ReportLogsRequest
     report_logs::ReportLogsResponse
+    report_sizes::ReportSizesRequest
+    report_sizes::ReportSizesResponse
+    balancer::BalancerRequest
+    balancer::BalancerResponse
     restore_batches::RestoreBatchesRequest
     restore_batches::RestoreBatchesResponse
     streams_group_describe::StreamsGroupDescribeRequest

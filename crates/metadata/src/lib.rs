@@ -10,6 +10,8 @@
 //!   every node applies the records. The folders of [`mod@decide`] group the decisions: `topics/`, `leadership/`,
 //!   `cluster/` and `security/`.
 //!
+//! The module [`balance`] plans the moves that spread replicas and leaders over the brokers.
+//!
 //! The crate does no I/O and uses neither clocks nor random numbers. An intent contains everything that its decision
 //! needs.
 
@@ -17,6 +19,7 @@
 #[macro_use]
 extern crate testkit;
 
+pub mod balance;
 mod batch;
 pub mod checkpoint;
 pub mod codec;

@@ -112,6 +112,8 @@ api_keys! { OWN_DEFINITIONS:
     20005 NODE_CERTIFICATE "NodeCertificate" 0..=0 0;
     20006 CHECK_ACCESS "CheckAccess" 0..=0 0;
     20007 REPORT_LOGS "ReportLogs" 0..=0 0;
+    20010 BALANCER "Balancer" 0..=0 0;
+    20011 REPORT_SIZES "ReportSizes" 0..=0 0;
     20018 FIND_FIRST_RECORDS "FindFirstRecords" 0..=0 0;
     20016 RESTORE_BATCHES "RestoreBatches" 0..=0 0;
     20017 EXPORT_SCRAM_CREDENTIALS "ExportScramCredentials" 0..=0 0;

@@ -117,6 +117,19 @@ structs! {
     report_logs::ReportedEpoch { epoch, start_offset }
     report_logs::ReportLogsResponse { throttle_time_ms, error_code }
 
+    report_sizes::ReportSizesRequest<'static> {
+        broker_id, broker_epoch, metadata_offset, total_bytes, usable_bytes, logs,
+    }
+    report_sizes::ReportedSize { topic_id, partition_index, bytes, log_end_offset }
+    report_sizes::ReportSizesResponse { error_code }
+
+    balancer::BalancerRequest { action, node_id }
+    balancer::BalancerResponse<'static> {
+        error_code, error_message, mode, state, reason, is_paused_by_operator, draining_nodes, excluded_topics,
+        disk_percent, moves_per_node, planned_moves, planned_bytes, moves,
+    }
+    balancer::BalancerMove<'static> { topic, partition_index, from_node, to_node, reason, bytes, copied_bytes }
+
     restore_batches::RestoreBatchesRequest<'static> {
         topic_id, partition_index, log_end_offset, batches, flush, timeout_ms,
     }

@@ -318,9 +318,11 @@ pub(crate) fn member(options: &QuorumOptions, directory: Uuid) -> Voter {
 
 /// Returns the state of a new cluster whose only node is `member`.
 fn first_state(member: &Voter, cluster_id: Uuid) -> AppliedRaftState {
-    let features = founding_records(FOUNDING_FEATURES);
-    let end = LogEnd { offset: Offset(features.len() as i64), epoch: epoch(FIRST.term) };
-    let image = Image::restore(cluster_id, end, &features).expect("features can always be set");
+    let mut records = founding_records(FOUNDING_FEATURES);
+    let end = LogEnd { offset: Offset(records.len() as i64), epoch: epoch(FIRST.term) };
+    // The mark takes no offset, so the first state ends where that of earlier releases does.
+    records.push(metadata::balance::marks::founding_record());
+    let image = Image::restore(cluster_id, end, &records).expect("features and configs of brokers can always be set");
     sole_voter(member, FIRST, image, DeletedTopicIds::default())
 }
 

@@ -1,9 +1,10 @@
 //! Lists the configuration keys that only Ottla has. Their names begin with `ottla.`, so that no later key of Kafka has
 //! the same one.
 
+use metadata::balance::settings as balance;
 use metadata::decide::AlterConfigs;
 
-use crate::definition::key::{ConfigKey, ConfigUpdateMode, flag, long, text};
+use crate::definition::key::{ConfigKey, ConfigUpdateMode, flag, int, list, long, text};
 use crate::definition::value_parsers::{millis, number, put};
 use crate::error::InvalidConfigValue;
 use crate::settings::Config;
@@ -43,6 +44,42 @@ pub const KEYS: &[ConfigKey<Config>] = &[
     flag(AlterConfigs::AUTO_MIN_IN_SYNC).default("true").scope(ConfigUpdateMode::ClusterWide).internal().obeyed(|_, _| Ok(())).doc(
         "Gives a new topic with three or more replicas min.insync.replicas=2 as its own config, unless somebody has set \
          that key for the topic or for the brokers. Setting min.insync.replicas=1 for all brokers at run time turns this off.",
+    ),
+    balancer(text(balance::MODE)).one_of(&["off", "join", "continuous"]).doc(
+        "When the controller moves replicas and leaders to balance the cluster: never, after a node has joined or \
+         was drained, or whenever the cluster is uneven. Without a value: join in a cluster that Ottla 0.11 or \
+         later has founded, otherwise off.",
+    ),
+    balancer(int(balance::DISK_PERCENT)).default("75").between(1, 100).doc(
+        "The share of a node's disks, in percent, up to which the balancer fills them. Replicas leave disks that \
+         are 10 points fuller.",
+    ),
+    balancer(list(balance::EXCLUDED_TOPICS)).default("").doc(
+        "The topics whose replicas the balancer moves only to drain a node. A name that ends with * is a prefix.",
+    ),
+    balancer(int(balance::INTERVAL)).default("60000").at_least(100).doc(
+        "The time between two plans of the balancer while nothing moves.",
+    ),
+    balancer(int(balance::JOIN_DELAY)).default("10000").at_least(0).doc(
+        "The time for which all nodes must have been in service before a new node gets its share of the replicas.",
+    ),
+    balancer(int(balance::MOVES_PER_NODE)).default("2").between(1, 100).doc(
+        "The number of the balancer's moves in which a node takes part at a time. Eight replicas below 1 MiB count \
+         as one.",
+    ),
+    balancer(int(balance::REPLACE_AFTER)).default("0").at_least(0).doc(
+        "The time after which the balancer moves the replicas of a node that is down to others, if no second node \
+         is down and ottla.balance is not off. 0 turns this off.",
+    ),
+    balancer(int(balance::REST)).default("3600000").at_least(0).doc(
+        "The time in which the balancer moves a partition again only for a node that joins or leaves.",
+    ),
+    balancer(int(balance::RESTART_DELAY)).default("300000").at_least(0).doc(
+        "The time for which ottla.balance=continuous begins no moves after a node has returned or the active \
+         controller has changed.",
+    ),
+    balancer(int(balance::STALL_TIMEOUT)).default("600000").at_least(100).doc(
+        "The time after which the balancer cancels a move of its own whose lag has not shrunk.",
     ),
     long("ottla.metrics.lag.max.series")
         .default("2000")
@@ -92,6 +129,11 @@ pub const KEYS: &[ConfigKey<Config>] = &[
              other threads for 5 seconds, so that they delay no other clients. With 0 they always are.",
         ),
 ];
+
+/// Completes a key of the balancer. `BalanceSettings::read` reads its value.
+const fn balancer(key: ConfigKey<Config>) -> ConfigKey<Config> {
+    key.scope(ConfigUpdateMode::ClusterWide).internal().obeyed(|_, _| Ok(()))
+}
 
 /// Reads the name of a topic that isn't internal; an empty text stands for none.
 fn topic_name(value: &str) -> Result<Option<String>, InvalidConfigValue> {
