@@ -270,6 +270,16 @@ pub const MESSAGE_TYPES: &[MessageType] = subjects! { with_oracle {
 } without_oracle {
     check_access::CheckAccessRequest
     check_access::CheckAccessResponse
+    commit_topic_copy::CommitTopicCopyRequest
+    commit_topic_copy::CommitTopicCopyResponse
+    copy_topic::CopyTopicRequest
+    copy_topic::CopyTopicResponse
+    discard_deleted_topic::DiscardDeletedTopicRequest
+    discard_deleted_topic::DiscardDeletedTopicResponse
+    list_deleted_topics::ListDeletedTopicsRequest
+    list_deleted_topics::ListDeletedTopicsResponse
+    stage_replicas::StageReplicasRequest
+    stage_replicas::StageReplicasResponse
     describe_clients::DescribeClientsRequest
     describe_clients::DescribeClientsResponse
     explain_group::ExplainGroupRequest

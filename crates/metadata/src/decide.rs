@@ -38,23 +38,28 @@ pub use security::quotas::{
     QuotaChange, REQUEST_PERCENTAGE,
 };
 pub use security::scram::{AlterScramCredentials, ScramAlteration};
+pub use topics::copy_topic::{CopyTopic, StagedPartition};
 pub use topics::create_partitions::{CreatePartitions, PartitionCountIncrease, PartitionCreationResult};
 pub use topics::create_topics::{
     ConfigCheck, CreateTopics, CreatedTopic, MAX_PARTITIONS_PER_BATCH, NewTopic, ReplicaAssignment,
     TopicCreationResult, TopicDefaults,
 };
 pub use topics::delete_topics::{DeleteTopics, DeletedTopic, TopicDeletionResult, TopicSelector};
+pub use topics::kept_topics::KeepDeleted;
 pub use topics::reassignment::{ReassignReplicas, Reassignment, ReassignmentOutcome};
 pub use topics::replication_factor_increase::RaiseReplication;
 
 use std::sync::Arc;
 
 use access::Acl;
+use record::TopicId;
 
 use self::cluster::{brokers, controllers, features, log_dirs, producer_ids};
 use self::leadership::{alter_partitions, elections, suspected_brokers, unclean_recovery};
 use self::security::{acls, delegation_tokens, quotas, scram};
-use self::topics::{create_partitions, create_topics, delete_topics, reassignment, replication_factor_increase};
+use self::topics::{
+    copy_topic, create_partitions, create_topics, delete_topics, kept_topics, reassignment, replication_factor_increase,
+};
 use crate::records::RegisterControllerRecord;
 use crate::{Image, Refusal};
 
@@ -67,6 +72,10 @@ pub enum MetadataOp {
     CreatePartitions(CreatePartitions),
     /// Deletes topics. The controller may refuse some of them and delete the others.
     DeleteTopics(DeleteTopics),
+    /// Ends the keeping of the deleted topics with these ids.
+    DiscardDeletedTopics(Vec<TopicId>),
+    /// Creates a topic from the logs that replicas have staged for an undelete or a fork.
+    CopyTopic(CopyTopic),
     /// Changes the configs of topics, brokers and other resources. The controller may refuse this for some resources
     /// and do it for the others.
     AlterConfigs(AlterConfigs),
@@ -130,6 +139,10 @@ pub enum Reply {
     CreatePartitions(Vec<PartitionCreationResult>),
     /// For each topic, the deleted topic or the reason why it was refused, in the order of the request.
     DeleteTopics(Vec<TopicDeletionResult>),
+    /// Confirms that none of the deleted topics is kept any more.
+    DiscardDeletedTopics,
+    /// Confirms that the new topic exists.
+    CopyTopic,
     /// For each resource, success or the reason why its configs were not changed, in the order of the request.
     AlterConfigs(Vec<ConfigAlterationResult>),
     /// For each partition, its new state or the reason why its in-sync replicas were not changed, in the order of the
@@ -192,6 +205,8 @@ pub fn decide(
         MetadataOp::CreateTopics(i) => Ok(create_topics::decide(image, i)?.map(Reply::CreateTopics)),
         MetadataOp::CreatePartitions(i) => Ok(create_partitions::decide(image, i)?.map(Reply::CreatePartitions)),
         MetadataOp::DeleteTopics(i) => Ok(delete_topics::decide(image, i).map(Reply::DeleteTopics)),
+        MetadataOp::DiscardDeletedTopics(i) => Ok(kept_topics::discard(image, i).map(|()| Reply::DiscardDeletedTopics)),
+        MetadataOp::CopyTopic(i) => Ok(copy_topic::decide(image, i)?.map(|()| Reply::CopyTopic)),
         MetadataOp::AlterConfigs(i) => Ok(alter_configs::decide(image, i)?.map(Reply::AlterConfigs)),
         MetadataOp::AlterPartitions(i) => Ok(alter_partitions::decide(image, defaults, i)?.map(Reply::AlterPartitions)),
         MetadataOp::ElectLeaders(i) => Ok(elections::decide(image, defaults, i).map(Reply::ElectLeaders)),

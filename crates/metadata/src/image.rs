@@ -8,6 +8,7 @@ mod acls;
 mod broker;
 mod config;
 mod delegation_tokens;
+mod deleted_topics;
 mod quotas;
 mod scram;
 mod snapshot;
@@ -22,6 +23,7 @@ pub use acls::Acls;
 pub use broker::Broker;
 pub use config::{Configs, ConfigsByResourceName};
 pub use delegation_tokens::DelegationTokens;
+pub use deleted_topics::DeletedTopics;
 pub use quotas::{AppliedQuota, CLIENT_ID, ClientQuotas, IP, QuotaOwner, USER, owner as quota_owner};
 pub use scram::{ScramIterationsAndSaltLen, ScramUsers};
 pub(crate) use snapshot::partition_record;
@@ -41,6 +43,7 @@ pub struct Image {
     brokers: Arc<BTreeMap<BrokerId, Arc<Broker>>>,
     controllers: Arc<BTreeMap<BrokerId, Arc<RegisterControllerRecord>>>,
     topics: Arc<Topics>,
+    deleted_topics: Arc<DeletedTopics>,
     broker_configs: Arc<BTreeMap<BrokerId, Arc<Configs>>>,
     default_broker_configs: Arc<Configs>,
     client_metrics: Arc<ConfigsByResourceName>,
@@ -78,6 +81,7 @@ impl Image {
             brokers: Arc::default(),
             controllers: Arc::default(),
             topics: Arc::default(),
+            deleted_topics: Arc::default(),
             broker_configs: Arc::default(),
             default_broker_configs: Arc::default(),
             client_metrics: Arc::default(),
@@ -169,6 +173,22 @@ impl Image {
     pub fn is_only_controller(&self, node: BrokerId) -> bool {
         self.controllers.get(&node).is_some_and(|controller| controller.has_no_broker())
             && self.broker(node).is_none_or(|broker| broker.fenced)
+    }
+
+    /// Returns a registered node that lacks `level` of [`OTTLA_FEATURE`], fenced or not; `None` if all nodes have it.
+    pub fn node_below_ottla_level(&self, level: i16) -> Option<BrokerId> {
+        let has_level = |controller: &RegisterControllerRecord| {
+            controller.features.iter().any(|range| &*range.name == OTTLA_FEATURE && range.contains(level))
+        };
+        let brokers = self.brokers().filter(|broker| !broker.supports(OTTLA_FEATURE, level)).map(|broker| broker.id);
+        let controllers = self.controllers().filter(|controller| !has_level(controller));
+        // The registration as a broker is outdated once the node is only a controller.
+        brokers.filter(|id| !self.is_only_controller(*id)).chain(controllers.map(|one| one.controller_id)).next()
+    }
+
+    /// Returns the deleted topics that are kept for an undelete. Images share them as long as none changes.
+    pub fn deleted_topics(&self) -> &Arc<DeletedTopics> {
+        &self.deleted_topics
     }
 
     /// Returns all topics of the cluster, which can be looked up by name and id.
@@ -286,6 +306,11 @@ impl Image {
             }
             Record::Topic(r) => Arc::make_mut(&mut self.topics).insert(r)?,
             Record::RemoveTopic(r) => Arc::make_mut(&mut self.topics).remove(r.topic_id)?,
+            Record::KeptTopic(r) => Arc::make_mut(&mut self.deleted_topics).keep(r),
+            Record::DiscardKeptTopic(r) => Arc::make_mut(&mut self.deleted_topics).discard(r.topic_id),
+            Record::TopicOrigin(r) => {
+                Arc::make_mut(&mut self.topics).topic_mut(r.topic_id)?.origin = Some(Arc::new(r.clone()));
+            }
             Record::Partition(r) => Arc::make_mut(&mut self.topics).put(r)?,
             Record::PartitionChange(r) => Arc::make_mut(&mut self.topics).topic_mut(r.topic_id)?.change(r)?,
             Record::ClearElr(r) if r.topic_name.is_empty() => Arc::make_mut(&mut self.topics).clear_elr(),

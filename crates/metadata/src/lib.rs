@@ -32,6 +32,7 @@ pub mod legacy_format_v1;
 pub mod metadata_version;
 pub mod records;
 pub mod reserved_directory_ids;
+pub mod topic_copy;
 mod topic_name;
 
 pub use batch::{Batch, Batches, LogEnd, batches};

@@ -4,6 +4,7 @@
 //! ```text
 //! metadata record   key null; value = 1 | type | version (unsigned varints) | the fields, in the flexible encoding (KIP-482)
 //! control record    key = version i16 | type i16; value = the fields, in the flexible encoding; only in control batches
+//! own record        a NoOpRecord whose only tagged field is the record; Kafka and earlier releases skip the field
 //! ```
 //!
 //! A record is written in the lowest version that has all its fields, so every node can read it whose
@@ -19,6 +20,7 @@ mod control;
 mod controller;
 mod security;
 mod topic;
+mod topic_copy;
 
 pub use broker::{
     BrokerRegistrationChangeRecord, Endpoint, FeatureRange, FenceBrokerRecord, RegisterBrokerRecord, SecurityProtocol,
@@ -39,6 +41,9 @@ pub use security::{
     RemoveDelegationTokenRecord, RemoveUserScramCredentialRecord, UserScramCredentialRecord,
 };
 pub use topic::{ClearElrRecord, PartitionChangeRecord, PartitionRecord, RemoveTopicRecord, TopicRecord};
+pub use topic_copy::{
+    DiscardKeptTopicRecord, KeptConfig, KeptPartition, KeptTopicRecord, PartitionOrigin, TopicOriginRecord,
+};
 
 use wire::{Message, Reader, Writer};
 
@@ -47,11 +52,15 @@ use crate::DecodeError;
 /// The first number in the value of a metadata record, which is the version of the framing.
 const FRAME_VERSION: u32 = 1;
 
+/// The type of [`NoOpRecord`], which carries the records that only Ottla has.
+const NO_OP: u32 = 20;
+
 /// Generates the enum of all records, with their types and versions, from one table. `versions` are those that Apache
 /// Kafka 4.4 decodes.
 macro_rules! records {
     (
         metadata { $($(#[$doc:meta])* $kind:literal => $name:ident($body:ident), versions $oldest:literal..=$newest:literal;)* }
+        own { $($(#[$own_doc:meta])* $tag:literal => $own:ident($own_body:ident);)* }
         control { $($(#[$control_doc:meta])* $control_kind:literal => $control:ident($control_body:ident);)* }
     ) => {
         /// One record of the metadata log. Most records change the cluster metadata; [`crate::Image::apply`] defines
@@ -59,12 +68,19 @@ macro_rules! records {
         #[derive(Debug, Clone, PartialEq)]
         pub enum Record {
             $($(#[$doc])* $name($body),)*
+            $($(#[$own_doc])* $own($own_body),)*
             $($(#[$control_doc])* $control($control_body),)*
         }
 
         $(impl From<$body> for Record {
             fn from(body: $body) -> Record {
                 Record::$name(body)
+            }
+        })*
+
+        $(impl From<$own_body> for Record {
+            fn from(body: $own_body) -> Record {
+                Record::$own(body)
             }
         })*
 
@@ -79,6 +95,7 @@ macro_rules! records {
             pub fn name(&self) -> &'static str {
                 match self {
                     $(Record::$name(_) => stringify!($body),)*
+                    $(Record::$own(_) => stringify!($own_body),)*
                     $(Record::$control(_) => stringify!($control_body),)*
                 }
             }
@@ -99,15 +116,36 @@ macro_rules! records {
                         [FRAME_VERSION, $kind, version as u32].into_iter().for_each(|number| w.unsigned_varint(number));
                         body.encode(w, version);
                     })*
+                    $(Record::$own(body) => {
+                        [FRAME_VERSION, NO_OP, 0].into_iter().for_each(|number| w.unsigned_varint(number));
+                        w.tag_count(1);
+                        w.tagged($tag, body, 0);
+                    })*
                     $(Record::$control(body) => body.encode(w, 0),)*
                 }
             }
 
             fn read(kind: u32, version: u32, r: &mut Reader<'_>) -> Result<Record, DecodeError> {
+                if (kind, version) == (NO_OP, 0) {
+                    return Record::read_own(r);
+                }
                 match (kind, version) {
                     $(($kind, $oldest..=$newest) => Ok(Record::$name($body::decode(r, version as i16)?)),)*
                     _ => Err(DecodeError::UnknownRecord { kind, version }),
                 }
+            }
+
+            /// Decodes the fields of a [`NoOpRecord`]. Returns the record that it carries, or the record itself.
+            fn read_own(r: &mut Reader<'_>) -> Result<Record, DecodeError> {
+                let mut record = Record::NoOp(NoOpRecord {});
+                for _ in 0..r.tag_count()? {
+                    let (tag, mut field) = r.tagged()?;
+                    match tag {
+                        $($tag => record = Record::$own($own_body::decode(&mut field, 0)?),)*
+                        _ => {}
+                    }
+                }
+                Ok(record)
             }
 
             fn read_control(kind: i16, r: &mut Reader<'_>) -> Result<Record, DecodeError> {
@@ -176,6 +214,14 @@ records! {
         28 => ClearElr(ClearElrRecord), versions 0..=0;
         /// Removes the registration of a controller.
         29 => UnregisterController(UnregisterControllerRecord), versions 0..=0;
+    }
+    own {
+        /// Keeps a deleted topic for an undelete.
+        20000 => KeptTopic(KeptTopicRecord);
+        /// Ends the keeping of a deleted topic.
+        20001 => DiscardKeptTopic(DiscardKeptTopicRecord);
+        /// Sets the origin of a topic that an undelete or a fork has created.
+        20002 => TopicOrigin(TopicOriginRecord);
     }
     control {
         /// Begins a leadership of the metadata log.

@@ -3,8 +3,8 @@
 use record::{BrokerId, LeaderEpoch, Offset, PartitionIndex, TopicId, Uuid};
 
 use crate::decide::TopicReplicationDefaults;
-use crate::features::founding_records;
-use crate::records::{PartitionRecord, RegisterBrokerRecord, TopicRecord};
+use crate::features::{OTTLA_FEATURE, founding_records};
+use crate::records::{FeatureRange, PartitionRecord, RegisterBrokerRecord, TopicRecord};
 use crate::{Batch, ControllerDecision, Image, LogEnd, Partition, Record};
 
 /// The settings of a controller without own values: one replica in sync is enough, and elections are clean.
@@ -33,6 +33,15 @@ pub(crate) fn image(records: &[Record]) -> Image {
 pub(crate) fn brokers(unfenced: &[i32], fenced: &[i32]) -> Image {
     let unfenced = unfenced.iter().map(|id| registration(*id, false));
     image(&unfenced.chain(fenced.iter().map(|id| registration(*id, true))).collect::<Vec<_>>())
+}
+
+/// Returns the same cluster, in which all brokers announce `level` of Ottla's feature.
+pub(crate) fn with_ottla_level(image: &Image, level: i16) -> Image {
+    let upgraded = |broker: &std::sync::Arc<crate::Broker>| {
+        let range = FeatureRange { name: OTTLA_FEATURE.into(), min_supported_version: 0, max_supported_version: level };
+        RegisterBrokerRecord { features: vec![range], ..broker.record() }.into()
+    };
+    after(image, image.brokers().map(upgraded).collect())
 }
 
 fn registration(id: i32, fenced: bool) -> Record {

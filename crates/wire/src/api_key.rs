@@ -114,6 +114,11 @@ api_keys! { OWN_DEFINITIONS:
     20007 REPORT_LOGS "ReportLogs" 0..=0 0;
     20010 BALANCER "Balancer" 0..=0 0;
     20011 REPORT_SIZES "ReportSizes" 0..=0 0;
+    20012 COPY_TOPIC "CopyTopic" 0..=0 0;
+    20013 LIST_DELETED_TOPICS "ListDeletedTopics" 0..=0 0;
+    20014 STAGE_REPLICAS "StageReplicas" 0..=0 0;
+    20015 COMMIT_TOPIC_COPY "CommitTopicCopy" 0..=0 0;
+    20020 DISCARD_DELETED_TOPIC "DiscardDeletedTopic" 0..=0 0;
     20018 FIND_FIRST_RECORDS "FindFirstRecords" 0..=0 0;
     20016 RESTORE_BATCHES "RestoreBatches" 0..=0 0;
     20017 EXPORT_SCRAM_CREDENTIALS "ExportScramCredentials" 0..=0 0;

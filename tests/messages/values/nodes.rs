@@ -86,6 +86,32 @@ structs! {
     check_access::CheckAccessResponse<'static> { error_code, error_message, decisions }
     check_access::AccessDecision<'static> { is_allowed, reason }
 
+    commit_topic_copy::CommitTopicCopyRequest<'static> { source_id, is_undelete, name, topic_id, configs, partitions }
+    commit_topic_copy::CommittedCopyPartition<'static> { cut, replicas, holders }
+    commit_topic_copy::StagedLogHolder { broker_id, broker_epoch }
+    commit_topic_copy::CommitTopicCopyResponse<'static> { throttle_time_ms, error_code, error_message }
+    copy_topic::CopyTopicRequest<'static> { source_id, is_undelete, name, until_timestamp, configs, validate_only }
+    copy_topic::CopyConfig<'static> { name, value }
+    copy_topic::CopyTopicResponse<'static> { throttle_time_ms, error_code, error_message, topic_id, partitions }
+    copy_topic::CopiedPartition<'static> {
+        log_start_offset, log_end_offset, bytes, is_past_retention, aborted_transactions, replicas,
+    }
+    discard_deleted_topic::DiscardDeletedTopicRequest { topic_id }
+    discard_deleted_topic::DiscardDeletedTopicResponse<'static> { throttle_time_ms, error_code, error_message }
+    list_deleted_topics::ListDeletedTopicsRequest<'static> { name }
+    list_deleted_topics::ListDeletedTopicsResponse<'static> { throttle_time_ms, error_code, error_message, topics }
+    list_deleted_topics::ListedDeletedTopic<'static> {
+        name, topic_id, partitions, deleted_timestamp, expiry_timestamp,
+    }
+    stage_replicas::StageReplicasRequest<'static> { step, source_id, target_id, timestamp, partitions }
+    stage_replicas::PartitionCut<'static> { partition_index, end_offset, last_epoch, marker_epoch, transactions }
+    stage_replicas::TransactionAtCut { producer_id, producer_epoch, is_committed }
+    stage_replicas::StageReplicasResponse<'static> { throttle_time_ms, error_code, broker_epoch, partitions }
+    stage_replicas::ReplicaStepResult<'static> {
+        error_code, error_message, is_complete, log_start_offset, end_offset, last_epoch, high_watermark, bytes,
+        newest_timestamp, transactions,
+    }
+
     find_first_records::FindFirstRecordsRequest<'static> { searches }
     find_first_records::FirstRecordSearch { topic_id, partition_index, offset }
     find_first_records::FindFirstRecordsResponse<'static> { error_code, results }

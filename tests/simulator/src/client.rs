@@ -118,7 +118,10 @@ impl Client {
         let name = name.clone();
         self.topics.insert(name.clone(), TopicStatus::MaybeDeleted);
         let selector = TopicSelector { name: Some(name.clone()), id: Uuid::ZERO };
-        Some((PendingRequest::Delete(name), MetadataOp::DeleteTopics(DeleteTopics { topics: vec![selector] })))
+        Some((
+            PendingRequest::Delete(name),
+            MetadataOp::DeleteTopics(DeleteTopics { topics: vec![selector], keep: None }),
+        ))
     }
 
     /// Returns a record for one of the first partitions, and its receiver; `None` if the partition has no leader.

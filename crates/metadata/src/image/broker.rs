@@ -99,7 +99,7 @@ impl Broker {
         }
     }
 
-    pub(super) fn record(&self) -> RegisterBrokerRecord {
+    pub(crate) fn record(&self) -> RegisterBrokerRecord {
         RegisterBrokerRecord {
             broker_id: self.id,
             is_migrating_zk_broker: false,

@@ -40,6 +40,7 @@ impl Image {
         for topic in self.topics.iter() {
             push_topic(&mut records, topic);
         }
+        records.extend(self.deleted_topics.records());
         // The image does not contain the broker that got the last block. Only the next id matters.
         if self.next_producer_id.0 != 0 {
             let next_producer_id = self.next_producer_id;
@@ -60,6 +61,7 @@ fn push_topic(records: &mut Vec<Record>, topic: &Topic) {
     for (index, partition) in topic.partitions() {
         records.push(partition_record(topic, index, partition).into());
     }
+    records.extend(topic.origin.as_deref().cloned().map(Record::from));
 }
 
 /// Returns the record that creates a partition in its present state.

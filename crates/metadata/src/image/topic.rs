@@ -7,7 +7,7 @@ use std::sync::Arc;
 use record::{BrokerId, LeaderEpoch, PartitionIndex, TopicId, Uuid};
 
 use super::{Configs, RecordApplyError};
-use crate::records::{PartitionChangeRecord, PartitionRecord, TopicRecord};
+use crate::records::{PartitionChangeRecord, PartitionRecord, TopicOriginRecord, TopicRecord};
 use crate::reserved_directory_ids;
 
 /// All topics of the cluster, by name and by id.
@@ -115,11 +115,19 @@ pub struct Topic {
     pub partitions: Vec<Partition>,
     /// The configs that were set for the topic; others have the broker's defaults.
     pub configs: Arc<Configs>,
+    /// The origin of a topic that an undelete or a fork has created; `None` for a topic that began empty.
+    pub origin: Option<Arc<TopicOriginRecord>>,
 }
 
 impl Topic {
     fn new(r: &TopicRecord) -> Topic {
-        Topic { name: Arc::clone(&r.name), id: r.topic_id, partitions: Vec::new(), configs: Arc::default() }
+        Topic {
+            name: Arc::clone(&r.name),
+            id: r.topic_id,
+            partitions: Vec::new(),
+            configs: Arc::default(),
+            origin: None,
+        }
     }
 
     /// Returns a partition of the topic by its number; `None` if there is none.

@@ -38,7 +38,7 @@ pub fn handle(call: &Call<'_>, request: DeleteTopicsRequest<'_>, outbox: &mut Ou
         (Arc::clone(call.node), call.authorization().clone(), call.connection.forwarded());
     HandlerResult::later(async move {
         let mut answers: Vec<DeleteTopicOutcome> =
-            match node.cluster.control.delete_topics(DeleteTopics { topics: selectors.clone() }).await {
+            match node.cluster.control.delete_topics(DeleteTopics { topics: selectors.clone(), keep: None }).await {
                 Ok(deletions) => deletions.into_iter().map(DeleteTopicOutcome::new).collect(),
                 Err(error) => fail_all(selectors, &KafkaError::new(error.code(), error.to_string())),
             };

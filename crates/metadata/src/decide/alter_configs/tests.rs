@@ -201,7 +201,7 @@ fn replacing_returns_the_keys_that_are_not_named_to_their_defaults() {
 fn a_deleted_topics_configs_are_not_those_of_the_next_of_its_name() {
     let mut image = after(&cluster(), vec![set("size", "7")]);
     let selector = TopicSelector { name: Some("a".to_owned()), id: Uuid::ZERO };
-    image = committed(&image, &delete_topics::decide(&image, &DeleteTopics { topics: vec![selector] }));
+    image = committed(&image, &delete_topics::decide(&image, &DeleteTopics { topics: vec![selector], keep: None }));
     add_topic(&mut image, "a", uuid(52), &[]);
     assert_eq!(of_a(&image), []);
 }

@@ -131,9 +131,7 @@ struct TopicCreator<'a> {
     intent: &'a CreateTopics,
     /// The number of times that each topic name occurs in the request; 0 after its result was returned.
     occurrences: HashMap<&'a str, usize>,
-    /// The names of existing topics that contain `.` or `_`, by their [`collision_form`]. A new topic must not collide
-    /// with them.
-    collisions: HashMap<String, String>,
+    names: TakenNames<'a>,
     placement: ReplicaPlacer<'a>,
     records: Vec<Record>,
 }
@@ -144,13 +142,11 @@ impl<'a> TopicCreator<'a> {
         for topic in &intent.topics {
             *occurrences.entry(topic.name.as_str()).or_insert(0) += 1;
         }
-        let existing = image.topics().iter().map(|topic| &*topic.name);
-        let collisions = existing.filter(|name| may_collide(name)).map(collision_entry).collect();
         TopicCreator {
             image,
             intent,
             occurrences,
-            collisions,
+            names: TakenNames::of(image),
             placement: ReplicaPlacer::new(image),
             records: Vec::new(),
         }
@@ -168,7 +164,7 @@ impl<'a> TopicCreator<'a> {
     }
 
     fn create_one(&mut self, topic: &NewTopic) -> Result<CreatedTopic, Refusal> {
-        self.check_name(&topic.name)?;
+        self.names.check(&topic.name)?;
         check_configs(topic, self.intent.check_configs)?;
         let partitions = self.partitions(topic)?;
         let created = CreatedTopic {
@@ -178,24 +174,9 @@ impl<'a> TopicCreator<'a> {
             configs: own_configs(topic),
         };
         // Later topics of this request must not collide with this one, which the image doesn't have yet.
-        self.collisions.extend(Some(collision_entry(&topic.name)).filter(|(_, name)| may_collide(name)));
+        self.names.collisions.extend(Some(collision_entry(&topic.name)).filter(|(_, name)| may_collide(name)));
         self.record(topic, partitions);
         Ok(created)
-    }
-
-    fn check_name(&self, name: &str) -> Result<(), Refusal> {
-        if name == METADATA_TOPIC {
-            return Err(Refusal::InvalidRequest(format!("Creation of internal topic {METADATA_TOPIC} is prohibited.")));
-        }
-        check_topic_name(name).map_err(|e| Refusal::InvalidTopic(e.told(name)))?;
-        if self.image.topic(name).is_some() {
-            return Err(Refusal::TopicAlreadyExists(name.to_owned()));
-        }
-        // Names of metrics write both `.` and `_` as `_`.
-        match self.collisions.get(&*collision_form(name)) {
-            Some(other) => Err(Refusal::InvalidTopic(format!("Topic '{name}' collides with existing topic: {other}"))),
-            None => Ok(()),
-        }
     }
 
     fn partitions(&mut self, topic: &NewTopic) -> Result<Vec<NewPartitionAssignment>, Refusal> {
@@ -253,6 +234,37 @@ impl<'a> TopicCreator<'a> {
         self.records.extend(configs.map(|(key, value)| ConfigRecord::new(&resource, key, value.map(Arc::from)).into()));
         let partitions = (0..).map(PartitionIndex).zip(partitions);
         self.records.extend(partitions.map(|(index, assigned)| assigned.record(topic.id, index)));
+    }
+}
+
+/// The names that a new topic must not have.
+pub(super) struct TakenNames<'a> {
+    image: &'a Image,
+    /// The names of topics that contain `.` or `_`, by their [`collision_form`].
+    collisions: HashMap<String, String>,
+}
+
+impl<'a> TakenNames<'a> {
+    /// Collects the names of the topics in `image`.
+    pub(super) fn of(image: &'a Image) -> TakenNames<'a> {
+        let existing = image.topics().iter().map(|topic| &*topic.name);
+        TakenNames { image, collisions: existing.filter(|name| may_collide(name)).map(collision_entry).collect() }
+    }
+
+    /// Checks that a new topic may have this name.
+    pub(super) fn check(&self, name: &str) -> Result<(), Refusal> {
+        if name == METADATA_TOPIC {
+            return Err(Refusal::InvalidRequest(format!("Creation of internal topic {METADATA_TOPIC} is prohibited.")));
+        }
+        check_topic_name(name).map_err(|e| Refusal::InvalidTopic(e.told(name)))?;
+        if self.image.topic(name).is_some() {
+            return Err(Refusal::TopicAlreadyExists(name.to_owned()));
+        }
+        // Names of metrics write both `.` and `_` as `_`.
+        match self.collisions.get(&*collision_form(name)) {
+            Some(other) => Err(Refusal::InvalidTopic(format!("Topic '{name}' collides with existing topic: {other}"))),
+            None => Ok(()),
+        }
     }
 }
 

@@ -5,15 +5,18 @@ use std::sync::Arc;
 
 use record::{TopicId, Uuid};
 
+use super::kept_topics::{self, KeepDeleted};
 use crate::decide::decision::ControllerDecision;
 use crate::records::RemoveTopicRecord;
-use crate::{Image, Refusal, Topic};
+use crate::{Image, Record, Refusal, Topic};
 
 /// A request to delete topics.
 #[derive(Debug, Clone)]
 pub struct DeleteTopics {
     /// The topics to delete.
     pub topics: Vec<TopicSelector>,
+    /// The time for which the topics are kept for an undelete; `None` to keep nothing.
+    pub keep: Option<KeepDeleted>,
 }
 
 /// A topic to delete, by name or by id. A request with both is refused.
@@ -55,7 +58,12 @@ pub(crate) fn decide(image: &Image, intent: &DeleteTopics) -> ControllerDecision
     });
     let reply: Vec<_> = results.collect();
     let deleted = reply.iter().filter_map(|deletion| deletion.result.as_ref().ok());
-    let records = deleted.map(|topic| RemoveTopicRecord { topic_id: topic.id }.into()).collect();
+    let mut records: Vec<Record> =
+        deleted.clone().map(|topic| RemoveTopicRecord { topic_id: topic.id }.into()).collect();
+    if let Some(keep) = intent.keep.filter(|_| !records.is_empty()) {
+        let topics = deleted.filter_map(|topic| image.topic_by_id(topic.id)).map(|topic| &**topic);
+        records.extend(kept_topics::keep(image, keep, topics));
+    }
     ControllerDecision { records, reply }
 }
 

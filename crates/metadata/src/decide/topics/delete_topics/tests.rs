@@ -26,7 +26,7 @@ fn topics_are_given_by_name_or_by_id() {
         (selector(None, Uuid::ZERO), "InvalidRequest(\"Neither topic name nor id were specified.\")"),
     ];
     for (selector, expected) in table {
-        let decision = decide(&cluster(), &DeleteTopics { topics: vec![selector.clone()] });
+        let decision = decide(&cluster(), &DeleteTopics { topics: vec![selector.clone()], keep: None });
         let verdict = match &decision.reply[0].result {
             Ok(topic) => format!("deletes {}", topic.name),
             Err(refusal) => format!("{refusal:?}"),
@@ -39,7 +39,7 @@ fn topics_are_given_by_name_or_by_id() {
 fn a_topic_that_is_named_twice_stays() {
     let topics =
         vec![selector(Some("a"), Uuid::ZERO), selector(Some("a"), Uuid::ZERO), selector(Some("b"), Uuid::ZERO)];
-    let decision = decide(&cluster(), &DeleteTopics { topics });
+    let decision = decide(&cluster(), &DeleteTopics { topics, keep: None });
     let told: Vec<_> =
         decision.reply.iter().map(|deletion| (deletion.selector.name.as_deref(), &deletion.result)).collect();
     assert_eq!(told[0], (Some("a"), &Err(Refusal::InvalidRequest("Duplicate topic name.".into()))));
@@ -50,7 +50,7 @@ fn a_topic_that_is_named_twice_stays() {
 #[test]
 fn a_topic_ends_once() {
     let topics = vec![selector(Some("a"), Uuid::ZERO), selector(None, uuid(50)), selector(Some("x"), Uuid::ZERO)];
-    let decision = decide(&cluster(), &DeleteTopics { topics });
+    let decision = decide(&cluster(), &DeleteTopics { topics, keep: None });
     let results: Vec<_> = decision.reply.iter().map(|deletion| deletion.result.is_ok()).collect();
     assert_eq!(results.iter().filter(|deleted| **deleted).count(), 1);
     let image = committed(&cluster(), &decision);

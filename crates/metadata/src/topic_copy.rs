@@ -1,0 +1,226 @@
+//! Plans the copy of a topic, for an undelete or a fork: which replicas to ask, and where to cut their logs (ADR 27).
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use record::{BrokerId, LeaderEpoch, Offset, ProducerId, Timestamp, TopicId};
+
+use crate::features::BALANCE_AND_RESTORE;
+use crate::records::{KeptPartition, KeptTopicRecord};
+use crate::{Image, Partition, Refusal, Topic};
+
+/// The configs that name replicas of one topic while they move. A copy doesn't get them.
+const THROTTLED_REPLICAS: [&str; 2] =
+    ["leader.replication.throttled.replicas", "follower.replication.throttled.replicas"];
+
+/// Checks that all nodes of the cluster take part in undelete and fork.
+///
+/// # Errors
+/// [`Refusal::UnsupportedVersion`], with the first node that doesn't.
+pub fn check_support(image: &Image) -> Result<(), Refusal> {
+    match image.node_below_ottla_level(BALANCE_AND_RESTORE) {
+        None => Ok(()),
+        Some(node) => Err(Refusal::UnsupportedVersion(format!(
+            "undelete and fork need Ottla 0.11 or later on all nodes, but node {node} runs an earlier release or \
+             Apache Kafka"
+        ))),
+    }
+}
+
+/// The topic that is copied: a deleted one for an undelete, or one that exists for a fork.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct CopySource {
+    /// The name of the topic.
+    pub name: Arc<str>,
+    /// `true` if the topic is deleted.
+    pub is_deleted: bool,
+    /// The configs that the copy gets from the topic, by key.
+    pub configs: BTreeMap<Arc<str>, Arc<str>>,
+    /// The partitions of the topic, sorted by partition number.
+    pub partitions: Vec<SourcePartition>,
+}
+
+impl CopySource {
+    /// Returns the topic with this id; `None` if it neither exists nor is kept at `now_ms`, in milliseconds since 1970.
+    pub fn find(image: &Image, id: TopicId, now_ms: i64) -> Option<CopySource> {
+        let kept = || image.deleted_topics().by_id(id).filter(|kept| !kept.is_expired(now_ms));
+        let mut source = match image.topic_by_id(id) {
+            Some(topic) => CopySource::existing(topic),
+            None => CopySource::deleted(image, kept()?),
+        };
+        source.configs.retain(|key, _| !THROTTLED_REPLICAS.contains(&&**key));
+        Some(source)
+    }
+
+    fn existing(topic: &Topic) -> CopySource {
+        let partition = |partition: &Partition| SourcePartition {
+            replicas: KeptPartition::of(partition).replicas,
+            asked: partition.leader.into_iter().collect(),
+            leader_epoch: partition.leader_epoch,
+        };
+        CopySource {
+            name: Arc::clone(&topic.name),
+            is_deleted: false,
+            configs: topic.configs.iter().map(|(key, value)| (Arc::clone(key), Arc::clone(value))).collect(),
+            partitions: topic.partitions.iter().map(partition).collect(),
+        }
+    }
+
+    fn deleted(image: &Image, kept: &KeptTopicRecord) -> CopySource {
+        let registered = |ids: &[BrokerId]| ids.iter().copied().filter(|id| image.broker(*id).is_some()).collect();
+        let partition = |partition: &KeptPartition| SourcePartition {
+            replicas: registered(&partition.replicas),
+            asked: registered(&partition.in_sync),
+            leader_epoch: partition.leader_epoch,
+        };
+        CopySource {
+            name: Arc::clone(&kept.name),
+            is_deleted: true,
+            configs: kept.configs.iter().map(|config| (Arc::clone(&config.name), Arc::clone(&config.value))).collect(),
+            partitions: kept.partitions.iter().map(partition).collect(),
+        }
+    }
+}
+
+impl KeptPartition {
+    /// Returns the replicas of `partition` that a copy gets. A reassignment counts as cancelled, unless only its new
+    /// replicas have all records.
+    pub(crate) fn of(partition: &Partition) -> KeptPartition {
+        // The only replica is the partition, also while its broker is away.
+        let is_alone = partition.replicas.len() == 1;
+        let is_in_sync = |id: &BrokerId| is_alone || partition.isr.contains(id) || partition.elr().contains(id);
+        let mut replicas = partition.replicas.to_vec();
+        let is_old = |id: &BrokerId| !partition.adding_replicas().contains(id);
+        if replicas.iter().any(|id| is_old(id) && is_in_sync(id)) {
+            replicas.retain(is_old);
+        }
+        let in_sync = replicas.iter().copied().filter(is_in_sync).collect();
+        KeptPartition { replicas, in_sync, leader_epoch: partition.leader_epoch }
+    }
+}
+
+/// One partition of the topic that is copied.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SourcePartition {
+    /// The ids of the brokers that get a replica of the copy, the preferred leader first.
+    pub replicas: Vec<BrokerId>,
+    /// The ids of the brokers whose logs decide what is copied: the leader, or the replicas that were in sync when the
+    /// topic was deleted.
+    pub asked: Vec<BrokerId>,
+    /// The latest leader epoch of the partition.
+    pub leader_epoch: LeaderEpoch,
+}
+
+impl SourcePartition {
+    /// Chooses the log to copy from the `logs` that brokers have described: the one that an election would prefer.
+    ///
+    /// # Errors
+    /// No log is known to have all committed records.
+    pub fn choose_cut(&self, logs: &[(BrokerId, SourceLog)]) -> Result<ChosenCut, IncompletePartition> {
+        if self.asked.is_empty() {
+            return Err(IncompletePartition::NoReplicaInSync);
+        }
+        let in_sync = logs.iter().filter(|(broker, _)| self.asked.contains(broker)).map(|(_, log)| log);
+        let best = in_sync.clone().max_by_key(|log| (log.last_epoch, log.end)).ok_or(IncompletePartition::NoLog)?;
+        // The log of a fork ends below its own high watermark on purpose.
+        let others = in_sync.filter(|log| !std::ptr::eq(*log, best));
+        if let Some(committed) = others.map(|log| log.high_watermark).max().filter(|committed| *committed > best.end) {
+            return Err(IncompletePartition::LostRecords { end: best.end, committed });
+        }
+        // Above all epochs of the source, so that a replica with other records notices that its log differs.
+        let marker_epoch = LeaderEpoch(self.leader_epoch.max(best.last_epoch).0.saturating_add(1));
+        let transactions = best.transactions.clone();
+        let cut = LogCut { end: best.end, last_epoch: best.last_epoch, marker_epoch, transactions };
+        Ok(ChosenCut { cut, log: best.clone() })
+    }
+}
+
+/// The reason why a partition can't be copied.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum IncompletePartition {
+    /// The partition has no leader, or its in-sync replicas have left the cluster since the deletion.
+    #[error("no broker of the cluster is known to have all its records")]
+    NoReplicaInSync,
+    /// No replica that was in sync has described a log.
+    #[error("no replica that was in sync offers its log")]
+    NoLog,
+    /// The best log ends below the high watermark that another replica knows.
+    #[error("its records end at offset {end}, but were committed up to offset {committed}")]
+    LostRecords {
+        /// The log end offset of the best log.
+        end: Offset,
+        /// The largest high watermark of the other replicas.
+        committed: Offset,
+    },
+}
+
+/// The part of a replica's log that can be copied.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SourceLog {
+    /// The log start offset.
+    pub start: Offset,
+    /// The offset after the last batch that can be copied.
+    pub end: Offset,
+    /// The leader epoch of the record before `end`; -1 if there is none.
+    pub last_epoch: LeaderEpoch,
+    /// The high watermark as the replica knows it.
+    pub high_watermark: Offset,
+    /// The size of the batches below `end`.
+    pub bytes: u64,
+    /// The largest timestamp below `end`, or a later one; [`Timestamp::NONE`] if there are no records.
+    pub newest: Timestamp,
+    /// The transactions that have records below `end` and no marker there, sorted by producer id.
+    pub transactions: Vec<CutTransaction>,
+}
+
+/// A transaction whose marker is not among the copied records. The copy gets a marker of its own.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct CutTransaction {
+    /// The id of the producer.
+    pub producer_id: ProducerId,
+    /// The epoch of the producer.
+    pub producer_epoch: i16,
+    /// `true` if the source has committed the transaction; `false` if it is aborted or was never finished.
+    pub is_committed: bool,
+}
+
+/// The place at which the replicas cut their logs for a copy, and the markers that they append.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LogCut {
+    /// The offset after the last batch that is copied.
+    pub end: Offset,
+    /// The leader epoch of the record before `end`; -1 if there is none.
+    pub last_epoch: LeaderEpoch,
+    /// The leader epoch of the markers. The first leader of the copy has the next one.
+    pub marker_epoch: LeaderEpoch,
+    /// The transactions that get a marker, one offset each from `end` on.
+    pub transactions: Vec<CutTransaction>,
+}
+
+impl LogCut {
+    /// Returns the log end offset with which the copy begins: after the markers.
+    pub fn end_after_markers(&self) -> Offset {
+        Offset(self.end.0.saturating_add(self.transactions.len() as i64))
+    }
+}
+
+/// The cut of a partition, with the log that it was taken from.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ChosenCut {
+    /// The place at which all replicas cut their logs.
+    pub cut: LogCut,
+    /// The log that has decided the cut.
+    pub log: SourceLog,
+}
+
+/// The state of a log that a replica has prepared for a copy.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum StagedLog {
+    /// The log has all records below the cut, and the markers. The replica is in sync from the beginning.
+    Complete,
+    /// The log is shorter or differs. The replica gets the rest from the leader.
+    Partial,
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,53 @@
+//! The plan of a copy asks the right replicas and takes the best of their logs.
+
+use super::*;
+use crate::testing::{add_described, brokers, ids, uuid};
+
+fn log(last_epoch: i32, end: i64, high_watermark: i64) -> SourceLog {
+    SourceLog {
+        start: Offset(0),
+        end: Offset(end),
+        last_epoch: LeaderEpoch(last_epoch),
+        high_watermark: Offset(high_watermark),
+        bytes: 0,
+        newest: Timestamp::NONE,
+        transactions: Vec::new(),
+    }
+}
+
+#[test]
+fn the_longest_log_of_the_latest_epoch_is_copied() {
+    let partition = SourcePartition { replicas: ids(&[0, 1, 2]), asked: ids(&[0, 1]), leader_epoch: LeaderEpoch(4) };
+    let lost = IncompletePartition::LostRecords { end: Offset(7), committed: Offset(8) };
+    let table = [
+        (vec![(0, log(3, 9, 8)), (1, log(3, 10, 8))], Ok(10)),
+        (vec![(0, log(3, 9, 8)), (1, log(2, 10, 8))], Ok(9)),
+        // Broker 2 was not in sync.
+        (vec![(0, log(3, 9, 8)), (2, log(4, 20, 20))], Ok(9)),
+        (vec![(2, log(4, 20, 20))], Err(IncompletePartition::NoLog)),
+        (vec![(0, log(3, 7, 7)), (1, log(2, 10, 8))], Err(lost)),
+        // A fork up to a time.
+        (vec![(0, log(3, 5, 8))], Ok(5)),
+    ];
+    for (logs, expected) in table {
+        let logs: Vec<_> = logs.into_iter().map(|(broker, log)| (BrokerId(broker), log)).collect();
+        let chosen = partition.choose_cut(&logs).map(|chosen| (chosen.cut.end.0, chosen.cut.marker_epoch.0));
+        assert_eq!(chosen, expected.map(|end| (end, 5)), "{logs:?}");
+    }
+}
+
+#[test]
+fn a_copy_has_the_replicas_from_before_a_reassignment() {
+    let table: [(&str, &[i32], &[i32]); 4] = [
+        ("on 0,1,2 isr 0,2 leader 0 adding 2 removing 1", &[0, 1], &[0]),
+        ("on 0,2 isr 2 leader 2 adding 2 removing 0", &[0, 2], &[2]),
+        ("on 0,1,2 isr - leader - elr 1 last 0", &[0, 1, 2], &[1]),
+        ("on 1 isr - leader - last 1", &[1], &[1]),
+    ];
+    for (text, replicas, in_sync) in table {
+        let mut image = brokers(&[0, 1, 2], &[]);
+        add_described(&mut image, &[text]);
+        let kept = KeptPartition::of(&image.topic_by_id(uuid(50)).unwrap().partitions[0]);
+        assert_eq!((kept.replicas, kept.in_sync), (ids(replicas), ids(in_sync)), "{text}");
+    }
+}

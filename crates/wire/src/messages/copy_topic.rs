@@ -1,0 +1,68 @@
+//! CopyTopic: undeletes or forks a topic. The API is an extension of Ottla. ApiVersions does not list it, and Apache
+//! Kafka's brokers close the connection.
+
+use record::Uuid;
+
+use crate::{Array, ErrorCode, Message};
+
+/// A request to create a topic with the records and configs of another one.
+#[derive(Clone, Debug, PartialEq, Message)]
+#[kafka(request, key = 20012, versions = 0..=0, flexible = 0..)]
+pub struct CopyTopicRequest<'a> {
+    /// The id of the topic to copy.
+    pub source_id: Uuid,
+    /// `true` to undelete a deleted topic, `false` to fork one that exists.
+    pub is_undelete: bool,
+    /// The name of the new topic.
+    pub name: &'a str,
+    /// The latest timestamp that a fork takes, in milliseconds since 1970; -1 for all records.
+    #[kafka(default = -1)]
+    pub until_timestamp: i64,
+    /// The configs in which the new topic differs from the source.
+    pub configs: Array<'a, CopyConfig<'a>>,
+    /// `true` if the broker only returns what it would do.
+    pub validate_only: bool,
+}
+
+/// One config of the new topic.
+#[derive(Clone, Debug, PartialEq, Message)]
+pub struct CopyConfig<'a> {
+    /// The key of the config.
+    pub name: &'a str,
+    /// The value of the config.
+    pub value: &'a str,
+}
+
+/// The topic that a [`CopyTopicRequest`] has created, or would create.
+#[derive(Clone, Debug, PartialEq, Message)]
+#[kafka(response, key = 20012, versions = 0..=0, flexible = 0..)]
+pub struct CopyTopicResponse<'a> {
+    /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
+    pub throttle_time_ms: i32,
+    /// The reason why the topic was not created; `NONE` means success.
+    pub error_code: ErrorCode,
+    /// A text that describes the error in `error_code` in more detail; null if there is none.
+    pub error_message: Option<&'a str>,
+    /// The id of the new topic; zero if none was created.
+    pub topic_id: Uuid,
+    /// The partitions of the new topic, sorted by partition number; empty after an error.
+    pub partitions: Array<'a, CopiedPartition<'a>>,
+}
+
+/// One partition of the new topic.
+#[derive(Clone, Debug, PartialEq, Message)]
+pub struct CopiedPartition<'a> {
+    /// The log start offset.
+    pub log_start_offset: i64,
+    /// The log end offset, after the markers of transactions that the copy ends.
+    pub log_end_offset: i64,
+    /// The size of the records in one replica.
+    pub bytes: i64,
+    /// `true` if the partition has records, and all of them are older than `retention.ms` of the new topic.
+    pub is_past_retention: bool,
+    /// The number of unfinished or aborted transactions that get an abort marker in the copy.
+    pub aborted_transactions: i32,
+    /// The ids of the brokers that have a replica, the preferred leader first.
+    pub replicas: Array<'a, i32>,
+}

@@ -1,0 +1,95 @@
+//! StageReplicas: has a broker describe or link its logs of a topic, for an undelete or a fork. The API is an extension
+//! of Ottla. ApiVersions does not list it, and a broker sends it only to brokers that announce it.
+
+use record::Uuid;
+
+use crate::{Array, ErrorCode, Message};
+
+/// A request for one step of a copy on the replicas of one broker.
+#[derive(Clone, Debug, PartialEq, Message)]
+#[kafka(request, key = 20014, versions = 0..=0, flexible = 0..)]
+pub struct StageReplicasRequest<'a> {
+    /// The step: [`INSPECT`], [`STAGE`] or [`UNSTAGE`].
+    pub step: i8,
+    /// The id of the topic that is copied.
+    pub source_id: Uuid,
+    /// The id of the new topic.
+    pub target_id: Uuid,
+    /// For [`INSPECT`] the latest timestamp to take, or -1 for all records; for [`STAGE`] the timestamp of markers.
+    pub timestamp: i64,
+    /// The partitions of the step. Only [`STAGE`] reads more than their numbers.
+    pub partitions: Array<'a, PartitionCut<'a>>,
+}
+
+/// The step that describes the logs of the source, and changes nothing.
+pub const INSPECT: i8 = 0;
+/// The step that prepares the logs of the new topic.
+pub const STAGE: i8 = 1;
+/// The step that removes the prepared logs of a copy that has failed.
+pub const UNSTAGE: i8 = 2;
+
+/// The place at which the log of one partition is cut.
+#[derive(Clone, Debug, PartialEq, Message)]
+pub struct PartitionCut<'a> {
+    /// The index of the partition in its topic.
+    pub partition_index: i32,
+    /// The offset after the last batch that is copied.
+    pub end_offset: i64,
+    /// The leader epoch of the record before `end_offset`; -1 if there is none.
+    pub last_epoch: i32,
+    /// The leader epoch of the markers.
+    pub marker_epoch: i32,
+    /// The transactions that get a marker after the cut.
+    pub transactions: Array<'a, TransactionAtCut>,
+}
+
+/// A transaction that has records before the cut, and no marker there.
+#[derive(Clone, Debug, PartialEq, Message)]
+pub struct TransactionAtCut {
+    /// The id of the producer.
+    pub producer_id: i64,
+    /// The epoch of the producer.
+    pub producer_epoch: i16,
+    /// `true` if the source has committed the transaction.
+    pub is_committed: bool,
+}
+
+/// The results of a [`StageReplicasRequest`].
+#[derive(Clone, Debug, PartialEq, Message)]
+#[kafka(response, key = 20014, versions = 0..=0, flexible = 0..)]
+pub struct StageReplicasResponse<'a> {
+    /// The time for which the broker delays the sender because of an exceeded quota, in milliseconds; 0 without a
+    /// delay.
+    pub throttle_time_ms: i32,
+    /// The reason why the broker did not carry out the step; `NONE` means success.
+    pub error_code: ErrorCode,
+    /// The epoch of the broker's registration.
+    pub broker_epoch: i64,
+    /// The results in the order of the request's partitions.
+    pub partitions: Array<'a, ReplicaStepResult<'a>>,
+}
+
+/// The result of a step for one replica.
+#[derive(Clone, Debug, PartialEq, Message)]
+pub struct ReplicaStepResult<'a> {
+    /// The reason why the step has failed; `NONE` means success.
+    pub error_code: ErrorCode,
+    /// A text that describes the error in `error_code` in more detail; null if there is none.
+    pub error_message: Option<&'a str>,
+    /// `true` if [`STAGE`] has prepared the whole log. The other fields are the result of [`INSPECT`].
+    pub is_complete: bool,
+    /// The log start offset.
+    pub log_start_offset: i64,
+    /// The offset after the last batch that can be copied.
+    pub end_offset: i64,
+    /// The leader epoch of the record before `end_offset`; -1 if there is none.
+    pub last_epoch: i32,
+    /// The high watermark as the replica knows it.
+    pub high_watermark: i64,
+    /// The size of the batches below `end_offset`.
+    pub bytes: i64,
+    /// The largest timestamp below `end_offset`, or a later one; -1 if there are no records.
+    pub newest_timestamp: i64,
+    /// The transactions that have records below `end_offset`, and no marker there.
+    pub transactions: Array<'a, TransactionAtCut>,
+}
