@@ -278,7 +278,7 @@ fn locks_last_through_moves_between_log_directories() {
     let mut holding = jobs.worker(&broker);
     assert_eq!(holding.fetch_with(&[], strictly(2)).succeeded(), [(0, 1, 1)]);
     for dir in [broker.home().join("other"), broker.data_dir()] {
-        assert_eq!(log_dirs::alter(&mut Connection::open(&broker), &dir, &jobs.topic, 0), "NONE");
+        assert_eq!(log_dirs::alter(&mut Connection::open(&broker), &dir, &jobs.topic, 0), "None");
         assert_eventually!(dir.join(format!("{}-0", jobs.topic)).exists(), "the log has not moved");
     }
     let mut other = jobs.worker(&broker);

@@ -51,7 +51,7 @@ fn a_subtopology_with_both_kinds_of_inputs_gets_kafkas_number() {
 
 #[test]
 fn joined_topics_must_agree() {
-    let topics = [("a", 3), ("b", 5), ("c", 4)];
+    let topics = [("a", 3), ("b", 5), ("c", 4), ("d", 3)];
     let of = |sources, repartitioned| {
         let join = joining(subtopology("2", sources, repartitioned, &[]));
         outcome(&topics, vec![subtopology("0", &["a"], &[], &["x"]), subtopology("1", &["b"], &[], &["y"]), join])
@@ -59,7 +59,7 @@ fn joined_topics_must_agree() {
     assert_eq!(of(&[], &[("x", 0), ("y", 0)]).unwrap(), "x:5 y:5");
     assert_eq!(of(&[], &[("x", 2), ("y", 0)]).unwrap(), "x:2 y:2");
     assert_eq!(of(&["c"], &[("x", 0), ("y", 4)]).unwrap(), "x:4 y:4");
-    for unequal in [of(&["a", "c"], &[]), of(&["c"], &[("x", 2)]), of(&[], &[("x", 2), ("y", 3)])] {
+    for unequal in [of(&["d", "c"], &[]), of(&["c"], &[("x", 2)]), of(&[], &[("x", 2), ("y", 3)])] {
         assert_eq!(unequal.unwrap_err().0, StatusCode::IncorrectlyPartitionedTopics);
     }
 }
