@@ -103,7 +103,7 @@ structs! {
     list_deleted_topics::ListedDeletedTopic<'static> {
         name, topic_id, partitions, deleted_timestamp, expiry_timestamp,
     }
-    stage_replicas::StageReplicasRequest<'static> { step, source_id, target_id, timestamp, partitions }
+    stage_replicas::StageReplicasRequest<'static> { step, source_id, is_undelete, target_id, timestamp, partitions }
     stage_replicas::PartitionCut<'static> { partition_index, end_offset, last_epoch, marker_epoch, transactions }
     stage_replicas::TransactionAtCut { producer_id, producer_epoch, is_committed }
     stage_replicas::StageReplicasResponse<'static> { throttle_time_ms, error_code, broker_epoch, partitions }

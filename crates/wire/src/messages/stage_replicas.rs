@@ -9,10 +9,12 @@ use crate::{Array, ErrorCode, Message};
 #[derive(Clone, Debug, PartialEq, Message)]
 #[kafka(request, key = 20014, versions = 0..=0, flexible = 0..)]
 pub struct StageReplicasRequest<'a> {
-    /// The step: [`INSPECT`], [`STAGE`] or [`UNSTAGE`].
+    /// The step: [`SEAL`], [`INSPECT`], [`STAGE`] or [`UNSTAGE`].
     pub step: i8,
     /// The id of the topic that is copied.
     pub source_id: Uuid,
+    /// `true` if the source must be a deleted topic, `false` if it must exist.
+    pub is_undelete: bool,
     /// The id of the new topic.
     pub target_id: Uuid,
     /// For [`INSPECT`] the latest timestamp to take, or -1 for all records; for [`STAGE`] the timestamp of markers.
@@ -27,6 +29,8 @@ pub const INSPECT: i8 = 0;
 pub const STAGE: i8 = 1;
 /// The step that removes the prepared logs of a copy that has failed.
 pub const UNSTAGE: i8 = 2;
+/// The step that rolls the logs of the source, so that a cut at their end needs no copy of a large segment.
+pub const SEAL: i8 = 3;
 
 /// The place at which the log of one partition is cut.
 #[derive(Clone, Debug, PartialEq, Message)]
