@@ -121,6 +121,26 @@ impl Disk {
         }
     }
 
+    /// Gives the file `existing` the further name `new`, a hard link. The new name is durable after [`Disk::sync_dir`]
+    /// of its directory. A write under one name changes the file under all of them.
+    ///
+    /// # Errors
+    /// `AlreadyExists`, `CrossesDevices` for names in two filesystems, and others if a filesystem has no hard links.
+    pub fn hard_link(&self, existing: &Path, new: &Path) -> io::Result<()> {
+        match &self.0 {
+            DiskBackend::Real => os_filesystem::hard_link(existing, new),
+            DiskBackend::Sim(disk) => disk.hard_link(existing, new),
+        }
+    }
+
+    /// Returns the number of names that the file `path` has: 1 unless it has hard links.
+    pub fn link_count(&self, path: &Path) -> io::Result<u64> {
+        match &self.0 {
+            DiskBackend::Real => os_filesystem::link_count(path),
+            DiskBackend::Sim(disk) => disk.link_count(path),
+        }
+    }
+
     /// Removes the name of a file. Open handles can still read the file.
     pub fn remove_file(&self, path: &Path) -> io::Result<()> {
         match &self.0 {

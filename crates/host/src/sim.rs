@@ -21,7 +21,7 @@
 //!
 //! A test that notes [`SimDisk::op_count`] beside each acknowledgement knows what was promised at each of these points.
 //!
-//! Not modelled are permissions, links, times, and the disk space of names and directories.
+//! Not modelled are permissions, symbolic links, times, and the disk space of names and directories.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, IoSlice};
@@ -244,6 +244,29 @@ impl SimDisk {
         Ok(())
     }
 
+    pub(crate) fn hard_link(&self, existing: &Path, new: &Path) -> io::Result<()> {
+        let mut state = self.state();
+        state.faults.check(DiskOperationKind::Link)?;
+        let tree = state.cache.visible();
+        let (file, place) = (tree.lookup(existing)?, tree.locate(new)?);
+        if tree.entry(&place).is_some() {
+            return Err(Errno::EXIST.into());
+        }
+        if file.is_dir {
+            return Err(Errno::PERM.into());
+        }
+        state.check_room_for(1)?;
+        let entry = InodeRef { link: state.cache.next_inode().0, ..file };
+        state.perform(DiskOperation::Change(FilesystemChange::Link { place, entry }));
+        Ok(())
+    }
+
+    pub(crate) fn link_count(&self, path: &Path) -> io::Result<u64> {
+        let state = self.state();
+        let tree = state.cache.visible();
+        Ok(tree.link_count(tree.lookup(path)?.inode))
+    }
+
     pub(crate) fn remove_file(&self, path: &Path) -> io::Result<()> {
         let mut state = self.state();
         state.faults.check(DiskOperationKind::Remove)?;
@@ -349,7 +372,8 @@ impl SimDiskState {
 
     fn link(&mut self, place: SimDirEntryName, is_dir: bool) -> Inode {
         let inode = self.cache.next_inode();
-        self.perform(DiskOperation::Change(FilesystemChange::Link { place, entry: InodeRef { inode, is_dir } }));
+        let entry = InodeRef { inode, is_dir, link: 0 };
+        self.perform(DiskOperation::Change(FilesystemChange::Link { place, entry }));
         inode
     }
 

@@ -1,6 +1,6 @@
 //! The directories and contents of a simulated filesystem, with the rules for paths.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Component, Path};
 use std::sync::Arc;
 
@@ -17,10 +17,12 @@ pub(super) struct DirectoryTree {
     /// The contents of all files. Copies of a tree share each content until one of them changes it.
     contents: BTreeMap<Inode, Arc<Vec<u8>>>,
     dirs: BTreeMap<Inode, BTreeMap<FileName, InodeRef>>,
+    /// The files that have ever had a hard link. Only their names need to be counted.
+    linked: BTreeSet<Inode>,
 }
 
 impl DirectoryTree {
-    pub(super) const ROOT: InodeRef = InodeRef { inode: Inode(0), is_dir: true };
+    pub(super) const ROOT: InodeRef = InodeRef { inode: Inode(0), is_dir: true, link: 0 };
 
     pub(super) fn content(&self, file: Inode) -> &[u8] {
         self.contents.get(&file).map_or(&[], |content| content)
@@ -38,7 +40,17 @@ impl DirectoryTree {
     /// one file takes.
     pub(super) fn bytes(&self, room_of: impl Fn(Inode) -> u64) -> u64 {
         let named = self.dirs.values().flatten().filter(|(_, entry)| !entry.is_dir);
-        named.map(|(_, entry)| room_of(entry.inode)).sum()
+        let mut counted = BTreeSet::new();
+        let once = named.filter(|(_, entry)| !self.linked.contains(&entry.inode) || counted.insert(entry.inode));
+        once.map(|(_, entry)| room_of(entry.inode)).sum()
+    }
+
+    /// Returns the number of names of `file`, which has at least one.
+    pub(super) fn link_count(&self, file: Inode) -> u64 {
+        match self.linked.contains(&file) {
+            true => self.dirs.values().flatten().filter(|(_, entry)| entry.inode == file).count() as u64,
+            false => 1,
+        }
     }
 
     /// Returns all files and directories below the directory `dir`, each with its name. The content of a directory
@@ -65,7 +77,7 @@ impl DirectoryTree {
 
     pub(super) fn lookup_dir(&self, path: &Path) -> Result<Inode, Errno> {
         match self.lookup(path)? {
-            InodeRef { inode, is_dir: true } => Ok(inode),
+            InodeRef { inode, is_dir: true, .. } => Ok(inode),
             _ => Err(Errno::NOTDIR),
         }
     }
@@ -121,7 +133,7 @@ impl DirectoryTree {
             FilesystemChange::Link { place, entry } => self.link(place, *entry),
             FilesystemChange::Unlink { place, inode } => self.unlink(place, *inode),
             FilesystemChange::Rename { from, to, entry } => {
-                self.take_name(from, entry.inode);
+                self.take_name(from, *entry);
                 self.link(to, *entry);
             }
             FilesystemChange::Write { inode, position, bytes } => self.write(*inode, *position, bytes),
@@ -134,6 +146,9 @@ impl DirectoryTree {
     }
 
     fn link(&mut self, place: &SimDirEntryName, entry: InodeRef) {
+        if entry.link != 0 {
+            self.linked.insert(entry.inode);
+        }
         self.dirs.entry(place.dir).or_default().insert(place.name.clone(), entry);
     }
 
@@ -143,13 +158,13 @@ impl DirectoryTree {
         }
     }
 
-    /// Removes the old name of the renamed file or directory `inode`: `from`, or the name that it still has because a
-    /// power failure lost an earlier rename.
-    fn take_name(&mut self, from: &SimDirEntryName, inode: Inode) {
-        if self.entry(from).is_some_and(|entry| entry.inode == inode) {
-            self.unlink(from, inode);
+    /// Removes the old name of the renamed file or directory `renamed`: `from`, or the name that it still has because a
+    /// power failure lost an earlier rename. Its other hard links stay.
+    fn take_name(&mut self, from: &SimDirEntryName, renamed: InodeRef) {
+        if self.entry(from) == Some(renamed) {
+            self.unlink(from, renamed.inode);
         } else {
-            self.dirs.values_mut().for_each(|names| names.retain(|_, entry| entry.inode != inode));
+            self.dirs.values_mut().for_each(|names| names.retain(|_, entry| *entry != renamed));
         }
     }
 

@@ -27,6 +27,8 @@ pub enum DiskOperationKind {
     CreateDir,
     /// A call of [`crate::Disk::rename`].
     Rename,
+    /// A call of [`crate::Disk::hard_link`].
+    Link,
     /// The removal of one file or directory.
     Remove,
 }

@@ -21,6 +21,8 @@ pub(super) struct SimDirEntryName {
 pub(super) struct InodeRef {
     pub(super) inode: Inode,
     pub(super) is_dir: bool,
+    /// The number that tells the hard links of one file apart, and that a rename keeps; 0 for the first name.
+    pub(super) link: u64,
 }
 
 /// One recorded operation on a simulated filesystem.

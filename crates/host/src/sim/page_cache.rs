@@ -49,7 +49,7 @@ impl SimPageCache {
         &self.pending
     }
 
-    /// Returns an unused number for a new file or directory.
+    /// Returns an unused number for a new file, directory or hard link.
     pub(super) fn next_inode(&self) -> Inode {
         Inode(self.next_inode)
     }
@@ -77,7 +77,7 @@ impl SimPageCache {
 
     fn change(&mut self, change: &FilesystemChange) {
         if let FilesystemChange::Link { entry, .. } = change {
-            self.next_inode = self.next_inode.max(entry.inode.0 + 1);
+            self.next_inode = self.next_inode.max(entry.inode.0.max(entry.link) + 1);
         }
         self.visible.apply(change);
         self.pending.push(change.clone());

@@ -352,3 +352,23 @@ fn a_full_disk_writes_what_fits_and_then_refuses_until_there_is_room() {
     disk.remove_file(Path::new("/a")).unwrap();
     assert_eq!(disk.available_bytes(Path::new("/")).unwrap(), 3);
 }
+
+#[test]
+fn a_hard_link_shares_content_and_space_and_outlives_a_lost_rename_of_the_other_name() {
+    let (sim, disk) = disk(CrashModel::Posix);
+    let [first, link, second, third] = ["/first", "/link", "/second", "/third"].map(Path::new);
+    let file = durable_file(&disk, "/first", b"abc");
+    sim.set_capacity(100);
+    disk.hard_link(first, link).unwrap();
+    assert_eq!(disk.hard_link(first, link).unwrap_err().kind(), io::ErrorKind::AlreadyExists);
+    assert_eq!((disk.link_count(first).unwrap(), disk.available_bytes(first).unwrap()), (2, 97));
+    assert_eq!(outcomes(&sim, "/link", 0), BTreeSet::from([None, Some(b"abc".to_vec())]));
+    disk.sync_dir(Path::new("/")).unwrap();
+    file.write_all_at(b"x", 0).unwrap();
+    file.sync_data().unwrap();
+    disk.rename(first, second).unwrap();
+    disk.rename(second, third).unwrap();
+    assert_eq!(outcomes(&sim, "/link", 0), BTreeSet::from([Some(b"xbc".to_vec())]));
+    disk.remove_file(third).unwrap();
+    assert_eq!(disk.link_count(link).unwrap(), 1);
+}
