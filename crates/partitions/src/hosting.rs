@@ -158,7 +158,7 @@ impl HostedLogs {
         known: &KnownTopics<'_>,
         leftovers: &mut Vec<LeftoverPartitionDir>,
     ) -> std::io::Result<Vec<(String, Uuid)>> {
-        let LogDirContents { logs, leftovers: found } = dir.contents()?;
+        let LogDirContents { logs, leftovers: found, .. } = dir.contents()?;
         leftovers.extend(found);
         let ids = dir.settled_topic_ids(&logs, |id| known.contains(id), self.opener.threads);
         let (mut served, mut gone, mut strays) = (Vec::with_capacity(logs.len()), Vec::new(), Vec::new());

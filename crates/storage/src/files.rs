@@ -1,8 +1,8 @@
 //! The names of the files in a partition's directory, and how they are replaced.
 //!
 //! The modules below have the formats of small files (`checkpoint`, `partition_metadata`, `offset_gaps`), the segment
-//! files that are opened on first use, with a limit for each log directory (`open_files`), and the kinds of I/O errors
-//! (`io_errors`).
+//! files that are opened on first use, with a limit for each log directory (`open_files`), the files that several
+//! logs have as hard links (`shared_files`), and the kinds of I/O errors (`io_errors`).
 
 pub(crate) mod checkpoint;
 pub(crate) mod io_errors;
@@ -10,11 +10,13 @@ pub(crate) mod offset_gaps;
 pub(crate) mod open_files;
 pub(crate) mod partition_metadata;
 pub(crate) mod segment_byte_source;
+pub(crate) mod shared_files;
 
 use std::io;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use host::{Disk, OpenMode};
+use host::{Disk, File, OpenMode};
 use record::Offset;
 
 pub(crate) const LOG: &str = "log";
@@ -79,6 +81,11 @@ pub(crate) fn offsets(disk: &Disk, dir: &Path, extension: &str) -> io::Result<Ve
     Ok(offsets)
 }
 
+/// Returns the size of all files of batches in `dir`, in bytes.
+pub(crate) fn segment_bytes(disk: &Disk, dir: &Path) -> io::Result<u64> {
+    offsets(disk, dir, LOG)?.into_iter().map(|base| disk.metadata_len(&path(dir, base, LOG))).sum()
+}
+
 /// The choice between writes that survive a power failure and faster ones that may not.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Durable {
@@ -115,6 +122,49 @@ pub(crate) fn read_if_there(disk: &Disk, path: &Path) -> io::Result<Option<Vec<u
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
         Err(error) => Err(error),
     }
+}
+
+/// Calls `see` for `len` bytes of `file` from `position` on, in pieces of at most 1 MiB.
+pub(crate) fn for_each_piece(
+    file: &File,
+    position: u32,
+    len: u32,
+    mut see: impl FnMut(&[u8]) -> io::Result<()>,
+) -> io::Result<()> {
+    const PIECE_LEN: u32 = 1 << 20;
+    let mut piece = vec![0; len.min(PIECE_LEN) as usize];
+    let mut at = 0;
+    while at < len {
+        let piece = &mut piece[..(len - at).min(PIECE_LEN) as usize];
+        file.read_exact_at(piece, u64::from(position) + u64::from(at))?;
+        see(piece)?;
+        at += piece.len() as u32;
+    }
+    Ok(())
+}
+
+/// Copies the bytes of `from` at the positions `range` to the file `path`, which gets its name only when it is complete
+/// and durable. Until then its name is `temporary`. The caller syncs the directory.
+pub(crate) fn copy_range(
+    disk: &Disk,
+    from: &File,
+    range: &Range<u32>,
+    temporary: &Path,
+    path: &Path,
+) -> io::Result<()> {
+    let file = disk.open(temporary, OpenMode::Create)?;
+    file.set_len(0)?;
+    let mut written = 0;
+    let copied = for_each_piece(from, range.start, range.end - range.start, |piece| {
+        file.write_all_at(piece, written)?;
+        written += piece.len() as u64;
+        Ok(())
+    });
+    // A part of a copy must not keep a disk full.
+    copied.inspect_err(|_| _ = disk.remove_file(temporary))?;
+    // Synced before the rename, so that a file with the final name is always complete.
+    file.sync_all()?;
+    disk.rename(temporary, path)
 }
 
 /// Returns the offset in `name`, the name of a segment's file with this extension. Returns `None` for other names, and

@@ -21,6 +21,7 @@
 //! | `segment/` | one segment: its indexes, scans of batch headers, when it is full, how it leaves the log |
 //! | `log_dir/` | one entry of `log.dirs`: failed or full, the last shutdown, checkpoints, leftover directories |
 //! | `log_dir_move` | moving a log to another log directory while it is written |
+//! | `log_source/` | the beginning of a live or kept log as the log of a new topic: forks and undeleted topics |
 //! | `recovery/` | opening a log: leftovers of a crash, verification, damage, lost writes, producers and epochs |
 //! | `retention/` | which records expire, and when they were written |
 //! | `compaction/` | removing records that are no longer the last ones of their keys |
@@ -33,7 +34,7 @@
 //! All files are in Apache Kafka's formats, byte for byte. What Ottla stores in addition lies in separate files:
 //! `.windows` beside each producer snapshot, `.damage` beside a damaged segment, `.aborted` beside an index of aborted
 //! transactions, `append-times` and `partition.metadata.copy` in the directory of a log; `quarantine/`,
-//! `.ottla-session`, `.ottla-closed-logs`, `.ottla-log-start-offsets` and `.ottla-scrubbed` in the log directory. A
+//! `.ottla-session`, `.ottla-closed-logs`, `.ottla-log-start-offsets`, `.ottla-kept-*` and `.ottla-scrubbed` in the log directory. A
 //! batch is stored as the producer sent it, except for the base offset and leader epoch that [`record::stamp`] puts in
 //! front. Reads look at batch headers only. Only lookups by timestamp, compactions and repairs decode the records of
 //! producers.
@@ -58,6 +59,7 @@ mod log;
 mod log_dir;
 mod log_dir_move;
 mod log_position;
+mod log_source;
 mod producers;
 mod read_error;
 mod reader;
@@ -85,11 +87,13 @@ pub use log::{
     Flush, Log, SegmentsBeforeRecopy,
 };
 pub use log_dir::{
-    FlushEveryMessageTopics, LastDirUse, LastShutdown, LeftoverPartitionDir, LeftoverPartitionDirKind, LogDir,
-    LogDirContents, LogDirFailed, ReplicaDurabilityMarker, find_old_format, last_use,
+    FlushEveryMessageTopics, KeptLog, KeptTopic, LastDirUse, LastShutdown, LeftoverPartitionDir,
+    LeftoverPartitionDirKind, LogDir, LogDirContents, LogDirFailed, ReplicaDurabilityMarker, StagedLog,
+    find_old_format, last_use,
 };
 pub use log_dir_move::{FutureLog, LogDirMoveResult};
 pub use log_position::{AtomicLogPosition, LogPosition};
+pub use log_source::{CutTransaction, LogPrefix, LogSource, LogSummary, StageError, StagedContent, StagingTarget};
 pub use producers::{ActiveProducer, SequenceError};
 pub use read_error::ReadError;
 pub use reader::batch_listing::{BatchListing, ListedBatch};

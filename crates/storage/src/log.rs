@@ -7,7 +7,7 @@
 //! A follower keeps the records that it removes: in `quarantine` if they may have been committed, and as
 //! `set_aside_segments` until it has copied the log again. `snapshot_schedule` decides on producer snapshots between
 //! two rolls, and `flush_tracking` knows which changes may not be durable yet. `epoch_reader` shows the leader
-//! epochs to other threads.
+//! epochs to other threads. `keep` prepares the log of a deleted topic to be kept, and opens a kept one.
 
 mod append;
 mod append_as_follower;
@@ -16,6 +16,7 @@ mod close;
 mod epoch_reader;
 mod flush;
 mod flush_tracking;
+mod keep;
 mod open;
 mod quarantine;
 mod set_aside_segments;

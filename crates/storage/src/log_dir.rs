@@ -6,10 +6,14 @@
 //!   a slow one.
 //! - Checkpoints: `offset_checkpoints` has the four files with one offset for each log.
 //! - Directories: `leftover_dirs` are those of deleted, unfinished and stray logs. `move_marker` marks the newer one of
-//!   two logs, and `old_message_format` finds logs that only Kafka reads.
+//!   two logs, and `old_message_format` finds logs that only Kafka reads. `kept_logs` keeps the logs of deleted topics
+//!   for an undelete, and `kept_topic_file` describes them. `staged_logs` are logs of forks and undeleted topics that
+//!   wait for the creation of their topics.
 
 pub(crate) mod closed_logs;
 mod free_space;
+mod kept_logs;
+mod kept_topic_file;
 mod last_shutdown;
 mod leftover_dirs;
 mod leftover_names;
@@ -17,6 +21,7 @@ pub(crate) mod move_marker;
 mod offset_checkpoints;
 mod old_message_format;
 mod replica_durability;
+mod staged_logs;
 mod stalls;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -35,16 +40,20 @@ use crate::files::{self, checkpoint, partition_metadata};
 use crate::producers::producer_id_limit::DirProducerIdCount;
 use closed_logs::{ClosedLogSummaries, ClosedLogSummary};
 use free_space::FreeSpaceReserve;
+use kept_logs::KeptLogs;
 use last_shutdown::NO_EPOCH;
 use offset_checkpoints::OffsetCheckpointFile;
 use stalls::StallDetector;
 
+pub(crate) use kept_logs::KeptTopicPin;
+pub use kept_topic_file::{KeptLog, KeptTopic};
 pub use last_shutdown::{LastDirUse, LastShutdown, last_use};
 pub use leftover_dirs::{LeftoverPartitionDir, LogDirContents};
 pub use leftover_names::LeftoverPartitionDirKind;
 pub(crate) use leftover_names::leftover as leftover_name;
 pub use old_message_format::find_old_format;
 pub use replica_durability::{FlushEveryMessageTopics, ReplicaDurabilityMarker};
+pub use staged_logs::StagedLog;
 
 /// A log directory, an entry of `log.dirs`. All logs in it share this value.
 #[derive(Debug)]
@@ -79,6 +88,9 @@ pub struct LogDir {
     /// The offsets up to which the logs are compacted.
     compacted: OffsetCheckpointFile,
     room: FreeSpaceReserve,
+    kept: KeptLogs,
+    /// The logs that wait for the creation of their topics.
+    staged: Mutex<Vec<StagedLog>>,
     stalls: StallDetector,
     /// The descriptions of the logs that the last process closed. Each stays here until its log is opened.
     closed: ClosedLogSummaries,
@@ -116,6 +128,8 @@ impl LogDir {
             high_watermarks: OffsetCheckpointFile::new(HIGH_WATERMARKS),
             compacted: OffsetCheckpointFile::new(COMPACTED).with_copy(COMPACTED_COPY),
             room: FreeSpaceReserve::default(),
+            kept: KeptLogs::default(),
+            staged: Mutex::default(),
             stalls: StallDetector::new(u64::MAX),
             closed: ClosedLogSummaries::default(),
             closing: Mutex::default(),
@@ -191,12 +205,17 @@ impl LogDir {
     }
 
     /// Checks that the disk has room for `bytes` more, besides the bytes that appends must leave free
-    /// ([`LogDir::with_reserve_bytes`]).
+    /// ([`LogDir::with_reserve_bytes`]). Removes kept logs of deleted topics if that is needed.
     ///
     /// # Errors
     /// `StorageFull` if it has no such room.
     pub(crate) fn take_room(&self, bytes: u64) -> io::Result<()> {
-        self.room.check(&self.disk, &self.path, bytes)
+        loop {
+            match self.room.check(&self.disk, &self.path, bytes) {
+                Err(error) if is_storage_full(&error) && self.remove_some_kept() => {}
+                checked => return checked,
+            }
+        }
     }
 
     /// Notes that an append was refused for want of room, so that the disk counts as full.

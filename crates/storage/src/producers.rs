@@ -277,6 +277,21 @@ impl ProducerStates {
         });
     }
 
+    /// Forgets the batches below `end`, and the producers that have no others. Producers whose open transaction began
+    /// there stay as they are.
+    pub(crate) fn forget_below(&mut self, end: Offset) {
+        if end <= Offset(0) {
+            return;
+        }
+        self.0.retain(|_, producer| {
+            if producer.window.0.is_empty() || producer.transaction_start.is_some_and(|start| start < end) {
+                return true;
+            }
+            producer.window.0.retain(|batch| batch.last_offset >= end);
+            !producer.window.0.is_empty() || producer.transaction_start.is_some()
+        });
+    }
+
     /// If there are more than `max` producers, removes those that appended nothing for the longest time, except those
     /// with an open transaction. Makes room for `max / 8` new ones, and returns the number of removed ones.
     pub(crate) fn forget_idle(&mut self, max: usize) -> usize {

@@ -45,6 +45,7 @@ mod verification_start;
 
 use std::io;
 use std::ops::Range;
+use std::path::Path;
 use std::sync::Arc;
 
 use record::Offset;
@@ -142,6 +143,22 @@ fn try_open(
     Ok(recovered)
 }
 
+/// Opens the log in the directory `path`, which is no log of the log directory and has no lines in its checkpoints: a
+/// kept or a staged log. `durable` reaches from the log start offset to the recovery point, from which on the log is
+/// verified as after a power failure. All of the log is durable afterwards.
+pub(crate) fn open_aside(
+    dir: &LogDir,
+    path: &Path,
+    config: &LogConfig,
+    durable: Range<Offset>,
+) -> io::Result<RecoveredLog> {
+    let Range { start, end: recovery_point } = durable;
+    let files = LogFiles::new(dir.open_files(), path);
+    let (syncs, has_recovery_point, durable_below) = (RecoverySyncMode::PerFile, true, recovery_point);
+    let opening = RecoveryContext { dir, path, files: &files, config, syncs, start, has_recovery_point, durable_below };
+    opening.open(LastShutdown::PowerFailure, recovery_point)
+}
+
 /// Creates the files of a log in a new, empty directory. Nothing is durable yet.
 pub(crate) fn create(dir: &LogDir, name: &str, config: &LogConfig) -> io::Result<RecoveredLog> {
     let path = dir.path().join(name);
@@ -164,7 +181,7 @@ pub(crate) fn create(dir: &LogDir, name: &str, config: &LogConfig) -> io::Result
 }
 
 /// The largest log start offset that is accepted: above it there is no room for the offsets of a segment.
-const START_MAX: Offset = Offset(i64::MAX - (1 << 33));
+pub(crate) const START_MAX: Offset = Offset(i64::MAX - (1 << 33));
 
 impl RecoveryContext<'_> {
     /// Opens the log without syncs if that risks no record that was durable. That is so if only the process died, the

@@ -106,8 +106,9 @@ impl Segment {
     /// directory.
     pub(crate) fn create(files: &Arc<LogFiles>, base_offset: Offset) -> io::Result<Segment> {
         let segment = Segment::open(files, base_offset)?;
-        let log = segment.log.create()?;
         // An append that was undone, or a crash, may have left files of this name.
+        segment.unshare()?;
+        let log = segment.log.create()?;
         if !log.is_empty()? {
             log.set_len(0)?;
         }
@@ -173,6 +174,19 @@ impl Segment {
         self.offset_index.pin()?;
         self.time_index.pin()?;
         self.transactions.pin()
+    }
+
+    /// Replaces the files that the segment shares with another log by copies of its own. Must be called before the
+    /// segment is cut or takes batches.
+    pub(crate) fn unshare(&self) -> io::Result<()> {
+        self.log.unshare()?;
+        self.offset_index.unshare()?;
+        self.time_index.unshare()
+    }
+
+    /// Returns the size of the segment's file of batches in bytes if another log shares the file, otherwise 0.
+    pub(crate) fn shared_bytes(&self) -> io::Result<u64> {
+        self.log.shared_bytes()
     }
 
     /// Returns whether both index files end with a whole entry.

@@ -6,6 +6,8 @@ mod disk_call_counts;
 mod faults;
 mod file_descriptors;
 mod flush;
+mod forks;
+mod kept_logs;
 mod log_dir_move;
 mod producer_id_limit;
 mod reads;

@@ -74,8 +74,14 @@ pub const KEYS: &[ConfigKey<TopicConfig>] = &[
         .at_least(0)
         .scope(ConfigUpdateMode::RunTime)
         .synonym("log.segment.delete.delay.ms")
-        .obeyed(|c: &mut TopicConfig, v| put(&mut c.file_delete_delay, millis(v)))
-        .doc("The time from the deletion of a segment to the deletion of its files."),
+        .obeyed(|c: &mut TopicConfig, v| {
+            put(&mut c.file_delete_delay, millis(v))?;
+            put(&mut c.deleted_topic_delay, millis(v))
+        })
+        .doc(
+            "The time from the deletion of a segment to the deletion of its files. If it is set, a deleted topic is \
+             kept this long instead of a day.",
+        ),
     long("flush.messages")
         .default("9223372036854775807")
         .at_least(1)

@@ -336,6 +336,10 @@ fn setting_a_key_to_its_default_changes_nothing() {
         config.cluster.times.suspects_silent |= key.info().name == "broker.session.timeout.ms";
         config.replication.returns_leaders |= key.info().name == "leader.imbalance.check.interval.seconds";
         let mut untouched = Config::default();
+        // An operator who sets this delay wants deleted topics to go after it, as in Kafka.
+        if key.info().name.ends_with(".delete.delay.ms") {
+            untouched.topic_defaults.deleted_topic_delay = untouched.topic_defaults.file_delete_delay;
+        }
         untouched.listeners = untouched.unresolved.listeners.resolve().unwrap();
         assert_eq!(format!("{config:?}"), format!("{untouched:?}"), "{}={default}", key.info().name);
     }

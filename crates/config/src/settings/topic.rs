@@ -49,6 +49,9 @@ pub struct TopicConfig {
     pub throttled_followers: ThrottledReplicas,
     /// The time from the deletion of a segment to the removal of its files (`file.delete.delay.ms`).
     pub file_delete_delay: Duration,
+    /// The time for which the logs of a deleted topic are kept for an undelete: `file.delete.delay.ms` if that is set
+    /// for the topic or the broker, otherwise a day.
+    pub deleted_topic_delay: Duration,
     /// The number of records after which the log is flushed to disk (`flush.messages`). With 1, only records on disk
     /// are acknowledged.
     pub flush_messages: i64,
@@ -99,6 +102,7 @@ impl Default for TopicConfig {
             throttled_leaders: ThrottledReplicas::None,
             throttled_followers: ThrottledReplicas::None,
             file_delete_delay: Duration::from_secs(60),
+            deleted_topic_delay: Duration::from_millis(DAY_MS as u64),
             flush_messages: i64::MAX,
             flush_ms: i64::MAX,
             segment_ms: 7 * DAY_MS,

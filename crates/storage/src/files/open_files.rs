@@ -33,6 +33,7 @@ use record::Offset;
 
 use super::SegmentFileKind;
 use super::io_errors::is_out_of_descriptors;
+use super::shared_files;
 use crate::files;
 
 /// The open segment files of all partitions in one log directory, which is an entry of `log.dirs`. When `max` files are
@@ -404,6 +405,20 @@ impl LazyFile {
     /// Returns the length of the file in bytes without opening it.
     pub(crate) fn len(&self) -> io::Result<u64> {
         self.disk().metadata_len(&self.beside(self.0.kind.extension()))
+    }
+
+    /// Replaces the file by a copy of its own if another log shares it. Must be called before the file is changed.
+    pub(crate) fn unshare(&self) -> io::Result<()> {
+        if shared_files::unshare(self.disk(), &self.beside(self.0.kind.extension()))? {
+            // An open descriptor still leads to the shared file.
+            self.close();
+        }
+        Ok(())
+    }
+
+    /// Returns the length of the file in bytes if another log shares it, otherwise 0.
+    pub(crate) fn shared_bytes(&self) -> io::Result<u64> {
+        if shared_files::is_shared(self.disk(), &self.beside(self.0.kind.extension()))? { self.len() } else { Ok(0) }
     }
 
     /// Closes the file. The next use opens it again.

@@ -80,6 +80,10 @@ impl Log {
         outcomes: &mut AppendOutcomes,
     ) -> Result<(), AppendError> {
         self.dir.check()?;
+        // As a follower, the log may have copied inherited batches since it was opened.
+        if self.inherited_end > Offset(0) && epoch > self.epochs.latest() {
+            self.producers.forget_below(self.inherited_end);
+        }
         if let Some(first) = batches.first() {
             let needed = batches.iter().map(|batch| batch.header().total_len() as u64).sum();
             let reserved = self.reserve(needed, first.header(), self.next_offset, now);
@@ -207,6 +211,19 @@ impl Log {
         self.epoch_reader.publish(&self.epochs);
         self.unflushed.epochs = true;
         Ok(())
+    }
+
+    /// Seals the active segment unless it is empty, so that a fork can share all records so far without a copy.
+    ///
+    /// # Errors
+    /// `StorageFull` if there is no room for a new segment. The log is then unchanged.
+    pub fn seal(&mut self, now: Timestamp) -> Result<(), AppendError> {
+        self.dir.check()?;
+        if self.active.is_empty() {
+            return Ok(());
+        }
+        let rolled = self.dir.take_room(ROLL_BYTES).and_then(|()| self.roll(now, Durable::No));
+        self.refusable(rolled)
     }
 
     /// Seals the log's active segment and begins a new one.

@@ -46,8 +46,8 @@ impl Log {
     /// of their batches that are still in the log.
     ///
     /// # Errors
-    /// `StorageFull` if there was no room to lower the recovery point; nothing was removed then. Any later error fails
-    /// the log directory.
+    /// `StorageFull` if there was no room to lower the recovery point, or to copy a segment that a fork shares; nothing
+    /// was removed then. Any later error fails the log directory.
     pub fn truncate_to(&mut self, offset: Offset) -> Result<Vec<PathBuf>, AppendError> {
         self.truncate_keeping(offset, None)
     }
@@ -103,6 +103,7 @@ impl Log {
         cut: TruncationPoint,
         keep: Option<&TruncatedBatchesDir>,
     ) -> Result<Vec<PathBuf>, AppendError> {
+        self.unshare(cut.index)?;
         // The copy is durable before anything is removed, so a crash loses no batch.
         if let Some(keep) = keep {
             self.copy_behind(&cut, keep)?;
@@ -123,6 +124,23 @@ impl Log {
         });
         // A truncation that stops halfway leaves memory and files different, so even a full disk fails the directory.
         Ok(self.dir.watch_sync(retired)?)
+    }
+
+    /// Gives the segment with the number `index` files of its own, while a full disk can still refuse the truncation.
+    fn unshare(&self, index: usize) -> Result<(), AppendError> {
+        // A compaction must not replace the files meanwhile.
+        let _sealed = self.shared.sealed();
+        let list = self.shared.segments.load();
+        let Some(segment) = list.all().get(index) else { return Ok(()) };
+        let unshared = segment.shared_bytes().and_then(|bytes| match bytes {
+            0 => segment.unshare(),
+            _ => self.dir.take_room(bytes).and_then(|()| segment.unshare()),
+        });
+        match unshared {
+            // Appends need less room, so the disk doesn't count as full.
+            Err(error) if is_storage_full(&error) => Err(AppendError::StorageFull),
+            unshared => self.refusable(unshared),
+        }
     }
 
     /// Copies the batches behind `cut` in the segment that is cut to `keep`.
@@ -239,6 +257,8 @@ impl Log {
         sealed.truncations += 1;
         let list = self.shared.segments.load_full();
         let old = &list.all()[index];
+        // Under the lock, because a fork may link the files until the segment is no longer sealed.
+        old.unshare()?;
         // Damage without bytes lies where batches are missing, between two others.
         let is_kept = |damage: &&Damage| damage.position < end.position && damage.end() <= end.position;
         let damage = old.damage().iter().filter(is_kept).copied();
@@ -263,6 +283,7 @@ impl Log {
         self.active = ActiveSegment::new(segment, end.position, indexer, first_timestamp);
         self.next_offset = end.offset;
         self.producers = self.producers_at_end()?;
+        self.producers.forget_below(self.inherited_end);
         self.restore_transactions();
         if self.epochs.truncate_from(end.offset) {
             self.epoch_reader.publish(&self.epochs);

@@ -50,6 +50,8 @@ pub struct Log {
     pub(super) closed_at: Offset,
     /// `true` if the file `offset-gaps` is known to exist. It allows the log to have gaps between its batches.
     pub(super) may_have_gaps: bool,
+    /// The offset below which the batches were produced to another topic. See [`Log::set_inherited_end`].
+    pub(super) inherited_end: Offset,
 }
 
 impl Log {
@@ -90,6 +92,7 @@ impl Log {
             durable_start,
             closed_at,
             may_have_gaps: false,
+            inherited_end: Offset(0),
         };
         log.restore_transactions();
         log
@@ -127,6 +130,14 @@ impl Log {
     /// Changes the settings of the log, from the next append on.
     pub fn set_config(&mut self, config: impl Into<Arc<LogConfig>>) {
         self.config = config.into();
+    }
+
+    /// Notes that the batches below `end` were produced to another topic, of which this log's topic is a fork or the
+    /// undeleted successor. Their sequence numbers don't count here: a producer begins anew in each topic, and its
+    /// batches would be taken for duplicates. Must be called each time that the log is opened.
+    pub fn set_inherited_end(&mut self, end: Offset) {
+        self.inherited_end = end;
+        self.producers.forget_below(end);
     }
 
     /// Returns the epoch with which a follower in `epoch` should compare its log, and the end offset of that epoch
@@ -193,6 +204,14 @@ impl Log {
     /// Returns the name of the log, `<topic>-<partition>`.
     pub fn name(&self) -> &str {
         self.files().name()
+    }
+
+    pub(crate) fn epochs(&self) -> &LeaderEpochs {
+        &self.epochs
+    }
+
+    pub(crate) fn config(&self) -> &Arc<LogConfig> {
+        &self.config
     }
 
     pub(crate) fn files(&self) -> &Arc<LogFiles> {

@@ -53,6 +53,16 @@ impl FreeSpaceReserve {
         Ok(())
     }
 
+    /// Returns the number of bytes that must be freed before the filesystem of `dir` no longer counts as short of room.
+    /// It is short with less than a twentieth of its size free beyond the reserve, but never with 8 GiB, and always
+    /// with less than 32 MiB.
+    pub(crate) fn shortage(&self, disk: &Disk, dir: &Path) -> io::Result<u64> {
+        let margin = (disk.total_bytes(dir)? / 20).clamp(2 * HYSTERESIS_BYTES, 8 << 30);
+        let missing = self.reserve_bytes.saturating_add(margin).saturating_sub(disk.available_bytes(dir)?);
+        // A quota may refuse appends although the filesystem has room.
+        Ok(missing.max(self.is_full().into()))
+    }
+
     /// Notes that an append was refused for want of room, so that the disk counts as full.
     pub(crate) fn note_full(&self, dir: &Path) {
         // Relaxed is enough: the flag guards no other data, and each append checks the free space itself.

@@ -1,7 +1,7 @@
 //! Directories beside the logs: deleted logs, unfinished copies, and strays.
 //!
 //! ```text
-//! orders-3.<32 hex digits>-delete     deleted, or moved elsewhere; its files are removed soon
+//! orders-3.<32 hex digits>-delete     deleted, or moved elsewhere; removed soon, unless it is kept for an undelete
 //! orders-3.<32 hex digits>-future     the copy of a log that is being moved here
 //! orders-3.<32 hex digits>-stray      a log whose topic is missing from the cluster metadata; nobody deletes it
 //! ```
@@ -14,6 +14,7 @@ use std::path::PathBuf;
 use record::Uuid;
 
 use super::LogDir;
+use super::kept_topic_file;
 use super::leftover_names::{self, LeftoverPartitionDirKind};
 use crate::files;
 
@@ -34,6 +35,8 @@ pub struct LogDirContents {
     pub logs: Vec<String>,
     /// The directories of deleted logs, unfinished copies and strays in the log directory.
     pub leftovers: Vec<LeftoverPartitionDir>,
+    /// The ids of the deleted topics whose logs are kept. Their directories are among `leftovers`.
+    pub kept: Vec<Uuid>,
 }
 
 impl LeftoverPartitionDir {
@@ -54,8 +57,10 @@ impl LogDir {
     /// not yet.
     pub fn contents(&self) -> io::Result<LogDirContents> {
         let mut contents = LogDirContents::default();
-        for entry in self.disk.read_dir(&self.path)?.into_iter().filter(|entry| entry.is_dir) {
-            if leftover_names::is_log(&entry.name) {
+        for entry in self.disk.read_dir(&self.path)? {
+            if !entry.is_dir {
+                contents.kept.extend(kept_topic_file::topic_of(&entry.name));
+            } else if leftover_names::is_log(&entry.name) {
                 contents.logs.push(entry.name);
             } else if let Some(kind) = leftover_names::leftover_kind(&entry.name) {
                 contents.leftovers.push(LeftoverPartitionDir { kind, name: entry.name });
@@ -175,7 +180,8 @@ impl LogDir {
         files.map(|file| self.disk.metadata_len(&path.join(file.name))).sum()
     }
 
-    fn free_name(&self, log: &str, id: Uuid, kind: LeftoverPartitionDirKind) -> io::Result<PathBuf> {
+    /// Returns a path that no directory has, for the log `log` of the topic `id` as a leftover of this `kind`.
+    pub(crate) fn free_name(&self, log: &str, id: Uuid, kind: LeftoverPartitionDirKind) -> io::Result<PathBuf> {
         for attempt in 0.. {
             let path = self.path.join(leftover_names::leftover(log, id, attempt, kind));
             if !self.disk.exists(&path)? {

@@ -12,7 +12,7 @@ use record::{Offset, TransactionResult};
 
 use super::LogReader;
 use crate::files;
-use crate::files::open_files::ReadMode;
+use crate::files::open_files::{LogFiles, ReadMode};
 use crate::log_position::LogPosition;
 use crate::producers::{ProducerStates, TransactionChange, snapshot};
 use crate::read_error::ReadError;
@@ -77,7 +77,7 @@ pub(crate) fn in_batches(
     last_size: u32,
 ) -> io::Result<BTreeMap<Offset, Vec<AbortedTransaction>>> {
     let begin = segments[first].base_offset;
-    let (producers, from) = producers_before(&segments[first])?;
+    let (producers, from) = producers_up_to(segments[first].files(), begin)?;
     let (mut transactions, mut found) = (TransactionReplay::new(producers), BTreeMap::new());
     replay(segments, last_size, from, |segment, batch| {
         let aborted = transactions.see(segment, batch)?;
@@ -89,13 +89,13 @@ pub(crate) fn in_batches(
     Ok(found)
 }
 
-/// Returns the producers in the newest snapshot that covers no batch of `segment`, and the offset up to which it covers
-/// the log.
-fn producers_before(segment: &Segment) -> io::Result<(ProducerStates, Offset)> {
-    let (disk, dir) = (segment.files().disk(), segment.files().dir());
+/// Returns the producers in the newest snapshot of a log that covers no batch from `end` on, and the offset up to which
+/// the snapshot covers the log.
+pub(crate) fn producers_up_to(log: &LogFiles, end: Offset) -> io::Result<(ProducerStates, Offset)> {
+    let (disk, dir) = (log.disk(), log.dir());
     let offsets = files::offsets(disk, dir, files::SNAPSHOT)?;
     // A power failure may have torn a snapshot. An older one gives the same state, after a longer replay.
-    for offset in offsets.into_iter().rev().filter(|offset| *offset <= segment.base_offset) {
+    for offset in offsets.into_iter().rev().filter(|offset| *offset <= end) {
         if let Some(snapshot) = snapshot::load(disk, dir, offset)? {
             return Ok((snapshot.producers, offset));
         }

@@ -49,6 +49,8 @@ pub(super) fn verify(
         return Ok(Err(gap));
     }
     let (size, next_offset) = (verified.extent.end, verified.extent.next_offset);
+    // The segment may have been sealed, and shared with a fork, before the crash took the segments behind it.
+    verified.segment.unshare()?;
     let log = verified.segment.log()?;
     let torn_bytes = verified.len - size;
     let (segment, indexer) = verified.settle(opening, listing)?;
@@ -108,6 +110,7 @@ pub(super) fn resume(
     base_offset: Offset,
 ) -> io::Result<Option<LastSegment>> {
     let segment = opening.segment(base_offset)?;
+    segment.unshare()?;
     let size = segment.file_len()?;
     let Some(known) = stored_damage::known(opening, listing, &segment, size)? else { return Ok(None) };
     let segment = segment.with_damage(known);

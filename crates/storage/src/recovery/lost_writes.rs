@@ -89,6 +89,7 @@ pub(super) fn find(
 pub(super) fn cut(opening: RecoveryContext<'_>, gap: &LostWriteGap) -> io::Result<()> {
     opening.dir.note_cut(opening.path);
     let segment = Segment::open(opening.files, gap.segment)?;
+    segment.unshare()?;
     let (log, len) = (segment.log()?, segment.file_len()?);
     // The bytes are durable in the quarantine before they leave the log.
     quarantine::copy(opening, &log, gap.segment, gap.position..len)?;

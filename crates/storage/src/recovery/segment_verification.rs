@@ -84,6 +84,9 @@ impl VerifiedSegment {
 }
 
 fn complete<E: IndexEntry>(index: &SparseIndex<E>, kept: u32, added: &[E]) -> io::Result<()> {
+    if !index.has_exactly(kept) || !added.is_empty() {
+        index.unshare()?;
+    }
     if !index.has_exactly(kept) {
         index.keep_first(kept)?;
     }

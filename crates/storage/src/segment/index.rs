@@ -225,6 +225,11 @@ impl<E: IndexEntry> SparseIndex<E> {
         }
     }
 
+    /// Replaces the index file by a copy of its own if another log shares it. See [`LazyFile::unshare`].
+    pub(crate) fn unshare(&self) -> io::Result<()> {
+        self.file.unshare()
+    }
+
     /// Closes the index file. The next use opens it again. See [`LazyFile::close`].
     pub(crate) fn close(&self) {
         self.file.close();

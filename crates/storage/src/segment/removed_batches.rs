@@ -18,7 +18,6 @@ use record::{Offset, crc32c};
 use crate::files;
 
 const QUARANTINE: &str = "quarantine";
-const PIECE_LEN: u32 = 1 << 20;
 
 /// A directory that takes the batches which a truncation removes.
 #[derive(Clone, Debug)]
@@ -107,20 +106,7 @@ impl TruncatedBatchesDir {
     /// Writes the bytes of `log` at the positions `range` to the file `path`, which gets its name only when it is
     /// complete.
     fn write(&self, disk: &Disk, log: &File, range: &Range<u32>, path: &Path) -> io::Result<()> {
-        let temporary = self.dir.join("copy.tmp");
-        let file = disk.open(&temporary, OpenMode::Create)?;
-        file.set_len(0)?;
-        let mut written = 0;
-        let copied = for_each_piece(log, range.start, range.end - range.start, |piece| {
-            file.write_all_at(piece, written)?;
-            written += piece.len() as u64;
-            Ok(())
-        });
-        // A part of a copy must not keep a disk full.
-        copied.inspect_err(|_| _ = disk.remove_file(&temporary))?;
-        // Synced before the rename, so that a file with the final name is always complete.
-        file.sync_all()?;
-        disk.rename(&temporary, path)?;
+        files::copy_range(disk, log, range, &self.dir.join("copy.tmp"), path)?;
         disk.sync_dir(&self.dir)
     }
 }
@@ -138,21 +124,9 @@ pub(crate) fn numbered(stem: &str, attempt: u32) -> String {
 /// is in memory.
 pub(crate) fn crc_of(log: &File, position: u32, len: u32) -> io::Result<u32> {
     let mut sums = Vec::new();
-    for_each_piece(log, position, len, |piece| {
+    files::for_each_piece(log, position, len, |piece| {
         sums.extend_from_slice(&crc32c(piece).to_be_bytes());
         Ok(())
     })?;
     Ok(crc32c(&sums))
-}
-
-fn for_each_piece(log: &File, position: u32, len: u32, mut see: impl FnMut(&[u8]) -> io::Result<()>) -> io::Result<()> {
-    let mut piece = vec![0; len.min(PIECE_LEN) as usize];
-    let mut at = 0;
-    while at < len {
-        let piece = &mut piece[..(len - at).min(PIECE_LEN) as usize];
-        log.read_exact_at(piece, u64::from(position) + u64::from(at))?;
-        see(piece)?;
-        at += piece.len() as u32;
-    }
-    Ok(())
 }

@@ -1,0 +1,285 @@
+//! Keeps the logs of deleted topics for an undelete, until their time is over or the disk is short of room.
+//!
+//! A kept log has Kafka's name for a deleted log, so Kafka and earlier versions simply remove it. It is kept because
+//! the file of its topic (`kept_topic_file`) lists it. That file is durable before a log is renamed, and is gone durably
+//! before the first file of a log is removed. So a listed log never lacks files.
+//!
+//! A kept log is not open. The memory has three numbers for each deleted topic.
+
+use std::collections::{BTreeMap, HashSet};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard};
+
+use record::{PartitionIndex, Timestamp, Uuid};
+
+use super::kept_topic_file::{self, KeptLog, KeptTopic};
+use super::leftover_names::LeftoverPartitionDirKind;
+use super::{LogDir, lock};
+use crate::files::{self, Durable};
+
+/// The largest number of topics whose files are synced one by one; for more, the whole filesystem is synced.
+const FEW: usize = 4;
+/// The time until which a topic is kept that nobody can undelete any more.
+const UNWANTED: Timestamp = Timestamp(i64::MIN);
+
+/// The deleted topics whose logs a log directory keeps.
+#[derive(Debug, Default)]
+pub(super) struct KeptLogs {
+    /// The lock on the state, which is also held while the files of the topics change.
+    state: Mutex<KeptLogsState>,
+    bytes: AtomicU64,
+    /// The lock that is held while a kept log is opened, because its recovery changes files.
+    opening: Mutex<()>,
+}
+
+#[derive(Debug, Default)]
+struct KeptLogsState {
+    topics: BTreeMap<Uuid, KeptTopicEntry>,
+    /// The topics whose logs are being read, once for each reader. They stay meanwhile.
+    pinned: Vec<Uuid>,
+    /// The directories of logs that are no longer kept, and that may still exist.
+    given_up: Vec<PathBuf>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct KeptTopicEntry {
+    since: Timestamp,
+    until: Timestamp,
+    bytes: u64,
+}
+
+/// The reason why the logs of a deleted topic are no longer kept.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum GiveUpReason {
+    TimeIsOver,
+    DiskIsShort,
+}
+
+/// Keeps the logs of a deleted topic from being removed as long as it exists.
+#[derive(Debug)]
+pub(crate) struct KeptTopicPin {
+    dir: Arc<LogDir>,
+    topic: Uuid,
+}
+
+impl LogDir {
+    /// Returns the size of the kept logs of deleted topics in bytes, without their indexes. Segments that a fork shares
+    /// count too. Takes no lock and does no I/O.
+    pub fn kept_bytes(&self) -> u64 {
+        self.kept.bytes.load(Ordering::Relaxed)
+    }
+
+    /// Describes the log `name` of the deleted topic `id` for [`LogDir::keep`], by its files and the checkpoints. The
+    /// log must not be open.
+    pub fn describe_to_keep(&self, name: &str, id: Uuid) -> io::Result<KeptLog> {
+        self.describe_with_bytes(name, id, files::segment_bytes(&self.disk, &self.path.join(name))?)
+    }
+
+    /// Describes the log `name` of the deleted topic `id`, whose segments have `bytes`, by the checkpoints.
+    pub(crate) fn describe_with_bytes(&self, name: &str, id: Uuid, bytes: u64) -> io::Result<KeptLog> {
+        // The log gets this name when it is deleted.
+        let deleted = self.free_name(name, id, LeftoverPartitionDirKind::Deleted)?;
+        Ok(KeptLog {
+            dir_name: deleted.file_name().expect("the path ends with a name").to_string_lossy().into_owned(),
+            bytes,
+            start: self.log_start_offset(name)?,
+            high_watermark: self.high_watermark(name)?.unwrap_or_default(),
+            recovery_point: self.recovery_point(name)?.unwrap_or_default(),
+            compacted_to: self.compacted_to(name)?,
+            end: None,
+        })
+    }
+
+    /// Notes durably that the logs of deleted `topics` are kept. The caller deletes the logs afterwards, and doesn't
+    /// remove their directories.
+    ///
+    /// # Errors
+    /// `StorageFull` if the disk has no room for a note. Other errors fail the log directory.
+    pub fn keep(&self, topics: Vec<KeptTopic>) -> io::Result<()> {
+        if topics.is_empty() {
+            return Ok(());
+        }
+        self.check().map_err(io::Error::other)?;
+        let syncs_each = topics.len() <= FEW || !self.disk.sync_filesystem_reports_errors();
+        let (mut state, mut stored) = (lock(&self.kept.state), Vec::new());
+        for mut topic in topics {
+            // A crash may have come between an earlier note and the rename, when the checkpoints had lost the log.
+            if let Some(mut earlier) = KeptTopic::read(&self.disk, &self.path, topic.id)? {
+                let listed: HashSet<String> = earlier.logs.iter().map(|log| log.dir_name.clone()).collect();
+                earlier.logs.extend(topic.logs.into_iter().filter(|log| !listed.contains(&log.dir_name)));
+                topic = earlier;
+            }
+            // A note that is there already must not be torn.
+            let durable = if syncs_each || state.topics.contains_key(&topic.id) { Durable::Yes } else { Durable::No };
+            let path = kept_topic_file::path(&self.path, topic.id);
+            self.watch(files::replace(&self.disk, &path, &topic.encode(), durable))?;
+            stored.push(topic);
+        }
+        if !syncs_each {
+            self.watch_sync(self.sync_filesystem())?;
+        }
+        stored.iter().for_each(|topic| self.kept.add(&mut state, topic));
+        Ok(())
+    }
+
+    /// Takes over the kept `topics` of an earlier process for which `is_wanted` is `true`, and returns the names of
+    /// their directories. The logs of the other topics are no longer kept, and the caller removes them.
+    pub fn resume_keeping(&self, topics: &[Uuid], is_wanted: impl Fn(Uuid) -> bool) -> io::Result<HashSet<String>> {
+        let (mut state, mut names, mut unwanted) = (lock(&self.kept.state), HashSet::new(), Vec::new());
+        for id in topics {
+            match KeptTopic::read(&self.disk, &self.path, *id)?.filter(|_| is_wanted(*id)) {
+                Some(topic) => {
+                    self.kept.add(&mut state, &topic);
+                    names.extend(topic.logs.into_iter().map(|log| log.dir_name));
+                }
+                None => unwanted.push(*id),
+            }
+        }
+        self.remove_topic_files(&unwanted)?;
+        Ok(names)
+    }
+
+    /// Ends the time of the kept topics for which `is_wanted` is `false`. The next [`LogDir::give_up_kept`] returns
+    /// their logs. Does no I/O.
+    pub fn keep_only(&self, is_wanted: impl Fn(Uuid) -> bool) {
+        let mut state = lock(&self.kept.state);
+        state.topics.iter_mut().filter(|(id, _)| !is_wanted(**id)).for_each(|(_, topic)| topic.until = UNWANTED);
+    }
+
+    /// Gives up the kept topics whose time is over at `now`, and the oldest ones while the disk is short of room.
+    /// Returns the directories of their logs, which the caller removes with [`host::Disk::remove_dir_all`].
+    pub fn give_up_kept(&self, now: Timestamp) -> io::Result<Vec<PathBuf>> {
+        let mut state = lock(&self.kept.state);
+        state.given_up.retain(|path| self.disk.exists(path).unwrap_or(false));
+        if state.topics.is_empty() || self.failed() {
+            return Ok(Vec::new());
+        }
+        let over: Vec<Uuid> = state.removable().filter(|(_, topic)| topic.until <= now).map(|(id, _)| id).collect();
+        // The room that earlier removals free is known only when they are done.
+        if !over.is_empty() || !state.given_up.is_empty() {
+            return self.give_up(&mut state, &over, GiveUpReason::TimeIsOver);
+        }
+        let oldest = state.oldest(self.room.shortage(&self.disk, &self.path)?);
+        self.give_up(&mut state, &oldest, GiveUpReason::DiskIsShort)
+    }
+
+    /// Takes one step to free room at once: removes a file of a log that was given up, or gives up the oldest kept
+    /// topic. Returns `false` if nothing is left, or after an error.
+    pub(super) fn remove_some_kept(&self) -> bool {
+        let mut state = lock(&self.kept.state);
+        let Some(log) = state.given_up.last().cloned() else {
+            let oldest = state.oldest(1);
+            return !oldest.is_empty()
+                && !self.failed()
+                && self.give_up(&mut state, &oldest, GiveUpReason::DiskIsShort).is_ok();
+        };
+        drop(state);
+        // One file at a time, because an append waits. Another thread may be removing the same files.
+        let file = self.disk.read_dir(&log).ok().and_then(|entries| entries.into_iter().find(|entry| !entry.is_dir));
+        let is_gone = |error: io::Error| error.kind() == io::ErrorKind::NotFound;
+        if !file.is_some_and(|file| self.disk.remove_file(&log.join(file.name)).map_or_else(is_gone, |()| true)) {
+            // After an error the next start tries again.
+            let _ = self.disk.remove_dir_all(&log);
+            lock(&self.kept.state).given_up.retain(|path| *path != log);
+        }
+        true
+    }
+
+    fn give_up(&self, state: &mut KeptLogsState, topics: &[Uuid], reason: GiveUpReason) -> io::Result<Vec<PathBuf>> {
+        let read = topics.iter().filter_map(|id| KeptTopic::read(&self.disk, &self.path, *id).transpose());
+        let described = read.collect::<io::Result<Vec<KeptTopic>>>()?;
+        self.remove_topic_files(topics)?;
+        let removed = topics.iter().filter_map(|id| state.topics.remove(id));
+        self.kept.bytes.fetch_sub(removed.map(|topic| topic.bytes).sum(), Ordering::Relaxed);
+        described.iter().for_each(|topic| report(&self.path, topic, reason));
+        let logs = described.iter().flat_map(|topic| &topic.logs);
+        let paths: Vec<PathBuf> = logs.map(|log| self.path.join(&log.dir_name)).collect();
+        state.given_up.extend(paths.iter().cloned());
+        Ok(paths)
+    }
+
+    /// Removes the files that describe the kept `topics`, durably.
+    fn remove_topic_files(&self, topics: &[Uuid]) -> io::Result<()> {
+        for id in topics {
+            match self.disk.remove_file(&kept_topic_file::path(&self.path, *id)) {
+                Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+                removed => self.watch(removed)?,
+            }
+        }
+        if topics.is_empty() { Ok(()) } else { self.watch_sync(self.disk.sync_dir(&self.path)) }
+    }
+
+    /// Finds the kept log of a partition of the deleted `topic`. The log stays as long as the returned pin exists.
+    pub(crate) fn pin_kept(
+        self: &Arc<Self>,
+        topic: Uuid,
+        index: PartitionIndex,
+    ) -> io::Result<Option<(KeptLog, KeptTopicPin)>> {
+        let pin = {
+            let mut state = lock(&self.kept.state);
+            if state.topics.get(&topic).is_none_or(|kept| kept.until == UNWANTED) {
+                return Ok(None);
+            }
+            state.pinned.push(topic);
+            KeptTopicPin { dir: Arc::clone(self), topic }
+        };
+        let mut logs = KeptTopic::read(&self.disk, &self.path, topic)?.into_iter().flat_map(|topic| topic.logs);
+        Ok(logs.find(|log| log.partition().is_some_and(|(_, of)| of == index)).map(|log| (log, pin)))
+    }
+
+    /// Locks out other threads that open a kept log.
+    pub(crate) fn lock_kept_opening(&self) -> MutexGuard<'_, ()> {
+        lock(&self.kept.opening)
+    }
+}
+
+impl KeptLogs {
+    fn add(&self, state: &mut KeptLogsState, topic: &KeptTopic) {
+        let entry = KeptTopicEntry { since: topic.since, until: topic.until, bytes: topic.bytes() };
+        let replaced = state.topics.insert(topic.id, entry);
+        self.bytes.fetch_add(entry.bytes, Ordering::Relaxed);
+        self.bytes.fetch_sub(replaced.map_or(0, |replaced| replaced.bytes), Ordering::Relaxed);
+    }
+}
+
+impl KeptLogsState {
+    fn removable(&self) -> impl Iterator<Item = (Uuid, KeptTopicEntry)> {
+        self.topics.iter().filter(|(id, _)| !self.pinned.contains(id)).map(|(id, topic)| (*id, *topic))
+    }
+
+    /// Returns the topics that go first to free `bytes`: those that nobody wants, then those that were deleted first.
+    fn oldest(&self, bytes: u64) -> Vec<Uuid> {
+        let mut topics: Vec<_> = self.removable().filter(|_| bytes > 0).collect();
+        topics.sort_by_key(|(_, topic)| (topic.until != UNWANTED, topic.since));
+        let mut freed = 0;
+        let needed = topics.into_iter().take_while(|(_, topic)| {
+            let is_needed = freed < bytes;
+            freed += topic.bytes;
+            is_needed
+        });
+        needed.map(|(id, _)| id).collect()
+    }
+}
+
+impl Drop for KeptTopicPin {
+    fn drop(&mut self) {
+        let mut state = lock(&self.dir.kept.state);
+        if let Some(at) = state.pinned.iter().position(|topic| *topic == self.topic) {
+            state.pinned.swap_remove(at);
+        }
+    }
+}
+
+fn report(dir: &Path, kept: &KeptTopic, reason: GiveUpReason) {
+    let topic = kept.logs.first().and_then(KeptLog::partition).map_or("", |(topic, _)| topic);
+    let (dir, topic_id, bytes) = (dir.display(), kept.id, kept.bytes());
+    match reason {
+        GiveUpReason::TimeIsOver => {
+            tracing::info!(topic, %topic_id, bytes, %dir, "removing the kept logs of a deleted topic");
+        }
+        GiveUpReason::DiskIsShort => tracing::warn!(topic, %topic_id, bytes, %dir,
+            "the disk is short of room, so the kept logs of a deleted topic are removed before their time"),
+    }
+}

@@ -1,0 +1,143 @@
+//! Logs of forks and undeleted topics that are built, and wait for the creation of their topics.
+//!
+//! ```text
+//! ottla-staged-3.<32 hex digits>-delete/
+//!     log/          the log of partition 3; one rename gives it its name
+//!     staged        CRC-32C in hex, version, count, and one line: the topic id, the partition, the log start offset,
+//!                   the high watermark, the log end offset, the offset up to which the log is compacted, its bytes
+//! ```
+//!
+//! The outer directory has Kafka's name for a deleted log and no topic id, so a start removes it unless the cluster
+//! metadata has the topic. The file `staged` is written last, when the log is durable. The checkpoints get the offsets
+//! of a log before it gets its name. So a crash leaves the whole log or none.
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use host::Disk;
+use record::{Offset, PartitionIndex, Uuid};
+
+use super::leftover_dirs::LeftoverPartitionDir;
+use super::leftover_names::LeftoverPartitionDirKind;
+use super::{LogDir, lock};
+use crate::files::{self, checkpoint};
+
+const HOLDER_TOPIC: &str = "ottla-staged";
+const LOG: &str = "log";
+const NOTE: &str = "staged";
+
+/// A complete and durable log that waits for the creation of its topic.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct StagedLog {
+    /// The id of the new topic.
+    pub topic_id: Uuid,
+    /// The partition of the new topic.
+    pub index: PartitionIndex,
+    /// The time on the monotonic clock since which the log waits.
+    pub since: Duration,
+    /// The directory that holds the log. The caller removes it with [`host::Disk::remove_dir_all`] when the log is
+    /// given up or has got its name.
+    pub holder: PathBuf,
+    pub(crate) start: Offset,
+    pub(crate) high_watermark: Offset,
+    pub(crate) end: Offset,
+    pub(crate) compacted_to: Offset,
+}
+
+impl StagedLog {
+    /// Returns the path of the log's own directory.
+    pub(crate) fn path(&self) -> PathBuf {
+        self.holder.join(LOG)
+    }
+
+    /// Reads the log in the directory `holder`. Returns `None` unless it is complete.
+    fn read(disk: &Disk, holder: PathBuf, since: Duration) -> io::Result<Option<StagedLog>> {
+        let bytes = files::read_if_there(disk, &holder.join(NOTE))?;
+        let parse = |line: &str| {
+            let (id, numbers) = line.split_once(' ')?;
+            let numbers: Vec<i64> = numbers.split(' ').map(checkpoint::number).collect::<Option<_>>()?;
+            let [index, start, high_watermark, end, compacted_to, bytes] = numbers[..] else { return None };
+            let [start, high_watermark, end, compacted_to] = [start, high_watermark, end, compacted_to].map(Offset);
+            let (topic_id, index, holder) = (id.parse().ok()?, PartitionIndex(index.try_into().ok()?), holder.clone());
+            Some((StagedLog { topic_id, index, since, holder, start, high_watermark, end, compacted_to }, bytes))
+        };
+        let text = bytes.as_deref().and_then(checkpoint::without_checksum);
+        let Some((log, bytes)) = text.and_then(|text| checkpoint::decode(text, parse)?.pop()) else { return Ok(None) };
+        // A crash may have interrupted the removal of the log, or the log has its name already.
+        let is_whole = disk.exists(&log.path())? && files::segment_bytes(disk, &log.path())? == bytes as u64;
+        Ok(is_whole.then_some(log))
+    }
+}
+
+impl LogDir {
+    /// Creates the directories for a staged log, and returns the log without records.
+    pub(crate) fn begin_staged(&self, topic_id: Uuid, index: PartitionIndex, now: Duration) -> io::Result<StagedLog> {
+        // With the topic id in its name, a start would restore the directory as the only log of its partition.
+        let other_id = Uuid(topic_id.0.map(|byte| !byte));
+        let holder = self.free_name(&format!("{HOLDER_TOPIC}-{index}"), other_id, LeftoverPartitionDirKind::Deleted)?;
+        let [start, high_watermark, end, compacted_to] = [Offset(0); 4];
+        let log = StagedLog { topic_id, index, since: now, holder, start, high_watermark, end, compacted_to };
+        self.watch(self.disk.create_dir_all(&log.path()))?;
+        Ok(log)
+    }
+
+    /// Marks a staged log, whose files are durable, as complete. It then waits for its topic, also after a crash.
+    pub(crate) fn finish_staged(&self, log: StagedLog) -> io::Result<()> {
+        let StagedLog { topic_id, index, start, high_watermark, end, compacted_to, .. } = &log;
+        let bytes = files::segment_bytes(&self.disk, &log.path())?;
+        let line = format!("{topic_id} {index} {start} {high_watermark} {end} {compacted_to} {bytes}");
+        let text = checkpoint::with_checksum(&checkpoint::encode([line].iter()));
+        self.watch(self.disk.write_atomic(&log.holder.join(NOTE), &text))?;
+        self.watch_sync(self.disk.sync_dir(&self.path))?;
+        lock(&self.staged).push(log);
+        Ok(())
+    }
+
+    /// Takes over `leftover` if it holds a complete log that an earlier process has staged. Returns whether it does.
+    pub fn resume_staged(&self, leftover: &LeftoverPartitionDir, now: Duration) -> io::Result<bool> {
+        if leftover.kind != LeftoverPartitionDirKind::Deleted || leftover.topic() != HOLDER_TOPIC {
+            return Ok(false);
+        }
+        let Some(log) = StagedLog::read(&self.disk, self.path.join(&leftover.name), now)? else { return Ok(false) };
+        lock(&self.staged).push(log);
+        Ok(true)
+    }
+
+    /// Returns the staged logs for which `is_taken` is `true`, which no longer wait. The caller gives them their names
+    /// with [`LogDir::place_staged`], or gives them up. Does no I/O.
+    pub fn take_staged(&self, is_taken: impl Fn(&StagedLog) -> bool) -> Vec<StagedLog> {
+        lock(&self.staged).extract_if(.., |log| is_taken(log)).collect()
+    }
+
+    /// Gives staged logs their names, `<topic>-<partition>`, durably. They can then be opened like all others. No
+    /// directory may have one of the names.
+    ///
+    /// # Errors
+    /// The logs that have not got their names wait again.
+    pub fn place_staged(&self, logs: Vec<(StagedLog, String)>) -> io::Result<()> {
+        self.rename_staged(&logs).inspect_err(|_| {
+            let is_waiting = |log: &StagedLog| self.disk.exists(&log.path()).unwrap_or(true);
+            lock(&self.staged).extend(logs.into_iter().map(|(log, _)| log).filter(is_waiting));
+        })
+    }
+
+    fn rename_staged(&self, logs: &[(StagedLog, String)]) -> io::Result<()> {
+        if logs.is_empty() {
+            return Ok(());
+        }
+        self.check().map_err(io::Error::other)?;
+        for (log, name) in logs {
+            self.note_log_start_offset(name, log.start)?;
+            self.note_high_watermark(name, log.high_watermark)?;
+            self.note_recovery_point(name, log.end)?;
+            self.note_compacted_to(name, log.compacted_to)?;
+        }
+        // Before the rename: a start that finds the log needs its log start offset.
+        self.write_checkpoints()?;
+        let rename = |from: &Path, name| self.watch(self.disk.rename(from, &self.path.join(name)));
+        let renamed = logs.iter().try_for_each(|(log, name)| rename(&log.path(), name));
+        // Also after an error, because the logs that have their names will take appends.
+        self.watch_sync(self.disk.sync_dir(&self.path)).and(renamed)
+    }
+}
