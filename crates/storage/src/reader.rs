@@ -269,9 +269,13 @@ impl LogReader {
 
     /// Returns the size of all segments of the log in bytes, without their indexes.
     pub fn size_bytes(&self) -> u64 {
-        let end = self.end();
+        self.bytes_before(self.end())
+    }
+
+    /// Returns the size of the log's segments up to `upper` in bytes, without their indexes.
+    pub fn bytes_before(&self, upper: LogPosition) -> u64 {
         let list = self.shared.segments.load();
-        list.all().iter().map(|segment| u64::from(segment.bytes_before(end))).sum()
+        list.all().iter().map(|segment| u64::from(segment.bytes_before(upper))).sum()
     }
 }
 

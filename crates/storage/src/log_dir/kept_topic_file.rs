@@ -83,6 +83,12 @@ impl KeptLog {
         Some((topic, PartitionIndex(index.parse().ok()?)))
     }
 
+    /// Returns the description of a log that may have lost its last records, so that no undelete relies on its end.
+    #[must_use]
+    pub fn doubted(self) -> KeptLog {
+        KeptLog { end: Some(Offset(i64::MAX)), ..self }
+    }
+
     fn line(&self) -> String {
         let KeptLog { dir_name, bytes, start, high_watermark, recovery_point, .. } = self;
         let [compacted_to, end] = [self.compacted_to, self.end].map(|offset| offset.unwrap_or(Offset(-1)));

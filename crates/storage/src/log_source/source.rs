@@ -40,7 +40,7 @@ pub struct LogSummary {
     pub bytes: u64,
     /// `true` if records between `start` and `end` are known to be damaged or missing.
     pub is_damaged: bool,
-    /// `true` if a kept log ends earlier than it did when its topic was deleted.
+    /// `true` if a kept log ends earlier than it did when its topic was deleted, or may do so.
     pub has_lost_end: bool,
 }
 
