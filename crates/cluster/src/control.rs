@@ -13,7 +13,10 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::sync::mpsc::{self, SyncSender, TrySendError};
 
-use controller::{ControllerResponse, Heartbeat, HeartbeatReply, ProbeResult, ProbeTarget, Request};
+use controller::{
+    BalancerCommand, BalancerStatus, BalancerSummary, ControllerResponse, Heartbeat, HeartbeatReply, ProbeResult,
+    ProbeTarget, Request, SizeReport,
+};
 use metadata::decide::{AlterConfigs, CreatePartitions, CreateTopics, DeleteTopics, ElectLeaders, UpdateFeatures};
 use metadata::{MetadataOp, Reply};
 use partitions::hosting::FinishedFutureLog;
@@ -37,6 +40,7 @@ pub struct MetadataControlHandle {
     /// The places for requests of clients among the orders. The other places are kept for nodes.
     client_places: Arc<Semaphore>,
     probe_targets: watch::Receiver<Vec<ProbeTarget>>,
+    balancer: watch::Receiver<Option<BalancerSummary>>,
     hosting: MetadataApplierInbox,
 }
 
@@ -45,7 +49,8 @@ impl MetadataControlHandle {
     /// [`ControllerCommandError::NotController`], as on a node whose controller isn't the active one.
     pub fn without_controller(hosting: MetadataApplierInbox) -> MetadataControlHandle {
         let (client_places, (_, probe_targets)) = (Arc::new(Semaphore::new(1)), watch::channel(Vec::new()));
-        MetadataControlHandle { to_controller: None, client_places, probe_targets, hosting }
+        let (_, balancer) = watch::channel(None);
+        MetadataControlHandle { to_controller: None, client_places, probe_targets, balancer, hosting }
     }
 
     /// Returns whether this node has a controller, active or not.
@@ -133,6 +138,26 @@ impl MetadataControlHandle {
             ControllerResponse::Members => Ok(()),
             other => unreachable!("the reply does not match the request: {other:?}"),
         }
+    }
+
+    /// Returns the state and the numbers of the balancer; `None` unless this node has the active controller.
+    pub fn balancer(&self) -> Option<BalancerSummary> {
+        *self.balancer.borrow()
+    }
+
+    /// Carries out the command of an operator to the balancer, and returns the state of the balancer after it.
+    pub async fn command_balancer(&self, command: BalancerCommand) -> Result<BalancerStatus, ControllerCommandError> {
+        let request = Request::Balancer(command);
+        match self.send(|answered| ControllerCommand::Request { request, answered }).await? {
+            ControllerResponse::Balancer(status) => Ok(*status),
+            other => unreachable!("the reply does not match the request: {other:?}"),
+        }
+    }
+
+    /// Passes the sizes of a broker's logs and disks to the balancer.
+    pub async fn report_sizes(&self, report: SizeReport) -> Result<(), ControllerCommandError> {
+        let request = Request::Sizes(report);
+        self.send(|answered| ControllerCommand::Request { request, answered }).await.map(drop)
     }
 
     /// Passes a message from the controller of another node to this node's controller. Drops the message if too many

@@ -11,11 +11,12 @@ use metadata::decide::{
     FenceBroker, RegisterBroker, ShutDownBroker, TopicReplicationDefaults, UnfenceBroker, unclean_elections,
 };
 use metadata::records::{RegisterControllerRecord, VotersRecord};
-use metadata::{Broker, Image, LogEnd, MetadataOp, Refusal, Reply, Voter, VoterEndpoint, checkpoint};
+use metadata::{Broker, Image, LogEnd, MetadataOp, Record, Refusal, Reply, Voter, VoterEndpoint, checkpoint};
 use quorum::{ProposeError, Quorum, RaftMessage};
 use record::planted::{self, Bug};
 use record::{BrokerId, LeaderEpoch};
 
+use crate::balancer::{Balancer, BalancerSummary};
 use crate::error::ControllerError;
 use crate::failure_detection::broker_sessions::{BrokerSessions, BrokerTransition, Heartbeat};
 use crate::failure_detection::controller_failover::ControllerFailover;
@@ -73,6 +74,7 @@ pub struct Controller {
     members: QuorumMemberChanges,
     replicas: TopicReplicationDefaults,
     upkeep: PartitionMaintenance,
+    balancer: Balancer,
     detector: FailureDetector,
     /// The suspects whose partitions were looked at last, and the end of the log with the resulting changes.
     replaced: (Vec<BrokerId>, LogEnd),
@@ -111,6 +113,8 @@ struct PendingRequest {
 enum ResponseAwaitingCommit {
     Reply(Reply),
     Heartbeat(Heartbeat),
+    Balancer,
+    Sizes,
 }
 
 impl Controller {
@@ -137,6 +141,7 @@ impl Controller {
             members: QuorumMemberChanges::default(),
             replicas: options.replicas,
             upkeep: PartitionMaintenance::new(options.upkeep.clone()),
+            balancer: Balancer::new(options.replicas, options.upkeep.balancer_configs.clone()),
             detector: FailureDetector::new(options.upkeep.suspects_silent),
             replaced: Default::default(),
             failover: ControllerFailover::default(),
@@ -186,6 +191,11 @@ impl Controller {
         self.sessions.is_alive(broker, now.monotonic)
     }
 
+    /// Returns the state and the numbers of the balancer; `None` unless this is the active controller.
+    pub fn balancer(&self) -> Option<BalancerSummary> {
+        self.is_active().then(|| self.balancer.summary())
+    }
+
     /// Adds a request. [`Controller::work`] returns its answer, maybe only after messages of other controllers.
     pub fn request(&mut self, ticket: ControllerRequestId, request: Request) {
         match request {
@@ -233,7 +243,8 @@ impl Controller {
             if self.decide_urgent(&mut effects, now) {
                 continue;
             }
-            effects.has_more = !self.waiting.of_clients.is_empty() || self.upkeep.is_due(now.monotonic);
+            let has_upkeep = self.upkeep.is_due(now.monotonic) || self.balancer.is_due(now.monotonic);
+            effects.has_more = has_upkeep || !self.waiting.of_clients.is_empty();
             if !effects.has_more || decisions_max == 0 {
                 break;
             }
@@ -283,6 +294,10 @@ impl Controller {
             ResponseAwaitingCommit::Heartbeat(heartbeat) => {
                 ControllerResponse::Heartbeat(self.sessions.reply(&self.quorum.image(), &heartbeat))
             }
+            ResponseAwaitingCommit::Balancer => {
+                ControllerResponse::Balancer(Box::new(self.balancer.status(&self.quorum.image())))
+            }
+            ResponseAwaitingCommit::Sizes => ControllerResponse::Sizes,
         }
     }
 
@@ -299,6 +314,7 @@ impl Controller {
                 };
                 self.sessions.begin(&self.quorum.image(), former, now.monotonic);
                 self.upkeep.begin(now.monotonic);
+                self.balancer.begin(now.monotonic);
                 self.active_since = Some(epoch);
             }
             true => {}
@@ -342,7 +358,7 @@ impl Controller {
         true
     }
 
-    /// Makes the next change of the upkeep, or decides on the next request of a client.
+    /// Makes the next change of the upkeep or the balancer, or decides on the next request of a client.
     fn decide_next(&mut self, effects: &mut ControllerEffects, now: CurrentTime) {
         if let Some(intent) = self.upkeep.next(&self.quorum.image(), now.monotonic) {
             // After a failure, such as a full disk, a later look finds the change again.
@@ -350,9 +366,23 @@ impl Controller {
                 self.upkeep.decided(intent, &reply);
                 self.in_flight = end.map(|end| UncommittedDecision { end, asked: None });
             }
+        } else if let Some(end) = self.balance(now) {
+            self.in_flight = Some(UncommittedDecision { end, asked: None });
         } else if let Some((ticket, request)) = self.waiting.of_clients.pop_front() {
             self.decide_on(ticket, request, effects, now);
         }
+    }
+
+    /// Lets the balancer look at the cluster if that is due. Returns the end of the log with its changes; `None` if
+    /// nothing changes.
+    fn balance(&mut self, now: CurrentTime) -> Option<LogEnd> {
+        if !self.balancer.is_due(now.monotonic) {
+            return None;
+        }
+        let image = self.quorum.image();
+        let records = self.balancer.look(&image, &self.detector.suspects(&image), now.monotonic);
+        // After a failure, such as a full disk, the marks are not as the balancer expects them, and it plans again.
+        self.propose(&image, records, now).ok()?
     }
 
     fn decide_on(
@@ -439,6 +469,17 @@ impl Controller {
                 let (reply, end) = self.change(&intent, now)?;
                 return Ok((ResponseAwaitingCommit::Reply(reply), end));
             }
+            Request::Balancer(command) => {
+                let image = self.quorum.image();
+                let records = self.balancer.command(&image, command)?;
+                return Ok((ResponseAwaitingCommit::Balancer, self.propose(&image, records, now)?));
+            }
+            Request::Sizes(report) => {
+                let image = self.quorum.image();
+                check_epoch(&image, report.broker, report.epoch)?;
+                self.balancer.take_report(&image, report);
+                return Ok((ResponseAwaitingCommit::Sizes, None));
+            }
             Request::Heartbeat(heartbeat) => heartbeat,
             Request::Members(_) => unreachable!("changes of the quorum's members have a queue of their own"),
         };
@@ -468,13 +509,28 @@ impl Controller {
     /// Decides on a change, and proposes its records to the quorum.
     fn change(&mut self, intent: &MetadataOp, now: CurrentTime) -> Result<(Reply, Option<LogEnd>), RequestError> {
         let image = self.quorum.image();
-        let decision = metadata::decide(&image, &self.replicas, intent)?;
-        if decision.records.is_empty() {
-            return Ok((decision.reply, None));
+        let mut decision = metadata::decide(&image, &self.replicas, intent)?;
+        if let MetadataOp::RegisterBroker(registration) = intent {
+            // In the same batch: afterwards nothing shows that the broker is new.
+            decision.records.extend(self.balancer.with_registration(&image, registration.id));
+        }
+        Ok((decision.reply, self.propose(&image, decision.records, now)?))
+    }
+
+    /// Proposes `records`, which were decided from `image`, to the quorum. Returns the end of the log with them; `None`
+    /// if there are none.
+    fn propose(
+        &mut self,
+        image: &Image,
+        records: Vec<Record>,
+        now: CurrentTime,
+    ) -> Result<Option<LogEnd>, RequestError> {
+        if records.is_empty() {
+            return Ok(None);
         }
         // Found now, because the proposal takes the records, and counted only if it is accepted.
-        let unclean: Vec<_> = unclean_elections(&image, &decision.records).collect();
-        let proposed = self.quorum.propose(decision.records, now.unix_ms).map_err(|error| match error {
+        let unclean: Vec<_> = unclean_elections(image, &records).collect();
+        let proposed = self.quorum.propose(records, now.unix_ms).map_err(|error| match error {
             ProposeError::StorageFull => RequestError::StorageFull,
             ProposeError::NotLeader => RequestError::NotController,
             error => RequestError::NotCommitted(error.to_string()),
@@ -487,7 +543,7 @@ impl Controller {
             );
         }
         self.unclean_elections += unclean.len() as u64;
-        Ok((decision.reply, Some(proposed)))
+        Ok(Some(proposed))
     }
 
     /// Appends the committed batches to the readable log that it lacks. A failure delays other nodes, but loses
@@ -545,7 +601,7 @@ impl Controller {
     }
 }
 
-/// Refuses a heartbeat of a broker that isn't registered, or has registered again since.
+/// Refuses a heartbeat or a report of a broker that isn't registered, or has registered again since.
 fn check_epoch(image: &Image, id: BrokerId, given: i64) -> Result<(), Refusal> {
     match image.broker(id).map(|broker| broker.epoch) {
         None => Err(Refusal::EpochOfUnknownBroker(id)),

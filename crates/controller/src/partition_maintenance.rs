@@ -3,7 +3,7 @@
 mod leader_failback;
 mod min_isr_increase;
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -38,6 +38,8 @@ pub struct PartitionMaintenanceOptions {
     pub raised: Vec<(Arc<str>, usize)>,
     /// `true` if the settings of the node let these topics get `min.insync.replicas=2` with their third replica.
     pub chooses_min_in_sync: bool,
+    /// The configs `ottla.balance*` among the settings of the node at its startup.
+    pub balancer_configs: BTreeMap<String, String>,
 }
 
 /// The changes that the active controller makes by itself.

@@ -3,6 +3,7 @@
 use metadata::{MetadataOp, Refusal, Reply};
 use quorum::MembershipChange;
 
+use crate::balancer::{BalancerCommand, BalancerStatus, SizeReport};
 use crate::failure_detection::broker_sessions::{Heartbeat, HeartbeatReply};
 
 /// A number by which the owner of a controller recognizes the answer to a request.
@@ -18,6 +19,10 @@ pub enum Request {
     Heartbeat(Heartbeat),
     /// A change of the quorum's members.
     Members(MembershipChange),
+    /// The command of an operator to the balancer.
+    Balancer(BalancerCommand),
+    /// The sizes of a broker's logs and disks, for the balancer.
+    Sizes(SizeReport),
 }
 
 /// The answer of the active controller to a request of the same kind.
@@ -29,6 +34,10 @@ pub enum ControllerResponse {
     Heartbeat(HeartbeatReply),
     /// The members of the quorum are as the request wanted them.
     Members,
+    /// The state of the balancer after the command.
+    Balancer(Box<BalancerStatus>),
+    /// The balancer has the report.
+    Sizes,
 }
 
 /// The reason why a controller did not carry out a request.

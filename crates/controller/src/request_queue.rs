@@ -41,6 +41,7 @@ impl Request {
         !matches!(
             self,
             Request::Heartbeat(_)
+                | Request::Sizes(_)
                 | Request::Change(
                     MetadataOp::ReportLogDirs(_)
                         | MetadataOp::RegisterBroker(_)

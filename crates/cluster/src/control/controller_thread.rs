@@ -9,8 +9,8 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError, SyncSender};
 use std::thread::{self, JoinHandle};
 
 use controller::{
-    Controller, ControllerEffects, ControllerRequestId, ControllerResponse, CurrentTime, ProbeResult, ProbeTarget,
-    Request,
+    BalancerSummary, Controller, ControllerEffects, ControllerRequestId, ControllerResponse, CurrentTime, ProbeResult,
+    ProbeTarget, Request,
 };
 use host::Clock;
 use metadata::decide::{AllocateProducerIds, AlterScramCredentials, BrokerEpoch, RegisterBroker, UnfenceBroker};
@@ -98,6 +98,7 @@ struct ControllerLoop {
     waiting: HashMap<ControllerRequestId, ControllerReply>,
     next_ticket: u64,
     probe_targets: watch::Sender<Vec<ProbeTarget>>,
+    balancer: watch::Sender<Option<BalancerSummary>>,
     /// `true` if the controller has left decisions undone, so that the thread must not wait for orders.
     has_more: bool,
     has_failed: bool,
@@ -111,17 +112,19 @@ impl ControllerThread {
     ) -> std::io::Result<(MetadataControlHandle, ControllerThread)> {
         let (orders, received) = mpsc::sync_channel(QUEUED_MAX);
         let probe_targets = watch::Sender::new(driver.controller.probe_targets());
+        let balancer = watch::Sender::new(driver.controller.balancer());
         let control = MetadataControlHandle {
             to_controller: Some(orders.clone()),
             client_places: Arc::new(Semaphore::new(CLIENTS_MAX)),
             probe_targets: probe_targets.subscribe(),
+            balancer: balancer.subscribe(),
             hosting: hosting.clone(),
         };
         let thread = thread::Builder::new().name("controller".to_owned()).spawn(move || {
             let _guard =
                 ThreadExitFlagGuard { metrics: Arc::clone(&driver.metrics), flag: |metrics| &metrics.control_ended };
-            let (waiting, next_ticket) = (HashMap::new(), 0);
-            ControllerLoop { driver, hosting, waiting, next_ticket, probe_targets, has_more: false, has_failed: false }
+            let (waiting, next_ticket, has_more, has_failed) = (HashMap::new(), 0, false, false);
+            ControllerLoop { driver, hosting, waiting, next_ticket, probe_targets, balancer, has_more, has_failed }
                 .run(&received);
         })?;
         Ok((control, ControllerThread { orders, thread }))
@@ -398,6 +401,10 @@ impl ControllerLoop {
         if *self.probe_targets.borrow() != targets {
             self.probe_targets.send_replace(targets);
         }
+        let balancer = self.driver.controller.balancer();
+        if *self.balancer.borrow() != balancer {
+            self.balancer.send_replace(balancer);
+        }
         self.driver.metrics.unclean_elections.fetch_add(effects.unclean_elections, Ordering::Relaxed);
         if !effects.messages.is_empty() {
             (self.driver.outgoing)(effects.messages);
@@ -434,7 +441,8 @@ fn needs_hosting(answer: &Result<ControllerResponse, ControllerCommandError>) ->
     match answer {
         // Clients of a broker that stops ask this node for the new leaders.
         Ok(ControllerResponse::Heartbeat(reply)) => reply.should_shut_down,
-        Ok(ControllerResponse::Change(Reply::ReportLogDirs)) | Err(ControllerCommandError::NotController) => false,
+        Ok(ControllerResponse::Change(Reply::ReportLogDirs) | ControllerResponse::Sizes)
+        | Err(ControllerCommandError::NotController) => false,
         _ => true,
     }
 }

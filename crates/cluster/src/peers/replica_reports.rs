@@ -1,10 +1,11 @@
-//! Reports the state of this broker's replicas to the active controller: in-sync sets, log directories, and logs
-//! without a leader.
+//! Reports the state of this broker's replicas to the active controller: in-sync sets, log directories, logs
+//! without a leader, and sizes.
 
 pub mod alter_partition;
 mod assign_replicas_to_dirs;
 pub mod isr_changes;
 mod leaderless_logs;
+mod log_sizes;
 pub mod replica_dirs;
 
 pub use alter_partition::IsrUpdateContext;

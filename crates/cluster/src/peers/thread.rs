@@ -79,6 +79,7 @@ impl Peers {
     pub(super) fn keep_registered(&self, lifecycle: BrokerLifecycleContext) {
         let peers = self.clone();
         self.runtime().spawn(self.clone().report_directories(lifecycle.replicas.clone(), lifecycle.images.clone()));
+        self.runtime().spawn(self.clone().report_sizes(lifecycle.replicas.clone(), lifecycle.images.clone()));
         self.runtime().spawn(self.clone().keep_in_sync(lifecycle.led.clone(), lifecycle.images.clone()));
         let published = Arc::clone(&lifecycle.replicas.published);
         self.runtime().spawn(self.clone().report_logs(published, lifecycle.doubts.clone(), lifecycle.images.clone()));
