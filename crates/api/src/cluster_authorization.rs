@@ -61,6 +61,7 @@ const GUARDED: &[ClusterAclProtectedApi] = guarded! {
         node_state::NodeStateResponse
         quorum_messages::QuorumMessagesResponse
         report_logs::ReportLogsResponse
+        report_sizes::ReportSizesResponse
         update_raft_voter::UpdateRaftVoterResponse
     }
 };

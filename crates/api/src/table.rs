@@ -160,6 +160,8 @@ pub const TABLE: &[Api] = &[
     api!(everywhere security::node_certificate::NodeCertificateRequest),
     api!(everywhere security::check_access::CheckAccessRequest),
     api!(between nodes replicas::report_logs::ReportLogsRequest),
+    api!(decided replicas::balancer::BalancerRequest),
+    api!(between nodes replicas::report_sizes::ReportSizesRequest),
 ];
 
 /// Returns the table's entry for the API and version of a request; `None` when the broker doesn't serve them.

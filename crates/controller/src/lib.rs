@@ -16,10 +16,12 @@
 //! | `quorum_members/` | changes of the voters: one becomes three |
 //! | `metadata_log/` | the readable log of committed batches, with its checkpoints |
 //! | `partition_maintenance/` | changes without a request: balanced leaders, more replicas of internal topics |
+//! | `balancer/` | moves of replicas without a request: drains, and the share of a node that joins |
 //! | `unclean_recovery_reports` | the logs by which partitions without a replica in sync get a leader |
 
 #![forbid(unsafe_code)]
 
+mod balancer;
 mod controller;
 mod error;
 mod failure_detection;
@@ -30,6 +32,9 @@ mod request;
 mod request_queue;
 mod unclean_recovery_reports;
 
+pub use balancer::{
+    BalancerCommand, BalancerMove, BalancerState, BalancerStatus, BalancerSummary, LogSize, SizeReport,
+};
 pub use controller::{Controller, ControllerEffects, ControllerSettings, CurrentTime};
 pub use error::ControllerError;
 pub use failure_detection::broker_sessions::{Heartbeat, HeartbeatReply};

@@ -303,6 +303,8 @@ fn of_the_cluster() -> Vec<DeniedRequest> {
         denied!(CLUSTER: node_state::NodeStateRequest -> NodeStateResponse, 0),
         denied!(CLUSTER: join_cluster::JoinClusterRequest -> JoinClusterResponse, 0),
         denied!(CLUSTER: report_logs::ReportLogsRequest -> ReportLogsResponse, 0),
+        denied!(CLUSTER: report_sizes::ReportSizesRequest -> ReportSizesResponse, 0),
+        denied!(CLUSTER: balancer::BalancerRequest -> BalancerResponse, 0),
     ]
 }
 

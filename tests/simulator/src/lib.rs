@@ -11,6 +11,9 @@
 //! and compactions run meanwhile. After each operation the cluster must recover without help, and consumers must get
 //! the committed records from each replica.
 //!
+//! In [`balance`], a cluster grows and shrinks, and its balancer moves the replicas while nodes die. Each move must keep
+//! the balancer's rules, a second plan must be empty, and restarts must move nothing.
+//!
 //! At every moment these promises must hold:
 //!
 //! * an epoch has at most one active controller;
@@ -48,7 +51,7 @@ pub use report::SimulationReport;
 pub use scenarios::operation::Operation;
 pub use scenarios::random_faults::CHAOS;
 
-use scenarios::{operated_cluster, random_faults};
+use scenarios::{balanced_cluster, operated_cluster, random_faults};
 
 /// Simulates one cluster. Equal seeds give equal results.
 pub fn simulate(seed: u64) -> Result<SimulationReport, Violation> {
@@ -59,4 +62,9 @@ pub fn simulate(seed: u64) -> Result<SimulationReport, Violation> {
 /// `only` one.
 pub fn operate(seed: u64, only: Option<Operation>) -> Result<SimulationReport, Violation> {
     operated_cluster::simulate(seed, only)
+}
+
+/// Simulates one cluster that balances itself. Sixteen successive seeds have all combinations of faults during moves.
+pub fn balance(seed: u64) -> Result<SimulationReport, Violation> {
+    balanced_cluster::simulate(seed)
 }

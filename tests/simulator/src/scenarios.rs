@@ -1,5 +1,6 @@
-//! The courses that a simulation takes: random faults, or the operations of an operator.
+//! The courses that a simulation takes: random faults, the operations of an operator, or balancing.
 
+pub(crate) mod balanced_cluster;
 pub(crate) mod cluster_formation;
 pub(crate) mod operated_cluster;
 pub(crate) mod operation;

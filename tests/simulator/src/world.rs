@@ -106,6 +106,8 @@ pub(crate) struct World {
     pub(crate) has_lost_metadata: bool,
     /// `true` while the client sends requests.
     pub(crate) has_requests: bool,
+    /// `true` if only the balancer moves replicas. The client then creates and deletes no topics.
+    pub(crate) balances: bool,
 }
 
 impl World {
@@ -132,6 +134,7 @@ impl World {
             fault_periods: 0,
             has_lost_metadata: false,
             has_requests: true,
+            balances: false,
         };
         world.after(Duration::from_secs(1), Event::Ask);
         world.after(Duration::from_secs(1), Event::Write);
@@ -262,7 +265,9 @@ impl World {
     }
 
     fn ask(&mut self) {
-        let Some(image) = self.history.newest().cloned().filter(|_| self.has_requests) else { return };
+        let Some(image) = self.history.newest().cloned().filter(|_| self.has_requests && !self.balances) else {
+            return;
+        };
         let active = self.active().next();
         let request = match self.founded {
             Some(_) => self.client.ask(&self.rng, &image, self.has_faults),

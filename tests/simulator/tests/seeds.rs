@@ -12,7 +12,9 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::thread;
 
-use ottla_simulator::{Bug, Operation, ProtocolRule, SimulationReport, Violation, operate, simulate, with, without};
+use ottla_simulator::{
+    Bug, Operation, ProtocolRule, SimulationReport, Violation, balance, operate, simulate, with, without,
+};
 
 type Outcome = Result<SimulationReport, Violation>;
 
@@ -28,12 +30,12 @@ fn number(variable: &str) -> Option<u64> {
     std::env::var(variable).ok().map(|value| value.parse().unwrap_or_else(|_| panic!("{variable} must be a number")))
 }
 
-/// Simulates [`CLUSTERS`] clusters, unless the environment asks for others. `test` is a word that selects the calling
+/// Simulates `clusters` clusters, unless the environment asks for others. `test` is a word that selects the calling
 /// test.
-fn campaign(test: &str, simulation: impl Fn(u64) -> Outcome + Sync) {
+fn campaign(test: &str, clusters: u64, simulation: impl Fn(u64) -> Outcome + Sync) {
     let (first, seeds) = match number("OTTLA_SEED") {
         Some(seed) => (seed, number("OTTLA_SIMULATIONS").unwrap_or(1)),
-        None => (1, number("OTTLA_SIMULATIONS").unwrap_or(CLUSTERS)),
+        None => (1, number("OTTLA_SIMULATIONS").unwrap_or(clusters)),
     };
     let (next, total) = (AtomicU64::new(first), Mutex::new(SimulationReport::default()));
     let work = || loop {
@@ -65,14 +67,24 @@ fn one_cluster_grows_from_a_single_node() {
     operate(1, Some(Operation::GrowOverRacks)).unwrap_or_else(|violation| panic!("{violation}"));
 }
 
+#[test]
+fn one_cluster_spreads_its_replicas_over_new_nodes() {
+    balance(2).unwrap_or_else(|violation| panic!("{violation}"));
+}
+
 #[test(long, needs_optimized)]
 fn clusters_keep_their_promises_whatever_happens() {
-    campaign("promises", simulate);
+    campaign("promises", CLUSTERS, simulate);
 }
 
 #[test(long, needs_optimized)]
 fn clusters_follow_what_operators_do() {
-    campaign("operators", |seed| operate(seed, None));
+    campaign("operators", CLUSTERS, |seed| operate(seed, None));
+}
+
+#[test(long, needs_optimized)]
+fn clusters_balance_themselves_while_nodes_die() {
+    campaign("balance", 16, balance);
 }
 
 #[test(long, needs_optimized)]

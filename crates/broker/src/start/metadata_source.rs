@@ -93,6 +93,8 @@ pub fn open(
 fn controller_options(config: &Config) -> controller::ControllerSettings {
     let (topics, replication) = (&config.topic_defaults, &config.replication);
     let raised = |topic: InternalTopic| (topic.name.into(), usize::try_from(topic.replication_factor).unwrap_or(0));
+    let balancer_configs =
+        config.originals.iter().filter(|(key, _)| key.starts_with(metadata::balance::settings::MODE));
     controller::ControllerSettings {
         session_timeout: config.cluster.times.session_timeout,
         replicas: TopicReplicationDefaults {
@@ -106,6 +108,7 @@ fn controller_options(config: &Config) -> controller::ControllerSettings {
             suspects_silent: config.cluster.times.suspects_silent,
             raised: InternalTopic::all(config).map(raised).into(),
             chooses_min_in_sync: default_replication_factor::chooses_min_in_sync(config, &Image::default()),
+            balancer_configs: balancer_configs.map(|(key, value)| (key.clone(), value.clone())).collect(),
         },
     }
 }

@@ -4,7 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use broker::simulated::FollowerFetchResponse;
-use controller::{ControllerResponse, Heartbeat, RequestError};
+use controller::{ControllerResponse, Heartbeat, LogSize, RequestError, SizeReport};
+use metadata::balance::marks;
 use metadata::decide::{AssignReplicasToDirs, DirAssignment, RecoverPartitions, RegisterBroker};
 use metadata::{Image, MetadataOp, Refusal, Reply, reserved_directory_ids};
 use observer::{
@@ -25,8 +26,11 @@ use crate::protocol_rules::ProtocolRule;
 
 /// The time after which a request without a response counts as lost.
 const TIMEOUT: Duration = Duration::from_secs(2);
-/// The time between two reports of the log directories of replicas, and of the logs of partitions without a leader.
+/// The time between two reports of the log directories of replicas, of logs without a leader, and of sizes.
 const REPORT_INTERVAL: Duration = Duration::from_millis(300);
+
+/// The number of bytes that each log seems to have in addition, so that the balancer moves only a few at a time.
+const PADDING_BYTES: u64 = 1 << 20;
 
 /// A simulated broker: its registration, its lifecycle, its copy of the metadata and its logs.
 pub(crate) struct SimBroker {
@@ -100,7 +104,7 @@ impl SimBroker {
         }
         if let Some(active) = active.filter(|_| may_open_logs && now >= self.reports_at) {
             self.reports_at = now + REPORT_INTERVAL;
-            let reports = self.directory_report().into_iter().chain(self.log_report());
+            let reports = self.directory_report().into_iter().chain(self.log_report()).chain(self.size_report());
             // Request 0 matches no response: the reports are repeated until the metadata show their effect.
             out.extend(reports.map(|report| (active, Packet::Request(0, Request::Controller(report)))));
         }
@@ -217,6 +221,23 @@ impl SimBroker {
         let logs = self.image.broker(self.id())?.is_self_healing().then(|| self.logs.replicas.leaderless_logs())?;
         let report = RecoverPartitions { logs, starting: Vec::new() };
         (!report.logs.is_empty()).then_some(controller::Request::Change(MetadataOp::RecoverPartitions(report)))
+    }
+
+    /// Returns the sizes of the broker's logs, if the balancer wants them.
+    fn size_report(&self) -> Option<controller::Request> {
+        marks::report_interval(&self.image)?;
+        let logs = self.logs.replicas.partitions().into_iter().map(|(key, partition)| {
+            let reader = partition.reader();
+            (key, LogSize { bytes: reader.size_bytes() + PADDING_BYTES, end: reader.end().offset })
+        });
+        let (broker, epoch, metadata_offset) = (self.id(), self.lifecycle.epoch()?, self.image.end().offset);
+        Some(controller::Request::Sizes(SizeReport {
+            broker,
+            epoch,
+            metadata_offset,
+            disk: None,
+            logs: logs.collect(),
+        }))
     }
 
     fn registration(&self, registration: Registration) -> controller::Request {

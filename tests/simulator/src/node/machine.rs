@@ -6,11 +6,13 @@ use std::time::Duration;
 
 use config::StartupConfigSources;
 use host::{Disk, SimDisk};
+use metadata::balance::settings as balance;
 use record::BrokerId;
 
 use super::cluster_discovery::ClusterDiscovery;
 use super::preformed_cluster::DATA;
 use super::process::Process;
+use crate::invariants::balancer_moves::EXCLUDED_TOPIC;
 use crate::network::packet::{MachineId, port};
 use crate::topic_settings::MIN_IN_SYNC;
 
@@ -51,6 +53,8 @@ pub(crate) struct NodeSettings {
     pub(crate) voters: Vec<(BrokerId, MachineId)>,
     pub(crate) id: Option<BrokerId>,
     pub(crate) rack: Option<u64>,
+    /// `true` if the node's controller balances the cluster, as it does without settings.
+    pub(crate) balances: bool,
 }
 
 impl Machine {
@@ -96,6 +100,9 @@ impl NodeSettings {
         let overrides = [
             ("min.insync.replicas", Some(MIN_IN_SYNC.to_string())),
             ("metadata.log.max.record.bytes.between.snapshots", Some("20000".to_owned())),
+            (balance::MODE, (!self.balances).then(|| "off".to_owned())),
+            (balance::JOIN_DELAY, Some("1000".to_owned())),
+            (balance::EXCLUDED_TOPICS, Some(EXCLUDED_TOPIC.to_owned())),
             ("node.id", self.id.map(|id| id.to_string())),
             ("broker.rack", self.rack.map(|rack| format!("rack-{rack}"))),
             ("controller.quorum.voters", (!voters.is_empty()).then(|| voters.join(","))),

@@ -6,6 +6,7 @@ use broker::simulated::{Partition as Replica, PartitionKey};
 use metadata::Image;
 use record::BrokerId;
 
+use crate::invariants::balancer_moves;
 use crate::invariants::committed_records::{check_metadata, describe};
 use crate::invariants::violation::Violation;
 use crate::network::packet::MachineId;
@@ -24,6 +25,7 @@ impl World {
         if self.checked.as_ref().is_none_or(|checked| checked.end() != image.end()) {
             let before = self.checked.replace(Arc::clone(&image));
             check_metadata(before.as_deref(), &image)?;
+            before.iter().filter(|_| self.balances).try_for_each(|before| balancer_moves::check(before, &image))?;
             let mut stops = std::mem::take(&mut self.stops);
             stops.forget(&image, |id| self.registered(&image, id).is_some());
             self.stops = stops;
