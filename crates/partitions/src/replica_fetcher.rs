@@ -11,6 +11,7 @@
 //! | `fetch_loop` | one connection of that task: a fetch, its response, and pauses after failures |
 //! | `fetch_states` | the partitions of a leader, and what the next fetch names |
 //! | `fetch_outcome`, `backoff`, `session` | what follows from a response, when to try again, the fetch session |
+//! | `copy_pace` | the rate at which replicas that a reassignment adds are copied |
 //! | `requests` | the requests to leaders |
 //! | `appender` | applies responses to the logs |
 //!
@@ -21,6 +22,7 @@
 
 mod appender;
 mod backoff;
+mod copy_pace;
 mod fetch_loop;
 mod fetch_outcome;
 mod fetch_states;

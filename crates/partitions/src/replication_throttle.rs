@@ -3,6 +3,8 @@
 //!
 //! `kafka-reassign-partitions.sh --throttle` sets the rates in the configs of brokers, and lists the replicas in those
 //! of topics. Replicas in sync are never throttled: they would fall out of sync.
+//!
+//! Replicas that a reassignment adds without such a throttle have the limit `ottla.reassignment.bytes.per.second`.
 
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
@@ -17,6 +19,9 @@ pub struct ReplicationThrottles {
     pub leader: Throttle,
     /// The limit on the bytes that followers on this node fetch (`follower.replication.throttled.rate`).
     pub follower: Throttle,
+    /// The limit on the bytes that this node fetches for other replicas that are being added to it
+    /// (`ottla.reassignment.bytes.per.second`).
+    pub reassignment: Throttle,
 }
 
 /// A limit on bytes per second. Bytes are counted after they were sent, so a large response is followed by a long
@@ -30,7 +35,7 @@ pub struct Throttle {
 }
 
 /// The longest pause before the limit is checked again, because a new rate may apply by then.
-const LONGEST_PAUSE: Duration = Duration::from_secs(1);
+pub(crate) const LONGEST_PAUSE: Duration = Duration::from_secs(1);
 
 impl Default for Throttle {
     /// Returns a throttle without a limit.
@@ -44,6 +49,7 @@ impl ReplicationThrottles {
     pub fn set_rates(&self, rates: ThrottledRates) {
         self.leader.set_rate(rates.leader);
         self.follower.set_rate(rates.follower);
+        self.reassignment.set_rate(if rates.reassignment == 0 { u64::MAX } else { rates.reassignment });
     }
 }
 
@@ -54,6 +60,21 @@ impl Throttle {
             // A pause that the old rate demanded may be far too long.
             self.busy_until.store(0, Relaxed);
         }
+    }
+
+    /// Returns the largest number of bytes per second.
+    pub fn rate(&self) -> u64 {
+        self.rate.load(Relaxed)
+    }
+
+    /// Returns whether a rate is set. Kafka's settings stand for no limit with `i64::MAX`.
+    pub fn is_limited(&self) -> bool {
+        self.rate() < i64::MAX.unsigned_abs()
+    }
+
+    /// Returns the time on the monotonic clock at which the bytes so far fit into the rate.
+    pub fn busy_until(&self) -> Duration {
+        Duration::from_nanos(self.busy_until.load(Relaxed))
     }
 
     /// Counts `bytes` that were copied for throttled replicas by `now`, a time on the monotonic clock.
@@ -71,8 +92,7 @@ impl Throttle {
         if self.rate.load(Relaxed) == 0 {
             return Some(LONGEST_PAUSE);
         }
-        let until = Duration::from_nanos(self.busy_until.load(Relaxed));
-        let pause = until.saturating_sub(now);
+        let pause = self.busy_until().saturating_sub(now);
         (!pause.is_zero()).then(|| pause.min(LONGEST_PAUSE))
     }
 }

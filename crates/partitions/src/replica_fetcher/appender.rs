@@ -44,6 +44,15 @@ impl FollowerAppender {
         &self.metrics.followers
     }
 
+    /// Returns whether `partition` is copied at the rate for reassignments. A throttle of Kafka replaces that rate,
+    /// also with a higher one.
+    pub fn is_paced(&self, partition: &Partition) -> bool {
+        let ReplicationThrottles { follower, reassignment, .. } = &*self.throttles;
+        partition.is_being_added()
+            && reassignment.is_limited()
+            && !(follower.is_limited() && partition.is_throttled_follower(self.this))
+    }
+
     /// Applies `response`, the leader's response to a fetch from `fetched`. After a panic only this partition is out of
     /// service.
     pub fn apply(

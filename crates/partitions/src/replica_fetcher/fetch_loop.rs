@@ -193,10 +193,12 @@ pub fn apply(
             let (Some(followed), Some(fetched)) = (states.partition(&key), states.fetched(&key)) else {
                 continue;
             };
-            let outcome = appender.apply(followed, &fetched, LeaderResponse::of(&data));
+            let content = LeaderResponse::of(&data);
+            let outcome = appender.apply(followed, &fetched, content);
             if outcome == FetchOutcome::OutOfRange {
                 out_of_range.push(followed.clone());
             }
+            states.count_for_pace(&key, content, appender);
             states.note(key, outcome, appender, appender.clock().monotonic());
         }
     }

@@ -3,7 +3,7 @@
 //! ```text
 //!            named in a fetch                  new records, or another end
 //! changed --------------------> known to the leader -----------------------> changed
-//!    ^                                  | failure, throttled, or not on disk yet
+//!    ^                                  | failure, throttled, paced, or not on disk yet
 //!    '--------- resting <---------------' the next fetch removes it from the session
 //!       pause over
 //! ```
@@ -22,7 +22,8 @@ use wire::ErrorCode;
 
 use super::appender::FollowerAppender;
 use super::backoff::{Backoff, FetchFailureSource};
-use super::fetch_outcome::FetchOutcome;
+use super::copy_pace::{CopiedRecords, CopyPace, PacedFetch};
+use super::fetch_outcome::{FetchOutcome, LeaderResponse};
 use super::followed_partition::{FollowedPartition, PartitionKey};
 use super::session::FollowerFetchSession;
 use crate::partition::{FollowerFetchPosition, Partition};
@@ -42,6 +43,8 @@ pub struct FetchStates {
     resting: BTreeSet<(Duration, PartitionKey)>,
     /// The partitions that the next fetch removes from the session.
     leaving: BTreeSet<PartitionKey>,
+    /// The partitions that their pace has allowed into the latest fetch.
+    paced: Vec<PartitionKey>,
 }
 
 /// A partition that is copied, with its failures.
@@ -53,6 +56,8 @@ struct PartitionFetchState {
     rests_until: Option<Duration>,
     backoff: Option<Backoff>,
     stalled: Option<StalledPartitionGuard>,
+    /// The pace of a replica that is being added; `None` for all others.
+    pace: Option<Box<CopyPace>>,
 }
 
 /// The content of the next fetch from a leader.
@@ -63,6 +68,8 @@ pub struct NextFetch {
     /// The partitions that are new for the leader or have another position, with the high watermarks that this node
     /// knows.
     pub named: Vec<(PartitionKey, FollowerFetchPosition, Offset)>,
+    /// The named partitions of which the leader sends only a small part, because they are paced.
+    pub small: BTreeSet<PartitionKey>,
     /// The partitions that the leader removes from the session.
     pub forgotten: Vec<PartitionKey>,
     /// The longest time that the leader waits for records.
@@ -106,6 +113,7 @@ impl FetchStates {
             changed: Vec::new(),
             resting: BTreeSet::new(),
             leaving: BTreeSet::new(),
+            paced: Vec::new(),
         }
     }
 
@@ -117,7 +125,8 @@ impl FetchStates {
             self.wake(&key);
             self.changed.push(key);
             let known = self.fetched(&key);
-            let state = PartitionFetchState { followed, known, rests_until: None, backoff: None, stalled: None };
+            let state =
+                PartitionFetchState { followed, known, rests_until: None, backoff: None, stalled: None, pace: None };
             self.partitions.insert(key, state);
         }
     }
@@ -159,6 +168,9 @@ impl FetchStates {
             self.wake(&key);
             self.changed.push(key);
         }
+        // A turn is for one fetch, even if the response had no room for the partition. Otherwise the leader would send
+        // records of all partitions in the session, one response after the other.
+        self.changed.append(&mut self.paced);
         if self.session.names_all() {
             // A fetch that opens a session, or has none, names every partition again.
             (self.known, self.leaving) = Default::default();
@@ -166,7 +178,8 @@ impl FetchStates {
             let awake = self.partitions.iter().filter(|(_, copied)| copied.rests_until.is_none());
             self.changed = awake.map(|(key, _)| *key).collect();
         }
-        let named = self.name_changed(appender, now);
+        let mut small = BTreeSet::new();
+        let named = self.name_changed(&mut small, appender, now);
         if self.known == 0 && self.leaving.is_empty() {
             return self.resting.first().map_or(NextFetcherStep::Nothing, |(until, _)| NextFetcherStep::Wait(*until));
         }
@@ -177,15 +190,17 @@ impl FetchStates {
         NextFetcherStep::Fetch(NextFetch {
             session: self.session,
             named,
+            small,
             forgotten: std::mem::take(&mut self.leaving).into_iter().collect(),
             max_wait: longest.min(until_rested),
         })
     }
 
     /// Returns the changed partitions that the next fetch names, in the order of their keys. Lets the others rest, or
-    /// removes them.
+    /// removes them. Adds the partitions to `small` that may fetch only a small part.
     fn name_changed(
         &mut self,
+        small: &mut BTreeSet<PartitionKey>,
         appender: &FollowerAppender,
         now: Duration,
     ) -> Vec<(PartitionKey, FollowerFetchPosition, Offset)> {
@@ -194,8 +209,21 @@ impl FetchStates {
         changed.dedup();
         let mut named = Vec::with_capacity(changed.len());
         for key in changed.drain(..) {
-            let Some(copied) = self.partitions.get_mut(&key) else { continue };
-            match readiness(&copied.followed, self.session, appender, now) {
+            // A paced partition is looked at again although its response may have begun a pause.
+            let awake = self.partitions.get_mut(&key).filter(|copied| copied.rests_until.is_none());
+            let Some(copied) = awake else { continue };
+            let mut readiness = readiness(&copied.followed, self.session, appender, now);
+            if matches!(readiness, PartitionFetchReadiness::Ready(..)) {
+                match copied.paced_fetch(appender, now) {
+                    None => {}
+                    Some(PacedFetch::NotBefore(turn)) => readiness = PartitionFetchReadiness::Rests(turn),
+                    Some(size) => {
+                        self.paced.push(key);
+                        small.extend((size == PacedFetch::Small).then_some(key));
+                    }
+                }
+            }
+            match readiness {
                 PartitionFetchReadiness::Ready(from, _) if copied.known == Some(from) => {}
                 PartitionFetchReadiness::Ready(from, high_watermark) => {
                     self.known += usize::from(copied.known.replace(from).is_none());
@@ -219,6 +247,19 @@ impl FetchStates {
     /// Notes that a fetch has got no readable response.
     pub fn failed(&mut self) {
         self.session = self.session.after_failure();
+    }
+
+    /// Counts the records in `response` for the pace of a partition, if it has one. The response must be applied.
+    pub fn count_for_pace(&mut self, key: &PartitionKey, response: LeaderResponse<'_>, appender: &FollowerAppender) {
+        if let LeaderResponse::Records(records, leader) = response
+            && let Some(PartitionFetchState { pace: Some(pace), known: Some(from), followed, .. }) =
+                self.partitions.get_mut(key)
+            && let Some(partition) = followed.partition()
+        {
+            let offsets = u64::try_from(partition.reader().end().offset.0 - from.end.0).unwrap_or(0);
+            let copied = CopiedRecords { offsets, bytes: records.len() as u64, high_watermark: leader.high_watermark };
+            pace.count(copied, &appender.throttles.reassignment);
+        }
     }
 
     /// Notes the outcome of a response for one partition at `now`.
@@ -305,6 +346,19 @@ fn readiness(
 }
 
 impl PartitionFetchState {
+    /// Decides on the next fetch of a replica that is being added; `None` if the partition has no pace to keep.
+    fn paced_fetch(&mut self, appender: &FollowerAppender, now: Duration) -> Option<PacedFetch> {
+        let partition = self.followed.partition()?;
+        if !appender.is_paced(&partition) {
+            self.pace = None;
+            return None;
+        }
+        // The next fetch of a replica with all records brings it into the in-sync set.
+        let lacks_records = partition.traffic().lag() != Some(0);
+        let pace = self.pace.get_or_insert_default();
+        lacks_records.then(|| pace.next(&appender.throttles.reassignment, now))
+    }
+
     /// Notes a failure at `now`, logs it if it is news, and returns the pause after it.
     fn begin_pause(
         &mut self,

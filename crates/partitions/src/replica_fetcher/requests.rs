@@ -17,6 +17,9 @@ pub const LOG_START: i64 = -2;
 /// The timestamp that stands for the end of a log in a ListOffsets request.
 pub const LOG_END: i64 = -1;
 
+/// The largest number of bytes of a partition in [`NextFetch::small`].
+const SMALL_MAX_BYTES: u32 = 256 << 10;
+
 /// The limits on the response to a follower's fetch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FetchSizeLimits {
@@ -31,17 +34,17 @@ pub struct FetchSizeLimits {
 /// Returns the request for `fetch`. `follower` is the id of this node, with the epoch of its registration: the leader
 /// takes a replica into the in-sync set only in the epoch that it fetched in (KIP-903).
 pub fn fetch_request(fetch: &NextFetch, follower: (BrokerId, i64), sizes: FetchSizeLimits) -> FetchRequest<'static> {
-    let partition =
-        |((_, index), from, high_watermark): &(PartitionKey, FollowerFetchPosition, Offset)| FetchPartition {
-            partition: index.0,
-            current_leader_epoch: from.epoch.0,
-            fetch_offset: from.end.0,
-            last_fetched_epoch: from.last_epoch.0,
-            log_start_offset: from.log_start.0,
-            partition_max_bytes: signed(sizes.partition_max),
-            replica_directory_id: Default::default(),
-            high_watermark: high_watermark.0,
-        };
+    let small = sizes.partition_max.min(SMALL_MAX_BYTES);
+    let partition = |(key, from, high_watermark): &(PartitionKey, FollowerFetchPosition, Offset)| FetchPartition {
+        partition: key.1.0,
+        current_leader_epoch: from.epoch.0,
+        fetch_offset: from.end.0,
+        last_fetched_epoch: from.last_epoch.0,
+        log_start_offset: from.log_start.0,
+        partition_max_bytes: signed(if fetch.small.contains(key) { small } else { sizes.partition_max }),
+        replica_directory_id: Default::default(),
+        high_watermark: high_watermark.0,
+    };
     let topics = fetch.named.chunk_by(|one, next| one.0.0 == next.0.0).map(|named| FetchTopic {
         topic: "",
         topic_id: named[0].0.0,

@@ -2,6 +2,8 @@ use std::time::Duration;
 
 use config::{ReplicationConfig, ThrottledRates, ThrottledReplicas, TopicConfig};
 use host::{Clock, Pool, SimClock, SimDisk};
+use metadata::Image;
+use metadata::records::{PartitionRecord, TopicRecord};
 use record::{LeaderEpoch, Offset, PartitionIndex, Uuid};
 use storage::ReadMode;
 use wire::messages::fetch::FetchPartition;
@@ -17,7 +19,7 @@ use super::*;
 use crate::fetch::{
     FetchRequester, FollowerBroker, LeaderFetchContext, PartitionFetchRequest, PartitionRead, ReadAttemptOptions,
 };
-use crate::partition::testing::THIS;
+use crate::partition::testing::{THIS, follow};
 
 const START: Duration = Duration::ZERO;
 const SIZES: FetchSizeLimits = FetchSizeLimits { min: 1, max: 10 << 20, partition_max: 1 << 20 };
@@ -49,7 +51,7 @@ fn next(
     now: Duration,
 ) -> ((i32, i32), Vec<i32>, Vec<i32>, u128) {
     match states.next(appender, now) {
-        NextFetcherStep::Fetch(NextFetch { session, named, forgotten, max_wait }) => (
+        NextFetcherStep::Fetch(NextFetch { session, named, forgotten, max_wait, .. }) => (
             (session.id, session.epoch),
             named.iter().map(|((_, index), ..)| index.0).collect(),
             forgotten.iter().map(|(_, index)| index.0).collect(),
@@ -148,6 +150,52 @@ fn a_throttled_replica_waits_unless_it_has_all_records() {
     replica.traffic().set_lag(Some(0));
     states.add([followed(&replica)]);
     assert_eq!(next(&mut states, &appender, START), ((0, 0), vec![0], vec![], 500));
+}
+
+/// Returns an empty replica of the partition `index` that a reassignment adds.
+fn added(index: i32, topic: TopicConfig) -> TestReplica {
+    let replica = follower(index, topic);
+    follow(&replica, &being_added(&[OTHER]));
+    replica
+}
+
+#[test]
+fn only_replicas_that_are_being_added_wait_for_the_rate_of_reassignments() {
+    let appender = appender(ReplicationConfig::default(), &SimClock::at(0));
+    appender.throttles.set_rates(ThrottledRates { reassignment: 1000, follower: 5000, ..ThrottledRates::default() });
+    let throttled = TopicConfig { throttled_followers: ThrottledReplicas::All, ..TopicConfig::default() };
+    let replicas = [added(0, TopicConfig::default()), follower(1, TopicConfig::default()), added(2, throttled)];
+    let mut states = FetchStates::new(FollowerFetchSession::NEW);
+    states.add(replicas.iter().map(followed));
+    assert_eq!(next(&mut states, &appender, START), ((0, 0), vec![0, 1, 2], vec![], 500));
+    states.responded(ErrorCode::NONE, 7);
+    // The response had no records of these partitions, but another replica has used the rate.
+    appender.throttles.reassignment.spend(300, START);
+    assert_eq!(next(&mut states, &appender, START), ((7, 1), vec![], vec![0], 300));
+    states.responded(ErrorCode::NONE, 7);
+    appender.throttles.reassignment.spend(300, ms(299));
+    assert_eq!(next(&mut states, &appender, ms(300)), ((7, 2), vec![0], vec![], 500), "the turn has come");
+    states.responded(ErrorCode::NONE, 7);
+    follow(&replicas[0], &being_added(&[OTHER, THIS]));
+    assert_eq!(next(&mut states, &appender, ms(300)), ((7, 3), vec![], vec![], 500), "the replica is in sync");
+}
+
+/// Returns the metadata of a partition that the other broker leads in epoch 1, while a reassignment adds this node.
+fn being_added(isr: &[i32]) -> metadata::Partition {
+    let (topic_id, index) = key(0);
+    let partition = PartitionRecord {
+        topic_id,
+        replicas: vec![BrokerId(OTHER), BrokerId(THIS)],
+        adding_replicas: vec![BrokerId(THIS)],
+        isr: isr.iter().copied().map(BrokerId).collect(),
+        leader: BrokerId(OTHER),
+        leader_epoch: LeaderEpoch(1),
+        ..Default::default()
+    };
+    let mut image = Image::default();
+    image.apply(&TopicRecord { name: "t".into(), topic_id }.into()).unwrap();
+    image.apply(&partition.into()).unwrap();
+    image.topic_by_id(topic_id).unwrap().partition(index).unwrap().clone()
 }
 
 /// Has `leader` respond to the fetch of a partition, and applies the response.
