@@ -2,6 +2,7 @@
 
 mod acls;
 mod authorized_operations;
+mod balance;
 mod configs;
 mod create_partitions;
 mod delete_records;
@@ -15,6 +16,7 @@ mod quotas;
 mod reassignments;
 mod replica_sizes_and_lag;
 mod scram_users;
+mod stop_safety;
 mod topic_configs;
 mod transactions;
 
@@ -31,6 +33,10 @@ use wire::messages::list_offsets::{
 };
 
 pub use acls::{AccessDecision, AccessQuestion};
+pub use balance::{
+    BalanceError, BalanceGoal, BalanceObstacle, BalancePlan, BalanceProgress, BalanceRun, BalancerAction, BalancerMove,
+    BalancerStatus, DEFAULT_COPY_RATE, MoveReason, NodeShare, PlannedMove,
+};
 pub use configs::{Config, ConfigOrigin, ConfigResource};
 pub use delete_records::DeleteBefore;
 pub use features::Features;
@@ -46,6 +52,7 @@ pub use quotas::{QuotaOwner, Quotas};
 pub use reassignments::Reassignment;
 pub use replica_sizes_and_lag::{Follower, LogCompaction, Replica};
 pub use scram_users::{ScramCredentialInfo, ScramUser};
+pub use stop_safety::StopBlocker;
 pub use topic_configs::{ConfigSource, TopicConfig};
 pub use transactions::{OpenTransaction, TransactionDescription, TransactionListing};
 

@@ -64,6 +64,10 @@ pub use admin::{
     RegisteredBroker, Replica, ScramCredentialInfo, ScramUser, SharePartitionLag, StreamsApplication, StreamsMember,
     StreamsTask, Subtopology, TopicConfig, TransactionDescription, TransactionListing,
 };
+pub use admin::{
+    BalanceError, BalanceGoal, BalanceObstacle, BalancePlan, BalanceProgress, BalanceRun, BalancerAction, BalancerMove,
+    BalancerStatus, DEFAULT_COPY_RATE, MoveReason, NodeShare, PlannedMove, StopBlocker,
+};
 pub use client::{Client, ClientError};
 pub use config::ClientConfig;
 pub use consumer::{Consumer, ConsumerConfig, ConsumerRecord, Damage, PollError, Reset, Start};

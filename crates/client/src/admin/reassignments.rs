@@ -15,6 +15,17 @@ use wire::messages::list_partition_reassignments::{
 use super::Admin;
 use crate::{ErrorCode, Outcomes, Refusal, RequestError, TopicPartition};
 
+/// The largest number of partitions in one request to move replicas.
+const REQUEST_MAX: usize = 1000;
+
+/// The changes of a partition's number of replicas that a request allows (KIP-860).
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum ReplicaCount {
+    MayChange,
+    /// The controller refuses another number, unless the broker is older than the KIP.
+    Stays,
+}
+
 /// A partition whose replicas are moving to other brokers. The move ends when all new replicas are in sync.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -41,8 +52,51 @@ impl Admin {
         &self,
         targets: &[(TopicPartition, Vec<BrokerId>)],
     ) -> Result<Outcomes<TopicPartition, ()>, RequestError> {
-        let targets = targets.iter().map(|(partition, replicas)| (partition, Some(replicas.as_slice())));
-        self.alter_reassignments(targets).await
+        self.alter_reassignments(targets.iter().map(as_change), ReplicaCount::MayChange).await
+    }
+
+    /// Starts any number of moves like [`Admin::reassign`]. If the cluster refuses some, cancels the others that are
+    /// not complete yet, and returns the refusals.
+    ///
+    /// # Errors
+    /// The cluster refused a whole request, or nobody responded. Some of the moves may have begun.
+    pub async fn reassign_all(
+        &self,
+        targets: &[(TopicPartition, Vec<BrokerId>)],
+    ) -> Result<Vec<Refusal>, RequestError> {
+        self.begin_all(targets, ReplicaCount::MayChange).await
+    }
+
+    /// Starts moves like [`Admin::reassign_all`], which must not change the number of replicas.
+    pub(super) async fn move_all(
+        &self,
+        targets: &[(TopicPartition, Vec<BrokerId>)],
+    ) -> Result<Vec<Refusal>, RequestError> {
+        self.begin_all(targets, ReplicaCount::Stays).await
+    }
+
+    async fn begin_all(
+        &self,
+        targets: &[(TopicPartition, Vec<BrokerId>)],
+        count: ReplicaCount,
+    ) -> Result<Vec<Refusal>, RequestError> {
+        let (mut begun, mut refused) = (Vec::new(), Vec::new());
+        for targets in targets.chunks(REQUEST_MAX) {
+            for (partition, outcome) in self.alter_reassignments(targets.iter().map(as_change), count).await? {
+                match outcome {
+                    Ok(()) => begun.push(partition),
+                    Err(refusal) => refused.push(refusal),
+                }
+            }
+            if !refused.is_empty() {
+                // A move that is complete already can't be cancelled, and the refusal is the error to report.
+                for begun in begun.chunks(REQUEST_MAX) {
+                    self.cancel_reassignments(begun).await?;
+                }
+                break;
+            }
+        }
+        Ok(refused)
     }
 
     /// Cancels moves to other brokers. The partitions keep the replicas that they had before. Returns a result for each
@@ -54,12 +108,13 @@ impl Admin {
         &self,
         partitions: &[TopicPartition],
     ) -> Result<Outcomes<TopicPartition, ()>, RequestError> {
-        self.alter_reassignments(partitions.iter().map(|partition| (partition, None))).await
+        self.alter_reassignments(partitions.iter().map(|partition| (partition, None)), ReplicaCount::MayChange).await
     }
 
     async fn alter_reassignments<'p>(
         &self,
         targets: impl Iterator<Item = (&'p TopicPartition, Option<&'p [BrokerId]>)>,
+        count: ReplicaCount,
     ) -> Result<Outcomes<TopicPartition, ()>, RequestError> {
         let partition = |(partition, replicas): (&TopicPartition, Option<&[BrokerId]>)| ReassignablePartition {
             partition_index: partition.partition.0,
@@ -70,10 +125,12 @@ impl Admin {
             by_topic.entry(&target.0.topic).or_default().push(partition(target));
         }
         let topics = by_topic.into_iter();
+        let connection = self.client.any_connection().await?;
+        let is_older = connection.version_of::<AlterPartitionReassignmentsRequest<'_>>(i16::MAX)? == 0;
         let request = AlterPartitionReassignmentsRequest {
             timeout_ms: self.timeout_ms(),
+            allow_replication_factor_change: count == ReplicaCount::MayChange || is_older,
             topics: topics.map(|(name, all)| ReassignableTopic { name, partitions: all.into() }).collect(),
-            ..AlterPartitionReassignmentsRequest::default()
         };
         let frame = self.client.call_any(&request).await?;
         let response = frame.read::<AlterPartitionReassignmentsResponse<'_>>()?;
@@ -162,6 +219,10 @@ impl Admin {
         }
         Ok(outcomes)
     }
+}
+
+fn as_change((partition, replicas): &(TopicPartition, Vec<BrokerId>)) -> (&TopicPartition, Option<&[BrokerId]>) {
+    (partition, Some(replicas))
 }
 
 fn named(topic: &str, partition: i32) -> TopicPartition {

@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use metadata::balance::DiskSpace;
 use record::{BrokerId, PartitionIndex, Timestamp};
 use wire::messages::describe_log_dirs::{
     DescribableLogDirTopic, DescribeLogDirsPartition, DescribeLogDirsRequest, DescribeLogDirsResponse, FollowerProgress,
 };
 
 use super::Admin;
-use crate::{CallError, TopicPartition};
+use crate::{Refusal, RequestError, TopicPartition};
 
 /// A replica of a partition, as its broker describes it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -47,6 +48,14 @@ pub struct Follower {
     pub behind: Option<Duration>,
 }
 
+/// The logs and the disks of one broker.
+#[derive(Debug, Default)]
+pub(super) struct BrokerLogs {
+    pub(super) replicas: Vec<(TopicPartition, Replica)>,
+    /// The volumes of the log directories that take new partitions, as far as the broker tells their sizes.
+    pub(super) disks: Vec<DiskSpace>,
+}
+
 impl Admin {
     /// Returns the replicas that each of `brokers` has of these partitions, or of all partitions with `None`. Brokers
     /// that don't respond, and replicas on failed disks, are left out.
@@ -57,18 +66,19 @@ impl Admin {
     ) -> BTreeMap<(TopicPartition, BrokerId), Replica> {
         let mut described = BTreeMap::new();
         for &broker in brokers {
-            if let Ok(replicas) = self.replicas_at(broker, partitions).await {
+            if let Ok(BrokerLogs { replicas, .. }) = self.logs_of_broker(broker, partitions).await {
                 described.extend(replicas.into_iter().map(|(partition, replica)| ((partition, broker), replica)));
             }
         }
         described
     }
 
-    async fn replicas_at(
+    /// Returns the replicas that `broker` has of these partitions, or of all partitions with `None`, and its disks.
+    pub(super) async fn logs_of_broker(
         &self,
         broker: BrokerId,
         partitions: Option<&[TopicPartition]>,
-    ) -> Result<Vec<(TopicPartition, Replica)>, CallError> {
+    ) -> Result<BrokerLogs, RequestError> {
         let topics = partitions.map(|partitions| {
             let mut by_topic: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
             for partition in partitions {
@@ -85,6 +95,12 @@ impl Admin {
         };
         let frame = self.client.broker_connection(broker).await?.call(&request).await?;
         let response = frame.read::<DescribeLogDirsResponse<'_>>()?;
+        Refusal::check(response.error_code, || format!("the logs of broker {broker}"))?;
+        let open = response.results.iter().filter(|dir| dir.error_code.is_none() && !dir.is_cordoned);
+        let disks = open.filter_map(|dir| {
+            let (total_bytes, usable_bytes) = (dir.total_bytes.try_into().ok()?, dir.usable_bytes.try_into().ok()?);
+            Some(DiskSpace { total_bytes, usable_bytes })
+        });
         let mut replicas = Vec::new();
         for topic in response.results.iter().flat_map(|dir| dir.topics.to_vec()) {
             for found in topic.partitions.iter().filter(|found| !found.is_future_key) {
@@ -92,7 +108,7 @@ impl Admin {
                 replicas.push((TopicPartition { topic: topic.name.to_owned(), partition }, Replica::from_wire(&found)));
             }
         }
-        Ok(replicas)
+        Ok(BrokerLogs { replicas, disks: disks.collect() })
     }
 }
 

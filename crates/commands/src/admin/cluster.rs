@@ -1,6 +1,8 @@
-//! `ottla cluster`: shows the nodes of the cluster, their replicas and the metadata quorum, empties and removes nodes,
-//! and raises features.
+//! `ottla cluster`: shows the nodes of the cluster, their replicas and the metadata quorum, balances, empties and
+//! removes nodes, waits until one may stop, and raises features.
 
+mod balance;
+mod balancer_state;
 mod drain;
 mod elect;
 mod feature_levels;
@@ -13,6 +15,7 @@ mod recover_quorum;
 mod remove_node;
 mod replication_summary;
 mod status_poll;
+mod wait;
 
 use client::Quorum;
 use serde_json::{Value, json};
@@ -24,7 +27,7 @@ use crate::output::{OutputFormat, table};
 use overview::ClusterOverview;
 use status_poll::{ClusterStatus, QuorumState};
 
-/// Show the nodes of the cluster, their partitions, and the metadata quorum; empty and remove nodes
+/// Show the nodes of the cluster, their partitions, and the metadata quorum; balance, empty and remove nodes
 #[derive(Debug, clap::Args)]
 #[command(
     args_conflicts_with_subcommands = true,
@@ -34,6 +37,8 @@ Examples:
   ottla cluster --check
   ottla cluster quorum
   ottla cluster features
+  ottla cluster balance
+  ottla cluster wait
   ottla cluster drain 3
   ottla cluster remove 3
   ottla cluster --json | jq -r .cluster
@@ -49,7 +54,7 @@ pub struct ClusterArgs {
 
 #[derive(Debug, clap::Args)]
 struct ClusterDescribeArgs {
-    /// Fail if anything is wrong, such as a node that is down or a replica out of sync; for rolling restarts
+    /// Fail if anything is wrong, such as a node that is down or a replica out of sync
     #[arg(long)]
     check: bool,
 }
@@ -66,6 +71,12 @@ enum ClusterCommand {
     /// Show the features of the cluster, such as share groups, and raise their levels after an upgrade
     #[command(after_help = features::EXAMPLES)]
     Features(features::FeaturesArgs),
+    /// Show or run the moves that spread replicas and leaders over the nodes; switch the automatic balancer
+    #[command(after_help = balance::EXAMPLES)]
+    Balance(balance::BalanceArgs),
+    /// Wait until it is safe to stop a node, as between the steps of a rolling restart
+    #[command(after_help = wait::EXAMPLES)]
+    Wait(wait::WaitArgs),
     /// Move all partitions of a node to the others, so that the node can be removed
     #[command(after_help = drain::EXAMPLES)]
     Drain(drain::DrainArgs),
@@ -85,6 +96,8 @@ pub async fn run(args: ClusterArgs, connect: &ConnectionArgs, output: OutputForm
     let command = match args.command.unwrap_or(ClusterCommand::Describe(args.describe)) {
         // It works on the files of a stopped node, and needs no cluster.
         ClusterCommand::Recover(args) => return recover_quorum::run(&args, output),
+        // It waits also while no node answers.
+        ClusterCommand::Wait(args) => return wait::run(&args, &connect.unconnected()?.admin(), output).await,
         command => command,
     };
     // Connecting would request metadata, which a node without a quorum may never return.
@@ -100,6 +113,7 @@ pub async fn run(args: ClusterArgs, connect: &ConnectionArgs, output: OutputForm
     // From here on the client may use all brokers, so that a long drain survives the restart of one.
     survey.admin.describe_cluster().await?;
     match (command, survey.quorum) {
+        (ClusterCommand::Balance(args), _) => balance::run(&args, &client.admin(), output).await,
         (ClusterCommand::Drain(args), _) => drain::run(&args, &client.admin(), &survey.answers, output).await,
         (ClusterCommand::Features(args), _) => features::run(&args, &survey.admin, output).await,
         (ClusterCommand::Elect(args), _) => elect::run(&args, &survey.admin, output).await,

@@ -8,7 +8,6 @@ use std::collections::HashMap;
 
 use client::{Admin, BrokerId, Topic, TopicPartition};
 
-use crate::command_error::CommandError;
 use crate::output::formatting::plural;
 
 /// Returns whether the cluster leaves the replicas that a move adds out of the count.
@@ -26,23 +25,13 @@ pub async fn exempt_replicas(admin: &Admin) -> HashMap<TopicPartition, usize> {
     moving.into_iter().map(|found| (found.partition, found.adding.len())).collect()
 }
 
-/// Returns `min.insync.replicas` of each of the topics `names` whose configs the client may read.
-pub async fn configured(names: &[&str], admin: &Admin) -> Result<HashMap<String, usize>, CommandError> {
-    let configs = admin.describe_topic_configs(names).await?.into_iter();
-    let set = configs.filter_map(|(name, configs)| {
-        let config = configs.ok()?.into_iter().find(|config| config.key == "min.insync.replicas")?;
-        Some((name, config.value?.parse().ok()?))
-    });
-    Ok(set.collect())
-}
-
 /// Returns a warning if partitions of `topics` will refuse records while they move to `targets`; `None` otherwise.
 pub async fn warning(topics: &[Topic], targets: &[(TopicPartition, Vec<BrokerId>)], admin: &Admin) -> Option<String> {
     if targets.is_empty() || exempts_adding(admin).await {
         return None;
     }
     let names: Vec<&str> = topics.iter().map(|topic| topic.name.as_str()).collect();
-    let configured = configured(&names, admin).await.ok()?;
+    let configured = admin.min_in_sync_replicas(&names).await.ok()?;
     let targets: HashMap<_, _> =
         targets.iter().map(|(key, replicas)| ((&key.topic, key.partition), replicas)).collect();
     let partitions = topics.iter().flat_map(|topic| topic.partitions.iter().map(move |one| (&topic.name, one)));

@@ -1,4 +1,4 @@
-//! The choice of brokers for replicas that are added or moved.
+//! The choice of brokers when partitions get another number of replicas.
 
 use std::collections::HashMap;
 
@@ -72,30 +72,19 @@ impl ReplicaPlacer {
             replicas.remove(least.expect("there is more than one replica"));
         }
         while replicas.len() < count {
-            replicas.push(self.choose(&replicas, BrokerId::NONE)?);
+            replicas.push(self.choose(&replicas)?);
         }
         Some(replicas)
     }
 
-    /// Returns `replicas` with another broker in the place of `gone`; `None` if all other brokers have a replica
-    /// already.
-    pub fn replaced(&mut self, replicas: &[BrokerId], gone: BrokerId) -> Option<Vec<BrokerId>> {
-        let rest: Vec<BrokerId> = replicas.iter().copied().filter(|id| *id != gone).collect();
-        let chosen = self.choose(&rest, gone)?;
-        Some(replicas.iter().map(|&id| if id == gone { chosen } else { id }).collect())
-    }
-
     /// Chooses a broker for another replica of a partition that has replicas on `taken`, and counts the replica: a
     /// broker in a rack with few of these replicas, and there the one with the fewest replicas at all.
-    fn choose(&mut self, taken: &[BrokerId], gone: BrokerId) -> Option<BrokerId> {
+    fn choose(&mut self, taken: &[BrokerId]) -> Option<BrokerId> {
         let in_rack = |id: BrokerId| {
             let rack = self.racks.get(&id);
             taken.iter().filter(|taken| rack.is_some() && self.racks.get(taken) == rack).count()
         };
-        let free = (0..self.candidates.len()).filter(|&at| {
-            let id = self.candidates[at].0;
-            id != gone && !taken.contains(&id)
-        });
+        let free = (0..self.candidates.len()).filter(|&at| !taken.contains(&self.candidates[at].0));
         let at = free.min_by_key(|&at| {
             let (id, replicas) = self.candidates[at];
             (in_rack(id), replicas, id)
@@ -159,8 +148,6 @@ mod tests {
     fn racks_come_before_numbers() {
         let mut placement = placement(&[(1, "a"), (1, "a"), (9, "b")]);
         assert_eq!(placement.resized(&partition(1, &[1], &[1]), 2), Some(ids(&[1, 3])));
-        assert_eq!(placement.replaced(&ids(&[1, 3]), BrokerId(1)), Some(ids(&[2, 3])));
-        assert_eq!(placement.replaced(&ids(&[1, 2, 3]), BrokerId(1)), None);
     }
 
     #[test]

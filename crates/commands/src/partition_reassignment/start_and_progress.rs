@@ -1,19 +1,20 @@
 //! Moves of replicas to other brokers: how much is copied, how fast, and how long the rest takes.
 
 use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
-use std::io::{self, IsTerminal};
+use std::io::{self, IsTerminal, Write as _};
 use std::time::Duration;
 
-use client::{Admin, BrokerId, Reassignment, Replica, RequestError, TopicPartition};
-use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use client::{
+    Admin, BalanceError, BalanceProgress, BalanceRun, BrokerId, Reassignment, Replica, RequestError, TopicPartition,
+};
+use indicatif::{ProgressBar, ProgressDrawTarget, ProgressFinish, ProgressStyle};
 use serde_json::{Value, json};
-use tokio::time::{Instant, interval, sleep};
+use tokio::time::{Instant, sleep};
 
 use crate::command_error::CommandError;
+use crate::output::escape::{KeptControlChars, escaped};
 use crate::output::formatting::{duration, plural, size};
 
-/// The largest number of partitions in one request to move replicas.
-const REQUEST_MAX: usize = 1000;
 /// The time between two looks at the progress.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 /// The time over which the rate of copying is measured.
@@ -39,6 +40,8 @@ pub struct ReassignmentProgress {
     copies: CopyProgressByReplica,
     /// The latest looks: their times, and the number of bytes that were copied then.
     looks: VecDeque<(Duration, u64)>,
+    /// The number of moves that have not begun yet, and their bytes.
+    planned: (usize, u64),
 }
 
 impl ReassignmentProgress {
@@ -90,7 +93,7 @@ impl ReassignmentProgress {
             done: sum.done + copied.done,
             all: sum.all + copied.all,
         };
-        self.copies.values().fold(ReplicaCopyProgress { done: 0, all: 0 }, add)
+        self.copies.values().fold(ReplicaCopyProgress { done: 0, all: self.planned.1 }, add)
     }
 
     /// Returns the number of bytes that are copied each second; `None` before the second look.
@@ -113,7 +116,15 @@ impl ReassignmentProgress {
         let rate = self.bytes_per_second().map(|rate| format!(", {} per second", size(rate))).unwrap_or_default();
         let left = self.time_left().map(|left| format!(", about {} left", duration(left))).unwrap_or_default();
         let moving = plural(self.moving.len() as u64, "moving partition");
-        format!("{moving}: {} of {} copied{rate}{left}", size(done), size(all))
+        let planned = if self.planned.0 > 0 { format!(" and {} to come", self.planned.0) } else { String::new() };
+        format!("{moving}{planned}: {} of {} copied{rate}{left}", size(done), size(all))
+    }
+
+    fn draw(&self, bar: &ProgressBar) {
+        let ReplicaCopyProgress { done, all } = self.total();
+        bar.set_length(all);
+        bar.set_position(done);
+        bar.set_message(self.text());
     }
 
     /// Describes the progress for scripts.
@@ -147,52 +158,82 @@ fn copies(moving: &[Reassignment], replicas: &BTreeMap<(TopicPartition, BrokerId
 
 /// Starts to move partitions to other brokers. If the cluster refuses one of the moves, cancels those that have begun.
 pub async fn begin(admin: &Admin, targets: &[(TopicPartition, Vec<BrokerId>)]) -> Result<(), CommandError> {
-    let (mut begun, mut refused) = (Vec::new(), Vec::new());
-    for targets in targets.chunks(REQUEST_MAX) {
-        for (partition, outcome) in admin.reassign(targets).await? {
-            match outcome {
-                Ok(()) => begun.push(partition),
-                Err(refusal) => refused.push(CommandError::from(refusal)),
-            }
-        }
-        if !refused.is_empty() {
-            // A move that is complete already can't be cancelled, and the refusal is the error to report.
-            for begun in begun.chunks(REQUEST_MAX) {
-                admin.cancel_reassignments(begun).await?;
-            }
-            break;
-        }
-    }
-    CommandError::of_all(refused)
+    CommandError::of_all(admin.reassign_all(targets).await?.into_iter().map(CommandError::from))
 }
 
 /// Waits until none of these partitions is moving any more. Shows the progress if stderr is a terminal and `json` is
 /// false.
 pub async fn wait(admin: &Admin, partitions: &[TopicPartition], json: bool) -> Result<(), CommandError> {
     let (mut moves, begun) = (ReassignmentProgress::default(), Instant::now());
-    let (mut timer, mut answered) = (interval(LOOK_EVERY), begun);
-    let bar = if !json && io::stderr().is_terminal() { bar() } else { ProgressBar::hidden() };
+    let (bar, mut answered) = (bar(json), begun);
     loop {
-        timer.tick().await;
         match moves.look(admin, begun).await {
+            Ok(()) if !partitions.iter().any(|partition| moves.moving.contains(partition)) => return Ok(()),
             Ok(()) => answered = Instant::now(),
-            Err(error) if error.is_retriable() && answered.elapsed() < SILENCE_MAX => continue,
-            Err(error) => return Err(error.into()),
+            Err(error) => tolerate(error, answered)?,
         }
-        if !partitions.iter().any(|partition| moves.moving.contains(partition)) {
-            bar.finish_and_clear();
-            return Ok(());
-        }
-        let ReplicaCopyProgress { done, all } = moves.total();
-        bar.set_length(all);
-        bar.set_position(done);
-        bar.set_message(moves.text());
+        moves.draw(&bar);
+        sleep(LOOK_EVERY).await;
     }
 }
 
-fn bar() -> ProgressBar {
+/// Takes the steps of `run` until it is done, and returns its last state. Shows the progress like [`wait`], and says on
+/// stderr why no move can begin.
+pub async fn finish(mut run: BalanceRun, admin: &Admin, json: bool) -> Result<BalanceProgress, CommandError> {
+    let (mut moves, begun) = (ReassignmentProgress::default(), Instant::now());
+    let (bar, mut answered, mut reported) = (bar(json), begun, None);
+    loop {
+        match run.step().await {
+            Ok(progress) if progress.is_done => return Ok(progress.clone()),
+            Ok(progress) => {
+                (answered, moves.planned) = (Instant::now(), (progress.planned_moves, progress.planned_bytes));
+                let hindrance = hindrance(progress);
+                if let Some(text) = hindrance.as_ref().filter(|_| hindrance != reported) {
+                    let text = escaped(text.as_bytes(), KeptControlChars::Nothing);
+                    let _ = bar.suspend(|| writeln!(io::stderr(), "waiting: {text}"));
+                }
+                reported = hindrance;
+            }
+            Err(BalanceError::Request(error)) => tolerate(error, answered)?,
+            Err(cancelled) => return Err(cancelled.into()),
+        }
+        // A look that fails only leaves the bar as it is.
+        if !bar.is_hidden() && moves.look(admin, begun).await.is_ok() {
+            moves.draw(&bar);
+        }
+        sleep(LOOK_EVERY).await;
+    }
+}
+
+impl From<BalanceError> for CommandError {
+    fn from(error: BalanceError) -> CommandError {
+        match error {
+            BalanceError::Request(error) => error.into(),
+            cancelled => CommandError::failed(cancelled),
+        }
+    }
+}
+
+/// Returns the reason why no further move begins; `None` if moves begin.
+fn hindrance(progress: &BalanceProgress) -> Option<String> {
+    let halted = progress.balancer.as_ref().filter(|balancer| ["paused", "stuck"].contains(&balancer.state.as_str()));
+    let halted = halted.map(|balancer| format!("the balancer is {}: {}", balancer.state, balancer.reason));
+    halted.or_else(|| progress.down.first().map(|id| format!("node {id} is down")))
+}
+
+/// Returns `error` unless it may pass, and the cluster has `answered` not long ago.
+fn tolerate(error: RequestError, answered: Instant) -> Result<(), RequestError> {
+    if error.is_retriable() && answered.elapsed() < SILENCE_MAX { Ok(()) } else { Err(error) }
+}
+
+/// Returns a bar that vanishes when it is dropped. It is hidden with `json`, or if stderr is no terminal.
+fn bar(json: bool) -> ProgressBar {
+    if json || !io::stderr().is_terminal() {
+        return ProgressBar::hidden();
+    }
     let style = ProgressStyle::with_template("{percent:>3} % {wide_bar} {msg}").expect("the template is valid");
-    ProgressBar::with_draw_target(Some(0), ProgressDrawTarget::stderr()).with_style(style)
+    let bar = ProgressBar::with_draw_target(Some(0), ProgressDrawTarget::stderr());
+    bar.with_style(style).with_finish(ProgressFinish::AndClear)
 }
 
 #[cfg(test)]

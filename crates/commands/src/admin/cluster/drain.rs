@@ -1,9 +1,8 @@
 //! `ottla cluster drain`: moves all partitions of a node to the others.
 
-use std::collections::HashSet;
-
 use client::{
-    Admin, BrokerId, ConfigOrigin, ConfigResource, ErrorCode, RegisteredBroker, RequestError, TopicPartition,
+    Admin, BalanceGoal, BalanceObstacle, BalancePlan, BalanceRun, BalancerAction, BrokerId, ConfigOrigin,
+    ConfigResource, ErrorCode, RegisteredBroker, RequestError, TopicPartition,
 };
 use serde_json::json;
 
@@ -20,12 +19,8 @@ Examples:
   ottla cluster drain 3
   ottla cluster drain 3 --cancel
 
-New partitions avoid the node from then on. Ctrl-C ends the command, but not the moves: `ottla cluster` shows them.
+New partitions avoid the node from then on. Ctrl-C ends the command, but not the drain: `ottla cluster` shows it.
 The node may be down if each of its partitions has a replica in sync on another node.";
-
-/// The number of times that the command looks for partitions on the node. Brokers older than KIP-1066 may get new ones
-/// meanwhile.
-const ROUNDS_MAX: usize = 5;
 
 /// Move all partitions of a node to the others, so that the node can be removed
 #[derive(Debug, clap::Args)]
@@ -36,7 +31,7 @@ pub struct DrainArgs {
     /// Cancel the moves away from the node, and let it get new partitions again
     #[arg(long)]
     cancel: bool,
-    /// Return as soon as the moves have begun
+    /// Return as soon as the drain has begun
     #[arg(long, conflicts_with = "cancel")]
     no_wait: bool,
 }
@@ -65,107 +60,78 @@ async fn drain(
     output: OutputFormat,
 ) -> Result<(), CommandError> {
     let id = node.broker.id;
-    let mut partitions = begin(node, admin).await?;
-    for _ in 0..ROUNDS_MAX {
-        if no_wait && !partitions.is_empty() {
-            let moving = plural(partitions.len() as u64, "partition");
-            let text = format!("{moving} will leave node {id}; `ottla cluster` shows the progress");
-            return Ok(output.line(&text, &json!({"node": id.0, "moving": partitions.len()}))?);
-        }
-        if !partitions.is_empty() {
-            start_and_progress::wait(admin, &partitions, output.json).await?;
-        }
-        let unfinished = Some("the drain has begun: run the command again to finish it, or with --cancel");
-        let rest = async { NodeDrainPlan::new(id, admin).await?.carry_out(admin).await };
-        partitions = rest.await.map_err(|failure| failure.with_hint(unfinished))?;
-        if partitions.is_empty() {
-            let text =
-                format!("node {id} has no partitions; to remove it, stop it and run `ottla cluster remove {id}`");
-            return Ok(output.line(&text, &json!({"node": id.0, "moving": 0}))?);
-        }
+    let plan = admin.plan_balance(&BalanceGoal::Drain(id)).await?;
+    check(id, &plan, admin).await?;
+    let run = begin(node, admin).await?;
+    let moving = plan.moves.len() + plan.running;
+    if no_wait && moving > 0 {
+        let partitions = plural(moving as u64, "partition");
+        let text = format!("{partitions} will leave node {id}; `ottla cluster` shows the progress");
+        return Ok(output.line(&text, &json!({"node": id.0, "moving": moving}))?);
     }
-    Err(CommandError::failed(format!(
-        "node {id} still has partitions, because moves were cancelled or new partitions came"
-    )))
+    let finished = async {
+        let end = start_and_progress::finish(run, admin, output.json).await?;
+        refuse_any(id, &end.obstacles.iter().collect::<Vec<_>>(), admin).await
+    };
+    let unfinished = Some("the drain has begun: run the command again to finish it, or with --cancel");
+    finished.await.map_err(|failure| failure.with_hint(unfinished))?;
+    let text = format!("node {id} has no partitions; to remove it, stop it and run `ottla cluster remove {id}`");
+    Ok(output.line(&text, &json!({"node": id.0, "moving": 0}))?)
 }
 
-/// Cordons the node and begins the moves, and returns the partitions that leave it. After a refusal nothing is changed.
-async fn begin(node: &RegisteredBroker, admin: &Admin) -> Result<Vec<TopicPartition>, CommandError> {
-    let id = node.broker.id;
-    let plan = NodeDrainPlan::new(id, admin).await?;
-    // A fenced node cannot change its configs.
-    if node.is_fenced {
-        return plan.carry_out(admin).await;
+/// Fails if the drain of node `id` can't end as planned. Partitions without a leader count only if nothing else is
+/// left, so that they don't keep the others from getting their replicas back.
+async fn check(id: BrokerId, plan: &BalancePlan, admin: &Admin) -> Result<(), CommandError> {
+    let has_work = !plan.moves.is_empty() || plan.running > 0;
+    let counts = |obstacle: &&BalanceObstacle| !has_work || !matches!(obstacle, BalanceObstacle::NoLeader { .. });
+    refuse_any(id, &plan.obstacles.iter().filter(counts).collect::<Vec<_>>(), admin).await?;
+    if !plan.moves.is_empty() && plan.balancer.as_ref().is_some_and(|balancer| balancer.is_paused_by_operator) {
+        let hint = Some("`ottla cluster balance --resume` ends the pause");
+        return Err(CommandError::failed("the balancer, which carries out drains, is paused").with_hint(hint));
     }
-    let configs = admin.describe_configs(&ConfigResource::Broker(id)).await?;
-    // Brokers older than KIP-1066 lack the config.
+    Ok(())
+}
+
+/// Fails with the reason and its remedy if `obstacles` keep partitions on node `id`.
+async fn refuse_any(id: BrokerId, obstacles: &[&BalanceObstacle], admin: &Admin) -> Result<(), CommandError> {
+    let has_leader = |obstacle: &&&BalanceObstacle| !matches!(obstacle, BalanceObstacle::NoLeader { .. });
+    let text = match obstacles.iter().find(has_leader) {
+        Some(BalanceObstacle::TooFewNodes { topic, index, .. }) => {
+            let placer = ReplicaPlacer::load(admin).await?;
+            format!(
+                "{topic}-{index} can't keep all its replicas, because only {} can take them: {}, or lower the number with \
+                 `ottla topic replicas`",
+                plural(placer.brokers_without(id) as u64, "other node"),
+                placer.remedy(id)
+            )
+        }
+        Some(obstacle) => format!("{obstacle}: add a node, or make room"),
+        None if obstacles.is_empty() => return Ok(()),
+        None => format!(
+            "no other replica of {} is in sync: start node {id} again, go on without its records with \
+             `ottla cluster elect`, or delete the topics",
+            plural(obstacles.len() as u64, "partition")
+        ),
+    };
+    Err(CommandError::failed(text))
+}
+
+/// Cordons the node and begins its drain. After a refusal nothing is changed.
+async fn begin(node: &RegisteredBroker, admin: &Admin) -> Result<BalanceRun, CommandError> {
+    let id = node.broker.id;
+    // A fenced node cannot change its configs, and brokers older than KIP-1066 lack this one.
+    let configs = if node.is_fenced { Vec::new() } else { admin.describe_configs(&ConfigResource::Broker(id)).await? };
     let Some(before) = configs.into_iter().find(|config| config.key == CORDONED) else {
-        return plan.carry_out(admin).await;
+        return Ok(admin.begin_balance(BalanceGoal::Drain(id)).await?);
     };
     // The cordon comes before the moves, so that no new partition lands on the node meanwhile.
     cordon(id, Some("*"), admin).await?;
-    let leaving = plan.carry_out(admin).await;
-    if leaving.is_err() {
+    let run = admin.begin_balance(BalanceGoal::Drain(id)).await;
+    if run.is_err() {
         // Only a dynamic value is written back; removing the cordon restores any other.
         cordon(id, before.value.as_deref().filter(|_| before.origin == ConfigOrigin::Broker), admin).await?;
     }
-    leaving
-}
-
-/// The moves that empty a node.
-struct NodeDrainPlan {
-    /// The partitions that are leaving the node already.
-    leaving: Vec<TopicPartition>,
-    /// The other partitions of the node, each with another broker in the node's place.
-    targets: Vec<(TopicPartition, Vec<BrokerId>)>,
-}
-
-impl NodeDrainPlan {
-    /// Chooses brokers for the partitions of node `id`, and changes nothing. Fails if there are too few brokers, or if
-    /// only partitions without a leader are left. Those don't keep the others from getting their replicas back.
-    async fn new(id: BrokerId, admin: &Admin) -> Result<NodeDrainPlan, CommandError> {
-        let leaving = leaving(id, admin).await?;
-        let is_leaving: HashSet<&TopicPartition> = leaving.iter().collect();
-        let mut placement = ReplicaPlacer::load(admin).await?;
-        let (mut targets, mut alone) = (Vec::new(), 0);
-        for topic in admin.list_topics().await? {
-            for partition in topic.partitions.iter().filter(|partition| partition.replicas.contains(&id)) {
-                let named = TopicPartition { topic: topic.name.clone(), partition: partition.index };
-                if is_leaving.contains(&named) {
-                    continue;
-                }
-                if partition.leader == BrokerId::NONE {
-                    alone += 1;
-                    continue;
-                }
-                let Some(replicas) = placement.replaced(&partition.replicas, id) else {
-                    let replicas = plural(partition.replicas.len() as u64, "replica");
-                    let (others, remedy) = (placement.brokers_without(id) as u64, placement.remedy(id));
-                    return Err(CommandError::failed(format!(
-                        "{named} has {replicas}, but only {} can take them: {remedy}, or lower the number with \
-                         `ottla topic replicas`",
-                        plural(others, "other node")
-                    )));
-                };
-                targets.push((named, replicas));
-            }
-        }
-        if leaving.is_empty() && targets.is_empty() && alone > 0 {
-            let alone = plural(alone, "partition");
-            let text = format!(
-                "no other replica of {alone} is in sync: start node {id} again, go on without its records with \
-                 `ottla cluster elect`, or delete the topics"
-            );
-            return Err(CommandError::failed(text));
-        }
-        Ok(NodeDrainPlan { leaving, targets })
-    }
-
-    /// Begins the moves, and returns all partitions that are leaving the node.
-    async fn carry_out(self, admin: &Admin) -> Result<Vec<TopicPartition>, CommandError> {
-        start_and_progress::begin(admin, &self.targets).await?;
-        Ok(self.leaving.into_iter().chain(self.targets.into_iter().map(|(partition, _)| partition)).collect())
-    }
+    Ok(run?)
 }
 
 /// Returns the partitions that are moving away from a node.
@@ -188,6 +154,11 @@ async fn cancel(node: &RegisteredBroker, admin: &Admin, output: OutputFormat) ->
         admin.validate_configs(&resource, change).await?;
     }
     let leaving = leaving(id, admin).await?;
+    // First, or the balancer would begin the cancelled moves again.
+    match admin.alter_balancer(BalancerAction::CancelDrain(id)).await {
+        Err(error) if error.code() != Some(ErrorCode::UNSUPPORTED_VERSION) => return Err(error.into()),
+        _ => {}
+    }
     if !leaving.is_empty() {
         let outcomes = admin.cancel_reassignments(&leaving).await?;
         let refusals = outcomes.into_iter().filter_map(|(_, outcome)| outcome.err());

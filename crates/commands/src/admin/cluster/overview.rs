@@ -5,6 +5,7 @@ use std::time::Duration;
 use client::{Address, BrokerId, Partition, Topic};
 use serde_json::{Value, json};
 
+use super::balancer_state;
 use super::feature_levels::ClusterFeatures;
 use super::node_summary::{NodeState, NodeSummary, working};
 use super::problems::{self, IneffectiveSetting};
@@ -135,6 +136,9 @@ impl ClusterOverview {
         if let Some(moves) = &self.replication.moves {
             output.line(&moves.text(), &Value::Null)?;
         }
+        if let Some(balancer) = self.replication.balancer.as_ref().filter(|_| brokers().count() > 1) {
+            output.line(&balancer_state::text(balancer), &Value::Null)?;
+        }
         for problem in &self.problems {
             output.line(&format!("warning: {problem}"), &Value::Null)?;
         }
@@ -211,6 +215,7 @@ impl ClusterOverview {
             "partitions_with_too_few_in_sync": self.health.map(|health| health.too_few_in_sync),
             "topics_with_one_replica": self.replication.single,
             "moves": self.replication.moves_json(),
+            "balancer": self.replication.balancer.as_ref().map(balancer_state::json),
             "problems": self.problems,
             "settings_not_in_force": self.not_in_force.iter().map(IneffectiveSetting::json).collect::<Vec<_>>(),
             "features_to_raise": self.unused_features,

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use client::{Admin, BrokerId, Partition, Topic, TopicPartition};
+use client::{Admin, BalancerStatus, BrokerId, Partition, Topic, TopicPartition};
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
@@ -30,6 +30,8 @@ pub struct ReplicationSummary {
     pub behind: HashMap<BrokerId, FollowerLag>,
     /// The moves of replicas to other brokers; `None` if there are none.
     pub moves: Option<ReassignmentProgress>,
+    /// The state of the controller's balancer; `None` if the cluster has none, or doesn't tell it.
+    pub balancer: Option<BalancerStatus>,
 }
 
 impl ReplicationSummary {
@@ -60,6 +62,8 @@ impl ReplicationSummary {
         }
         // Brokers of other kinds may lack this request.
         replication.moves = ReassignmentProgress::in_progress(admin).await.ok().flatten();
+        let balancer = timeout(REPORTS_WITHIN, admin.describe_balancer()).await;
+        replication.balancer = balancer.ok().and_then(Result::ok).flatten();
         Ok(replication)
     }
 
@@ -96,7 +100,7 @@ async fn too_few_in_sync(topics: &[Topic], admin: &Admin) -> Result<usize, Comma
         return Ok(0);
     }
     let names: Vec<&str> = incomplete.iter().map(|topic| topic.name.as_str()).collect();
-    let configured = min_isr_warning::configured(&names, admin).await?;
+    let configured = admin.min_in_sync_replicas(&names).await?;
     let exempt = min_isr_warning::exempt_replicas(admin).await;
     let count = |topic: &&Topic| {
         let min = configured.get(&topic.name).copied().unwrap_or(1);

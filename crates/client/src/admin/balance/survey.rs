@@ -1,0 +1,121 @@
+//! Asks a cluster where its replicas are, how large they are, and which brokers may get more.
+
+use std::collections::{BTreeMap, HashMap};
+use std::time::Duration;
+
+use metadata::balance::DiskSpace;
+use record::BrokerId;
+use tokio::task::JoinSet;
+use tokio::time::timeout;
+
+use super::balancer::BalancerStatus;
+use crate::{Admin, Broker, ConfigResource, Reassignment, RequestError, Topic, TopicPartition};
+
+/// The default of `ottla.reassignment.bytes.per.second`. Brokers list that config only if somebody has set it.
+pub const DEFAULT_COPY_RATE: u64 = 50 << 20;
+
+/// The time after which a broker that doesn't list its configs counts as down.
+const ANSWER_WITHIN: Duration = Duration::from_secs(5);
+
+/// The answers of a cluster from which a plan is made.
+#[derive(Debug, Default)]
+pub(super) struct ClusterSurvey {
+    /// The registered brokers, each with its report; `None` for one that is fenced or doesn't answer.
+    pub(super) brokers: Vec<(Broker, Option<BrokerReport>)>,
+    /// The brokers that get no new partitions, as far as the cluster metadata tell.
+    pub(super) cordoned: Vec<BrokerId>,
+    pub(super) topics: Vec<Topic>,
+    /// The reassignments that were running while the topics were listed.
+    pub(super) running: HashMap<TopicPartition, Reassignment>,
+    pub(super) balancer: Option<BalancerStatus>,
+}
+
+/// The answers of one running broker. What the broker refuses to tell is missing.
+#[derive(Debug, Default)]
+pub(super) struct BrokerReport {
+    /// The values of the broker's configs, by key.
+    pub(super) configs: BTreeMap<String, String>,
+    pub(super) disk: Option<DiskSpace>,
+    /// The size of each replica on the broker in bytes.
+    pub(super) sizes: HashMap<TopicPartition, u64>,
+}
+
+impl ClusterSurvey {
+    pub(super) async fn take(admin: &Admin) -> Result<ClusterSurvey, RequestError> {
+        let described = admin.describe_node().await?;
+        // Teaches the client the addresses of brokers that have joined.
+        admin.describe_cluster().await?;
+        let mut tasks = JoinSet::new();
+        for id in described.brokers.iter().filter(|one| !one.is_fenced).map(|one| one.broker.id) {
+            let admin = admin.clone();
+            tasks.spawn(async move { Some((id, BrokerReport::of(id, &admin).await?)) });
+        }
+        let mut reports: HashMap<BrokerId, BrokerReport> = tasks.join_all().await.into_iter().flatten().collect();
+        let balancer = admin.describe_balancer().await?;
+        // In the list of topics, a moving partition looks like one with more replicas. So moves that end or begin
+        // meanwhile must count as running.
+        let before = admin.list_reassignments().await?;
+        let topics = admin.list_topics().await?;
+        let running = before.into_iter().chain(admin.list_reassignments().await?);
+        let with_report = |broker: Broker| {
+            let report = reports.remove(&broker.id);
+            (broker, report)
+        };
+        Ok(ClusterSurvey {
+            brokers: described.brokers.into_iter().map(|one| one.broker).map(with_report).collect(),
+            cordoned: described.status.map(|status| status.cordoned).unwrap_or_default(),
+            topics,
+            running: running.map(|one| (one.partition.clone(), one)).collect(),
+            balancer,
+        })
+    }
+
+    /// Returns the report of a broker; `None` if the broker is down or unknown.
+    pub(super) fn report(&self, id: BrokerId) -> Option<&BrokerReport> {
+        self.brokers.iter().find(|(broker, _)| broker.id == id)?.1.as_ref()
+    }
+
+    /// Returns the value of a config for the whole cluster, from the first broker that tells one.
+    pub(super) fn config(&self, key: &str) -> Option<&str> {
+        self.brokers.iter().find_map(|(_, report)| report.as_ref()?.configs.get(key)).map(|value| value.trim())
+    }
+
+    /// Returns the brokers that have a replica of `partition`; `None` if there is no such partition.
+    pub(super) fn replicas(&self, partition: &TopicPartition) -> Option<&[BrokerId]> {
+        let at = self.topics.binary_search_by(|topic| topic.name.cmp(&partition.topic)).ok()?;
+        Some(&self.topics[at].partition(partition.partition)?.replicas)
+    }
+
+    /// Returns the number of bytes per second at which a broker copies new replicas; `None` if the broker has no such
+    /// limit, or if that is unknown.
+    pub(super) fn copy_rate(&self, id: BrokerId) -> Option<u64> {
+        match self.report(id)?.configs.get("ottla.reassignment.bytes.per.second") {
+            Some(rate) => rate.trim().parse().ok().filter(|rate| *rate > 0),
+            // With a balancer, all nodes are of a release that has the limit.
+            None => self.balancer.as_ref().map(|_| DEFAULT_COPY_RATE),
+        }
+    }
+}
+
+impl BrokerReport {
+    /// Asks the broker `id`. Returns `None` if it doesn't answer.
+    async fn of(id: BrokerId, admin: &Admin) -> Option<BrokerReport> {
+        let configs = timeout(ANSWER_WITHIN, admin.describe_configs(&ConfigResource::Broker(id))).await.ok()?;
+        let configs = unless_silent(configs)?;
+        let logs = unless_silent(admin.logs_of_broker(id, None).await)?;
+        Some(BrokerReport {
+            configs: configs.into_iter().filter_map(|config| Some((config.key, config.value?))).collect(),
+            disk: DiskSpace::sum(logs.disks),
+            sizes: logs.replicas.into_iter().map(|(partition, replica)| (partition, replica.size_bytes)).collect(),
+        })
+    }
+}
+
+/// Returns the answer of a broker, an empty one if it refused, and `None` if it didn't respond.
+fn unless_silent<T: Default>(answer: Result<T, RequestError>) -> Option<T> {
+    match answer {
+        Ok(answer) => Some(answer),
+        Err(RequestError::Refused(_)) => Some(T::default()),
+        Err(RequestError::Call(_)) => None,
+    }
+}
