@@ -2,7 +2,7 @@
 
 use metadata::Refusal;
 use record::{InvalidBatch, InvalidBatchKind, InvalidRecordReport};
-use storage::{AppendError, EndTransactionError, ReadError, SequenceError, StaleMarkerError};
+use storage::{AppendError, EndTransactionError, ReadError, SequenceError, StageError, StaleMarkerError};
 use wire::{ErrorCode, KafkaError};
 
 use crate::partition::{DeleteRecordsError, MarkerAppendError, PartitionAppendError};
@@ -121,6 +121,15 @@ pub fn read_failure(error: &ReadError) -> ErrorCode {
         ReadError::Deleted => ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
         // A fetch handles `NotCached` itself, by another read attempt that may block on the disk.
         ReadError::NotCached | ReadError::Io(_) => ErrorCode::KAFKA_STORAGE_ERROR,
+    }
+}
+
+/// Returns the error for a fork or an undelete whose log could not be built from that of its source.
+pub fn stage_failure(error: &StageError) -> KafkaError {
+    match error {
+        StageError::Io(error) if error.kind() == std::io::ErrorKind::StorageFull => disk_full(),
+        StageError::Damaged => KafkaError::new(ErrorCode::CORRUPT_MESSAGE, error.to_string()),
+        _ => KafkaError::new(ErrorCode::KAFKA_STORAGE_ERROR, error.to_string()),
     }
 }
 

@@ -1,37 +1,43 @@
 //! Opens a log for each partition of which the cluster metadata assigns a replica to this node, applies changes of
 //! leaders, and takes the logs of deleted topics and of replicas that have moved to other brokers out of service.
 
+mod kept_topics;
 mod log_dir_move;
 mod log_opener;
 mod logs_open_flag;
 mod replica_integrity;
+mod staged_logs;
 mod stray_logs;
 
+use std::collections::HashSet;
 use std::io;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use config::{ThrottledRates, TopicConfig, cordoned_log_dirs, effective_settings};
 use host::Pool;
+use metadata::topic_copy::check_support;
 use metadata::{Configs, Image, Topic};
 use record::{BrokerId, PartitionIndex, Uuid};
 use storage::{
-    FlushEveryMessageTopics, LeftoverPartitionDir, LeftoverPartitionDirKind, Log, LogDir, LogDirContents,
-    LogDirMoveResult,
+    FlushEveryMessageTopics, LeftoverPartitionDir, LeftoverPartitionDirKind, Log, LogDir, LogDirMoveResult, StagedLog,
 };
 
 use crate::internal_topics::{SHARE_STATE_TOPIC, is_internal};
-use crate::log_dirs::{DuplicateLogError, LogDirs, LogsFoundAtStartup, Trash, in_parallel};
+use crate::log_dirs::{DuplicateLogError, LogDirs, LogsFoundAtStartup, Trash, in_parallel, log_name};
 use crate::partition::{FlushQueue, IsrChangeQueue, OutOfServiceLog, Partition, TopicSettings};
 use crate::replica_fetcher::{FollowedPartition, ReplicaFetchers};
 use crate::replication_throttle::ReplicationThrottles;
 use crate::view::{HostedPartition, HostedTopic, View};
+pub use kept_topics::KeptTopics;
 pub use log_dir_move::{FinishedFutureLog, LogDirMove};
 pub use log_opener::LogOpener;
 use log_opener::{LogToOpen, LogUnavailableError};
 pub use logs_open_flag::LogsLoadedFlag;
 pub use replica_integrity::{PossiblyIncompleteReplicas, ReplicaDataLossTracker};
+pub use staged_logs::{inherited_end, place_staged_logs};
 pub use stray_logs::KnownTopics;
 use stray_logs::LogMetadataMatch;
 
@@ -123,7 +129,7 @@ impl HostedLogs {
         let mut leftovers = Vec::new();
         for (index, dir) in dirs.working() {
             let mut beside_logs = Vec::new();
-            match self.sort_logs(dir, known, &mut beside_logs) {
+            match self.sort_logs(index, known, &mut beside_logs) {
                 Ok(logs) => listed.0[index] = logs,
                 Err(error) => {
                     let dir = dir.path().display();
@@ -145,22 +151,28 @@ impl HostedLogs {
         let (removed, strays) = stray_logs::handle_leftovers(&dirs, known, leftovers);
         self.opener.metrics.stray_logs.store(strays as u64, Ordering::Relaxed);
         removed.into_iter().for_each(|path| self.trash.add(path, now));
+        self.place_staged(known.image());
+        // The controller refuses a copy with the logs that an earlier process has staged.
+        let is_unused = |log: &StagedLog| known.image().topic_by_id(log.topic_id).is_none();
+        let unused = dirs.all().iter().flat_map(|dir| dir.take_staged(is_unused));
+        unused.for_each(|log| self.trash.add(log.holder, now));
         self.is_compared = true;
         Ok(())
     }
 
-    /// Returns the names of the logs in `dir` that belong to partitions, with their topic ids. Renames all other logs,
-    /// and adds them to `leftovers`, together with the deleted logs, unfinished copies and strays that the directory
-    /// had before.
+    /// Returns the names of the logs in the log directory `index` that belong to partitions, with their topic ids.
+    /// Renames all other logs, and adds them to `leftovers`, together with the deleted logs, unfinished copies and
+    /// strays that the directory had before. Kept and staged logs are no leftovers.
     fn sort_logs(
         &self,
-        dir: &LogDir,
+        index: usize,
         known: &KnownTopics<'_>,
         leftovers: &mut Vec<LeftoverPartitionDir>,
     ) -> std::io::Result<Vec<(String, Uuid)>> {
-        let LogDirContents { logs, leftovers: found, .. } = dir.contents()?;
-        leftovers.extend(found);
-        let ids = dir.settled_topic_ids(&logs, |id| known.contains(id), self.opener.threads);
+        let dir = &self.opener.dirs.all()[index];
+        let contents = dir.contents()?;
+        let (logs, mut deleted) = (&contents.logs, Vec::new());
+        let ids = dir.settled_topic_ids(logs, |id| known.contains(id), self.opener.threads);
         let (mut served, mut gone, mut strays) = (Vec::with_capacity(logs.len()), Vec::new(), Vec::new());
         for (name, id) in logs.iter().zip(ids) {
             let Some(id) = id? else {
@@ -173,19 +185,22 @@ impl HostedLogs {
             };
             match known.owner(name, id) {
                 LogMetadataMatch::Partition => served.push((name.clone(), id)),
-                LogMetadataMatch::DeletedTopic | LogMetadataMatch::OtherBrokers => gone.push(name.as_str()),
+                LogMetadataMatch::DeletedTopic => deleted.push((name.as_str(), id)),
+                LogMetadataMatch::OtherBrokers => gone.push(name.as_str()),
                 // Never deleted: the metadata may be older than the log, for example after a restore from a backup.
                 LogMetadataMatch::Unknown => strays.push(name.as_str()),
             }
         }
-        if !gone.is_empty() {
+        if !gone.is_empty() || !deleted.is_empty() {
             let dir = dir.path().display();
             tracing::info!(
-                logs = gone.len(),
+                logs = gone.len() + deleted.len(),
                 %dir,
                 "removing the logs of deleted topics and of partitions that have moved to other brokers"
             );
         }
+        let kept = KeptTopics::new(known.image(), &self.opener.clock);
+        leftovers.extend(kept.resume((dir, self.opener.stops[index]), &contents, &deleted)?);
         leftovers.extend(dir.set_all_aside(&gone, LeftoverPartitionDirKind::Deleted)?);
         leftovers.extend(dir.set_all_aside(&strays, LeftoverPartitionDirKind::Stray)?);
         Ok(served)
@@ -267,6 +282,7 @@ impl HostedLogs {
     /// belongs to, and the log would be taken for a stray.
     pub fn open(&mut self, view: &View, image: &Image) -> Vec<HostedTopic> {
         assert!(self.is_compared, "the logs on disk are compared with the metadata before one is opened");
+        self.place_staged(image);
         let topics = image.topics().iter().map(|topic| (topic, view.topic_by_id(topic.id)));
         let is_complete = |topic: &Arc<Topic>, hosted| is_unchanged(view, topic) || self.hosts_all(hosted, topic);
         let lacks = topics.filter(|(topic, hosted)| !hosted.is_some_and(|hosted| is_complete(topic, hosted)));
@@ -277,6 +293,12 @@ impl HostedLogs {
         let opened = self.open_topics(view, lacks, is_new, &listed);
         self.is_started = true;
         opened
+    }
+
+    /// Gives the logs that are staged for topics in `image` their names.
+    fn place_staged(&self, image: &Image) {
+        let left_over = place_staged_logs(&self.opener.dirs, image, self.broker);
+        left_over.into_iter().for_each(|path| self.trash.add(path, self.opener.clock.monotonic()));
     }
 
     /// Returns whether `hosted` has a replica of exactly those partitions that the metadata of `topic` assigns to this
@@ -341,6 +363,7 @@ impl HostedLogs {
         if self.opener.dirs.working().next().is_none() {
             return Vec::new();
         }
+        self.place_staged(view.image());
         let offline = view.topics().filter(|topic| topic.has_offline());
         let metadata_of = |hosted: &'_ Arc<HostedTopic>| view.image().topic_by_id(hosted.id).map(Arc::clone);
         let topics: Vec<_> = offline.filter_map(|hosted| Some((metadata_of(hosted)?, Arc::clone(hosted)))).collect();
@@ -373,6 +396,7 @@ impl HostedLogs {
                 config: Arc::clone(settings.log()),
                 // An offline partition may have its log in a failed directory, and must not get an empty one.
                 is_new: is_new && !hosted.is_some_and(|hosted| hosted.is_offline(index)),
+                must_exist: staged_logs::is_relied_on(topic, index, self.broker),
             }));
         }
         let mut logs = self.opener.open_all(needed, self.log_counts(view), listed).into_iter();
@@ -430,7 +454,8 @@ impl HostedLogs {
                 );
             }
         });
-        let open = |log: Log| {
+        let open = |mut log: Log| {
+            log.set_inherited_end(inherited_end(topic, index));
             let flush_queue = self.flush_queues[self.opener.dirs.index_of(log.dir())].clone();
             let alterations = self.replication.alterations.clone();
             let open = Partition::new(index, topic.id, Arc::clone(settings), log, flush_queue, alterations);
@@ -543,7 +568,8 @@ impl HostedLogs {
         for hosted in view.topics() {
             let Some(topic) = image.topic_by_id(hosted.id) else {
                 if let partitions @ 1.. = hosted.open_partitions().count() {
-                    tracing::info!(topic = &*hosted.name, partitions, "removing the logs of a deleted topic");
+                    let is_kept = image.deleted_topics().by_id(hosted.id).is_some();
+                    tracing::info!(topic = &*hosted.name, partitions, is_kept, "removing the logs of a deleted topic");
                 }
                 retired.extend(hosted.open_partitions().map(|partition| (&**hosted, partition, partition.retire())));
                 continue;
@@ -559,13 +585,37 @@ impl HostedLogs {
             let moved = hosted.open_partitions().filter(has_moved);
             retired.extend(moved.map(|partition| (&**hosted, partition, partition.retire_replica())));
         }
-        self.delete(retired, now);
+        if !Arc::ptr_eq(view.image().deleted_topics(), image.deleted_topics()) {
+            let is_listed = |id| image.deleted_topics().by_id(id).is_some();
+            self.opener.dirs.all().iter().for_each(|dir| dir.keep_only(is_listed));
+        }
+        self.delete(retired, image, now);
     }
 
-    /// Renames the logs of these partitions, which are out of service. The files are removed after
-    /// `file.delete.delay.ms`.
-    fn delete(&mut self, partitions: Vec<(&HostedTopic, &Arc<Partition>, OutOfServiceLog)>, now: Duration) {
+    /// Keeps the logs of those `partitions` whose topics `image` lists for an undelete. Returns the paths that the
+    /// logs get when they are deleted.
+    fn keep(&self, partitions: &mut [RetiredPartition<'_>], image: &Image) -> HashSet<PathBuf> {
+        let (dirs, kept) = (&self.opener.dirs, KeptTopics::new(image, &self.opener.clock));
+        let mut shares: Vec<Vec<_>> = dirs.all().iter().map(|_| Vec::new()).collect();
+        for (topic, partition, retired) in partitions.iter_mut().filter(|(topic, ..)| kept.contains(topic.id)) {
+            let dir = partition.dir();
+            let described = match retired {
+                OutOfServiceLog::Log(log) => log.describe_to_keep(topic.id, partition.high_watermark().offset),
+                OutOfServiceLog::Broken => dir.describe_to_keep(&log_name(&topic.name, partition.index()), topic.id),
+                OutOfServiceLog::Already => continue,
+            };
+            shares[dirs.index_of(dir)].push((topic.id, described));
+        }
+        dirs.all().iter().zip(shares).flat_map(|(dir, logs)| kept.keep(dir, logs)).collect()
+    }
+
+    /// Renames the logs of these partitions, which are out of service in the metadata `image`. The files of those that
+    /// are not kept are removed after `file.delete.delay.ms`, or at once if their topic was deleted with `--now`.
+    fn delete(&mut self, mut partitions: Vec<RetiredPartition<'_>>, image: &Image, now: Duration) {
         let dirs = Arc::clone(&self.opener.dirs);
+        let kept = self.keep(&mut partitions, image);
+        // In such a cluster the controller lists a deleted topic unless nothing of it is to be kept.
+        let lists_deleted = !partitions.is_empty() && check_support(image).is_ok();
         let mut shares: Vec<(Vec<Log>, Vec<_>)> = dirs.all().iter().map(|_| Default::default()).collect();
         let mut set_aside = Vec::new();
         for (topic, partition, retired) in partitions {
@@ -587,6 +637,12 @@ impl HostedLogs {
         }
         for ((topic, partition), set_aside) in set_aside {
             match set_aside {
+                Ok(path) if kept.contains(&path) => {
+                    // The trash has these files under the old name of their directory.
+                    let expired = partition.dir().retired_files_in(&path).unwrap_or_default();
+                    expired.into_iter().for_each(|file| self.trash.add(file, now));
+                }
+                Ok(path) if lists_deleted && image.topic_by_id(topic.id).is_none() => self.trash.add(path, now),
                 Ok(path) => self.trash.add(path, now + partition.file_delete_delay()),
                 Err(error) => {
                     let partition = partition.index().0;
@@ -644,6 +700,9 @@ impl HostedLogs {
     }
 }
 
+/// A partition that was taken out of service, with its topic and its log.
+type RetiredPartition<'v> = (&'v HostedTopic, &'v Arc<Partition>, OutOfServiceLog);
+
 /// The closing of one log directory: its logs, and whether the directory gets the mark of a clean shutdown.
 struct LogDirShutdown<'d> {
     dir: &'d LogDir,
@@ -676,11 +735,6 @@ impl LogDirShutdown<'_> {
 /// Returns whether the metadata of `topic` is the same as in `view`. Images share the topics that have not changed.
 fn is_unchanged(view: &View, topic: &Arc<Topic>) -> bool {
     view.image().topic_by_id(topic.id).is_some_and(|before| Arc::ptr_eq(before, topic))
-}
-
-/// Returns the name of a partition's log and of its directory, `<topic>-<partition>`.
-fn log_name(topic: &str, index: PartitionIndex) -> String {
-    format!("{topic}-{}", index.0)
 }
 
 fn pairs(configs: &Configs) -> impl Iterator<Item = (&str, &str)> {

@@ -7,6 +7,7 @@
 //!   both within the rates of [`replication_throttle`].
 //! - [`hosting`] opens and retires logs to match the cluster metadata, in the directories that [`log_dirs`] chooses.
 //! - [`maintenance`] applies retention, compacts logs and repairs damage.
+//! - [`topic_copies`] builds the logs of forks and undeleted topics.
 //! - [`error_codes`] converts errors to Kafka's codes, [`internal_topics`] describes the topics that only brokers
 //!   write, and [`broker_connections`] reaches other brokers.
 //!
@@ -23,6 +24,7 @@ pub mod maintenance;
 pub mod partition;
 pub mod replica_fetcher;
 pub mod replication_throttle;
+pub mod topic_copies;
 pub mod view;
 
 use std::sync::Arc;

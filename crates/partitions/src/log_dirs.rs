@@ -14,7 +14,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use config::cordoned_log_dirs;
 use host::absolute;
-use record::Uuid;
+use record::{PartitionIndex, Uuid};
 use storage::{LeftoverPartitionDir, LeftoverPartitionDirKind, LogDir};
 
 use preferred_dirs::PreferredLogDirs;
@@ -342,6 +342,11 @@ pub enum DuplicateLogError {
     /// The log directories cannot be listed, or the older log cannot be renamed.
     #[error("cannot search the log directories for partitions that lie in two of them: {0}")]
     Io(#[from] io::Error),
+}
+
+/// Returns the name of a partition's log and of its directory, `<topic>-<partition>`.
+pub fn log_name(topic: &str, index: PartitionIndex) -> String {
+    format!("{topic}-{}", index.0)
 }
 
 /// Returns whether the log directory `dir` has the log `name` of the topic `id`. A log of another topic is renamed as a

@@ -22,6 +22,8 @@ pub struct LogToOpen {
     pub config: Arc<LogConfig>,
     /// `true` when the partition was created just now, so that no log directory can have its log yet.
     pub is_new: bool,
+    /// `true` when the log began with the records of another topic, and the cluster relies on this replica for them.
+    pub must_exist: bool,
 }
 
 /// The reason why the log of a partition could not be opened or created.
@@ -37,6 +39,12 @@ pub enum LogUnavailableError {
          cordoned"
     )]
     Missing,
+    /// No log directory has the log with which a fork or an undeleted topic began, and an empty one would lose records.
+    #[error(
+        "the log with which the topic was forked or undeleted is gone. If no other broker has it, delete the topic, or \
+         create the empty directory {0} in a log directory to go on without its records"
+    )]
+    NotStaged(String),
 }
 
 impl From<io::Error> for LogUnavailableError {
@@ -110,7 +118,7 @@ impl LogOpener {
         let mut work: Vec<LogDirOpenPlan> = log_counts.iter().map(|_| LogDirOpenPlan::default()).collect();
         let mut not_found = Vec::new();
         for (index, needed) in needed.into_iter().enumerate() {
-            let LogToOpen { name, topic_id, config, is_new } = needed;
+            let LogToOpen { name, topic_id, config, is_new, must_exist } = needed;
             match self.dirs.find(&name, topic_id, listed) {
                 Ok(LogLocation::Found(dir)) => {
                     log_counts[dir] += 1;
@@ -124,6 +132,9 @@ impl LogOpener {
                 // its records.
                 Ok(LogLocation::NotFound) if !is_new && self.dirs.may_hide_logs() => {
                     results[index] = Some(Err(LogUnavailableError::Missing));
+                }
+                Ok(LogLocation::NotFound) if must_exist => {
+                    results[index] = Some(Err(LogUnavailableError::NotStaged(name)));
                 }
                 Ok(LogLocation::NotFound) => not_found.push((index, NewLog { name, topic_id, config })),
                 Err(error) => results[index] = Some(Err(error.into())),

@@ -64,7 +64,8 @@ impl KnownTopics<'_> {
         deleted: impl IntoIterator<Item = Uuid>,
     ) -> Option<KnownTopics<'_>> {
         let is_current = image.broker(broker).is_some_and(|registered| registered.incarnation == incarnation);
-        is_current.then(|| KnownTopics { image, broker, deleted: deleted.into_iter().collect() })
+        let kept = image.deleted_topics().iter().map(|topic| topic.topic_id);
+        is_current.then(|| KnownTopics { image, broker, deleted: deleted.into_iter().chain(kept).collect() })
     }
 
     /// Returns the topics for a node that is only a controller, and so has no logs to compare with them. Returns `None`
@@ -72,6 +73,11 @@ impl KnownTopics<'_> {
     pub fn without_logs(image: &Image) -> Option<KnownTopics<'_>> {
         let has_metadata = image.cluster_id() != Uuid::ZERO;
         has_metadata.then(|| KnownTopics { image, broker: BrokerId::NONE, deleted: HashSet::new() })
+    }
+
+    /// Returns the cluster metadata.
+    pub fn image(&self) -> &Image {
+        self.image
     }
 
     /// Returns whether the cluster metadata has the topic with this id, or a record of its deletion.

@@ -2,7 +2,11 @@ use std::path::{Path, PathBuf};
 
 use host::sim::{DiskFault, DiskOperationKind, InjectedDiskFailure};
 use host::{Clock, Disk, SimClock, SimDisk};
-use metadata::records::{ConfigRecord, ConfigResource, PartitionRecord, RegisterBrokerRecord, TopicRecord};
+use metadata::records::{
+    ConfigRecord, ConfigResource, KeptPartition, KeptTopicRecord, PartitionOrigin, PartitionRecord,
+    RegisterBrokerRecord, TopicOriginRecord, TopicRecord,
+};
+use metadata::topic_copy::LogCut;
 use metadata::{LogEnd, Record};
 use metrics::Metrics;
 use record::{BatchBuilder, Compression, LeaderEpoch, Offset, Timestamp, Uuid};
@@ -11,6 +15,7 @@ use wire::ErrorCode;
 
 use super::*;
 use crate::replica_fetcher::testing::replica_fetchers;
+use crate::topic_copies::TopicCopies;
 
 const BROKER: BrokerId = BrokerId(1);
 const TOPIC: Uuid = Uuid([7; 16]);
@@ -303,4 +308,128 @@ fn older_metadata_retires_no_partition() {
     let end = |offset| LogEnd { offset: Offset(offset), ..LogEnd::START };
     let view = publish(&mut hosting, &View::default(), image(1, &[]).at(end(2)));
     hosting.retire(&view, &Image::default().at(end(1)), Duration::ZERO);
+}
+
+const COPY: Uuid = Uuid([8; 16]);
+
+/// Returns cluster metadata in which the topic `t` is deleted and kept. The brokers `in_sync` had its one partition.
+fn deleted(in_sync: &[i32]) -> Image {
+    let in_sync: Vec<BrokerId> = in_sync.iter().copied().map(BrokerId).collect();
+    let partitions = vec![KeptPartition { replicas: in_sync.clone(), in_sync, leader_epoch: LeaderEpoch(0) }];
+    let (name, configs) = ("t".into(), Vec::new());
+    let kept = KeptTopicRecord { topic_id: TOPIC, name, deleted_ms: 0, expires_ms: 1000, configs, partitions };
+    Image::restore(Uuid::ZERO, LogEnd::START, &[topic(&[]).swap_remove(0), kept.into()]).unwrap()
+}
+
+/// Returns cluster metadata in which the topic `t` is undeleted with one record. This node has staged it, and is in
+/// sync if `is_in_sync`.
+fn undeleted(is_in_sync: bool) -> Image {
+    let (replicas, leader_epoch) = (vec![BrokerId(2), BROKER], LeaderEpoch(2));
+    let isr = if is_in_sync { replicas.clone() } else { vec![BrokerId(2)] };
+    let partitions = vec![PartitionOrigin { end: Offset(1), holders: replicas.clone() }];
+    let records = [
+        topic(&[]).swap_remove(0),
+        TopicRecord { name: "t".into(), topic_id: COPY }.into(),
+        PartitionRecord { topic_id: COPY, replicas, isr, leader: BrokerId(2), leader_epoch, ..Default::default() }
+            .into(),
+        TopicOriginRecord { topic_id: COPY, source_id: TOPIC, is_undelete: true, partitions }.into(),
+    ];
+    Image::restore(Uuid::ZERO, LogEnd::START, &records).unwrap()
+}
+
+/// Returns a running node whose topic `t` has one record.
+fn with_one_record(sim: &SimDisk) -> (HostedLogs, View) {
+    let mut hosting = hosting(sim);
+    let view = publish(&mut hosting, &View::default(), image(1, &[]));
+    append(partition(&view, 0));
+    (hosting, view)
+}
+
+fn restart(sim: &SimDisk, image: Image) -> (HostedLogs, View) {
+    let mut hosting = hosting(sim);
+    let view = publish(&mut hosting, &View::default(), image);
+    (hosting, view)
+}
+
+fn copies(hosting: &HostedLogs) -> TopicCopies {
+    TopicCopies::new(Arc::clone(&hosting.opener.dirs), hosting.opener.clock.clone())
+}
+
+/// Returns the end of the kept log of the topic `t`, or the error for an undelete.
+fn kept_end(hosting: &HostedLogs, view: &View) -> Result<Offset, ErrorCode> {
+    hosting.trash.remove_due(Duration::MAX);
+    let log = copies(hosting).inspect(view, TOPIC, PartitionIndex(0), None);
+    log.map(|log| log.end).map_err(|error| error.code)
+}
+
+fn stage_undelete(hosting: &HostedLogs, view: &View) {
+    let (last_epoch, marker_epoch) = (LeaderEpoch(0), LeaderEpoch(1));
+    let cut = LogCut { end: Offset(1), last_epoch, marker_epoch, transactions: Vec::new() };
+    copies(hosting).stage(view, TOPIC, COPY, &[(PartitionIndex(0), cut)], Timestamp(0)).remove(0).unwrap();
+}
+
+/// Returns the number of directories that are no logs, after all that are unused were removed.
+fn leftovers(hosting: &HostedLogs) -> usize {
+    let dir = &hosting.opener.dirs.all()[0];
+    dir.give_up_kept(Timestamp(0)).unwrap().into_iter().for_each(|path| hosting.trash.add(path, Duration::ZERO));
+    hosting.trash.remove_due(Duration::MAX);
+    dir.contents().unwrap().leftovers.len()
+}
+
+#[test]
+fn the_logs_of_a_deleted_topic_are_kept_as_long_as_the_metadata_lists_it() {
+    for forgets_at_start in [false, true] {
+        let sim = SimDisk::new();
+        let (mut hosting, view) = with_one_record(&sim);
+        let view = publish(&mut hosting, &view, deleted(&[1]));
+        assert_eq!((kept_end(&hosting, &view), logs(&hosting)), (Ok(Offset(1)), vec![]));
+        let (mut hosting, view) = restart(&sim, deleted(&[1]));
+        assert_eq!(kept_end(&hosting, &view), Ok(Offset(1)));
+        let unlisted = Image::restore(Uuid::ZERO, LogEnd::START, &topic(&[])[..1]).unwrap();
+        match forgets_at_start {
+            true => hosting = restart(&sim, unlisted).0,
+            false => drop(publish(&mut hosting, &view, unlisted)),
+        }
+        assert_eq!((leftovers(&hosting), hosting.opener.dirs.all()[0].kept_bytes()), (0, 0));
+    }
+}
+
+#[test]
+fn a_node_that_lost_power_before_the_deletion_keeps_its_log_but_vouches_for_it_only_as_the_only_replica() {
+    for (in_sync, end) in [(&[1][..], Ok(Offset(1))), (&[1, 2], Err(ErrorCode::KAFKA_STORAGE_ERROR))] {
+        let sim = SimDisk::new();
+        with_one_record(&sim);
+        let (hosting, view) = restart(&sim, deleted(in_sync));
+        assert_eq!((kept_end(&hosting, &view), leftovers(&hosting)), (end, 1));
+    }
+}
+
+#[test]
+fn a_staged_log_gets_its_name_with_its_topic_also_after_a_restart() {
+    for restarts in [false, true] {
+        let sim = SimDisk::new();
+        let (mut hosting, view) = with_one_record(&sim);
+        let mut view = publish(&mut hosting, &view, deleted(&[1]));
+        stage_undelete(&hosting, &view);
+        match restarts {
+            true => (hosting, view) = restart(&sim, undeleted(true)),
+            false => view = publish(&mut hosting, &view, undeleted(true)),
+        }
+        assert_eq!((partition(&view, 0).high_watermark().offset, leftovers(&hosting)), (Offset(1), 0));
+    }
+}
+
+#[test]
+fn a_start_removes_staged_logs_without_a_topic_and_no_empty_log_replaces_one_that_is_relied_on() {
+    let sim = SimDisk::new();
+    let (mut hosting, view) = with_one_record(&sim);
+    let view = publish(&mut hosting, &view, deleted(&[1]));
+    stage_undelete(&hosting, &view);
+    let (mut hosting, view) = restart(&sim, deleted(&[1]));
+    assert_eq!(leftovers(&hosting), 1, "only the kept log");
+    let view = publish(&mut hosting, &view, undeleted(true));
+    assert_eq!(error(&view, 0), ErrorCode::KAFKA_STORAGE_ERROR);
+    let view = publish(&mut hosting, &view, undeleted(false));
+    let view = view.next(Arc::clone(view.image()), hosting.open_offline(&view));
+    assert_eq!(partition(&view, 0).reader().end().offset, Offset(0), "it copies from the leader now");
 }

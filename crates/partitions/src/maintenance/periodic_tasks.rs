@@ -14,13 +14,14 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender};
 use std::thread::{self, JoinHandle};
+use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use config::LogTaskIntervals;
 use host::Clock;
 use metrics::{Metrics, ThreadExitFlagGuard};
 use record::Timestamp;
-use storage::LogDir;
+use storage::{LogDir, StagedLog};
 
 use crate::log_dirs::Trash;
 use crate::partition::{Partition, RetentionError};
@@ -29,6 +30,9 @@ use clock_jumps::ClockJumpDetector;
 pub use node_wide_task::SharedTaskDeadline;
 use schedule::{OPEN_OFFLINE_INTERVAL, PeriodicTaskKind, TaskSchedule};
 pub use signal::{PeriodicTasksSignal, signal_channel};
+
+/// The time for which a staged log waits for its topic. The broker that asked for the log may have died.
+const STAGED_LOG_LIFETIME: Duration = Duration::from_secs(10 * 60);
 
 /// The running thread for the periodic work on one log directory.
 pub struct PeriodicTasksThread {
@@ -110,7 +114,10 @@ impl PeriodicTasks {
             // Every thread does this task, because any of them may hang with its disk. The trash runs one removal at a
             // time.
             PeriodicTaskKind::Trash => self.trash.remove_due(self.clock.monotonic()),
-            PeriodicTaskKind::Room => self.check_room(),
+            PeriodicTaskKind::Room => {
+                self.give_up_unused_logs(now);
+                self.check_room();
+            }
             PeriodicTaskKind::Flush => self.each(|partition| partition.flush_if_due(now)),
             PeriodicTaskKind::Retention => self.apply_retention(now, jumps.set_ahead_ms(&self.clock)),
             PeriodicTaskKind::Producers => self.each(|partition| partition.expire_producers(now)),
@@ -168,6 +175,22 @@ impl PeriodicTasks {
             let due = self.clock.monotonic().saturating_add(partition.file_delete_delay());
             removed.into_iter().for_each(|path| self.trash.add(path, due));
         }
+    }
+
+    /// Begins to remove the kept logs of deleted topics whose time is over or whose room is needed, and the staged logs
+    /// whose topics were never created.
+    fn give_up_unused_logs(&self, now: Timestamp) {
+        let mut paths = self.dir.give_up_kept(now).unwrap_or_else(|error| {
+            tracing::warn!(%error, "the kept logs of deleted topics could not be checked; the broker tries again");
+            Vec::new()
+        });
+        let (view, monotonic) = (self.published.load(), self.clock.monotonic());
+        let is_unused = |log: &StagedLog| {
+            monotonic.saturating_sub(log.since) >= STAGED_LOG_LIFETIME && view.topic_by_id(log.topic_id).is_none()
+        };
+        paths.extend(self.dir.take_staged(is_unused).into_iter().map(|log| log.holder));
+        paths.into_iter().for_each(|path| self.trash.add(path, monotonic));
+        self.trash.remove_due(monotonic);
     }
 
     fn check_room(&self) {

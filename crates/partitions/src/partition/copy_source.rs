@@ -1,0 +1,19 @@
+//! Gives a fork what it needs of the partition that it copies.
+
+use record::Timestamp;
+use storage::LogSource;
+
+use super::Partition;
+use super::errors::PartitionAppendError;
+
+impl Partition {
+    /// Seals the active segment of the log unless it is empty, so that a fork can share it instead of copying it.
+    pub fn seal(&self, now: Timestamp) -> Result<(), PartitionAppendError> {
+        Ok(self.log.with(|log| log.seal(now))??)
+    }
+
+    /// Returns the log as the source of a fork, which reads it without the lock.
+    pub fn copy_source(&self) -> Result<LogSource, PartitionAppendError> {
+        self.log.with(|log| log.source(self.high_watermark().offset))
+    }
+}

@@ -1,0 +1,178 @@
+//! The work of one broker for a fork or an undelete: describes its logs of the source, and stages those of the copy.
+//!
+//! The source is a topic that exists, or a deleted one whose logs are kept. The logs are staged before the controller
+//! creates the copy, so that whatever can fail does so before anything has changed (ADR 27).
+
+use std::sync::Arc;
+
+use host::Clock;
+use metadata::topic_copy::{CutTransaction, LogCut, SourceLog, StagedLog};
+use record::{Offset, PartitionIndex, ProducerEpoch, Timestamp, TopicId, TransactionResult};
+use storage::{LogPrefix, LogSource, ReadError, ReadMode, StageError, StagedContent, StagingTarget};
+use wire::{ErrorCode, KafkaError};
+
+use crate::error_codes::{append_failure, read_failure, stage_failure};
+use crate::log_dirs::{LogDirs, in_parallel};
+use crate::partition::ReadUpperBound;
+use crate::view::View;
+
+/// The largest number of threads that stage the logs of one request. They mostly wait for syncs.
+const STAGING_THREADS_MAX: usize = 8;
+/// The number of times that a log is staged if its source is truncated or moved each time.
+const ATTEMPTS: usize = 3;
+
+/// The logs of one broker as the sources of forks and undeletes. All methods block on the disk.
+#[derive(Clone)]
+pub struct TopicCopies {
+    dirs: Arc<LogDirs>,
+    clock: Clock,
+}
+
+impl TopicCopies {
+    /// Returns the sources in `dirs`. The staged logs belong to the log directories, so the value may be short-lived.
+    pub fn new(dirs: Arc<LogDirs>, clock: Clock) -> TopicCopies {
+        TopicCopies { dirs, clock }
+    }
+
+    /// Seals the active segments of all replicas of the topic `source` on this broker. A copy that ends soon behind
+    /// this moment then shares nearly all bytes. A segment that can't be sealed is copied instead.
+    pub fn seal(&self, view: &View, source: TopicId) {
+        for partition in view.topic_by_id(source).into_iter().flat_map(|topic| topic.open_partitions()) {
+            let _ = partition.seal(Timestamp(self.clock.now_ms()));
+        }
+    }
+
+    /// Describes the records that a copy can take from a partition of `source`. Those of a topic that exists end at the
+    /// last stable offset, and those of a deleted topic at the log end offset. With `until` they end before the first
+    /// batch that has a later timestamp.
+    ///
+    /// # Errors
+    /// This broker doesn't lead the partition or keeps no log of it, or the log has lost records.
+    pub fn inspect(
+        &self,
+        view: &View,
+        source: TopicId,
+        index: PartitionIndex,
+        until: Option<Timestamp>,
+    ) -> Result<SourceLog, KafkaError> {
+        // Before the log is taken, which then reaches this offset.
+        let stable = match view.topic_by_id(source) {
+            Some(topic) => topic.partition(index)?.latest_offset(ReadUpperBound::LastStable)?,
+            None => Offset(i64::MAX),
+        };
+        let log = self.source(view, source, index)?;
+        let summary = log.summary();
+        if summary.has_lost_end {
+            let text = "a power failure may have taken the last records of the kept log";
+            return Err(KafkaError::new(ErrorCode::KAFKA_STORAGE_ERROR, text));
+        }
+        if summary.is_damaged {
+            return Err(stage_failure(&StageError::Damaged));
+        }
+        describe(&log, stable, until).map_err(|error| KafkaError::new(read_failure(&error), error.to_string()))
+    }
+
+    /// Builds the logs of the new topic `target` from this broker's logs of `source`, durably. Returns the results in
+    /// the order of `cuts`. `time` is the timestamp of the markers, and must be the same on all brokers.
+    pub fn stage(
+        &self,
+        view: &View,
+        source: TopicId,
+        target: TopicId,
+        cuts: &[(PartitionIndex, LogCut)],
+        time: Timestamp,
+    ) -> Vec<Result<StagedLog, KafkaError>> {
+        let stage = |(index, cut): &(PartitionIndex, LogCut)| {
+            let target =
+                StagingTarget { topic_id: target, index: *index, marker_epoch: cut.marker_epoch, marker_time: time };
+            self.stage_one(view, source, target, &prefix_of(cut))
+        };
+        let shares = cuts.chunks(cuts.len().div_ceil(STAGING_THREADS_MAX).max(1)).collect();
+        in_parallel(shares, |share| share.iter().map(stage).collect::<Vec<_>>()).into_iter().flatten().collect()
+    }
+
+    /// Removes the logs that were staged for `target`, a topic that will never be created.
+    pub fn unstage(&self, target: TopicId) {
+        self.remove_staged(|log| log.topic_id == target);
+    }
+
+    fn stage_one(
+        &self,
+        view: &View,
+        source: TopicId,
+        target: StagingTarget,
+        prefix: &LogPrefix,
+    ) -> Result<StagedLog, KafkaError> {
+        // A request may be repeated.
+        self.remove_staged(|log| (log.topic_id, log.index) == (target.topic_id, target.index));
+        let live = view.topic_by_id(source).and_then(|topic| topic.open_partition(target.index));
+        // A segment with later records is copied anyway, and so is one that can't be sealed.
+        if let Some(partition) = live.filter(|partition| partition.reader().end().offset <= prefix.end) {
+            let _ = partition.seal(Timestamp(self.clock.now_ms()));
+        }
+        for _ in 0..ATTEMPTS {
+            match self.source(view, source, target.index)?.stage(target, prefix, self.clock.monotonic()) {
+                Ok(StagedContent::Complete) => return Ok(StagedLog::Complete),
+                Ok(StagedContent::Partial) => return Ok(StagedLog::Partial),
+                Err(StageError::Changed) => {}
+                Err(error) => return Err(stage_failure(&error)),
+            }
+        }
+        Err(stage_failure(&StageError::Changed))
+    }
+
+    /// Returns this broker's log of a partition of `topic`: the open one if the topic exists, otherwise the kept one.
+    fn source(&self, view: &View, topic: TopicId, index: PartitionIndex) -> Result<LogSource, KafkaError> {
+        if let Some(topic) = view.topic_by_id(topic) {
+            return topic.replica(index)?.copy_source().map_err(|error| append_failure(&error));
+        }
+        let kept = self.dirs.working().find_map(|(_, dir)| dir.open_kept(topic, index).transpose());
+        let missing = "the broker keeps no log of the partition; its disk may have been short of room";
+        let kept = kept.ok_or_else(|| KafkaError::new(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, missing))?;
+        kept.map_err(|error| KafkaError::new(ErrorCode::KAFKA_STORAGE_ERROR, error.to_string()))
+    }
+
+    fn remove_staged(&self, is_removed: impl Fn(&storage::StagedLog) -> bool) {
+        for dir in self.dirs.all() {
+            for log in dir.take_staged(&is_removed) {
+                if let Err(error) = dir.disk().remove_dir_all(&log.holder) {
+                    tracing::warn!(path = %log.holder.display(), %error,
+                        "an unused log of a fork or an undelete could not be removed; the next start tries again");
+                }
+            }
+        }
+    }
+}
+
+/// Describes the records of `log` below `upper`, and before the first one whose timestamp is later than `until`.
+fn describe(log: &LogSource, upper: Offset, until: Option<Timestamp>) -> Result<SourceLog, ReadError> {
+    let (reader, summary) = (log.reader(), log.summary());
+    let later = match until.and_then(|until| until.0.checked_add(1)) {
+        Some(later) => reader.offset_for_timestamp(Timestamp(later), upper.min(summary.end))?,
+        None => None,
+    };
+    let LogPrefix { end, last_epoch, transactions } = log.prefix(later.map_or(upper, |(offset, _)| offset))?;
+    let transactions = transactions.into_iter().map(|cut| CutTransaction {
+        producer_id: cut.producer_id,
+        producer_epoch: cut.producer_epoch.0,
+        is_committed: cut.result == TransactionResult::Commit,
+    });
+    Ok(SourceLog {
+        start: summary.start.min(end),
+        end,
+        last_epoch,
+        high_watermark: summary.high_watermark,
+        bytes: if end > summary.start { reader.bytes_before(reader.position_of(end, ReadMode::MayBlock)?) } else { 0 },
+        newest: reader.max_timestamp(end)?.map_or(Timestamp::NONE, |(_, timestamp)| timestamp),
+        transactions: transactions.collect(),
+    })
+}
+
+fn prefix_of(cut: &LogCut) -> LogPrefix {
+    let transactions = cut.transactions.iter().map(|cut| storage::CutTransaction {
+        producer_id: cut.producer_id,
+        producer_epoch: ProducerEpoch(cut.producer_epoch),
+        result: if cut.is_committed { TransactionResult::Commit } else { TransactionResult::Abort },
+    });
+    LogPrefix { end: cut.end, last_epoch: cut.last_epoch, transactions: transactions.collect() }
+}
