@@ -1,6 +1,7 @@
 //! Shows the state of a node to operators: health checks, and metrics for Prometheus.
 
 pub mod http_endpoints;
+mod lag_metrics;
 mod metrics_page;
 mod queue_metrics;
 mod quorum_metrics;

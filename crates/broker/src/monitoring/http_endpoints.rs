@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use cluster::peers::Peers;
+use coordinator_runtime::group_lag::{LagMeter, LagReport};
 use coordinator_runtime::groups::GroupCoordinators;
 use coordinator_runtime::transactions::TransactionCoordinators;
 use metrics::Metrics;
@@ -59,6 +60,8 @@ pub struct MonitoredServices {
     pub loops: LoopObservers,
     /// The group coordinators, whose groups `/metrics` counts.
     pub coordinators: Option<Arc<GroupCoordinators>>,
+    /// The source of the lag of the groups that this node coordinates.
+    pub lag: Option<LagMeter>,
     /// The transaction coordinators, whose transactions `/metrics` counts.
     pub transactions: Option<Arc<TransactionCoordinators>>,
     /// The share partitions, whose records `/metrics` counts.
@@ -124,10 +127,7 @@ impl MonitoredNode {
 
     async fn metrics_text(&self) -> String {
         let serving = self.serving.get();
-        let queues = match serving.and_then(|serving| serving.queues.as_ref()) {
-            Some(queues) => QueueFigures::of(queues).await,
-            None => QueueFigures::default(),
-        };
+        let (queues, lag) = tokio::join!(self.queue_figures(), self.group_lag());
         let view = serving.map_or_else(Arc::default, |serving| serving.published.load_full());
         let no_loops = LoopObservers::default();
         let sources = MetricsScrapeSources {
@@ -137,6 +137,7 @@ impl MonitoredNode {
             loops: serving.map_or(&no_loops, |serving| &serving.loops),
             coordinators: serving.and_then(|serving| serving.coordinators.as_deref()),
             transactions: serving.and_then(|serving| serving.transactions.as_deref()),
+            lag: &lag,
             queues: &queues,
             encrypted: serving.map_or(&[], |serving| &serving.encrypted),
             logins: serving.map_or(&[], |serving| &serving.logins),
@@ -145,6 +146,22 @@ impl MonitoredNode {
             partitions_max: self.partitions_max,
         };
         metrics_page::text(&self.metrics, &sources)
+    }
+
+    async fn queue_figures(&self) -> QueueFigures {
+        match self.serving.get().and_then(|serving| serving.queues.as_ref()) {
+            Some(queues) => QueueFigures::of(queues).await,
+            None => QueueFigures::default(),
+        }
+    }
+
+    async fn group_lag(&self) -> Arc<LagReport> {
+        // A fenced broker may not know yet that others coordinate its groups. Sums over nodes would count them twice.
+        let serving = self.serving.get().filter(|serving| !serving.is_fenced(self.metrics.clock.monotonic()));
+        match serving.and_then(|serving| serving.lag.as_ref()) {
+            Some(meter) => meter.measure().await,
+            None => Arc::default(),
+        }
     }
 
     /// Responds to `/health`: reports event loops that are stuck, and threads that have ended after a panic.
@@ -283,6 +300,7 @@ mod tests {
             peers,
             loops,
             coordinators: None,
+            lag: None,
             transactions: None,
             queues: None,
             encrypted,

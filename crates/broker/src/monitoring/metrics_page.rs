@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use api::table::TABLE;
 use cluster::peers::QuorumHealth;
+use coordinator_runtime::group_lag::LagReport;
 use coordinator_runtime::groups::GroupCoordinators;
 use coordinator_runtime::transactions::TransactionCoordinators;
 use host::absolute;
@@ -30,7 +31,7 @@ use storage::LogDir;
 use wire::ApiKey;
 
 use super::queue_metrics::{self, QueueFigures};
-use super::{quorum_metrics, replica_metrics, transaction_metrics};
+use super::{lag_metrics, quorum_metrics, replica_metrics, transaction_metrics};
 
 /// The longest time that one scrape spends on querying the page cache. The query that is running at its end is
 /// completed.
@@ -50,6 +51,8 @@ pub struct MetricsScrapeSources<'s> {
     pub coordinators: Option<&'s GroupCoordinators>,
     /// The transaction coordinators, whose transactions are counted; `None` until the node serves clients.
     pub transactions: Option<&'s TransactionCoordinators>,
+    /// The lag of the groups that the node coordinates.
+    pub lag: &'s LagReport,
     /// The figures of the share sessions and share partitions.
     pub queues: &'s QueueFigures,
     /// The encrypted listeners, whose certificates have metrics.
@@ -80,6 +83,7 @@ pub fn text(metrics: &Metrics, of: &MetricsScrapeSources<'_>) -> String {
     topics(&mut text, metrics, of);
     followers(&mut text, metrics);
     groups(&mut text, metrics, of);
+    lag_metrics::write(&mut text, of.lag);
     transaction_metrics::write(&mut text, of.transactions);
     queue_metrics::write(&mut text, of.queues);
     text.finish()

@@ -1,0 +1,38 @@
+//! Builds the text of the metrics of lag: the records that groups have not committed, and their age.
+
+use std::fmt::Display;
+
+use coordinator_runtime::group_lag::{LagReport, TopicLag};
+use metrics::prometheus_text::MetricType::Gauge;
+use metrics::prometheus_text::PrometheusText;
+
+/// Adds the lag of each group and topic in `report` to `text`, and the numbers of those that the report lacks.
+pub fn write(text: &mut PrometheusText, report: &LagReport) {
+    let help = "Records of the topic that the group has not committed. Absent if unknown.";
+    text.metric("ottla_group_lag_records", Gauge, help);
+    for lag in &report.worst {
+        lag.records().inspect(|records| text.series(&labels(lag), records));
+    }
+    let help =
+        "Age of the oldest record of the topic that the group has not committed; 0 without one. Absent if unknown.";
+    text.metric("ottla_group_lag_seconds", Gauge, help);
+    for lag in &report.worst {
+        lag.age().inspect(|age| text.series(&labels(lag), age.as_millis() as f64 / 1000.0));
+    }
+    let help = "Number of partitions of the topic in which the lag of the group is unknown. Absent if there are none.";
+    text.metric("ottla_group_lag_unknown_partitions", Gauge, help);
+    for lag in report.worst.iter().filter(|lag| lag.unknown_partitions > 0) {
+        text.series(&labels(lag), lag.unknown_partitions);
+    }
+    let help = "Number of pairs of a group and a topic whose lag is left out because of ottla.metrics.lag.max.series.";
+    text.single("ottla_group_lag_omitted_pairs", Gauge, help, report.omitted);
+    let help = "Number of pairs of a group and a topic whose lag is unknown, including those that are left out.";
+    text.single("ottla_group_lag_unknown_pairs", Gauge, help, report.unknown);
+    let help = "Number of partitions of __consumer_offsets whose groups have no metrics of lag, because the partition is \
+                loading or waits for a slow disk.";
+    text.single("ottla_group_lag_unknown_shards", Gauge, help, report.unread_shards);
+}
+
+fn labels(lag: &TopicLag) -> [(&str, &dyn Display); 2] {
+    [("group", &lag.group), ("topic", &lag.topic)]
+}
