@@ -1,10 +1,15 @@
 //! Tests of `ottla group`, which lists, describes, resets and deletes groups, and of `ottla consume --group`, which
 //! continues after the last printed record.
 
+use std::thread;
+
 use serde_json::Value;
 
+use crate::batch::{self, Identity, Record};
 use crate::cli::{json_lines, ottla};
+use crate::groups::member::Member;
 use crate::harness::{Broker, unique};
+use crate::raw::Connection;
 use crate::tools::{output_of, run};
 
 /// Creates a topic of one partition with four records. Returns the topic's name, and the id of a group that does not
@@ -123,4 +128,29 @@ fn the_name_of_a_group_sends_no_commands_to_the_terminal() {
         let shown = output(&broker, args);
         assert!(shown.contains(r"\u{1b}[2J") && !shown.contains('\x1b'), "{shown:?}");
     }
+}
+
+#[test]
+fn the_trend_tells_a_group_that_catches_up_from_one_that_has_stopped() {
+    let broker = Broker::start();
+    let (topic, [reading, stopped]) = (unique("trend"), ["reading", "stopped"].map(unique));
+    let mut connection = Connection::open(&broker);
+    connection.create_topic(&topic, 1);
+    connection.produce(&topic, 0, batch::encode(Identity::NONE, &vec![Record::of("r"); 50_000])).unwrap();
+    output(&broker, &["consume", &topic, "--group", &stopped, "--max", "1"]);
+    let mut member = Member::open(&broker, &reading);
+    assert_eventually!(member.commit(&topic, 0, 1) == "None", "the group must have an offset");
+    assert_eq!(lines(&broker, &["group", "lag", &reading])[0].get("group_trend"), None, "scripts don't wait");
+    let trends = thread::scope(|scope| {
+        let command = scope.spawn(|| lines(&broker, &["group", "lag", &reading, &stopped, "--trend", "2s"]));
+        let mut offsets = 2..;
+        testkit::wait_until("the command ends", || {
+            assert_eq!(member.commit(&topic, 0, offsets.next().unwrap()), "None");
+            command.is_finished()
+        });
+        command.join().unwrap()
+    });
+    let trend = &trends[0]["group_trend"];
+    assert_eq!((&trend["state"], &trends[1]["group_trend"]["state"]), (&"shrinking".into(), &"no_commits".into()));
+    assert!(trend["records_per_second"].as_f64() < Some(0.0) && trend["caught_up_in_seconds"].as_u64() > Some(0));
 }

@@ -3,6 +3,7 @@
 mod any_type;
 mod describe;
 mod lag;
+mod lag_trend;
 mod share;
 mod streams;
 
@@ -25,7 +26,8 @@ use crate::{Broker, CommittedOffset, ErrorCode, Outcomes, Refusal, RequestError,
 
 pub use any_type::AnyGroup;
 pub use describe::{GroupDescription, GroupMember};
-pub use lag::PartitionLag;
+pub use lag::{PartitionLag, UnreadRecords};
+pub use lag_trend::LagTrend;
 pub use share::SharePartitionLag;
 pub use streams::{StreamsApplication, StreamsMember, StreamsTask, Subtopology};
 

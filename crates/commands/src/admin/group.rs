@@ -4,6 +4,7 @@ mod describe;
 mod event_history;
 mod lag;
 mod lag_columns;
+mod lag_trend;
 mod reset;
 mod reset_plan;
 mod share_lag;

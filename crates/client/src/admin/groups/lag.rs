@@ -1,6 +1,6 @@
 //! The lag of a group: the number of records that it still has to read in each partition.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 use record::{BrokerId, Offset};
 
@@ -25,7 +25,49 @@ impl PartitionLag {
     }
 }
 
+/// The records of one partition that a group has not read.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct UnreadRecords {
+    /// The committed offset and the end of the partition.
+    pub offsets: PartitionLag,
+    /// The number of unread records, which is that of all records without a committed offset; `None` if the partition
+    /// has no leader.
+    pub count: Option<i64>,
+}
+
 impl Admin {
+    /// Returns the unread records in each partition of the topics in which a group has committed an offset, or to which
+    /// one of `others` belongs.
+    ///
+    /// # Errors
+    /// A broker refused or did not respond.
+    pub async fn unread_records(
+        &self,
+        group: &str,
+        others: &[TopicPartition],
+    ) -> Result<Vec<UnreadRecords>, RequestError> {
+        let mut lags = self.group_lag(group, others).await?;
+        let topics: HashSet<&str> = lags.iter().map(|lag| lag.partition.topic.as_str()).collect();
+        let mut all: HashSet<TopicPartition> = lags.iter().map(|lag| lag.partition.clone()).collect();
+        for (topic, described) in self.describe_topics(&Vec::from_iter(topics)).await? {
+            let partitions = described.iter().flat_map(|described| &described.partitions);
+            all.extend(partitions.map(|partition| TopicPartition { topic: topic.clone(), partition: partition.index }));
+        }
+        if all.len() > lags.len() {
+            lags = self.group_lag(group, &Vec::from_iter(all)).await?;
+        }
+        let uncommitted = lags.iter().filter(|lag| lag.committed.is_none() && lag.end.is_some());
+        let wanted: Vec<_> = uncommitted.map(|lag| (lag.partition.clone(), OffsetSpec::Earliest)).collect();
+        let found = self.list_offsets(&wanted).await?.into_iter();
+        let starts: HashMap<TopicPartition, Offset> =
+            found.filter_map(|(partition, found)| Some((partition, found.ok()?.offset?))).collect();
+        let unread = |offsets: PartitionLag| {
+            let all_records = || Some((offsets.end? - *starts.get(&offsets.partition)?).max(0));
+            UnreadRecords { count: offsets.lag().or_else(all_records), offsets }
+        };
+        Ok(lags.into_iter().map(unread).collect())
+    }
+
     /// Returns the committed offset and the end of each partition for which a group has committed, and of those in
     /// `others`, such as partitions that members read.
     ///

@@ -1,119 +1,175 @@
-//! `ottla group lag`: shows the number of records that groups haven't read yet.
+//! `ottla group lag`: shows the number of records that groups haven't read yet, and whether it grows.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
+use std::io::{self, IsTerminal};
+use std::time::Duration;
 
-use client::{Admin, AnyGroup, GroupDescription, Offset, OffsetSpec, PartitionLag, TopicPartition};
+use client::{Admin, AnyGroup, GroupDescription, PartitionLag, TopicPartition, UnreadRecords};
 use serde_json::{Value, json};
 
 use super::lag_columns::{number, reader_name, total};
-use super::share_lag;
+use super::{lag_trend, share_lag};
 use crate::command_error::CommandError;
-use crate::output::formatting::or_dash;
+use crate::input::datetime::parse_duration;
+use crate::output::formatting::{duration, or_dash};
 use crate::output::{OutputFormat, table};
 
-/// Show the number of unread records of groups, by partition; without a committed offset all records count
+/// The default length of the observation for a trend. It includes two commits of a client with Kafka's defaults.
+const TREND_WINDOW: Duration = Duration::from_secs(12);
+
+/// Show the unread records of groups by partition, whether they become more, and when a group will have caught up
 #[derive(Debug, clap::Args)]
 #[command(after_help = "\
 Examples:
   ottla group lag readers
   ottla group lag                                   all groups
   ottla group lag readers --json | jq -s 'map(.lag) | add'
+  ottla group lag readers --trend 70s               for a group that commits every 30 s
+  ottla group lag readers --trend 12s --json | jq -s '.[0].group_trend'
 
-The lag of a share group counts the records that wait or are with a member. All before START are finished.")]
+Without a committed offset all records of a partition count. The lag of a share group counts the records that wait or
+are with a member. All before START are finished.")]
 pub struct GroupLagArgs {
     /// Groups to show [default: all]
     groups: Vec<String>,
+    /// Watch the commits for this time to find the trend; it should include two commits, and 0s shows no trend [default:
+    /// 12s for groups that are behind if stdout is a terminal and there is no --json, otherwise 0s]
+    #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
+    trend: Option<i64>,
 }
 
-/// The position of a group in one partition.
-struct GroupLagRow {
-    offsets: PartitionLag,
-    /// The number of records that the group has not read; `None` if the partition has no leader that could tell.
-    unread: Option<i64>,
-}
-
-/// Prints for each group the number of unread records in each partition.
+/// Prints for each group the number of unread records in each partition, and the trend.
 pub async fn run(args: &GroupLagArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
-    let mut groups = args.groups.clone();
-    if groups.is_empty() {
+    let mut names = args.groups.clone();
+    if names.is_empty() {
         let is_consumer = |group: &client::GroupListing| {
             matches!(group.protocol_type.as_str(), "consumer" | "share" | "streams" | "")
         };
         let listed = admin.list_groups(&[], &[]).await?;
-        groups.extend(listed.into_iter().filter(is_consumer).map(|group| group.group_id));
+        names.extend(listed.into_iter().filter(is_consumer).map(|group| group.group_id));
     }
-    let borrowed: Vec<&str> = groups.iter().map(String::as_str).collect();
-    let mut failed = Vec::new();
-    for (group, described) in admin.describe_any_groups(&borrowed).await? {
+    let borrowed: Vec<&str> = names.iter().map(String::as_str).collect();
+    let (mut groups, mut failed) = (Vec::new(), Vec::new());
+    for (_, described) in admin.describe_any_groups(&borrowed).await? {
         match described {
-            Ok(AnyGroup::Share(described)) => share_lag::show(&described, admin, output).await?,
-            Ok(described) => show(&group, &described, admin, output).await?,
+            Ok(described) => groups.push(described),
             Err(refusal) => failed.push(CommandError::from(refusal)),
         }
+    }
+    let window = args.trend.map(|ms| Duration::from_millis(ms.unsigned_abs()));
+    match output.json {
+        true => show_to_scripts(&groups, window.unwrap_or_default(), admin, output).await?,
+        false => show_to_people(&groups, window, admin, output).await?,
     }
     CommandError::of_all(failed)
 }
 
-async fn show(group: &str, any: &AnyGroup, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
-    let described = any.description();
-    let readers = readers(described);
-    let rows = rows(group, readers.keys().map(|&partition| partition.clone()).collect(), admin).await?;
-    let reader = |row: &GroupLagRow| readers.get(&row.offsets.partition).map_or("", String::as_str);
-    if output.json {
-        return Ok(rows.iter().try_for_each(|row| output.line("", &line(group, any.type_name(), row, reader(row))))?);
+/// Prints one object for each partition. Unless `window` is zero, each has the trend of its whole group.
+async fn show_to_scripts(
+    groups: &[AnyGroup],
+    window: Duration,
+    admin: &Admin,
+    output: OutputFormat,
+) -> Result<(), CommandError> {
+    let watched: Vec<&AnyGroup> = groups.iter().filter(|_| !window.is_zero()).collect();
+    let trends = admin.lag_trends(&watched, window).await?;
+    for (index, group) in groups.iter().enumerate() {
+        let lines = match group {
+            AnyGroup::Share(described) => share_lag::lines(described, admin).await?,
+            _ => lines(group, admin).await?,
+        };
+        for mut line in lines {
+            if let Some(trend) = trends.get(index) {
+                line["group_trend"] = lag_trend::object(*trend);
+            }
+            output.line("", &line)?;
+        }
     }
-    output
-        .line(&format!("{group} ({}, {})", described.state, total(rows.iter().map(|row| row.unread))), &Value::Null)?;
+    Ok(())
+}
+
+/// Prints the tables at once, and the trends after the observation. `window` is `None` without `--trend`.
+async fn show_to_people(
+    groups: &[AnyGroup],
+    window: Option<Duration>,
+    admin: &Admin,
+    output: OutputFormat,
+) -> Result<(), CommandError> {
+    let mut watched = Vec::new();
+    for group in groups {
+        let is_behind = match group {
+            AnyGroup::Share(described) => share_lag::show(described, admin, output).await?,
+            _ => show(group.description(), admin, output).await?,
+        };
+        watched.extend((is_behind || window.is_some()).then_some(group));
+    }
+    let is_terminal = io::stdout().is_terminal();
+    let window = window.unwrap_or(if is_terminal { TREND_WINDOW } else { Duration::ZERO });
+    if window.is_zero() || watched.is_empty() {
+        return Ok(());
+    }
+    if is_terminal {
+        output
+            .line(&format!("\nwatching the commits for {}; Ctrl-C skips the trend", duration(window)), &Value::Null)?;
+    }
+    for (group, trend) in watched.iter().zip(admin.lag_trends(&watched, window).await?) {
+        output.line(&format!("{}: {}", group.description().group_id, lag_trend::text(trend, window)), &Value::Null)?;
+    }
+    Ok(())
+}
+
+/// Prints the table of a group that is no share group. Returns whether the group has unread records.
+async fn show(group: &GroupDescription, admin: &Admin, output: OutputFormat) -> Result<bool, CommandError> {
+    let rows = rows(group, admin).await?;
+    let head = format!("{} ({}, {})", group.group_id, group.state, total(rows.iter().map(|(row, _)| row.count)));
+    output.line(&head, &Value::Null)?;
     let mut table = table(&["  TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "READ BY"], &[1, 2, 3, 4]);
-    for row in &rows {
+    for (row, reader) in &rows {
         let PartitionLag { partition, committed, end } = &row.offsets;
         table.add_row([
             format!("  {}", partition.topic),
             partition.partition.to_string(),
             number(committed.as_ref().map(|committed| committed.offset.0)),
             number(end.map(|end| end.0)),
-            number(row.unread),
-            or_dash(reader(row)),
+            number(row.count),
+            or_dash(reader),
         ]);
     }
-    if rows.is_empty() { Ok(()) } else { Ok(output.table(&table)?) }
+    if !rows.is_empty() {
+        output.table(&table)?;
+    }
+    Ok(rows.iter().any(|(row, _)| row.count > Some(0)))
 }
 
-/// Returns a row for each partition of the topics in which the group has committed an offset, or which are `assigned`
-/// to its members.
-async fn rows(group: &str, assigned: Vec<TopicPartition>, admin: &Admin) -> Result<Vec<GroupLagRow>, CommandError> {
-    let mut lags = admin.group_lag(group, &assigned).await?;
-    let topics: HashSet<&str> = lags.iter().map(|lag| lag.partition.topic.as_str()).collect();
-    let mut all: HashSet<TopicPartition> = lags.iter().map(|lag| lag.partition.clone()).collect();
-    for (topic, described) in admin.describe_topics(&Vec::from_iter(topics)).await? {
-        let partitions = described.iter().flat_map(|described| &described.partitions);
-        all.extend(partitions.map(|partition| TopicPartition { topic: topic.clone(), partition: partition.index }));
-    }
-    if all.len() > lags.len() {
-        lags = admin.group_lag(group, &Vec::from_iter(all)).await?;
-    }
-    let uncommitted = lags.iter().filter(|lag| lag.committed.is_none() && lag.end.is_some());
-    let wanted: Vec<_> = uncommitted.map(|lag| (lag.partition.clone(), OffsetSpec::Earliest)).collect();
-    let found = admin.list_offsets(&wanted).await?.into_iter();
-    let starts: HashMap<TopicPartition, Offset> =
-        found.filter_map(|(partition, found)| Some((partition, found.ok()?.offset?))).collect();
-    let row = |offsets: PartitionLag| {
-        let all_records = || Some((offsets.end? - *starts.get(&offsets.partition)?).max(0));
-        GroupLagRow { unread: offsets.lag().or_else(all_records), offsets }
+/// Returns the JSON objects of a group that is no share group.
+async fn lines(any: &AnyGroup, admin: &Admin) -> Result<Vec<Value>, CommandError> {
+    let group = any.description();
+    let rows = rows(group, admin).await?;
+    Ok(rows.iter().map(|(row, reader)| line(&group.group_id, any.type_name(), row, reader)).collect())
+}
+
+/// Returns the unread records of each partition of the group's topics, with the name of the member that reads the
+/// partition. The name is empty without such a member.
+async fn rows(group: &GroupDescription, admin: &Admin) -> Result<Vec<(UnreadRecords, String)>, CommandError> {
+    let mut readers = readers(group);
+    let assigned: Vec<TopicPartition> = readers.keys().cloned().collect();
+    let with_reader = |row: UnreadRecords| {
+        let reader = readers.remove(&row.offsets.partition).unwrap_or_default();
+        (row, reader)
     };
-    Ok(lags.into_iter().map(row).collect())
+    Ok(admin.unread_records(&group.group_id, &assigned).await?.into_iter().map(with_reader).collect())
 }
 
 /// Returns for each partition the member that reads it: the member's instance id or else its client id, and its host.
-fn readers(group: &GroupDescription) -> HashMap<&TopicPartition, String> {
+fn readers(group: &GroupDescription) -> HashMap<TopicPartition, String> {
     let pairs = group.members.iter().flat_map(|member| {
         let name = reader_name(member);
-        member.assigned.iter().map(move |partition| (partition, name.clone()))
+        member.assigned.iter().map(move |partition| (partition.clone(), name.clone()))
     });
     pairs.collect()
 }
 
-fn line(group: &str, kind: &str, GroupLagRow { offsets: lag, unread }: &GroupLagRow, reader: &str) -> Value {
+fn line(group: &str, kind: &str, UnreadRecords { offsets: lag, count }: &UnreadRecords, reader: &str) -> Value {
     json!({
         "group": group,
         "type": kind,
@@ -122,7 +178,7 @@ fn line(group: &str, kind: &str, GroupLagRow { offsets: lag, unread }: &GroupLag
         "committed": lag.committed.as_ref().map(|committed| committed.offset.0),
         "metadata": lag.committed.as_ref().map(|committed| committed.metadata.as_str()),
         "end": lag.end.map(|end| end.0),
-        "lag": unread,
+        "lag": count,
         "reader": if reader.is_empty() { Value::Null } else { reader.into() },
     })
 }

@@ -8,14 +8,9 @@ use crate::command_error::CommandError;
 use crate::output::{OutputFormat, table};
 
 /// Prints the start offset, the end and the number of unfinished records of each partition of a share group.
-pub async fn show(group: &GroupDescription, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
+/// Returns whether there are unfinished records.
+pub async fn show(group: &GroupDescription, admin: &Admin, output: OutputFormat) -> Result<bool, CommandError> {
     let rows = admin.share_group_lag(&group.group_id).await?;
-    let readers = |row: &SharePartitionLag| -> Vec<String> {
-        group.members.iter().filter(|member| member.assigned.contains(&row.partition)).map(reader_name).collect()
-    };
-    if output.json {
-        return Ok(rows.iter().try_for_each(|row| output.line("", &line(&group.group_id, row, &readers(row))))?);
-    }
     let head = format!("{} ({}, share group, {})", group.group_id, group.state, total(rows.iter().map(|row| row.lag)));
     output.line(&head, &Value::Null)?;
     let mut table = table(&["  TOPIC", "PARTITION", "START", "END", "LAG", "MEMBERS"], &[1, 2, 3, 4, 5]);
@@ -26,10 +21,23 @@ pub async fn show(group: &GroupDescription, admin: &Admin, output: OutputFormat)
             number(row.start.map(|start| start.0)),
             number(row.end.map(|end| end.0)),
             number(row.lag),
-            readers(row).len().to_string(),
+            readers(group, row).len().to_string(),
         ]);
     }
-    if rows.is_empty() { Ok(()) } else { Ok(output.table(&table)?) }
+    if !rows.is_empty() {
+        output.table(&table)?;
+    }
+    Ok(rows.iter().any(|row| row.lag > Some(0)))
+}
+
+/// Returns a JSON object for each partition of a share group.
+pub async fn lines(group: &GroupDescription, admin: &Admin) -> Result<Vec<Value>, CommandError> {
+    let rows = admin.share_group_lag(&group.group_id).await?;
+    Ok(rows.iter().map(|row| line(&group.group_id, row, &readers(group, row))).collect())
+}
+
+fn readers(group: &GroupDescription, row: &SharePartitionLag) -> Vec<String> {
+    group.members.iter().filter(|member| member.assigned.contains(&row.partition)).map(reader_name).collect()
 }
 
 /// Returns the fields that the lines of all other groups have, with the start offset as `committed`, and `readers`.
