@@ -21,8 +21,8 @@ use clap::{Parser, Subcommand};
 
 use programs::{
     cluster, cold_reads, compaction, durable_writes, encryption, everyday, fetch_sessions, groups, headline,
-    idle_connections, idle_partitions, lookups, metadata, queue, recovery, scale, security, soak, speed, transactions,
-    unfinished_handshakes,
+    idle_connections, idle_partitions, lag_scrape, lookups, metadata, queue, recovery, scale, security, soak, speed,
+    transactions, unfinished_handshakes,
 };
 use protocol_client::{batch, calls, raw};
 use report::run_conditions::RunConditions;
@@ -146,6 +146,15 @@ enum Program {
         /// Running brokers, each as `NAME=HOST:PORT=PID`, that are measured in the same run.
         #[arg(long)]
         beside: Vec<measured_server::ExternalBroker>,
+    },
+    /// Measures a scrape of the metrics with the lag of many groups.
+    LagScrape {
+        /// The number of groups.
+        #[arg(long, default_value_t = 10_000)]
+        groups: usize,
+        /// The number of partitions in which each group has an offset.
+        #[arg(long, default_value_t = 10)]
+        partitions: i32,
     },
     /// Measures the speed and CPU time of writing and reading, compared with the floor.
     Speed {
@@ -369,6 +378,7 @@ fn measure(program: Program, setup: &Setup, outputs: &ReportOutputs) -> Result<R
         Program::Steady { minutes } => soak::run(setup, minutes, outputs)?,
         Program::Floor { .. } | Program::Headline(_) => unreachable!("they return no report"),
         Program::GroupCosts { beside } => groups::costs(setup, &beside)?,
+        Program::LagScrape { groups, partitions } => lag_scrape::run(setup, groups, partitions)?,
         Program::Connections { counts } => idle_connections::run(setup, &counts)?,
     })
 }

@@ -11,6 +11,7 @@ pub mod groups;
 pub mod headline;
 pub mod idle_connections;
 pub mod idle_partitions;
+pub mod lag_scrape;
 pub mod lookups;
 pub mod metadata;
 pub mod queue;

@@ -7,6 +7,7 @@ mod doctor;
 pub mod http;
 mod logging;
 mod metrics;
+mod monitoring;
 mod packages;
 pub mod page_cache;
 pub mod prometheus_format;

@@ -57,6 +57,7 @@ const GUARDED: &[ClusterAclProtectedApi] = guarded! {
         controller_registration::ControllerRegistrationResponse
         envelope::EnvelopeResponse
         fetch_snapshot::FetchSnapshotResponse
+        find_first_records::FindFirstRecordsResponse
         join_cluster::JoinClusterResponse
         node_state::NodeStateResponse
         quorum_messages::QuorumMessagesResponse

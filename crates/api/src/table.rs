@@ -162,6 +162,7 @@ pub const TABLE: &[Api] = &[
     api!(between nodes replicas::report_logs::ReportLogsRequest),
     api!(decided replicas::balancer::BalancerRequest),
     api!(between nodes replicas::report_sizes::ReportSizesRequest),
+    api!(between nodes records::find_first_records::FindFirstRecordsRequest),
 ];
 
 /// Returns the table's entry for the API and version of a request; `None` when the broker doesn't serve them.

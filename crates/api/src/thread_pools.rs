@@ -16,6 +16,8 @@ pub struct ThreadPools {
     pub blocking_work: BlockingPool,
     /// The queue for queries of the page cache. They run one at a time, so that other work always finds a free thread.
     pub page_cache_queries: BlockingPool,
+    /// The queue for the searches in logs that the metrics of lag need. They run one at a time.
+    pub lag_searches: BlockingPool,
     /// The threads on which fetches look up records that the page cache lacks.
     pub disk_lookups: BlockingPool,
 }
@@ -31,6 +33,7 @@ impl ThreadPools {
         Ok(ThreadPools {
             blocking_work: BlockingPool::new(&general, BLOCKING_CALLS_MAX),
             page_cache_queries: BlockingPool::new(&general, 1),
+            lag_searches: BlockingPool::new(&general, 1),
             disk_lookups: BlockingPool::new(&lookups, BLOCKING_CALLS_MAX),
             general,
         })

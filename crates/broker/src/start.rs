@@ -39,6 +39,7 @@ use cluster::membership::peer_admission::PeerAdmission;
 use cluster::peers::{BrokerLifecycleContext, LifecycleEnd, MetadataFetcher, ReplicaDirs};
 use cluster::producer_ids::ProducerIdAllocator;
 use config::{AuthorizerMode, Config, StartupConfigSources};
+use coordinator_runtime::group_lag::LagMeter;
 use host::{Clock, Disk, Rng};
 use metadata::Image;
 use metadata::decide::RegisterBroker;
@@ -225,6 +226,7 @@ fn serving(node: &Node, server: &net::Server, protected: &[Option<Arc<EncryptedL
         peers: node.cluster.peers.clone(),
         loops: server.observers(),
         coordinators: Some(Arc::clone(&node.coordinators.groups)),
+        lag: Some(LagMeter::new(&node.coordinators, node.pools.lag_searches.clone(), node.config.lag_series_max)),
         transactions: Some(Arc::clone(&node.coordinators.transactions)),
         queues: Some(node.queues.clone()),
         encrypted: protected.iter().flatten().cloned().collect(),

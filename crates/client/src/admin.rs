@@ -41,8 +41,8 @@ pub use configs::{Config, ConfigOrigin, ConfigResource};
 pub use delete_records::DeleteBefore;
 pub use features::Features;
 pub use groups::{
-    AnyGroup, GroupDescription, GroupHappening, GroupListing, GroupMember, MemberToRemove, PartitionLag,
-    SharePartitionLag, StreamsApplication, StreamsMember, StreamsTask, Subtopology,
+    AnyGroup, GroupDescription, GroupHappening, GroupListing, GroupMember, LagTrend, MemberToRemove, PartitionLag,
+    SharePartitionLag, StreamsApplication, StreamsMember, StreamsTask, Subtopology, UnreadRecords,
 };
 pub use log_sizes::{CachedLog, LogDescription, LogReads};
 pub use node_status::{NodeDescription, NodeStatus, OverriddenSetting};

@@ -4,9 +4,12 @@
 //! [`shards`] has what all coordinators share: it replays a partition into a state, appends the records of each step,
 //! and holds a response back until its records are committed. [`groups`], [`transactions`] and [`share_state`] are the
 //! three kinds of coordinators. [`background`] runs the work for share groups that no request waits for.
+//! [`group_lag`] measures the lag of groups for the metrics.
 
 pub mod background;
+pub mod group_lag;
 pub mod groups;
+mod leader_offsets;
 pub mod shards;
 pub mod share_groups;
 pub mod share_state;

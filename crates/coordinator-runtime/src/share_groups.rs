@@ -5,12 +5,11 @@
 //!
 //! - `initialization` gives new partitions their first state, and lets heartbeats wait for it.
 //! - `offsets` alters and deletes offsets, and deletes groups. `lag` describes offsets.
-//! - `share_states` talks to the share coordinators, and `leader_offsets` to the leaders.
+//! - `share_states` talks to the share coordinators.
 
 mod group_work;
 mod initialization;
 mod lag;
-mod leader_offsets;
 mod offsets;
 mod share_states;
 
@@ -18,9 +17,9 @@ use std::sync::Arc;
 
 use crate::background::Background;
 use crate::groups::GroupCoordinators;
+use crate::leader_offsets::LeaderOffsets;
 use crate::share_state::ShareStateClient;
 use group_work::WorkByGroup;
-use leader_offsets::LeaderOffsets;
 
 pub use lag::SharePartitionOffsets;
 pub use share_states::PartitionErrors;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use metadata::{SecurityProtocol, Topic};
-use net::outgoing::{Address, LinkOptions, Links, ResponseFrame};
+use net::outgoing::{Address, Link, LinkOptions, Links, ResponseFrame};
 use record::{BrokerId, PartitionIndex, ProducerId};
 use security::security_protocol::protocol_of;
 use tokio::runtime::Handle;
@@ -46,6 +46,23 @@ impl BrokerConnections {
 
     /// Sends a request to a broker. Returns `None` if there is no response in time.
     pub async fn call<'q, Q: Request + Message<'q>>(&self, broker: BrokerId, request: &Q) -> Option<ResponseFrame> {
+        let link = self.link(broker)?;
+        timeout(self.request_timeout, link.call(request)).await.ok()?.ok()
+    }
+
+    /// Sends a request that only Ottla has to a broker that announces it. Returns `None` if there is no response in
+    /// time.
+    pub async fn call_unlisted<'q, Q: Request + Message<'q>>(
+        &self,
+        broker: BrokerId,
+        request: &Q,
+    ) -> Option<ResponseFrame> {
+        let link = self.link(broker)?;
+        let call = async { link.connection().await.ok()?.call_unlisted(request).await.ok() };
+        timeout(self.request_timeout, call).await.ok()?
+    }
+
+    fn link(&self, broker: BrokerId) -> Option<Arc<Link>> {
         let link = match self.links.get(broker.0) {
             Ok(link) => link,
             Err(_) => {
@@ -55,7 +72,7 @@ impl BrokerConnections {
         };
         // Set for each request, because a broker may have registered again with another address.
         link.set_addresses(self.addresses(&self.published.load(), broker));
-        timeout(self.request_timeout, link.call(request)).await.ok()?.ok()
+        Some(link)
     }
 
     /// Sends a record batch to the leader of a partition, which waits up to `wait_max` for all replicas in sync.

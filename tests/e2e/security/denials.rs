@@ -302,6 +302,7 @@ fn of_the_cluster() -> Vec<DeniedRequest> {
         denied!(CLUSTER: quorum_messages::QuorumMessagesRequest -> QuorumMessagesResponse, 0),
         denied!(CLUSTER: node_state::NodeStateRequest -> NodeStateResponse, 0),
         denied!(CLUSTER: join_cluster::JoinClusterRequest -> JoinClusterResponse, 0),
+        denied!(CLUSTER: find_first_records::FindFirstRecordsRequest -> FindFirstRecordsResponse, 0),
         denied!(CLUSTER: report_logs::ReportLogsRequest -> ReportLogsResponse, 0),
         denied!(CLUSTER: report_sizes::ReportSizesRequest -> ReportSizesResponse, 0),
         denied!(CLUSTER: balancer::BalancerRequest -> BalancerResponse, 0),

@@ -19,6 +19,8 @@ use crate::groups::GroupCoordinators;
 
 /// The timestamp by which ListOffsets asks for the high watermark.
 const LATEST: Timestamp = Timestamp(-1);
+/// The timestamp by which ListOffsets asks for the log start offset.
+const EARLIEST: Timestamp = Timestamp(-2);
 /// The replica id of consumers, who see records up to the high watermark.
 const CONSUMER: i32 = -1;
 
@@ -45,7 +47,25 @@ impl LeaderOffsets {
         partitions: Vec<PartitionId>,
         patience: Duration,
     ) -> BTreeMap<PartitionId, Result<Offset, ErrorCode>> {
-        let listed = self.list(partitions.into_iter().map(|id| (id, LATEST)).collect(), patience).await;
+        self.bounds(partitions, LATEST, patience).await
+    }
+
+    /// Returns the log start offset of each partition, or an error if its leader gave none within `patience`.
+    pub async fn earliest(
+        &self,
+        partitions: Vec<PartitionId>,
+        patience: Duration,
+    ) -> BTreeMap<PartitionId, Result<Offset, ErrorCode>> {
+        self.bounds(partitions, EARLIEST, patience).await
+    }
+
+    async fn bounds(
+        &self,
+        partitions: Vec<PartitionId>,
+        bound: Timestamp,
+        patience: Duration,
+    ) -> BTreeMap<PartitionId, Result<Offset, ErrorCode>> {
+        let listed = self.list(partitions.into_iter().map(|id| (id, bound)).collect(), patience).await;
         let known = |offset: Option<Offset>| offset.ok_or(ErrorCode::OFFSET_NOT_AVAILABLE);
         listed.into_iter().map(|(id, result)| (id, result.and_then(known))).collect()
     }
@@ -140,8 +160,10 @@ impl LeaderOffsets {
 
     async fn look_up(&self, partition: &Arc<Partition>, timestamp: Timestamp) -> Result<Option<Offset>, ErrorCode> {
         let end = partition.latest_offset(ReadUpperBound::HighWatermark)?;
-        if timestamp == LATEST {
-            return Ok(Some(end));
+        match timestamp {
+            LATEST => return Ok(Some(end)),
+            EARLIEST => return Ok(Some(partition.log_start_offset())),
+            _ => {}
         }
         // On a pool, because the lookup reads files.
         let (partition, (sender, found)) = (Arc::clone(partition), oneshot::channel());

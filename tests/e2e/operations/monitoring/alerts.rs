@@ -1,0 +1,182 @@
+//! Tests the packaged alert rules and the dashboard with a real Prometheus. Each alert fires after a real fault.
+
+use std::fs::{self, File};
+use std::os::unix::fs::FileExt;
+use std::thread;
+
+use rustix::fs::{FallocateFlags, fallocate};
+use rustix::process::{Pid, Resource, Rlimit, prlimit};
+use serde_json::Value;
+
+use super::prometheus::{Prometheus, RANGE, packaged, program};
+use super::{HOUR_MS, commit, create_on, metrics_address, now_ms, produce_aged};
+use crate::batch::{self, Identity, Record};
+use crate::harness::{Broker, BrokerPlacement, unused_address};
+use crate::image::LoopFilesystem;
+use crate::operations::http::{get, scrape};
+use crate::operations::small_batch;
+use crate::raw::Connection;
+use crate::replication::Nodes;
+use crate::request_cost::strace::{Tracer, require_strace};
+use crate::security::tls::certificates::Certificates;
+use crate::tools::{output_of, run};
+
+/// The job of three nodes that fail one after the other.
+const CLUSTER: &str = "ottla";
+/// The job of a node whose disks fail.
+const DISKS: &str = "ottla-disks";
+/// The job of a node with troubles of its process and its consumers.
+const SINGLE: &str = "ottla-single";
+
+#[test(needs_root, needs_tools)]
+fn each_alert_fires_after_its_fault_and_each_panel_has_data() {
+    require_strace();
+    output_of(program("promtool").args(["check", "rules", "--lint-fatal"]).arg(packaged("alerts.yml")), b"");
+    let disk = LoopFilesystem::mount(256 << 20).unwrap_or_else(|reason| testkit::cannot_run(reason));
+    // A node keeps its address for metrics when it restarts.
+    let addresses: Vec<String> = (0..5).map(|_| unused_address()).collect();
+    let options = |index: usize| vec!["--metrics".to_owned(), addresses[index].clone()];
+    let mut nodes = Nodes::start_at(3, |id| (BrokerPlacement::default(), options(id as usize - 1)));
+    let mut with_disks = start_with_disks(&disk, &addresses[3]);
+    let mut single = Broker::own(&["--metrics", &addresses[4], "--set", "ottla.metrics.lag.max.series=1"]);
+    let jobs = [(CLUSTER, &addresses[..3]), (DISKS, &addresses[3..4]), (SINGLE, &addresses[4..])];
+    let prometheus = Prometheus::start(&jobs.map(|(job, targets)| (job, targets.to_vec())));
+    thread::scope(|scope| {
+        scope.spawn(|| {
+            consumers_fall_behind(&prometheus, &nodes);
+            assert_panels_have_data(&prometheus, &nodes);
+            addresses[..3].iter().for_each(|address| assert_promtool_accepts(address));
+            nodes_fail(&prometheus, &mut nodes);
+        });
+        scope.spawn(|| disks_fail(&prometheus, &mut with_disks, &disk));
+        scope.spawn(|| limits_are_reached(&prometheus, &mut single));
+    });
+    assert_eq!(prometheus.alerts_without_fault(), Vec::<String>::new(), "each alert needs a fault in this test");
+}
+
+fn assert_promtool_accepts(address: &str) {
+    let checked = run(program("promtool").args(["check", "metrics"]), get(address, "/metrics").1.as_bytes());
+    assert!(checked.status.success(), "{}", String::from_utf8_lossy(&checked.stderr));
+}
+
+fn all_of(nodes: &Nodes) -> Vec<&Broker> {
+    nodes.others(0).into_iter().map(|id| nodes.node(id)).collect()
+}
+
+fn consumers_fall_behind(prometheus: &Prometheus, nodes: &Nodes) {
+    prometheus.assert_fired_by(CLUSTER, &["OttlaGroupLagHigh", "OttlaQueueBehind"], || {
+        create_on(nodes.node(1), "jobs", &[1, 2, 3]);
+        (0..3).for_each(|_| produce_aged(nodes.node(1), "jobs", HOUR_MS));
+        commit(&all_of(nodes), "readers", "jobs", 0);
+        nodes.ottla(&["config", "alter", "--group", "workers", "--set", "share.auto.offset.reset=earliest"], "");
+        nodes.ottla(&["consume", "jobs", "--queue", "workers", "--max", "1"], "");
+    });
+}
+
+fn assert_panels_have_data(prometheus: &Prometheus, nodes: &Nodes) {
+    let dashboard: Value = serde_json::from_slice(&fs::read(packaged("dashboard.json")).unwrap()).unwrap();
+    let panels = dashboard["panels"].as_array().unwrap().iter().filter(|panel| panel["type"] != "row");
+    let targets = panels.flat_map(|panel| panel["targets"].as_array().unwrap());
+    let mut queries: Vec<&str> = targets.map(|target| target["expr"].as_str().unwrap()).collect();
+    let variable = dashboard["templating"]["list"][1]["query"].as_str().unwrap();
+    queries.push(variable.strip_prefix("label_values(").and_then(|rest| rest.strip_suffix(", job)")).unwrap());
+    let mut connection = Connection::open(nodes.node(1));
+    for query in queries {
+        let query = query.replace("$job", CLUSTER).replace("$__rate_interval", RANGE);
+        testkit::wait_until(&format!("`{query}` returns a number"), || {
+            // Rates need traffic. The second request fails.
+            let _ = ["jobs", "missing"].map(|topic| connection.produce(topic, 0, small_batch()));
+            prometheus.query(&query).iter().any(|series| series["value"][1] != "NaN")
+        });
+    }
+}
+
+/// Node 2 fails and misses a record, which node 3 has when it fails too. The operator goes on without that record.
+fn nodes_fail(prometheus: &Prometheus, nodes: &mut Nodes) {
+    create_on(nodes.node(3), "pair", &[3, 2]);
+    nodes.ottla(&["topic", "alter", "pair", "--set", "min.insync.replicas=1"], "");
+    nodes.ottla(&["topic", "alter", "jobs", "--set", "min.insync.replicas=3"], "");
+    create_on(nodes.node(2), "alone", &[2]);
+    commit(&all_of(nodes), "readers", "alone", 0);
+    let one_node_down = [
+        "OttlaNodeUnreachable",
+        "OttlaBrokerDown",
+        "OttlaControllerMissing",
+        "OttlaReplicasOutOfSync",
+        "OttlaTooFewReplicasInSync",
+        "OttlaGroupLagUnknown",
+    ];
+    prometheus.assert_fired_by(CLUSTER, &one_node_down, || nodes.node_mut(2).kill());
+    nodes.ottla(&["produce", "pair"], "only on node 3\n");
+    prometheus.assert_fired_by(CLUSTER, &["OttlaNoQuorum", "OttlaNodeNotReady"], || nodes.node_mut(3).kill());
+    prometheus.assert_fired_by(CLUSTER, &["OttlaPartitionsWithoutLeader"], || nodes.node_mut(2).start_again_there());
+    prometheus.assert_fired_by(CLUSTER, &["OttlaUncleanElection", "OttlaRecordsQuarantined"], || {
+        nodes.ottla(&["cluster", "elect", "--topic", "pair"], "");
+        nodes.node_mut(3).start_again_there();
+    });
+}
+
+/// Starts a node whose first log directory has the metadata, and whose second one is on `disk`.
+fn start_with_disks(disk: &LoopFilesystem, metrics: &str) -> Broker {
+    let second = disk.mount_point().join("data");
+    let scrubbing = ["ottla.scrub.interval.ms=1000", "log.initial.task.delay.ms=0"];
+    let checkpoints = ["log.flush.offset.checkpoint.interval.ms=200"];
+    let settings = scrubbing.iter().chain(&checkpoints).flat_map(|setting| ["--set", setting]);
+    Broker::own(&settings.chain(["--metrics", metrics, "--data", second.to_str().unwrap()]).collect::<Vec<_>>())
+}
+
+fn disks_fail(prometheus: &Prometheus, node: &mut Broker, disk: &LoopFilesystem) {
+    let mut connection = Connection::open(node);
+    connection.create_topic_with("t", 2, &[("segment.bytes", "1048576")]);
+    let dir = |partition| disk.mount_point().join(format!("data/t-{partition}"));
+    let partition = (0..2).find(|partition| dir(*partition).exists()).expect("each directory gets a partition");
+    let mut produce = || connection.produce("t", partition, batch::encode(Identity::NONE, &[Record::of([0; 400_000])]));
+    prometheus.assert_fired_by(DISKS, &["OttlaDamagedRecords"], || {
+        (0..4).for_each(|_| _ = produce().unwrap());
+        let segment = File::options().write(true).open(dir(partition).join("00000000000000000000.log")).unwrap();
+        segment.write_all_at(b"damage", 1000).unwrap();
+    });
+    let slow = prometheus.assert_fired_by(DISKS, &["OttlaSlowDisk"], || {
+        let tracer = Tracer::attach_with(node, &["-e", "trace=pwritev", "-e", "inject=pwritev:delay_enter=100ms"]);
+        testkit::wait_until("the disk has been slow for a while", || {
+            Connection::open(node).produce("t", partition, small_batch()).unwrap();
+            !prometheus
+                .query(&format!("ALERTS{{alertstate='firing',alertname='OttlaSlowDisk',job='{DISKS}'}}"))
+                .is_empty()
+        });
+        tracer
+    });
+    drop(slow.finish());
+    prometheus.assert_fired_by(DISKS, &["OttlaDiskAlmostFull", "OttlaDiskFull"], || {
+        let (ballast, mut end) = (File::create(disk.mount_point().join("ballast")).unwrap(), 0);
+        while fallocate(&ballast, FallocateFlags::empty(), end, 1 << 20).is_ok() {
+            end += 1 << 20;
+        }
+        testkit::wait_until("the node refuses records", || produce().is_err());
+    });
+    prometheus.assert_fired_by(DISKS, &["OttlaLogDirFailed", "OttlaPartitionsOffline"], || {
+        node.kill();
+        disk.cut_power(|| ());
+        node.start_again();
+    });
+}
+
+fn limits_are_reached(prometheus: &Prometheus, node: &mut Broker) {
+    prometheus.assert_fired_by(SINGLE, &["OttlaGroupLagOmitted"], || {
+        create_on(node, "t", &[1]);
+        produce_aged(node, "t", HOUR_MS);
+        ["one", "two"].iter().for_each(|group| commit(&[node], group, "t", 0));
+    });
+    prometheus.assert_fired_by(SINGLE, &["OttlaFileDescriptorsLow"], || {
+        let limit = Some(scrape(&metrics_address(node)).value("process_open_fds", &[]).unwrap() as u64 + 100);
+        prlimit(Pid::from_raw(node.pid() as i32), Resource::Nofile, Rlimit { current: limit, maximum: limit }).unwrap();
+        (0..90).map(|_| Connection::open(node)).collect::<Vec<_>>()
+    });
+    let certificates = Certificates::signed_at(now_ms() - 360 * 24 * HOUR_MS, "127.0.0.1");
+    prometheus.assert_fired_by(SINGLE, &["OttlaCertificateExpiresSoon"], || {
+        node.kill();
+        let keystore = format!("ssl.keystore.location={}", certificates.server_file());
+        let metrics = metrics_address(node);
+        *node = Broker::own(&["--metrics", &metrics, "--set", "listeners=SSL://127.0.0.1:0", "--set", &keystore]);
+    });
+}

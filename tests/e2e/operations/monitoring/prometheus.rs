@@ -1,0 +1,148 @@
+//! A real Prometheus that scrapes the nodes of a test and evaluates the packaged alert rules.
+
+use std::collections::BTreeSet;
+use std::fs::{self, File};
+use std::net::TcpStream;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command};
+use std::sync::Mutex;
+
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use crate::harness::unused_address;
+use crate::operations::http::exchange;
+use crate::tools::require;
+
+/// The length of all ranges in the queries of a test. It covers several scrapes.
+pub const RANGE: &str = "5s";
+
+/// A running Prometheus. Dropping the value kills it.
+pub struct Prometheus {
+    process: Child,
+    address: String,
+    home: TempDir,
+    /// The names of the alerts that a fault has fired.
+    fired: Mutex<BTreeSet<String>>,
+}
+
+/// Returns the command for `prometheus` or `promtool`. Ends the test as not run if the program is missing.
+pub fn program(name: &str) -> Command {
+    let installed = || repository().join("target/foreign/prometheus/usr/bin");
+    let path = std::env::var_os("OTTLA_PROMETHEUS").map_or_else(installed, PathBuf::from).join(name);
+    require(&path, &["--version"]);
+    Command::new(path)
+}
+
+/// Returns the path of a file in `packaging/monitoring`.
+pub fn packaged(name: &str) -> PathBuf {
+    repository().join("packaging/monitoring").join(name)
+}
+
+fn repository() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
+}
+
+impl Prometheus {
+    /// Starts a Prometheus that scrapes each job's addresses every second, and waits until it has reached them all.
+    pub fn start(jobs: &[(&str, Vec<String>)]) -> Prometheus {
+        let (home, address) = (tempfile::tempdir().unwrap(), unused_address());
+        let rules = fs::read_to_string(packaged("alerts.yml")).unwrap();
+        fs::write(home.path().join("alerts.yml"), rules.lines().map(shortened).collect::<String>()).unwrap();
+        let job =
+            |(name, targets): &(&str, Vec<String>)| json!({"job_name": name, "static_configs": [{"targets": targets}]});
+        let config = json!({
+            "global": {"scrape_interval": "1s", "evaluation_interval": "500ms"},
+            "rule_files": ["alerts.yml"],
+            "scrape_configs": jobs.iter().map(job).collect::<Vec<_>>(),
+        });
+        fs::write(home.path().join("prometheus.yml"), config.to_string()).unwrap();
+        let process = program("prometheus")
+            .current_dir(home.path())
+            .args(["--config.file=prometheus.yml", "--storage.tsdb.path=data", "--web.listen-address", &address])
+            .stderr(File::create(home.path().join("stderr")).unwrap())
+            .spawn()
+            .unwrap();
+        let prometheus = Prometheus { process, address, home, fired: Mutex::default() };
+        let is_ready = || TcpStream::connect(&prometheus.address).is_ok() && prometheus.get("/-/ready").0 == 200;
+        testkit::wait_until("Prometheus is ready", is_ready);
+        let targets = jobs.iter().map(|(_, targets)| targets.len()).sum::<usize>();
+        // After several scrapes of each node, the rules have been evaluated for the healthy nodes.
+        testkit::wait_until("all nodes are scraped", || prometheus.query("sum_over_time(up[1m]) > 2").len() == targets);
+        prometheus
+    }
+
+    /// Returns the series that `expression` has now, each with its labels as `metric` and its `value`.
+    pub fn query(&self, expression: &str) -> Vec<Value> {
+        let encoded: String = expression.bytes().map(|byte| format!("%{byte:02X}")).collect();
+        self.data(&format!("/api/v1/query?query={encoded}"))["result"].as_array().unwrap().clone()
+    }
+
+    /// Checks that `alerts` are silent for the nodes of `job`, and that all fire after `fault`. Returns its result.
+    #[track_caller]
+    pub fn assert_fired_by<T>(&self, job: &str, alerts: &[&str], fault: impl FnOnce() -> T) -> T {
+        for alert in alerts {
+            assert_eventually!(self.firing(job, alert).is_none(), "{alert} fires without a fault");
+        }
+        let result = fault();
+        for alert in alerts {
+            let annotations = testkit::wait_for(&format!("{alert} fires"), || self.firing(job, alert));
+            for text in ["summary", "description"].map(|name| annotations[name].as_str().unwrap_or_default()) {
+                // Prometheus writes the errors of templates into the text. A missing label leaves a gap.
+                let is_whole = !text.is_empty() && !["<", "  ", " ."].iter().any(|sign| text.contains(sign));
+                assert!(is_whole, "{alert}: {annotations}");
+            }
+            self.fired.lock().unwrap().insert((*alert).to_owned());
+        }
+        result
+    }
+
+    /// Returns the names of the alerts that no call of [`Prometheus::assert_fired_by`] has covered.
+    pub fn alerts_without_fault(&self) -> Vec<String> {
+        let rules = self.data("/api/v1/rules");
+        let rules = rules["groups"].as_array().unwrap().iter().flat_map(|group| group["rules"].as_array().unwrap());
+        let names = rules.map(|rule| rule["name"].as_str().unwrap().to_owned());
+        names.filter(|name| !self.fired.lock().unwrap().contains(name)).collect()
+    }
+
+    /// Returns the annotations of an alert if it fires for a node of `job`.
+    fn firing(&self, job: &str, name: &str) -> Option<Value> {
+        let is_it = |alert: &&Value| {
+            alert["state"] == "firing" && alert["labels"]["alertname"] == name && alert["labels"]["job"] == job
+        };
+        self.data("/api/v1/alerts")["alerts"].as_array().unwrap().iter().find(is_it).map(|it| it["annotations"].clone())
+    }
+
+    fn data(&self, path: &str) -> Value {
+        let (status, body) = self.get(path);
+        assert_eq!(status, 200, "{body}");
+        serde_json::from_str::<Value>(&body).unwrap()["data"].take()
+    }
+
+    /// Sends a request in HTTP 1.0, whose response has no chunks and ends with the connection.
+    fn get(&self, path: &str) -> (u16, String) {
+        let (status, _, body) = exchange(&self.address, format!("GET {path} HTTP/1.0\r\n\r\n").as_bytes());
+        (status, body)
+    }
+}
+
+impl Drop for Prometheus {
+    fn drop(&mut self) {
+        let _ = self.process.kill();
+        let _ = self.process.wait();
+        if std::thread::panicking() {
+            let log = fs::read_to_string(self.home.path().join("stderr")).unwrap_or_default();
+            eprintln!("--- stderr of Prometheus:\n{log}---");
+        }
+    }
+}
+
+/// Returns a line of the rules with a short `for` or a short range. The thresholds stay as they are.
+fn shortened(line: &str) -> String {
+    if let Some((indent, _)) = line.split_once("for: ").filter(|(indent, _)| indent.trim().is_empty()) {
+        return format!("{indent}for: 500ms\n");
+    }
+    let shortened_range =
+        |part: &str| part.split_once(']').map_or(part.to_owned(), |(_, rest)| format!("{RANGE}]{rest}"));
+    line.split('[').map(shortened_range).collect::<Vec<_>>().join("[") + "\n"
+}
