@@ -20,9 +20,9 @@ use anyhow::Result;
 use clap::{Parser, Subcommand};
 
 use programs::{
-    cluster, cold_reads, compaction, durable_writes, encryption, everyday, fetch_sessions, groups, headline,
-    idle_connections, idle_partitions, lag_scrape, lookups, metadata, queue, recovery, scale, security, soak, speed,
-    transactions, unfinished_handshakes,
+    balance_plan, cluster, cold_reads, compaction, durable_writes, encryption, everyday, fetch_sessions, groups,
+    headline, idle_connections, idle_partitions, lag_scrape, lookups, metadata, queue, recovery, scale, security, soak,
+    speed, transactions, unfinished_handshakes,
 };
 use protocol_client::{batch, calls, raw};
 use report::run_conditions::RunConditions;
@@ -62,6 +62,12 @@ enum Program {
     Everyday(everyday::Options),
     /// Measures a share group with 1, 10 and 100 workers, and the memory for its backlog.
     Queue(queue::Options),
+    /// Measures the time in which the balancer plans for a cluster that has grown.
+    BalancePlan {
+        /// The numbers of partitions, each with three replicas.
+        #[arg(long, value_delimiter = ',', default_value = "10000,100000")]
+        partitions: Vec<i32>,
+    },
     /// Measures look-ups by time and by offset in a growing log.
     Lookups {
         /// The sizes in GB to which the log grows, ascending. Look-ups are measured at each size.
@@ -324,6 +330,7 @@ fn measure(program: Program, setup: &Setup, outputs: &ReportOutputs) -> Result<R
     Ok(match program {
         Program::Everyday(options) => everyday::run(setup, &options, outputs)?,
         Program::Queue(options) => queue::run(setup, &options, outputs)?,
+        Program::BalancePlan { partitions } => balance_plan::run(&partitions),
         Program::Lookups { sizes, count } => lookups::run(setup, &sizes, count)?,
         Program::Recovery { partitions, bulk_gb } => recovery::run(setup, &partitions, bulk_gb)?,
         Program::Idle { partitions } => idle_partitions::run(setup, partitions)?,

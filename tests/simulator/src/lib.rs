@@ -11,8 +11,8 @@
 //! and compactions run meanwhile. After each operation the cluster must recover without help, and consumers must get
 //! the committed records from each replica.
 //!
-//! In [`balance`], a cluster grows and shrinks, and its balancer moves the replicas while nodes die. Each move must keep
-//! the balancer's rules, a second plan must be empty, and restarts must move nothing.
+//! In [`balance`], a cluster grows and shrinks, and its balancer moves the replicas while nodes die. Each move must
+//! keep the balancer's rules, a second plan must be empty, and restarts must move nothing.
 //!
 //! At every moment these promises must hold:
 //!

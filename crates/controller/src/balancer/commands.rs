@@ -65,7 +65,8 @@ fn check_drain(image: &Image, node: BrokerId) -> Result<(), Refusal> {
     image.broker(node).ok_or(Refusal::BrokerIdNotRegistered(node))?;
     image.node_below_ottla_level(BALANCE_AND_RESTORE).map_or(Ok(()), |older| {
         Err(Refusal::UnsupportedVersion(format!(
-            "the balancer needs Ottla 0.11 or later on all nodes, but node {older} runs an earlier release or Apache Kafka"
+            "the balancer needs Ottla 0.11 or later on all nodes, but node {older} runs an earlier release or \
+             Apache Kafka"
         )))
     })
 }

@@ -215,7 +215,8 @@ proptest! {
         cluster.topics[0].is_excluded = true;
         for (node, (used, state)) in cluster.nodes.iter_mut().zip(used.into_iter().zip(states)) {
             node.disk = disk(used);
-            node.state = [NodeState::Draining, NodeState::Unavailable].get(state as usize).copied().unwrap_or(node.state);
+            let rare = [NodeState::Draining, NodeState::Unavailable];
+            node.state = rare.get(state as usize).copied().unwrap_or(node.state);
         }
         balance(&mut cluster.clone());
         for round in 0.. {

@@ -1,5 +1,5 @@
-//! One simulation of a cluster that balances itself: it grows from three nodes to five, is restarted, and shrinks again.
-//! Random faults strike meanwhile, or the source, the target or the controller of a move dies.
+//! One simulation of a cluster that balances itself: it grows from three nodes to five, is restarted, and shrinks
+//! again. Random faults strike meanwhile, or the source, the target or the controller of a move dies.
 
 use std::sync::Arc;
 use std::time::Duration;
