@@ -43,6 +43,12 @@ pub fn until(broker: &Broker, args: &[&str], is_reached: impl Fn(&Value) -> bool
     })
 }
 
+/// Returns the exit code of `ottla` with `args`, and everything that it has printed.
+pub fn ended(node: &Broker, args: &[&str]) -> (Option<i32>, String) {
+    let ended = run(&mut ottla(node, args), b"");
+    (ended.status.code(), String::from_utf8([ended.stdout, ended.stderr].concat()).unwrap())
+}
+
 /// Returns the sorted ids of the brokers that `broker` knows.
 fn broker_ids(cluster: &Value) -> Vec<i64> {
     let mut ids: Vec<i64> = cluster["brokers"].as_array().unwrap().iter().map(|b| b["id"].as_i64().unwrap()).collect();

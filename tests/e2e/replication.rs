@@ -3,6 +3,7 @@
 
 mod acks;
 mod admin_load;
+pub mod balancing;
 mod commands;
 mod disks;
 mod documented_guarantees;
@@ -21,6 +22,7 @@ pub mod network;
 mod quorum_recovery;
 mod racks;
 mod reassignment;
+mod safe_stop;
 mod transactions;
 
 use std::path::Path;
@@ -301,8 +303,9 @@ fn signal(node: &Broker, signal: Signal) {
     }
 }
 
+/// Returns the options for [`SETTINGS`]. Replicas stay where a test has put them, however long it runs.
 fn options() -> Vec<&'static str> {
-    SETTINGS.iter().flat_map(|setting| ["--set", setting]).collect()
+    SETTINGS.iter().chain(&["ottla.balance=off"]).flat_map(|setting| ["--set", setting]).collect()
 }
 
 /// Returns the content of all segments in the directory of a partition, in the order of their offsets. Nodes may divide

@@ -3,7 +3,7 @@
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 
-use super::{cluster_of, shown, until};
+use super::{cluster_of, ended, shown, until};
 use crate::cli::{json_lines, ottla};
 use crate::harness::{Broker, ottla_binary, serve};
 use crate::operations::http::{address_in, get, scrape};
@@ -11,12 +11,6 @@ use crate::replication::Nodes;
 use crate::tools::{output_of, run};
 
 const METRICS: [&str; 2] = ["--metrics", "127.0.0.1:0"];
-
-/// Returns the exit code of `ottla` with `args`, and everything that it has printed.
-fn ended(node: &Broker, args: &[&str]) -> (Option<i32>, String) {
-    let ended = run(&mut ottla(node, args), b"");
-    (ended.status.code(), String::from_utf8([ended.stdout, ended.stderr].concat()).unwrap())
-}
 
 /// Waits until `ottla cluster` fails, and returns the overview that it has printed with its error message.
 fn until_failure(node: &Broker) -> (Value, String) {

@@ -9,6 +9,7 @@ use crate::cli::ottla;
 use crate::cluster::{shown, until};
 use crate::harness::{Broker, NEEDS_OPERATOR, unique, unused_address};
 use crate::raw::Connection;
+use crate::replication::balancing::balances_without_a_balancer;
 use crate::replication::{Nodes, SETTINGS};
 use crate::tools::{output_of, run};
 
@@ -73,6 +74,7 @@ fn our_brokers_join_apache_kafkas_controllers_and_share_the_work() {
         status.lines().any(|line| line.split_whitespace().next() == Some("2") && line.contains("Observer")),
         "{status}"
     );
+    balances_without_a_balancer(&nodes);
     leaderships_go_to_and_fro(&mut nodes, (&mut kafka, 1), "mixed-under-kafka");
 }
 

@@ -78,7 +78,7 @@ pub const DEAD_LETTER_KEYS: &[&str] =
     &["errors.deadletterqueue.auto.create.topics.enable", "errors.deadletterqueue.topic.name.prefix"];
 
 /// The keys that Ottla obeys not only at startup, but also at run time. Those of the group coordinator, of dead
-/// letters, of the log cleaner and of connections, and those that set defaults of topics, are not in this list.
+/// letters, of the log cleaner, of connections and of the balancer, and the defaults of topics, are not in this list.
 const OBEYED_AT_RUN_TIME: &[&str] = &[
     cordoned_log_dirs::KEY,
     LEADER_RATE,
@@ -261,7 +261,8 @@ impl BrokerConfigKey {
         ]
         .into_iter()
         .flatten();
-        !sets_topic_default(name) && !is_store(name) && !at_run_time.any(|other| other == name)
+        let is_of_balancer = name.starts_with(metadata::balance::settings::MODE);
+        !sets_topic_default(name) && !is_store(name) && !is_of_balancer && !at_run_time.any(|other| other == name)
     }
 
     /// Returns the value that applies while the configuration key isn't set. Returns `None` if the key has no default,

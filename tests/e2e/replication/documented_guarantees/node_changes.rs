@@ -1,6 +1,7 @@
 //! The rows of "Replace, add and remove nodes".
 
-use super::{Cluster, ListenerSecurity, ids};
+use super::{Cluster, ListenerSecurity, TOPIC, ids};
+use crate::replication::balancing::EAGER;
 use crate::replication::quorum_recovery::voters;
 
 open_and_secure! { replace_a_disk replace_a_dead_node add_a_node remove_a_node }
@@ -27,11 +28,15 @@ fn replace_a_dead_node(access: ListenerSecurity) {
 
 fn add_a_node(access: ListenerSecurity) {
     let mut cluster = Cluster::start(access, &[]);
+    for setting in EAGER {
+        cluster.ottla(&["config", "alter", "--broker-defaults", "--set", setting]);
+    }
     let new = cluster.join();
-    cluster.ottla(&["topic", "create", "later"]);
     let has_new = |partition: &serde_json::Value| ids(&partition["replicas"]).contains(&new);
-    cluster.until("the new node has it", &["topic", "describe", "later"], |topic| has_new(&topic["partitions"][0]));
-    cluster.until_partitions("the old topic stays", |partition| !has_new(partition));
+    cluster.until("the new node has its share", &["topic", "describe", TOPIC], |topic| {
+        topic["partitions"].as_array().unwrap().iter().filter(|partition| has_new(partition)).count() >= 2
+    });
+    cluster.until("the moves have ended", &["cluster"], |shown| shown["balancer"]["state"] == "idle");
     cluster.assert_healed();
 }
 

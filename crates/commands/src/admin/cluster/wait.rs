@@ -4,7 +4,7 @@ use std::fmt::Display;
 use std::io::{self, Write as _};
 use std::time::Duration;
 
-use client::{Admin, BrokerId, RequestError, StopBlocker};
+use client::{Admin, BrokerId, RequestError, StopBlocker, TopicPartition};
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep_until, timeout_at};
 
@@ -131,19 +131,21 @@ fn reason(blocker: &StopBlocker) -> WaitReason {
         StopBlocker::UnknownTopics(names) => {
             ("unknown", format!("this client can't describe {}, or the configs", listed(names, "topic")))
         }
-        StopBlocker::NoLeader(all) => ("no-leader", format!("no broker leads {}", listed(all, "partition"))),
-        StopBlocker::OutOfSync(all) => {
-            ("out-of-sync", format!("replicas are out of sync in {}", listed(all, "partition")))
-        }
+        StopBlocker::NoLeader(all) => ("no-leader", format!("no broker leads {}", partitions(all))),
+        StopBlocker::OutOfSync(all) => ("out-of-sync", format!("replicas are out of sync in {}", partitions(all))),
         StopBlocker::TooFewControllers(count) => {
             ("too-few-controllers", format!("a quorum of {} ends with the stop", plural(*count as u64, "controller")))
         }
         StopBlocker::TooFewReplicas(all) => {
-            ("too-few-replicas", format!("too few replicas remain for acks=all in {}", listed(all, "partition")))
+            ("too-few-replicas", format!("too few replicas remain for acks=all in {}", partitions(all)))
         }
         other => return unknown(format_args!("{other:?}")),
     };
     WaitReason { kind, text }
+}
+
+fn partitions(all: &[TopicPartition]) -> String {
+    listed(&all.iter().map(|one| format!("{}-{}", one.topic, one.partition)).collect::<Vec<_>>(), "partition")
 }
 
 /// Returns a phrase such as `node 3`, or `7 nodes (1, 2, 3, 4, 5, ...)`.
