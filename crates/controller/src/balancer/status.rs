@@ -167,7 +167,7 @@ impl fmt::Display for Hold {
             Hold::NodeDown(node) => write!(f, "node {node} is down"),
             Hold::UnderReplicated(topic, index) => write!(f, "{topic}-{index} has replicas that are not in sync"),
             Hold::RecentChange(delay) => {
-                write!(f, "a node has started or the active controller has changed in the last {delay:?}")
+                write!(f, "the nodes or the active controller have changed in the last {delay:?}")
             }
             Hold::Deletion => f.write_str("the files of moved replicas are being deleted"),
             Hold::OtherReassignments => f.write_str("other reassignments are running"),

@@ -144,7 +144,7 @@ fn a_node_that_joins_gets_its_share_and_then_nothing_is_left_behind() {
     fixture.register(3, false);
     assert_eq!(fixture.state(), "moving 0: the next moves are being planned");
     fixture.run(9);
-    assert!(fixture.state().starts_with("paused 0: a node has started"));
+    assert!(fixture.state().starts_with("paused 0: the nodes or the active controller have changed"));
     fixture.run(15);
     assert_eq!((fixture.counts(), fixture.state()), (vec![(4, 2); 3], "idle 0: ".to_owned()));
     assert_eq!(BalancerMarks::read(&fixture.image), BalancerMarks::default());
