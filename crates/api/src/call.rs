@@ -26,6 +26,8 @@ use wire::{
     Versions,
 };
 
+use crate::clients::activity::response_errors;
+use crate::clients::activity::tracker::ConnectionTracker;
 use crate::clients::client_software::ClientSoftware;
 use crate::clients::produce_rate::ProduceRate;
 use crate::node::Node;
@@ -128,6 +130,8 @@ pub struct Connection {
     pub lane: Lane,
     /// The bytes that the client has produced lately.
     pub produce_rate: ProduceRate,
+    /// The counters of the connection's traffic and errors, which operators can ask for.
+    pub tracker: ConnectionTracker,
 }
 
 impl Connection {
@@ -159,6 +163,7 @@ impl Connection {
     pub fn logged_in(&self, answer: &SaslAnswer) {
         if let Some(user) = &answer.user {
             *self.principal.borrow_mut() = Principal::user(user);
+            self.tracker.set_principal(self.principal.borrow().clone());
             self.is_delegated.set(answer.is_delegated);
         }
     }
@@ -321,6 +326,8 @@ impl Responder {
     pub fn pass_on(&self, api: ApiKey, response: &[u8], outbox: &mut Outbox) {
         let start = outbox.push_frame(response);
         requests::answered(api, self.arrival, response.len() as u64, &[]);
+        outbox.notes().bytes += response.len() as u64;
+        response_errors::note(outbox.notes(), api, &response_errors::of_forwarded(api, self.version, response));
         if let Some((pause, at)) = throttle_time(api, self.version, response) {
             outbox.set_throttle_time_at(Some(start + at));
             requests::throttled(outbox.pause_client(pause));
@@ -362,6 +369,8 @@ impl Responder {
         // The pause depends on the size of the response, so `throttle_time_ms` is filled in after the encoding.
         outbox.set_throttle_time_at(encoded.throttle_time_at);
         requests::answered(R::API_KEY, self.arrival, bytes, &encoded.errors);
+        outbox.notes().bytes += bytes;
+        response_errors::note(outbox.notes(), R::API_KEY, &encoded.errors);
         self.let_pause(R::API_KEY, bytes, outbox);
     }
 }

@@ -1,20 +1,33 @@
 //! The state and the limits that a node keeps for its clients, beside logins and quotas.
 
+pub mod activity;
 pub mod client_software;
 pub mod connection_limits;
 pub mod produce_rate;
 pub mod recompression_budget;
 pub mod telemetry;
 
-use config::Config;
+use std::sync::Arc;
 
+use config::Config;
+use host::Clock;
+use tokio::sync::Semaphore;
+
+use activity::registry::ConnectionRegistry;
 use connection_limits::DynamicConnectionLimits;
 use produce_rate::SmallProducers;
 use recompression_budget::RecompressionBudget;
 use telemetry::ClientTelemetryRegistry;
 
+/// The most DescribeClients requests that measure at a time. Each holds a copy of the counters of all connections.
+const MEASUREMENTS_MAX: usize = 16;
+
 /// The state and the limits that all clients of a node share.
 pub struct Clients {
+    /// The traffic and the errors of each connection.
+    pub connections: Arc<ConnectionRegistry>,
+    /// The permits for DescribeClients requests that measure the traffic of the connections.
+    pub measurements: Arc<Semaphore>,
     /// The state of clients that push their metrics to the broker (KIP-714).
     pub telemetry: ClientTelemetryRegistry,
     /// The limits on connections, which can change at run time.
@@ -27,8 +40,10 @@ pub struct Clients {
 
 impl Clients {
     /// Returns the state of a node that no client has used yet.
-    pub fn new(config: &Config) -> Clients {
+    pub fn new(config: &Config, clock: &Clock) -> Clients {
         Clients {
+            connections: Arc::new(ConnectionRegistry::new(clock.clone())),
+            measurements: Arc::new(Semaphore::new(MEASUREMENTS_MAX)),
             telemetry: ClientTelemetryRegistry::default(),
             connection_limits: DynamicConnectionLimits::default(),
             recompression_budget: RecompressionBudget::new(config.request_budget_bytes),

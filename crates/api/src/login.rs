@@ -1,11 +1,11 @@
 //! Connects the requests of a client with its login: which ones are served, and how the connection ends when the login
 //! fails.
 
-use std::net::IpAddr;
+use std::net::SocketAddr;
 
 use access::Principal;
 use metrics::requests;
-use net::{CloseReason, DeferredResponse, Outbox, PendingResponse};
+use net::{CloseReason, ConnectionEnd, DeferredResponse, Outbox, PendingResponse};
 use partitions::view::View;
 use security::audit::AuditedClient;
 use security::authentication::{LoginContext, LoginFailure, LoginState, RequestAuthenticationCheck, SaslAnswer};
@@ -15,6 +15,7 @@ use wire::messages::sasl_authenticate::SaslAuthenticateRequest;
 use wire::{Api as _, ApiKey, RequestHeader};
 
 use crate::call::{Connection, HandlerResult};
+use crate::clients::activity::tracker::ConnectionTracker;
 use crate::node::Node;
 
 /// Decides whether the request in `frame` is served now.
@@ -100,6 +101,12 @@ pub fn accept(node: &Node, connection: &Connection, view: &View, message: &[u8])
     let accepted = listener.accept(&mut connection.login.borrow_mut(), message, facts);
     // Before the audit log, whose line must name the new principal.
     accepted.iter().for_each(|answer| connection.logged_in(answer));
+    if let (Ok(SaslAnswer { refused: Some(_), .. }) | Err(_), LoginState::Exchanging(exchange)) =
+        (&accepted, &*connection.login.borrow())
+        && let Some(user) = exchange.server.claimed_user()
+    {
+        connection.tracker.set_refused_user(user);
+    }
     if let Some(audit) = &node.security.audit {
         let principal = connection.principal.borrow();
         let who = AuditedClient { principal: principal.as_str(), address: connection.peer.ip() };
@@ -136,13 +143,15 @@ pub fn note_certificate(node: &Node, connection: &Connection) {
     audit.logged_in(who, &node.config.listeners[connection.listener].name, result);
 }
 
-/// Writes to the audit log that a client at `address` could not complete the TLS handshake.
-pub fn note_handshake(node: &Node, address: IpAddr, listener: usize, reason: &str) {
+/// Writes to the audit log and to the closed connections that a client at `peer` could not complete the TLS handshake.
+pub fn note_handshake(node: &Node, peer: SocketAddr, listener: usize, reason: &str) {
+    let (anonymous, reason) = (Principal::anonymous(), format!("the TLS handshake failed: {reason}"));
     if let Some(audit) = &node.security.audit {
-        let (anonymous, reason) = (Principal::anonymous(), format!("the TLS handshake failed: {reason}"));
-        let who = AuditedClient { principal: anonymous.as_str(), address };
+        let who = AuditedClient { principal: anonymous.as_str(), address: peer.ip() };
         audit.logged_in(who, &node.config.listeners[listener].name, Err(&reason));
     }
+    let tracker = ConnectionTracker::open(&node.clients.connections, peer, listener, anonymous);
+    tracker.ended(&ConnectionEnd { reason: &reason, is_refusal: true });
 }
 
 /// Handles a message without a header, as old clients send them (KIP-43).

@@ -12,8 +12,8 @@ use std::time::Duration;
 use access::Principal;
 use metrics::requests;
 use net::{
-    CloseReason, ConnectedClient, ConnectionLimits, DeferredResponse, Frames, Lane, Outbox, PendingResponse,
-    RequestHandlingResult, Service,
+    CloseReason, ConnectedClient, ConnectionEnd, ConnectionLimits, DeferredResponse, Frames, Lane, Outbox,
+    PendingResponse, RequestHandlingResult, ResponseNotes, Service,
 };
 use partitions::view::View;
 use queues::ConnectionSessions;
@@ -27,6 +27,7 @@ use wire::messages::node_state::NodeStateRequest;
 use wire::{Api as _, ApiKey, Reader, RequestHeader};
 
 use crate::call::{Api, ApiHandler, Call, Connection, HandlerResult, LazyClientAuthorization};
+use crate::clients::activity::tracker::ConnectionTracker;
 use crate::clients::produce_rate::ProduceRate;
 use crate::handlers::clients::api_versions;
 use crate::handlers::records::fetch;
@@ -58,11 +59,13 @@ impl Service for RequestService {
             // `connect` can't fail, so the first request closes the connection with this reason.
             (None, Err(error)) => (None, LoginState::Refused(error.to_string())),
         };
+        let principal = user.map_or_else(Principal::anonymous, |user| Principal::user(&user));
         let connection = Connection {
+            tracker: ConnectionTracker::open(&self.0.clients.connections, address, listener, principal.clone()),
             listener,
             peer: address,
             host: java_host(address.ip()),
-            principal: RefCell::new(user.map_or_else(Principal::anonymous, |user| Principal::user(&user))),
+            principal: RefCell::new(principal),
             login: RefCell::new(login),
             is_delegated: Cell::new(false),
             has_early_login: false,
@@ -78,7 +81,15 @@ impl Service for RequestService {
     }
 
     fn handshake_failed(&self, address: SocketAddr, listener: usize, reason: &str) {
-        login::note_handshake(&self.0, address.ip(), listener, reason);
+        login::note_handshake(&self.0, address, listener, reason);
+    }
+
+    fn responses_written(&self, connection: &mut Connection, notes: &ResponseNotes) {
+        connection.tracker.responded(notes);
+    }
+
+    fn disconnect(&self, connection: Connection, end: ConnectionEnd<'_>) {
+        connection.tracker.ended(&end);
     }
 
     fn is_trusted(&self, connection: &Connection) -> bool {
@@ -218,7 +229,8 @@ impl<'f> TurnState<'_, 'f> {
             let DecodedRequest::Other(header, body) = request? else {
                 unreachable!("gathered requests end the iteration above")
             };
-            requests::received(header.api_key, SIZE_FIELD_LEN + frame.len());
+            self.count_request(&header, frame);
+            self.connection.tracker.note_group(ApiKey(header.api_key), &body);
             // Only producers stay on a side loop. The next heartbeat of a member must not wait there for other writes.
             self.next_lane = Lane::COMMON;
             match self.handle(frame, &header, body, outbox)? {
@@ -251,9 +263,10 @@ impl<'f> TurnState<'_, 'f> {
     fn decode(&mut self, frame: &'f [u8]) -> Result<DecodedRequest<'f>, CloseReason> {
         let (header, body) = wire::decode_request_header(frame).map_err(|error| invalid_header(frame, &error))?;
         if let Some(ApiHandler::PerTurn) = self.find(&header).map(|api| api.handler) {
-            requests::received(header.api_key, SIZE_FIELD_LEN + frame.len());
+            self.count_request(&header, frame);
             let has_right_headers = self.connection.software.borrow().has_right_headers;
-            let (view, now, Connection { listener, principal, peer, .. }) = (self.view, self.now, self.connection);
+            let (view, now, Connection { listener, principal, peer, tracker, .. }) =
+                (self.view, self.now, self.connection);
             let authorization = ClientAuthorization::new(
                 view.authorizer(),
                 self.node.security.audit.as_ref(),
@@ -273,6 +286,7 @@ impl<'f> TurnState<'_, 'f> {
                 has_right_headers,
                 authorization,
                 limits,
+                tracker,
             };
             let added = self.produce.add(&context, &header, body);
             return added.map(|()| DecodedRequest::Gathered).map_err(|error| invalid_body(&header, &error));
@@ -313,6 +327,9 @@ impl<'f> TurnState<'_, 'f> {
         if api.is_some_and(Api::is_sent_by_nodes) {
             call.exempt_node();
         }
+        if api.is_some_and(|api| api.is_for_nodes || api.key == ApiKey::WRITE_TXN_MARKERS) {
+            self.connection.tracker.note_node_request();
+        }
         let handled = self.answer(&call, api, frame, body, outbox);
         // After the handler, which may exempt the request: only its body shows that a follower has sent it.
         self.charge(call.limits());
@@ -350,6 +367,13 @@ impl<'f> TurnState<'_, 'f> {
 }
 
 impl TurnState<'_, '_> {
+    /// Counts the request in `frame` for the metrics and for its connection.
+    #[inline]
+    fn count_request(&self, header: &RequestHeader<'_>, frame: &[u8]) {
+        requests::received(header.api_key, SIZE_FIELD_LEN + frame.len());
+        self.connection.tracker.received(header, SIZE_FIELD_LEN + frame.len(), self.now);
+    }
+
     /// Has the client with these `limits` pay for the time of the turn; `None` changes nothing.
     fn charge(&self, limits: Option<Arc<ClientQuotaAllowances>>) {
         if limits.is_some() {

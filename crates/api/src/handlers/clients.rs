@@ -1,7 +1,8 @@
-//! The handlers for clients themselves: the versions that they may use, their telemetry and their quotas.
+//! The handlers for clients themselves: the versions that they may use, their traffic, their telemetry and their quotas.
 
 pub mod alter_client_quotas;
 pub mod api_versions;
 pub mod describe_client_quotas;
+pub mod describe_clients;
 pub mod get_telemetry_subscriptions;
 pub mod push_telemetry;

@@ -35,6 +35,7 @@ pub fn handle(call: &Call<'_>, request: ApiVersionsRequest<'_>, outbox: &mut Out
         ApiVersionsResponse { error_code, ..Default::default() }
     } else {
         *call.connection.software.borrow_mut() = ClientSoftware::new(&name, &version);
+        call.connection.tracker.set_software(&name, &version);
         let (image, controllers) = (call.view.image(), call.node.cluster.peers.controllers_apis());
         let audience = call.node.cluster.peer_admission.audience(call.connection.listener);
         let served = call.apis.iter().filter(|api| api.is_for(audience) && is_listed(api.key, image));

@@ -13,6 +13,7 @@ mod incremental;
 mod leader_hints;
 mod metadata_log;
 mod park;
+mod topic_notes;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -47,6 +48,7 @@ pub fn handle(call: &Call<'_>, request: FetchRequest<'_>, outbox: &mut Outbox) -
         }
         Some(partition) if audience != ListenerAudience::Clients => {
             call.exempt_node();
+            call.connection.tracker.note_node_request();
             return match authorization.check(Operation::ClusterAction, Resource::CLUSTER) {
                 Ok(()) => metadata_log::handle(call, &request, partition, outbox),
                 Err(error_code) => reject(call, error_code, outbox),
@@ -59,6 +61,7 @@ pub fn handle(call: &Call<'_>, request: FetchRequest<'_>, outbox: &mut Outbox) -
     if is_from_follower(call.version(), &request) {
         // It would fall out of sync.
         call.exempt_node();
+        call.connection.tracker.note_node_request();
     }
     let sender = FetchRequester::of(
         call.version(),

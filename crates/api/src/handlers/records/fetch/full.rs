@@ -12,8 +12,8 @@ use storage::ReadMode;
 use wire::Array;
 use wire::messages::fetch::{FetchRequest, FetchResponse, FetchableTopicResponse, PartitionData};
 
-use super::leader_hints;
 use super::park::{FetchAttemptResult, ParkableFetch};
+use super::{leader_hints, topic_notes};
 use crate::call::{Call, Responder};
 use crate::listener_view::ListenerClusterView;
 use crate::node::Node;
@@ -90,6 +90,10 @@ impl FullFetch {
         // In the order of the response: each range fills the next place that the encoder leaves for records.
         let files = result.reads().filter_map(|read| read.records.clone());
         self.responder.respond_with_files(outbox, &response, files);
+        match result.reads().next() {
+            None if self.sender.may_reuse_reads() => topic_notes::add_idle(&response, outbox),
+            _ => topic_notes::add(&response, &self.sender, outbox),
+        }
     }
 
     fn partitions(&self) -> MutexGuard<'_, FullFetchPartitions> {

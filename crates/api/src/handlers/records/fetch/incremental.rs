@@ -12,8 +12,8 @@ use storage::ReadMode;
 use wire::messages::fetch::{FetchRequest, FetchResponse, FetchableTopicResponse, PartitionData};
 use wire::{Array, ErrorCode};
 
-use super::leader_hints;
 use super::park::{FetchAttemptResult, ParkableFetch};
+use super::{leader_hints, topic_notes};
 use crate::call::{Call, Responder};
 use crate::listener_view::ListenerClusterView;
 use crate::node::Node;
@@ -169,5 +169,6 @@ impl ParkableFetch for IncrementalFetch {
         let response = FetchResponse { session_id, responses: topics.collect(), node_endpoints, ..Default::default() };
         let files = changes.iter().filter_map(|partition| partition.read.records.clone());
         self.responder.respond_with_files(outbox, &response, files);
+        topic_notes::add(&response, &self.sender, outbox);
     }
 }

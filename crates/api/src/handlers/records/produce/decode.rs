@@ -21,6 +21,7 @@ use super::requests::{PendingProducePartition, PendingProduceTopic, ProduceCall,
 use super::required_acks::RequiredAcks;
 use super::transactional;
 use crate::call::Responder;
+use crate::clients::activity::tracker::{ConnectionTracker, WrittenBatches};
 use crate::node::Node;
 
 /// The first version of Produce that names topics by id.
@@ -43,6 +44,8 @@ pub struct ProduceValidationContext<'t> {
     pub authorization: ClientAuthorization,
     /// The limits of the client; `None` without limits.
     pub limits: Option<Arc<ClientQuotaAllowances>>,
+    /// The counters of the connection's traffic.
+    pub tracker: &'t ConnectionTracker,
 }
 
 /// Decodes a Produce request and adds its valid batches to `appends`. The result has the reason for each batch that was
@@ -61,12 +64,18 @@ pub fn request<'f>(
         let topic = transaction.clone().and_then(|()| find_topic(context, &data, version));
         let topic = topic.and_then(|topic| check_acks(request.acks).map(|()| topic));
         let topic = topic.and_then(|topic| check_writable(topic, header.client_id, &context.authorization));
+        let mut written = WrittenBatches::default();
         let partitions = data.partition_data.iter().map(|data| {
-            let gathered = gather(context, &fields, &topic, &data, appends);
+            let gathered = gather(context, &fields, &topic, &data, appends, &mut written);
             let batch = gathered.map_or_else(ProducedBatchState::Refused, ProducedBatchState::Gathered);
             PendingProducePartition { index: data.index, batch }
         });
-        PendingProduceTopic { partitions: partitions.collect(), name: Cow::Borrowed(data.name), id: data.topic_id }
+        let partitions = partitions.collect();
+        // Before the append, because the client may be gone when the response is due.
+        if let (Ok(topic), 1..) = (&topic, written.bytes) {
+            context.tracker.wrote(&topic.name, written);
+        }
+        PendingProduceTopic { partitions, name: Cow::Borrowed(data.name), id: data.topic_id }
     });
     let topics = topics.collect();
     let timeout = fields.required_acks.timeout(Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0)));
@@ -74,12 +83,14 @@ pub fn request<'f>(
     Ok(ProduceCall { responder, listener, acks: request.acks, required_acks: fields.required_acks, timeout, topics })
 }
 
+/// Checks the batch of one partition, and adds it to `appends` and to `written`.
 fn gather<'f>(
     context: &ProduceValidationContext<'_>,
     fields: &ProduceRequestFields<'_>,
     topic: &Result<&HostedTopic, KafkaError>,
     data: &PartitionProduceData<'f>,
     appends: &mut BulkAppends<'f>,
+    written: &mut WrittenBatches,
 ) -> Result<BatchPosition, BatchError> {
     let partition = topic.as_ref().map_err(KafkaError::clone)?.partition(PartitionIndex(data.index))?;
     // Before the append, so that NOT_ENOUGH_REPLICAS means that nothing was written.
@@ -90,6 +101,8 @@ fn gather<'f>(
         .map_err(|invalid| BatchError::invalid(&invalid, records, &rules, &mut appends.faults, partition))?;
     fields.check_attributes(batch.header().attributes)?;
     let header = *batch.header();
+    written.records += u64::from(header.record_count.unsigned_abs());
+    written.bytes += records.len() as u64;
     let Some(producer) = fields.transactional_producer(header.attributes) else {
         return appends.add(partition, batch, &rules);
     };

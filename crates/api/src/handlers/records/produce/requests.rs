@@ -145,11 +145,7 @@ impl ProduceCall<'_> {
     /// Returns the first error of a Produce request with `acks=0`, which has no response to report it; `None` for other
     /// requests.
     fn unanswerable_error(&self) -> Option<&KafkaError> {
-        let mut errors = self.batches().filter_map(|state| match state {
-            ProducedBatchState::Refused(refusal) => Some(&refusal.error),
-            _ => None,
-        });
-        errors.next().filter(|_| self.acks == 0)
+        self.first_refusal().map(|(_, error)| error).filter(|_| self.acks == 0)
     }
 
     /// Returns whether the response to this Produce request has to wait until the records are safe.
@@ -171,6 +167,7 @@ impl ProduceCall<'_> {
     /// the present leaders of partitions that `node` doesn't lead (KIP-951).
     pub fn respond(&self, appended: &[PartitionAppendResult], node: &Node, outbox: &mut Outbox) {
         if self.acks == 0 {
+            self.note_refusal(node, outbox);
             return self.responder.leave_unanswered(ApiKey::PRODUCE, outbox);
         }
         // Apache Kafka builds its response from partitions, so a topic without partitions is missing there.
@@ -193,6 +190,31 @@ impl ProduceCall<'_> {
         let responses: SmallVec<[TopicProduceResponse<'_>; 1]> = responses.collect();
         let response = ProduceResponse { responses: Array::Slice(&responses), node_endpoints, ..Default::default() };
         self.responder.respond(outbox, &response);
+        self.note_refusal(node, outbox);
+    }
+
+    /// Notes for the connection which topic the first refused batch was for, and why it was refused.
+    #[inline]
+    fn note_refusal(&self, node: &Node, outbox: &mut Outbox) {
+        let Some((topic, error)) = self.first_refusal() else { return };
+        // Otherwise the response has noted the error.
+        if self.acks == 0 {
+            outbox.notes().add_error(ApiKey::PRODUCE, error.code);
+        }
+        let view = node.view();
+        let name = view.topic_by_id(topic.id).map_or(&*topic.name, |hosted| &hosted.name);
+        outbox.notes().explain_error(name, error.message.as_deref());
+    }
+
+    /// Returns the error of the first refused batch, with its topic.
+    #[inline]
+    fn first_refusal(&self) -> Option<(&PendingProduceTopic<'_>, &KafkaError)> {
+        self.topics.iter().find_map(|topic| {
+            topic.partitions.iter().find_map(|partition| match &partition.batch {
+                ProducedBatchState::Refused(refusal) => Some((topic, &refusal.error)),
+                _ => None,
+            })
+        })
     }
 
     /// Copies the topic names out of the received request, so that the request can outlive the turn.
