@@ -32,6 +32,7 @@ const GUARDED: &[ClusterAclProtectedApi] = guarded! {
     Describe {
         check_access::CheckAccessResponse
         describe_acls::DescribeAclsResponse
+        describe_clients::DescribeClientsResponse
         describe_log_dirs::DescribeLogDirsResponse
         describe_quorum::DescribeQuorumResponse
         describe_user_scram_credentials::DescribeUserScramCredentialsResponse

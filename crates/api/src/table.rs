@@ -163,6 +163,7 @@ pub const TABLE: &[Api] = &[
     api!(decided replicas::balancer::BalancerRequest),
     api!(between nodes replicas::report_sizes::ReportSizesRequest),
     api!(between nodes records::find_first_records::FindFirstRecordsRequest),
+    api!(everywhere clients::describe_clients::DescribeClientsRequest),
 ];
 
 /// Returns the table's entry for the API and version of a request; `None` when the broker doesn't serve them.

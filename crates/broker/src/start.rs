@@ -415,6 +415,7 @@ fn prepare(bound: BoundNode<'_>, observed: &MonitoredNode, options: &ServeOption
     let (log_dirs, logs_open) = (started.log_dirs, started.logs_open);
     let (fetch_sessions, quotas) =
         (FetchSessions::new(config.fetch_sessions_max), Quotas::new(clock.clone(), config.quotas));
+    let clients = Clients::new(&config, &clock);
     let node = Arc::new(Node {
         clock,
         rng,
@@ -424,7 +425,7 @@ fn prepare(bound: BoundNode<'_>, observed: &MonitoredNode, options: &ServeOption
         queues: started.coordinators.queues,
         cluster,
         security: NodeSecurityState { authentication, certificates, audit: audit.log.clone(), quotas },
-        clients: Clients::new(&config),
+        clients,
         metrics,
         log_levels: options.log_levels.clone(),
         config,

@@ -3,6 +3,7 @@
 mod acls;
 mod authorized_operations;
 mod balance;
+mod clients;
 mod configs;
 mod create_partitions;
 mod delete_records;
@@ -36,6 +37,11 @@ pub use acls::{AccessDecision, AccessQuestion};
 pub use balance::{
     BalanceError, BalanceGoal, BalanceObstacle, BalancePlan, BalanceProgress, BalanceRun, BalancerAction, BalancerMove,
     BalancerStatus, DEFAULT_COPY_RATE, MoveReason, NodeShare, PlannedMove,
+};
+pub use clients::{
+    ClientActivity, ClientConnection, ClientFilter, ClientIdentity, ClientLoad, ClientMonitor, ClosedConnection,
+    ConnectionFailure, ConnectionRates, ConnectionTotals, GroupLoad, NodeCoverage, TopicLoad, TopicRates, TopicUse,
+    UnknownClients,
 };
 pub use configs::{Config, ConfigOrigin, ConfigResource};
 pub use delete_records::DeleteBefore;

@@ -68,6 +68,11 @@ pub use admin::{
     BalanceError, BalanceGoal, BalanceObstacle, BalancePlan, BalanceProgress, BalanceRun, BalancerAction, BalancerMove,
     BalancerStatus, DEFAULT_COPY_RATE, MoveReason, NodeShare, PlannedMove, StopBlocker,
 };
+pub use admin::{
+    ClientActivity, ClientConnection, ClientFilter, ClientIdentity, ClientLoad, ClientMonitor, ClosedConnection,
+    ConnectionFailure, ConnectionRates, ConnectionTotals, GroupLoad, NodeCoverage, TopicLoad, TopicRates, TopicUse,
+    UnknownClients,
+};
 pub use client::{Client, ClientError};
 pub use config::ClientConfig;
 pub use consumer::{Consumer, ConsumerConfig, ConsumerRecord, Damage, PollError, Reset, Start};

@@ -1,10 +1,12 @@
 //! The commands that show and change a running cluster through Kafka's admin requests, one module for each.
 
 pub mod acl;
+pub mod clients;
 pub mod cluster;
 pub mod config;
 pub mod group;
 pub mod quota;
+pub mod top;
 pub mod topic;
 pub mod txn;
 pub mod user;

@@ -5,7 +5,7 @@
 //! | module | holds |
 //! |---|---|
 //! | `server/` | `serve`, `doctor`, `health`, `cert` and `log dump`, which work on the machine of a node |
-//! | `admin/` | `topic`, `group`, `txn`, `cluster`, `config`, `acl`, `quota` and `user` |
+//! | `admin/` | `topic`, `group`, `txn`, `cluster`, `clients`, `top`, `config`, `acl`, `quota` and `user` |
 //! | `records/` | `produce` and `consume` |
 //! | `completions_and_man_pages/` | `completions` and `man-pages` |
 //! | `partition_reassignment/` | the placement, reassignment and lag of replicas, for `topic` and `cluster` |
@@ -29,7 +29,7 @@ use std::process::ExitCode;
 
 use clap::{CommandFactory, Parser, Subcommand};
 
-use admin::{acl, cluster, config, group, quota, topic, txn, user};
+use admin::{acl, clients, cluster, config, group, quota, top, topic, txn, user};
 use command_error::CommandError;
 use completions_and_man_pages::{completions, man_pages};
 use connection::options::ConnectionArgs;
@@ -107,6 +107,8 @@ enum Command {
     #[command(subcommand)]
     Txn(txn::TxnCommand),
     Cluster(cluster::ClusterArgs),
+    Clients(clients::ClientsArgs),
+    Top(top::TopArgs),
     #[command(subcommand)]
     Config(config::ConfigCommand),
     #[command(subcommand)]
@@ -152,6 +154,8 @@ fn run(global: &GlobalArgs, command: Command) -> Result<(), CommandError> {
             Command::Group(command) => group::run(command, &global.connect, output).await,
             Command::Txn(command) => txn::run(command, &global.connect, output).await,
             Command::Cluster(args) => cluster::run(args, &global.connect, output).await,
+            Command::Clients(args) => clients::run(args, &global.connect, output).await,
+            Command::Top(args) => top::run(args, &global.connect, output).await,
             Command::Config(command) => config::run(command, &global.connect, output).await,
             Command::Acl(command) => acl::run(command, &global.connect, output).await,
             Command::Quota(command) => quota::run(command, &global.connect, output).await,

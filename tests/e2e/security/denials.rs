@@ -262,6 +262,7 @@ fn of_the_cluster() -> Vec<DeniedRequest> {
         denied!(CLUSTER: create_acls::CreateAclsRequest -> CreateAclsResponse, 3, creations: one(Default::default())),
         denied!(CLUSTER: delete_acls::DeleteAclsRequest -> DeleteAclsResponse, 3, filters: one(Default::default())),
         denied!(CLUSTER: check_access::CheckAccessRequest -> CheckAccessResponse, 0),
+        denied!(CLUSTER: describe_clients::DescribeClientsRequest -> DescribeClientsResponse, 0),
         denied!(CLUSTER: alter_replica_log_dirs::AlterReplicaLogDirsRequest -> AlterReplicaLogDirsResponse, 2,
             dirs: one(m::alter_replica_log_dirs::AlterReplicaLogDir {
                 path: "/",

@@ -10,6 +10,7 @@ use wire::ErrorCode;
 use wire::messages::envelope::{DefaultPrincipalData, EnvelopeRequest, EnvelopeResponse};
 
 use crate::call::{Api, ApiHandler, Call, Connection, HandlerResult, LazyClientAuthorization, Responder};
+use crate::clients::activity::tracker::ConnectionTracker;
 use crate::cluster_authorization;
 
 /// Handles the request in the envelope as if its client had sent it here, and responds with the whole response in an
@@ -45,6 +46,7 @@ pub fn handle(call: &Call<'_>, request: EnvelopeRequest<'_>, outbox: &mut Outbox
         host: call.connection.host.clone(),
         peer,
         share_sessions: Default::default(),
+        tracker: ConnectionTracker::unlisted(peer),
         ..*call.connection
     };
     let forwarded = Call {

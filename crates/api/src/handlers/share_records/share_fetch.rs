@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use access::{Operation, Resource};
 use net::{DeferredResponse, Outbox, Timer};
+use partitions::view::View;
 use queues::{FetchLimits, FetchedPartition, PartitionId, RequestTimers, SessionRequest, ShareFetchError};
 use record::PartitionIndex;
 use share::{AcquireLimits, FINAL_EPOCH, INITIAL_EPOCH, SessionError};
@@ -177,6 +178,16 @@ impl ShareFetchResponder {
         // In the order of the response: each range fills the next place that the encoder leaves for records.
         let records = fetched.iter().filter_map(|partition| partition.result.as_ref().ok()?.as_ref());
         self.responder.respond_with_files(outbox, &response, records.map(|records| records.batches.clone()));
+        note_topics(&view, &fetched, outbox);
+    }
+}
+
+/// Notes for the member's connection the bytes of each partition in a response, by the name of its topic.
+fn note_topics(view: &View, fetched: &[FetchedPartition], outbox: &mut Outbox) {
+    for FetchedPartition { id, result } in fetched {
+        if let (Ok(records), Some(topic)) = (result, view.topic_by_id(id.topic)) {
+            outbox.notes().add_read(&topic.name, records.as_ref().map_or(0, |records| records.batches.len.into()));
+        }
     }
 }
 

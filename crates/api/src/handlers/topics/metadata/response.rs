@@ -99,6 +99,15 @@ impl MetadataQuery {
             ..Default::default()
         };
         self.responder.respond(outbox, &response);
+        let has_error = |topic: &MetadataResponseTopic<'_>| {
+            !topic.error_code.is_none() || topic.partitions.iter().any(|partition| !partition.error_code.is_none())
+        };
+        // A client that may not describe its topic gets no further than this request.
+        if outbox.notes().errors().is_some()
+            && let Some(topic) = response.topics.iter().find(has_error)
+        {
+            outbox.notes().explain_error(topic.name.unwrap_or_default(), None);
+        }
     }
 
     fn topics<'v>(

@@ -1,0 +1,19 @@
+//! Who does what: the connections of all brokers with their traffic and their errors. Only Ottla's nodes describe them.
+
+mod activity;
+mod busiest;
+mod connection;
+mod filter;
+mod membership;
+mod monitor;
+#[cfg(test)]
+mod tests;
+
+pub use activity::{ClientActivity, NodeCoverage, TopicLoad, UnknownClients};
+pub use busiest::{ClientLoad, GroupLoad};
+pub use connection::{
+    ClientConnection, ClientIdentity, ClosedConnection, ConnectionFailure, ConnectionRates, ConnectionTotals,
+    TopicRates, TopicUse,
+};
+pub use filter::ClientFilter;
+pub use monitor::ClientMonitor;

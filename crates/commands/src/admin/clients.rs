@@ -1,0 +1,69 @@
+//! `ottla clients`: lists the connections of all brokers, with their traffic and their last errors.
+
+pub mod coverage;
+pub mod filter_args;
+pub mod formats;
+mod json_lines;
+mod table_rows;
+
+use std::time::Duration;
+
+use client::ClientFilter;
+
+use crate::command_error::CommandError;
+use crate::connection::options::ConnectionArgs;
+use crate::output::OutputFormat;
+use filter_args::{ClientFilterArgs, parse_interval, parse_time_span};
+
+/// The time for which a closed connection is listed if the command has a filter.
+const CLOSED_WITH_FILTER: Duration = Duration::from_secs(5 * 60);
+
+/// List the connections of clients to all brokers, with their rates and their last errors
+#[derive(Debug, clap::Args)]
+#[command(after_help = "\
+Examples:
+  ottla clients
+  # who writes to this topic, or did in the last 5 minutes?
+  ottla clients --topic orders --writers
+  ottla clients --topic orders --readers
+  ottla clients --group billing
+  # denied requests, refused batches and refused logins
+  ottla clients --errors --closed 1h
+  # the software of all clients
+  ottla clients --json | jq -r '.software_name + \" \" + .software_version' | sort -u
+
+The command needs Describe on the cluster. If the clients of a broker are unknown, it lists the others and fails.")]
+pub struct ClientsArgs {
+    #[command(flatten)]
+    filter: ClientFilterArgs,
+    /// Only connections that have had an error, refused logins included
+    #[arg(long)]
+    errors: bool,
+    /// Also list the connections that were closed within this time, such as 1h [default: 5m with a filter, else 0s]
+    #[arg(long, value_name = "DURATION", value_parser = parse_time_span)]
+    closed: Option<Duration>,
+    /// Time for which the rates are measured, from 100ms to 20s
+    #[arg(long, value_name = "DURATION", default_value = "1s", value_parser = parse_interval)]
+    interval: Duration,
+}
+
+/// Runs `ottla clients`.
+pub async fn run(args: ClientsArgs, connect: &ConnectionArgs, output: OutputFormat) -> Result<(), CommandError> {
+    let mut filter = ClientFilter { only_with_errors: args.errors, ..args.filter.into_filter() };
+    let unfiltered = ClientFilter { node: filter.node, include_nodes: filter.include_nodes, ..ClientFilter::default() };
+    let closed_by_default = if filter == unfiltered { Duration::ZERO } else { CLOSED_WITH_FILTER };
+    filter.closed_within = args.closed.unwrap_or(closed_by_default);
+    let activity = connect.client().await?.admin().client_monitor().measure(&filter, args.interval).await?;
+    if output.json {
+        let lines = activity.connections.iter().map(json_lines::connection);
+        let mut lines = lines.chain(activity.nodes.iter().filter_map(coverage::json_line));
+        lines.try_for_each(|line| output.line("", &line))?;
+    } else if !coverage::knows_nothing(&activity) {
+        match activity.connections.is_empty() {
+            true => output.line("no connection matches", &().into())?,
+            false => output.table(&table_rows::connections(&activity.connections))?,
+        }
+        activity.nodes.iter().filter_map(coverage::missing).try_for_each(|note| output.line(&note, &().into()))?;
+    }
+    coverage::check(&activity)
+}

@@ -1,0 +1,50 @@
+//! Reports what a measurement of clients doesn't know: brokers without a description, and what their responses lack.
+
+use client::{ClientActivity, NodeCoverage, UnknownClients};
+use serde_json::{Value, json};
+
+use crate::command_error::{CommandError, CommandFailureKind};
+use crate::output::formatting::plural;
+
+/// Returns whether no broker has described its clients.
+pub fn knows_nothing(activity: &ClientActivity) -> bool {
+    activity.nodes.iter().all(|coverage| coverage.unknown.is_some())
+}
+
+/// Fails with one message for each broker whose clients are unknown.
+pub fn check(activity: &ClientActivity) -> Result<(), CommandError> {
+    CommandError::of_all(activity.nodes.iter().filter_map(|coverage| {
+        let kind = match coverage.unknown.as_ref()? {
+            UnknownClients::Request(error) => CommandError::from(error).kind(),
+            UnknownClients::EarlierRelease | UnknownClients::OtherSoftware => CommandFailureKind::Failed,
+        };
+        Some(CommandError::of(kind, unknown(coverage)?))
+    }))
+}
+
+/// Returns the sentence that says why the clients of a broker are unknown; `None` if they are known.
+pub fn unknown(coverage: &NodeCoverage) -> Option<String> {
+    Some(format!("the clients of node {} are unknown: {}", coverage.node, coverage.unknown.as_ref()?))
+}
+
+/// Returns the sentence that says what the description of a broker lacks; `None` if it is whole.
+pub fn missing(coverage: &NodeCoverage) -> Option<String> {
+    let parts = [(coverage.missing_connections, "connection"), (coverage.missing_topics, "topic")];
+    let parts: Vec<String> = parts.iter().filter(|(count, _)| *count > 0).map(|(n, noun)| plural(*n, noun)).collect();
+    (!parts.is_empty()).then(|| format!("node {} has left out {}", coverage.node, parts.join(" and ")))
+}
+
+/// Returns the JSON object for a broker whose clients are unknown or not all described; `None` for other brokers.
+pub fn json_line(coverage: &NodeCoverage) -> Option<Value> {
+    let NodeCoverage { node, missing_connections, missing_topics, .. } = coverage;
+    match &coverage.unknown {
+        Some(reason) => Some(json!({"node": node.0, "state": "unknown", "reason": reason.to_string()})),
+        None if missing_connections + missing_topics == 0 => None,
+        None => Some(json!({
+            "node": node.0,
+            "state": "incomplete",
+            "missing_connections": missing_connections,
+            "missing_topics": missing_topics,
+        })),
+    }
+}
