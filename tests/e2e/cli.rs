@@ -6,8 +6,10 @@ mod describe;
 mod groups;
 mod partial_failures;
 mod produce;
+mod profiles;
 mod queues;
 mod queues_page;
+mod records;
 
 use std::process::{Command, Output};
 

@@ -10,6 +10,7 @@ mod config;
 pub(crate) mod decode;
 mod fetch;
 mod fetch_session;
+mod filter;
 mod offset_lookup;
 mod partition_reader;
 mod record;
@@ -31,6 +32,7 @@ use fetch_session::FetchSession;
 use partition_reader::PartitionReader;
 
 pub use config::{ConsumerConfig, Reset, Start};
+pub use filter::RecordFilter;
 pub use record::{ConsumerRecord, Damage, PollError};
 
 /// A consumer of the partitions that the caller assigns to it. The records of each partition come in order.

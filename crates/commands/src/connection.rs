@@ -1,6 +1,9 @@
-//! The connection of a command to the cluster: addresses, TLS and the login.
+//! The connection of a command to the cluster: addresses, TLS, the login, and the profiles that keep them.
 
 pub mod client_properties;
 pub mod login;
 pub mod options;
 pub mod password;
+pub mod profile;
+pub mod profile_store;
+mod sourced_value;

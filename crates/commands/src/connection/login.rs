@@ -3,11 +3,13 @@
 use std::path::PathBuf;
 
 use broker::InterNodeCredentials;
-use client::{Mechanism, Sasl, ScramHash};
+use client::{Mechanism, Password, Sasl, ScramHash};
 
 use crate::command_error::CommandError;
 use crate::connection::client_properties::ClientProperties;
 use crate::connection::password;
+use crate::connection::profile::ProfileLogin;
+use crate::connection::sourced_value::{SourcedValue, SourcedValueParser};
 use crate::input::error::InvalidInput;
 
 /// The variable with the password of `--as`.
@@ -19,7 +21,8 @@ const PASSWORD: &str = "OTTLA_PASSWORD";
 pub struct LoginArgs {
     /// Log in as this user; its password is in --password-file or in the variable OTTLA_PASSWORD
     #[arg(long = "as", id = "as", global = true, value_name = "USER", env = "OTTLA_USER")]
-    user: Option<String>,
+    #[arg(value_parser = SourcedValueParser)]
+    user: Option<SourcedValue>,
     /// File whose first line is the password of --as; `-` is standard input
     #[arg(long, global = true, value_name = "FILE")]
     password_file: Option<PathBuf>,
@@ -29,6 +32,9 @@ pub struct LoginArgs {
     /// Log in with the token in this file (OAUTHBEARER)
     #[arg(long, global = true, value_name = "FILE")]
     token_file: Option<PathBuf>,
+    /// The password that a profile has for `user`.
+    #[arg(skip)]
+    stored_password: Option<Password>,
 }
 
 impl LoginArgs {
@@ -77,17 +83,48 @@ impl LoginArgs {
         self.password_file.as_ref().is_some_and(|file| file.as_os_str() == "-")
     }
 
+    /// Returns these options, completed by the login `stored` of the profile `name`. A stored password counts only for
+    /// its own user.
+    pub fn with_profile(&self, name: &SourcedValue, stored: &ProfileLogin) -> LoginArgs {
+        let own_user = self.user.clone().filter(|user| user.overrides(name));
+        let has_own_login = own_user.is_some() || self.token_file.is_some();
+        let stored_user = stored.user.as_deref().filter(|_| !has_own_login).map(SourcedValue::explicit);
+        let user = own_user.or(stored_user);
+        let is_stored_user = user.as_ref().map(|user| &user.text) == stored.user.as_ref();
+        LoginArgs {
+            password_file: self.password_file.clone(),
+            mechanism: self.mechanism.or(stored.mechanism),
+            token_file: self.token_file.clone().or_else(|| stored.token_file.clone().filter(|_| !has_own_login)),
+            stored_password: stored.password.clone().filter(|_| is_stored_user && user.is_some()),
+            user,
+        }
+    }
+
+    /// Returns the login by SASL for a profile, with the password itself if the options have one.
+    pub fn to_profile(&self) -> Result<ProfileLogin, CommandError> {
+        Ok(ProfileLogin {
+            user: self.user.as_ref().map(|user| user.text.clone()),
+            password: self.password()?,
+            mechanism: self.mechanism,
+            token_file: self.token_file.as_deref().map(|file| host::absolute(file).into()),
+            ..ProfileLogin::default()
+        })
+    }
+
+    /// Returns the password of the user; `None` if there is no user, or no source has a password.
+    fn password(&self) -> Result<Option<Password>, CommandError> {
+        match (&self.user, &self.password_file) {
+            (None, Some(_)) => Err(CommandError::usage("--password-file needs --as")),
+            (None, None) => Ok(None),
+            (Some(_), Some(file)) => password::read(file).map(Some),
+            (Some(_), None) if self.stored_password.is_some() => Ok(self.stored_password.clone()),
+            (Some(_), None) => password::from_variable(PASSWORD),
+        }
+    }
+
     fn with_password(&self) -> Result<Option<InterNodeCredentials>, CommandError> {
-        let Some(user) = self.user.clone() else {
-            return match self.password_file {
-                Some(_) => Err(CommandError::usage("--password-file needs --as")),
-                None => Ok(None),
-            };
-        };
-        let password = match &self.password_file {
-            Some(file) => Some(password::read(file)?),
-            None => password::from_variable(PASSWORD)?,
-        };
+        let password = self.password()?;
+        let Some(user) = self.user.as_ref().map(|user| user.text.clone()) else { return Ok(None) };
         let missing = || {
             CommandError::usage(format!("--as needs a password: name its file with --password-file, or set {PASSWORD}"))
         };

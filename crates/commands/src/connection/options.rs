@@ -2,11 +2,14 @@
 
 use std::path::{Path, PathBuf};
 
-use client::{Client, ClientConfig, Tls};
+use client::{Address, Client, ClientConfig, Password, Tls};
 
 use crate::command_error::CommandError;
 use crate::connection::client_properties::ClientProperties;
 use crate::connection::login::LoginArgs;
+use crate::connection::profile::{Profile, ProfileLogin};
+use crate::connection::profile_store::ProfileStore;
+use crate::connection::sourced_value::{SourcedValue, SourcedValueParser};
 
 const DEFAULT_BOOTSTRAP: &str = "127.0.0.1:9092";
 
@@ -16,7 +19,11 @@ const DEFAULT_BOOTSTRAP: &str = "127.0.0.1:9092";
 pub struct ConnectionArgs {
     /// Brokers for the first connection: HOST:PORT[,HOST:PORT]; they name all others [default: 127.0.0.1:9092]
     #[arg(short, long, global = true, value_name = "HOST:PORT", env = "OTTLA_BOOTSTRAP")]
-    bootstrap: Option<String>,
+    #[arg(value_parser = SourcedValueParser)]
+    bootstrap: Option<SourcedValue>,
+    /// Take the address and the login from this profile of `ottla profile add`; other options take precedence
+    #[arg(long, global = true, value_name = "NAME", env = "OTTLA_PROFILE", value_parser = SourcedValueParser)]
+    profile: Option<SourcedValue>,
     /// Connect with TLS; implied by --ca and --cert
     #[arg(long, global = true)]
     tls: bool,
@@ -47,18 +54,81 @@ impl ConnectionArgs {
 
     /// Returns a client that has sent no request yet.
     pub fn unconnected(&self) -> Result<Client, CommandError> {
+        match self.profile.as_ref().filter(|name| !name.text.is_empty()) {
+            // The file describes a whole connection, and may name another address than the profile.
+            Some(name) if self.command_config.is_some() && !name.is_variable => {
+                Err(CommandError::usage("--profile and --command-config each describe a connection: choose one"))
+            }
+            Some(name) if self.command_config.is_none() => {
+                self.with_profile(name, ProfileStore::of_user()?.read(&name.text)?).client_of_options()
+            }
+            _ => self.client_of_options(),
+        }
+    }
+
+    /// Returns these options, completed by `profile`, which has the name `name`. Other addresses than those of the
+    /// profile get no part of its login.
+    fn with_profile(&self, name: &SourcedValue, mut profile: Profile) -> ConnectionArgs {
+        let own_bootstrap = self.bootstrap.clone().filter(|bootstrap| bootstrap.overrides(name));
+        if let Some(other) = own_bootstrap.as_ref().filter(|bootstrap| !profile.has_addresses(&bootstrap.text))
+            && std::mem::take(&mut profile.login).description().is_some()
+        {
+            tracing::warn!("{} is not an address of the profile `{}`, so its login is not used", other.text, name.text);
+        }
+        let stored = profile.login;
+        let stored_cert_password = stored.cert_password.as_ref().filter(|_| self.cert.is_none());
+        ConnectionArgs {
+            bootstrap: own_bootstrap.or_else(|| Some(SourcedValue::explicit(&profile.bootstrap))),
+            profile: None,
+            tls: self.tls || profile.tls,
+            ca: self.ca.clone().or(profile.ca),
+            login: self.login.with_profile(name, &stored),
+            cert_password: self.cert_password.clone().or_else(|| Some(stored_cert_password?.reveal().to_owned())),
+            cert: self.cert.clone().or(stored.cert),
+            command_config: stored.command_config,
+        }
+    }
+
+    /// Returns the profile that has these options and the passwords that they name. Ignores `--profile`.
+    pub fn to_profile(&self) -> Result<Profile, CommandError> {
+        let properties = self.properties()?;
+        let missing = || CommandError::usage("a profile needs the address of its cluster: add --bootstrap HOST:PORT");
+        let bootstrap = self.named_bootstrap(&properties).ok_or_else(missing)?;
+        Address::parse_list(bootstrap).map_err(CommandError::usage)?;
+        let absolute = |file: &Option<PathBuf>| file.as_deref().map(|file| PathBuf::from(host::absolute(file)));
+        Ok(Profile {
+            bootstrap: bootstrap.to_owned(),
+            tls: self.is_encrypted(&properties)?,
+            ca: absolute(&self.ca),
+            login: ProfileLogin {
+                cert: absolute(&self.cert),
+                cert_password: self.cert_password.as_ref().filter(|_| self.cert.is_some()).map(Password::new),
+                command_config: absolute(&self.command_config),
+                ..self.login.to_profile()?
+            },
+        })
+    }
+
+    fn client_of_options(&self) -> Result<Client, CommandError> {
         let config = ClientConfig { client_id: "ottla-cli".to_owned(), ..ClientConfig::default() };
-        let properties = match &self.command_config {
-            Some(file) => ClientProperties::read(file)?,
-            None => ClientProperties::default(),
-        };
-        let from_file = properties.get("bootstrap.servers");
-        let bootstrap = self.bootstrap.as_deref().or(from_file).unwrap_or(DEFAULT_BOOTSTRAP);
-        let protocol = properties.protocol()?;
-        let login = self.login.sasl(&properties, protocol.has_sasl)?;
-        let is_encrypted = self.tls || self.ca.is_some() || self.cert.is_some() || protocol.is_encrypted;
-        let tls = if is_encrypted { Some(self.encryption(&properties)?) } else { None };
+        let properties = self.properties()?;
+        let bootstrap = self.named_bootstrap(&properties).unwrap_or(DEFAULT_BOOTSTRAP);
+        let login = self.login.sasl(&properties, properties.protocol()?.has_sasl)?;
+        let tls = if self.is_encrypted(&properties)? { Some(self.encryption(&properties)?) } else { None };
         Client::unconnected(bootstrap, config, login, tls).map_err(CommandError::usage)
+    }
+
+    fn properties(&self) -> Result<ClientProperties, CommandError> {
+        self.command_config.as_deref().map_or_else(|| Ok(ClientProperties::default()), ClientProperties::read)
+    }
+
+    /// Returns the addresses of `--bootstrap`, or else those in the file of `--command-config`.
+    fn named_bootstrap<'a>(&'a self, properties: &'a ClientProperties) -> Option<&'a str> {
+        self.bootstrap.as_ref().map(|bootstrap| bootstrap.text.as_str()).or(properties.get("bootstrap.servers"))
+    }
+
+    fn is_encrypted(&self, properties: &ClientProperties) -> Result<bool, CommandError> {
+        Ok(properties.protocol()?.is_encrypted || self.tls || self.ca.is_some() || self.cert.is_some())
     }
 
     /// Reads the TLS settings of the options and of the file of `--command-config`.
@@ -70,10 +140,10 @@ impl ConnectionArgs {
         })
     }
 
-    /// Returns the addresses of the brokers for the first connection, from the option or its default. Ignores the file
-    /// of `--command-config`.
+    /// Returns the addresses of the brokers for the first connection, from the option or its default. Ignores the
+    /// profile and the file of `--command-config`.
     pub fn bootstrap(&self) -> &str {
-        self.bootstrap.as_deref().unwrap_or(DEFAULT_BOOTSTRAP)
+        self.bootstrap.as_ref().map_or(DEFAULT_BOOTSTRAP, |bootstrap| &bootstrap.text)
     }
 
     /// Returns the file with the authority that signed the brokers' certificates (`--ca`); `None` without the option.
@@ -102,29 +172,4 @@ impl ConnectionArgs {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn options_replace_the_stores_of_the_file() {
-        let text = b"ssl.truststore.location=old.jks\nssl.truststore.password=x\nssl.keystore.location=old.p12\n\
-                     ssl.keystore.password=y\nssl.enabled.protocols=TLSv1.3";
-        let properties = ClientProperties::parse("f", text).unwrap();
-        let setting = |connect: &ConnectionArgs, key| connect.tls_setting(key, &properties);
-        let file_only = ConnectionArgs::default();
-        assert_eq!(setting(&file_only, "ssl.truststore.location").as_deref(), Some("old.jks"));
-        assert_eq!(setting(&file_only, "ssl.keystore.password").as_deref(), Some("y"));
-        let ca = ConnectionArgs { ca: Some("ca.pem".into()), ..ConnectionArgs::default() };
-        assert_eq!(setting(&ca, "ssl.truststore.location").as_deref(), Some("ca.pem"));
-        assert_eq!(setting(&ca, "ssl.truststore.password"), None);
-        assert_eq!(setting(&ca, "ssl.keystore.password").as_deref(), Some("y"));
-        let cert = ConnectionArgs {
-            cert: Some("new.p12".into()),
-            cert_password: Some("z".into()),
-            ..ConnectionArgs::default()
-        };
-        assert_eq!(setting(&cert, "ssl.keystore.location").as_deref(), Some("new.p12"));
-        assert_eq!(setting(&cert, "ssl.keystore.password").as_deref(), Some("z"));
-        assert_eq!(setting(&cert, "ssl.enabled.protocols").as_deref(), Some("TLSv1.3"));
-    }
-}
+mod tests;

@@ -30,6 +30,19 @@ pub fn escaped(bytes: &[u8], keep: KeptControlChars) -> Cow<'_, str> {
     Cow::Owned(text)
 }
 
+/// Returns valid `json` with escapes such as `\u009b` for the control characters that JSON allows in strings. The
+/// result stands for the same value.
+pub fn escaped_json(json: &str) -> String {
+    let mut text = String::with_capacity(json.len());
+    for one in json.chars() {
+        match one > ' ' && is_control(one) {
+            true => write!(text, "\\u{:04x}", u32::from(one)).expect("a string takes all text"),
+            false => text.push(one),
+        }
+    }
+    text
+}
+
 /// Returns whether a terminal obeys the character instead of showing it. That includes those that reverse the direction
 /// of the text.
 fn is_control(one: char) -> bool {

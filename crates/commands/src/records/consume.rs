@@ -4,6 +4,7 @@ mod args;
 mod format;
 mod group;
 mod queue;
+mod search;
 mod stdout_writer;
 
 use std::io::{self, BufWriter, Write};
@@ -21,12 +22,12 @@ use args::StartPosition;
 
 /// Prints records of the topics until the end of the partitions, the largest number of records, or Ctrl-C.
 pub async fn run(args: ConsumeArgs, connect: &ConnectionArgs, output: OutputFormat) -> Result<(), CommandError> {
-    let formatter = args.formatter(output);
+    let (formatter, mut search) = (args.formatter(output)?, args.search()?);
     let mut partitions: Vec<PartitionIndex> = args.partition.iter().copied().map(PartitionIndex).collect();
     partitions.sort_unstable();
     partitions.dedup();
     if let Some(name) = &args.group {
-        return group::run(&args, name, &formatter, connect).await;
+        return group::run(&args, name, &formatter, search, connect).await;
     }
     if let Some(name) = &args.queue {
         return queue::run(&args, name, &formatter, connect).await;
@@ -47,19 +48,26 @@ pub async fn run(args: ConsumeArgs, connect: &ConnectionArgs, output: OutputForm
         }
     }
     let mut out = BufWriter::with_capacity(256 << 10, io::stdout().lock());
-    for _ in 0..args.max.unwrap_or(u64::MAX) {
+    while search.matched() < args.max.unwrap_or(u64::MAX) {
         let record = match consumer.next_now() {
             Some(record) => Some(record),
             None => {
                 // No record is waiting, so this is the time to show the earlier ones.
                 out.flush()?;
+                if !args.follow {
+                    search.show_progress();
+                }
                 consumer.next().await?
             }
         };
         let Some(record) = record else { break };
-        formatter.write(&mut out, &record)?;
+        if search.takes(&record) {
+            formatter.write(&mut out, &record)?;
+        }
     }
-    Ok(out.flush()?)
+    out.flush()?;
+    search.report("");
+    Ok(())
 }
 
 /// Returns for each partition the offset at which `--from -N` starts: `count` before the end, or the first offset if

@@ -1,8 +1,9 @@
-//! `ottla produce`: produces a record for each line of stdin or a file.
+//! `ottla produce`: produces a record for each line or JSON object of stdin or a file.
 
 mod args;
 mod delivery_counts;
 mod input_lines;
+mod json_records;
 mod progress;
 
 use std::io::{self, Write};
@@ -18,9 +19,12 @@ use crate::connection::options::ConnectionArgs;
 use crate::input::signals::{SignalListener, StopSignal};
 use crate::output::OutputFormat;
 use crate::output::formatting::{plural, size};
+use crate::records::json::splitter::{JsonSplitter, JsonText};
+use args::InputForm;
 pub use args::ProduceArgs;
 use delivery_counts::{DeliveryCounts, ProducedInputLine};
 use input_lines::ProduceInputLines;
+use json_records::JsonRecordReader;
 use progress::ProduceProgress;
 
 /// The largest number of sent lines without an acknowledgement. The next line is sent when the oldest has one.
@@ -30,7 +34,7 @@ const GRACE: Duration = Duration::from_secs(5);
 
 /// Produces a record for each line until the input ends, a signal arrives, or a line can't be delivered.
 pub async fn run(args: ProduceArgs, connect: &ConnectionArgs, output: OutputFormat) -> Result<(), CommandError> {
-    let input = ProduceInputLines::open(args.file.as_deref(), args.raw_lines)?;
+    let input = ProduceInputLines::open(args.file.as_deref(), args.layout()?)?;
     let client = connect.client().await?;
     let timeout = Duration::from_secs(args.delivery_timeout);
     let producer = client.producer(ProducerConfig {
@@ -45,6 +49,7 @@ pub async fn run(args: ProduceArgs, connect: &ConnectionArgs, output: OutputForm
         ..ProducerConfig::default()
     });
     check_partition(&args, &client.admin()).await?;
+    let json = JsonRecordReader::new(&args, &client.admin()).await?;
     // Before this line, a signal ends the process, and no line was sent.
     let mut signals = SignalListener::listen()?;
     let progress = ProduceProgress::start(input.len(), output.json);
@@ -60,7 +65,7 @@ pub async fn run(args: ProduceArgs, connect: &ConnectionArgs, output: OutputForm
         biased;
         signal = signals.caught() => (Some(signal), Ok(())),
         () = stop.notified() => (None, Ok(())),
-        read = sending.all(input) => (None, read),
+        read = sending.all(input, &json) => (None, read),
     };
     let signal = finish(&producer, &mut signals, signal).await;
     // Ends when all sent lines have a result: the channel was closed with `sending`.
@@ -145,53 +150,96 @@ struct LineProducerTask<'a> {
 impl LineProducerTask<'_> {
     /// Sends all lines of the input. Can be cancelled at any time, because the counting task has every line that was
     /// sent.
-    async fn all(mut self, mut input: ProduceInputLines) -> Result<(), CommandError> {
+    async fn all(mut self, mut input: ProduceInputLines, json: &JsonRecordReader<'_>) -> Result<(), CommandError> {
         let headers: Vec<Header<'_>> = self
             .args
             .header
             .iter()
             .map(|(key, value)| Header { key: key.as_bytes(), value: Some(value.as_bytes()) })
             .collect();
+        let mut splitter = JsonSplitter::default();
         while let Some(chunk) = input.next().await? {
-            for line in input.lines_of(&chunk) {
-                if !self.send(line, &headers).await? && !self.args.keep_going {
-                    return Ok(());
+            let goes_on = match self.args.input {
+                InputForm::Text => self.send_lines(input.lines_of(&chunk), &headers).await?,
+                InputForm::Json => {
+                    let texts = splitter.push(&chunk).map_err(CommandError::failed)?;
+                    self.send_objects(&texts, json, &headers).await?
                 }
+            };
+            if !goes_on {
+                return Ok(());
             }
             self.read += chunk.len() as u64;
             self.progress.show(self.read, self.lines);
             // Lets the other tasks notice signals and failures, even if input is always available.
             tokio::task::yield_now().await;
         }
-        Ok(())
+        self.send_objects(&splitter.finish(), json, &headers).await.map(drop)
     }
 
-    /// Gives a line to the producer. Returns `false` if it is known already that the line can't be delivered.
-    async fn send(&mut self, line: &[u8], headers: &[Header<'_>]) -> Result<bool, CommandError> {
-        // Such a line can't be a record, and editors leave one at the end of a file.
-        if line.is_empty() && self.args.has_keys() {
+    /// Sends a record for each line. Returns `false` if the command stops, because a line can't be delivered.
+    async fn send_lines(
+        &mut self,
+        lines: impl Iterator<Item = &[u8]>,
+        headers: &[Header<'_>],
+    ) -> Result<bool, CommandError> {
+        let (partition, topic) = (self.args.partition.map(PartitionIndex), &self.args.topic);
+        for line in lines {
             self.lines += 1;
-            return Ok(true);
+            // Such a line can't be a record, and editors leave one at the end of a file.
+            if line.is_empty() && self.args.has_keys() {
+                continue;
+            }
+            let record = |(key, value)| ProducerRecord { partition, key, value, headers, ..ProducerRecord::to(topic) };
+            if !self.send(self.args.split(line).map(record).ok_or_else(|| self.no_separator()), line.len()).await? {
+                return Ok(false);
+            }
         }
+        Ok(true)
+    }
+
+    /// Sends the record of each JSON object, with the headers `added` after its own. Returns `false` if the command
+    /// stops, because a record can't be delivered.
+    async fn send_objects(
+        &mut self,
+        texts: &[JsonText],
+        json: &JsonRecordReader<'_>,
+        added: &[Header<'_>],
+    ) -> Result<bool, CommandError> {
+        for text in texts {
+            self.lines = text.line;
+            let goes_on = match json.read(text) {
+                Ok(read) => {
+                    let headers: Vec<Header<'_>> = read.headers().chain(added.iter().copied()).collect();
+                    let record = ProducerRecord { partition: read.partition, ..read.to(&self.args.topic, &headers) };
+                    self.send(Ok(record), read.content_len()).await?
+                }
+                Err(error) => self.send(Err(error), 0).await?,
+            };
+            if !goes_on {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    /// Gives the record of the latest line, with `len` bytes, to the producer, or reports why the line has none.
+    /// Returns `false` if the command stops, because it is known already that the line can't be delivered.
+    async fn send(&self, record: Result<ProducerRecord<'_>, CommandError>, len: usize) -> Result<bool, CommandError> {
         // The counting task receives lines as long as this task sends them.
         let slot = self.sent.reserve().await.map_err(CommandError::failed)?;
         // The slot is reserved before the send, so that no cancellation comes between a taken record and its count.
-        let delivery = match self.args.split(line) {
-            Some((key, value)) => {
-                let partition = self.args.partition.map(PartitionIndex);
-                let record = ProducerRecord { partition, key, value, headers, ..ProducerRecord::to(&self.args.topic) };
-                match self.producer.send(record).await {
-                    // The topic isn't available, so no other line can be sent either.
-                    Err(error @ SendError::Request(_)) => return Err(error.into()),
-                    sent => sent.map_err(CommandError::from),
-                }
-            }
-            None => Err(self.no_separator()),
+        let delivery = match record {
+            Ok(record) => match self.producer.send(record).await {
+                // The topic isn't available, so no other line can be sent either.
+                Err(error @ SendError::Request(_)) => return Err(error.into()),
+                sent => sent.map_err(CommandError::from),
+            },
+            Err(error) => Err(error),
         };
-        self.lines += 1;
-        let is_sent = delivery.is_ok();
-        slot.send(ProducedInputLine { number: self.lines, len: line.len(), delivery });
-        Ok(is_sent)
+        let goes_on = delivery.is_ok() || self.args.keep_going;
+        slot.send(ProducedInputLine { number: self.lines, len, delivery });
+        Ok(goes_on)
     }
 
     fn no_separator(&self) -> CommandError {

@@ -4,7 +4,9 @@ use std::io::{self, IsTerminal};
 
 use client::{Acknowledgement, Offset, Start, Timestamp};
 
-use super::format::{RecordFormat, RecordFormatter};
+use super::format::{RecordFormat, RecordFormatter, RecordPart};
+use super::search::{RecordSearch, SearchArgs};
+use crate::command_error::CommandError;
 use crate::input::datetime;
 use crate::input::error::InvalidInput;
 use crate::output::OutputFormat;
@@ -18,6 +20,10 @@ Examples:
   ottla consume greetings --from -10                     the last 10 records of each partition
   ottla consume greetings --from 2026-11-21T14:00        records since a time in UTC
   ottla consume greetings --json | jq .value
+  ottla consume orders --key order-17 --pretty           records with a key, their JSON indented
+  ottla consume orders -H source=shop --contains berlin -i --max 1
+  ottla consume readings -K --hex=value                  binary values
+  ottla consume orders --json | ottla produce copy --input json
   ottla consume greetings --group readers                records that the group has not read yet
   ottla consume greetings orders --group readers -f --protocol consumer --instance-id reader-1
   ottla consume jobs --queue workers                     unfinished records of a queue, which are then accepted
@@ -67,7 +73,7 @@ pub struct ConsumeArgs {
     /// Skip records of aborted transactions, and wait for open transactions to end
     #[arg(long)]
     pub read_committed: bool,
-    /// Stop after N records
+    /// Stop after N printed records
     #[arg(short = 'n', long, value_name = "N")]
     pub max: Option<u64>,
     /// Content of a line; `full` has partition, offset, time, key, value and headers, separated by tabs, and begins
@@ -83,6 +89,23 @@ pub struct ConsumeArgs {
     /// Text that stands for null, except in JSON
     #[arg(long, value_name = "TEXT", default_value = "")]
     pub null_marker: String,
+    /// Print these parts in hexadecimal digits; all three without a list
+    #[arg(
+        long,
+        value_enum,
+        value_name = "PARTS",
+        value_delimiter = ',',
+        num_args = 0..=1,
+        require_equals = true,
+        default_missing_value = "key,value,headers",
+        conflicts_with = "exec"
+    )]
+    pub hex: Vec<RecordPart>,
+    /// Indent values that are JSON objects or arrays
+    #[arg(long, conflicts_with = "exec")]
+    pub pretty: bool,
+    #[command(flatten)]
+    search: SearchArgs,
 }
 
 /// The protocol by which a group distributes its partitions.
@@ -147,19 +170,44 @@ fn read_from(text: &str) -> Result<StartPosition, InvalidInput> {
 
 impl ConsumeArgs {
     /// Returns the writer of records in the format that the options select.
-    pub fn formatter(&self, output: OutputFormat) -> RecordFormatter {
+    pub fn formatter(&self, output: OutputFormat) -> Result<RecordFormatter, CommandError> {
         let format = match (output.json, self.keys) {
             (true, _) => RecordFormat::Json,
             (_, true) => RecordFormat::KeyValue,
             _ => self.format,
         };
-        RecordFormatter {
+        if self.pretty && format == RecordFormat::Json {
+            return Err(CommandError::usage(
+                "--pretty is for people, and JSON has one record in each line: choose one",
+            ));
+        }
+        Ok(RecordFormatter {
             format,
             with_topic: self.topics.len() > 1,
             key_separator: self.key_separator.clone().into_bytes(),
             null: self.null_marker.clone().into_bytes(),
             is_terminal: self.exec.is_none() && io::stdout().is_terminal(),
-        }
+            hex: self.hex.clone(),
+            indents_json: self.pretty,
+        })
+    }
+
+    /// Returns the search that the options describe. Refuses one that would take the records that don't match from a
+    /// group or queue, unless the user has asked for that.
+    pub fn search(&self) -> Result<RecordSearch, CommandError> {
+        let search = RecordSearch::new(self.search.filter()?);
+        let (message, hint) = match (&self.group, &self.queue) {
+            (Some(_), _) if search.is_filtering() && !self.search.commits_unmatched() => (
+                "the group would also commit the records that don't match, and never get them again",
+                "search without --group, which changes nothing, or add --commit-unmatched",
+            ),
+            (_, Some(_)) if search.is_filtering() => (
+                "a queue can't be searched: each record that doesn't match would lose one of its deliveries",
+                "search the topic without --queue, which changes nothing",
+            ),
+            _ => return Ok(search),
+        };
+        Err(CommandError::usage(message).with_hint(Some(hint)))
     }
 }
 

@@ -6,8 +6,10 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use client::{ConsumerRecord, ShareRecord};
 
-use crate::output::escape::{KeptControlChars, escaped};
+use crate::output::escape::{KeptControlChars, escaped, escaped_json};
 use crate::output::formatting::time;
+use crate::records::hex;
+use crate::records::json::layout::indented;
 
 /// The format of the line that is printed for each record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
@@ -20,6 +22,17 @@ pub enum RecordFormat {
     Full,
     /// All fields as JSON, for scripts
     Json,
+}
+
+/// A part of a record that has bytes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub enum RecordPart {
+    /// The key
+    Key,
+    /// The value
+    Value,
+    /// The values of the headers
+    Headers,
 }
 
 /// A writer that prints records in one format.
@@ -35,20 +48,24 @@ pub struct RecordFormatter {
     /// `true` if the lines go to a terminal. Files and pipes get keys and values byte for byte, except in
     /// [`RecordFormat::Full`].
     pub is_terminal: bool,
+    /// The parts of a record that are printed in hexadecimal digits.
+    pub hex: Vec<RecordPart>,
+    /// `true` to indent values that are JSON objects or arrays.
+    pub indents_json: bool,
 }
 
 impl RecordFormatter {
     /// Writes the line for a record, with its line end.
     pub fn write(&self, out: &mut impl Write, record: &ConsumerRecord) -> io::Result<()> {
         match self.format {
-            RecordFormat::Value => self.write_field(out, record.value.as_deref())?,
+            RecordFormat::Value => self.write_part(out, RecordPart::Value, record.value.as_deref())?,
             RecordFormat::KeyValue => {
-                self.write_field(out, record.key.as_deref())?;
+                self.write_part(out, RecordPart::Key, record.key.as_deref())?;
                 out.write_all(&self.key_separator)?;
-                self.write_field(out, record.value.as_deref())?;
+                self.write_part(out, RecordPart::Value, record.value.as_deref())?;
             }
             RecordFormat::Full => self.write_full(out, record)?,
-            RecordFormat::Json => write_json(out, record, None)?,
+            RecordFormat::Json => self.write_json(out, record, None)?,
         }
         out.write_all(b"\n")
     }
@@ -58,8 +75,18 @@ impl RecordFormatter {
         if self.format != RecordFormat::Json {
             return self.write(out, &delivery.record);
         }
-        write_json(out, &delivery.record, Some(delivery.delivery_count))?;
+        self.write_json(out, &delivery.record, Some(delivery.delivery_count))?;
         out.write_all(b"\n")
+    }
+
+    fn write_part(&self, out: &mut impl Write, part: RecordPart, bytes: Option<&[u8]>) -> io::Result<()> {
+        if let Some(bytes) = bytes.filter(|_| self.hex.contains(&part)) {
+            return out.write_all(&hex::encode(bytes));
+        }
+        match bytes.filter(|_| self.indents_json && part == RecordPart::Value).and_then(indented) {
+            Some(json) => out.write_all(escaped_json(&json).as_bytes()),
+            None => self.write_field(out, bytes),
+        }
     }
 
     fn write_field(&self, out: &mut impl Write, bytes: Option<&[u8]>) -> io::Result<()> {
@@ -78,42 +105,65 @@ impl RecordFormatter {
             write!(out, "{}\t", record.topic)?;
         }
         write!(out, "{}\t{}\t{}\t", record.partition, record.offset, time(record.timestamp))?;
-        self.write_field(out, record.key.as_deref())?;
+        self.write_part(out, RecordPart::Key, record.key.as_deref())?;
         out.write_all(b"\t")?;
-        self.write_field(out, record.value.as_deref())?;
+        self.write_part(out, RecordPart::Value, record.value.as_deref())?;
         for (index, (key, value)) in record.headers.iter().enumerate() {
             out.write_all(if index == 0 { b"\t" } else { b"," })?;
             self.write_field(out, Some(key))?;
             out.write_all(b"=")?;
-            self.write_field(out, value.as_deref())?;
+            self.write_part(out, RecordPart::Headers, value.as_deref())?;
         }
         Ok(())
     }
-}
 
-/// Writes a record as JSON. Bytes that aren't UTF-8 are written in base64, in a field whose name ends with `_base64`.
-///
-/// Builds no JSON value first, because a consumer prints up to a million records per second.
-fn write_json(out: &mut impl Write, record: &ConsumerRecord, delivery_count: Option<i16>) -> io::Result<()> {
-    out.write_all(b"{\"topic\":")?;
-    serde_json::to_writer(&mut *out, &*record.topic)?;
-    let (partition, offset, timestamp) = (record.partition, record.offset, record.timestamp);
-    write!(out, ",\"partition\":{partition},\"offset\":{offset},\"timestamp\":{timestamp},")?;
-    if let Some(count) = delivery_count {
-        write!(out, "\"delivery_count\":{count},")?;
+    fn write_json(&self, out: &mut impl Write, record: &ConsumerRecord, delivery_count: Option<i16>) -> io::Result<()> {
+        if !self.is_terminal {
+            return self.write_object(out, record, delivery_count);
+        }
+        let mut json = Vec::new();
+        self.write_object(&mut json, record, delivery_count)?;
+        out.write_all(escaped_json(&String::from_utf8_lossy(&json)).as_bytes())
     }
-    write_bytes(out, "key", record.key.as_deref())?;
-    out.write_all(b",")?;
-    write_bytes(out, "value", record.value.as_deref())?;
-    out.write_all(b",\"headers\":[")?;
-    for (index, (key, value)) in record.headers.iter().enumerate() {
-        out.write_all(if index == 0 { b"{" } else { b",{" })?;
-        write_bytes(out, "key", Some(key))?;
+
+    /// Writes a record as JSON. Bytes that aren't UTF-8 are written in base64, in a field whose name ends with
+    /// `_base64`.
+    ///
+    /// Builds no JSON value first, because a consumer prints up to a million records per second.
+    fn write_object(
+        &self,
+        out: &mut impl Write,
+        record: &ConsumerRecord,
+        delivery_count: Option<i16>,
+    ) -> io::Result<()> {
+        out.write_all(b"{\"topic\":")?;
+        serde_json::to_writer(&mut *out, &*record.topic)?;
+        let (partition, offset, timestamp) = (record.partition, record.offset, record.timestamp);
+        write!(out, ",\"partition\":{partition},\"offset\":{offset},\"timestamp\":{timestamp},")?;
+        if let Some(count) = delivery_count {
+            write!(out, "\"delivery_count\":{count},")?;
+        }
+        self.write_json_part(out, RecordPart::Key, record.key.as_deref())?;
         out.write_all(b",")?;
-        write_bytes(out, "value", value.as_deref())?;
-        out.write_all(b"}")?;
+        self.write_json_part(out, RecordPart::Value, record.value.as_deref())?;
+        out.write_all(b",\"headers\":[")?;
+        for (index, (key, value)) in record.headers.iter().enumerate() {
+            out.write_all(if index == 0 { b"{" } else { b",{" })?;
+            write_bytes(out, "key", Some(key))?;
+            out.write_all(b",")?;
+            self.write_json_part(out, RecordPart::Headers, value.as_deref())?;
+            out.write_all(b"}")?;
+        }
+        out.write_all(b"]}")
     }
-    out.write_all(b"]}")
+
+    fn write_json_part(&self, out: &mut impl Write, part: RecordPart, bytes: Option<&[u8]>) -> io::Result<()> {
+        let name = if part == RecordPart::Key { "key" } else { "value" };
+        let Some(bytes) = bytes.filter(|_| self.hex.contains(&part)) else { return write_bytes(out, name, bytes) };
+        write!(out, "\"{name}_hex\":\"")?;
+        out.write_all(&hex::encode(bytes))?;
+        out.write_all(b"\"")
+    }
 }
 
 /// Writes `bytes` as the JSON field `name`: as text, or as base64 in `name_base64` if they aren't UTF-8.

@@ -4,13 +4,14 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use client::{
-    Admin, AnyGroup, Assignor, Client, ConsumerConfig, GroupConfig, GroupConsumer, GroupEvent, GroupProtocol,
-    Isolation, Offset, OffsetSpec, Reset, Start, TopicPartition,
+    Admin, AnyGroup, Assignor, Client, ConsumerConfig, ConsumerRecord, GroupConfig, GroupConsumer, GroupEvent,
+    GroupProtocol, Isolation, Offset, OffsetSpec, Reset, Start, TopicPartition,
 };
 use tokio::time::{Instant, timeout_at};
 
 use super::args::{ConsumeArgs, GroupProtocolArg, StartPosition};
 use super::format::RecordFormatter;
+use super::search::RecordSearch;
 use super::stdout_writer::{BUFFER_BYTES, StdoutWriter};
 use crate::command_error::{CommandError, CommandFailureKind};
 use crate::connection::options::ConnectionArgs;
@@ -27,6 +28,7 @@ pub async fn run(
     args: &ConsumeArgs,
     name: &str,
     formatter: &RecordFormatter,
+    search: RecordSearch,
     connect: &ConnectionArgs,
 ) -> Result<(), CommandError> {
     let client = connect.client().await?;
@@ -38,7 +40,8 @@ pub async fn run(
     consumer.subscribe(&topics);
     let mut reader = GroupConsumeState {
         out: StdoutWriter::start(),
-        left: args.max.unwrap_or(u64::MAX),
+        search,
+        max: args.max.unwrap_or(u64::MAX),
         ends: (!args.follow).then(HashMap::new),
         admin: client.admin(),
         isolation: isolation(args),
@@ -55,6 +58,9 @@ pub async fn run(
         Ok(()) => consumer.commit().await.or_else(ignore_not_member).map_err(CommandError::from),
         failed => failed,
     };
+    if finished.is_ok() {
+        reader.search.report("; the group has committed all that were read");
+    }
     // The member leaves even after an error, so that its partitions go to others at once.
     let closed = consumer.close(CLOSE_TIMEOUT).await;
     finished.and(closed.map_err(CommandError::from))
@@ -126,8 +132,9 @@ fn config(args: &ConsumeArgs, name: &str) -> Result<GroupConfig, CommandError> {
 /// The state of `ottla consume --group` while it reads.
 struct GroupConsumeState<'a> {
     out: StdoutWriter,
-    /// The number of records that may still be printed, which `--max` limits.
-    left: u64,
+    search: RecordSearch,
+    /// The number of printed records after which to stop (`--max`).
+    max: u64,
     /// The offset at which to stop in each assigned partition; `None` with `--follow`.
     ends: Option<HashMap<TopicPartition, Offset>>,
     admin: Admin,
@@ -139,10 +146,9 @@ struct GroupConsumeState<'a> {
 impl GroupConsumeState<'_> {
     /// Prints records until the end of the partitions, the largest number of records, or a signal.
     async fn read(&mut self, consumer: &mut GroupConsumer, signals: &mut SignalListener) -> Result<(), CommandError> {
-        while self.left > 0 {
+        while self.search.matched() < self.max {
             if let Some(record) = consumer.next_now() {
-                self.formatter.write(&mut self.out.formatted, &record)?;
-                self.left -= 1;
+                self.print(&record)?;
                 if self.out.formatted.len() >= BUFFER_BYTES {
                     flush(&mut self.out, signals).await?;
                 }
@@ -179,10 +185,7 @@ impl GroupConsumeState<'_> {
         signals: &mut SignalListener,
     ) -> Result<(), CommandError> {
         match event {
-            GroupEvent::Record(record) => {
-                self.formatter.write(&mut self.out.formatted, &record)?;
-                self.left -= 1;
-            }
+            GroupEvent::Record(record) => self.print(&record)?,
             GroupEvent::Assigned(partitions) => {
                 if let Some(ends) = &mut self.ends {
                     let specs: Vec<_> =
@@ -202,6 +205,13 @@ impl GroupConsumeState<'_> {
             }
             // No commit: another member may have read on already.
             GroupEvent::Lost(partitions) => self.forget(&partitions),
+        }
+        Ok(())
+    }
+
+    fn print(&mut self, record: &ConsumerRecord) -> Result<(), CommandError> {
+        if self.search.takes(record) {
+            self.formatter.write(&mut self.out.formatted, record)?;
         }
         Ok(())
     }

@@ -7,6 +7,8 @@ use std::path::PathBuf;
 
 use client::{Acks, Compression, Partitioner};
 
+use super::input_lines::InputLayout;
+use crate::command_error::CommandError;
 use crate::input::error::InvalidInput;
 use crate::input::key_value::key_value;
 
@@ -17,6 +19,8 @@ Examples:
   ottla produce orders orders.tsv --key-separator $'\\t' --compression zstd
   ottla produce orders --header source=import < orders.txt
   ottla produce orders orders.txt --keep-going 2> refused.txt
+  ottla consume orders --json | ottla produce copy --input json --keep-partitions
+  echo '{\"key\":\"a\",\"value\":{\"total\":12},\"headers\":{\"source\":\"shop\"}}' | ottla produce orders --input json
 
 The command ends with an error at the first line that cannot be delivered, and with
 exit code 130 after Ctrl-C. In both cases it reports which lines are stored.";
@@ -29,6 +33,12 @@ pub struct ProduceArgs {
     pub topic: String,
     /// File with the lines [default: stdin]
     pub file: Option<PathBuf>,
+    /// Form of the input
+    #[arg(long, value_enum, value_name = "FORM", default_value_t = InputForm::Text)]
+    pub input: InputForm,
+    /// With --input json: send each record to the partition in its field `partition`
+    #[arg(long, conflicts_with_all = ["partition", "partitioner"])]
+    pub keep_partitions: bool,
     /// Split each line into KEY:VALUE, and skip empty lines
     #[arg(short = 'K', long)]
     pub keys: bool,
@@ -73,10 +83,32 @@ pub struct ProduceArgs {
     pub delivery_timeout: u64,
 }
 
+/// The form of the input of `ottla produce`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub enum InputForm {
+    /// Each line is a value, or with -K a key and a value
+    Text,
+    /// Each object is a record with key, value, headers and timestamp, as `ottla consume --json` prints it
+    Json,
+}
+
 /// The key and the value of a record; `None` for one that is null.
 type KeyValue<'l> = (Option<&'l [u8]>, Option<&'l [u8]>);
 
 impl ProduceArgs {
+    /// Returns the layout of the input. Refuses options that belong to another form of input.
+    pub fn layout(&self) -> Result<InputLayout, CommandError> {
+        match self.input {
+            InputForm::Text if self.keep_partitions => Err(CommandError::usage("--keep-partitions needs --input json")),
+            InputForm::Text if self.raw_lines => Ok(InputLayout::RawLines),
+            InputForm::Text => Ok(InputLayout::Lines),
+            InputForm::Json if self.has_keys() || self.null_marker.is_some() || self.raw_lines => {
+                Err(CommandError::usage("-K, --key-separator, --null-marker and --raw-lines are not for --input json"))
+            }
+            InputForm::Json => Ok(InputLayout::Json),
+        }
+    }
+
     /// Returns whether each line has a key before its value.
     pub fn has_keys(&self) -> bool {
         self.keys || self.key_separator.is_some()

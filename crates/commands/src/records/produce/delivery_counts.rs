@@ -7,7 +7,7 @@ use client::{Acks, Admin, Delivered, Delivery, ErrorCode, SendError};
 use tokio::sync::{Notify, mpsc};
 use tokio::time::timeout;
 
-use super::args::ProduceArgs;
+use super::args::{InputForm, ProduceArgs};
 use super::progress::ProduceProgress;
 use crate::command_error::{CommandError, CommandFailureKind};
 use crate::input::signals::StopSignal;
@@ -22,7 +22,7 @@ const REPORT_AFTER: Duration = Duration::from_secs(10);
 pub struct ProducedInputLine {
     /// The number of the line, from 1.
     pub number: u64,
-    /// The length of the line in bytes, without its line end.
+    /// The length of the line in bytes without its line end; for JSON, that of the key, the value and the headers.
     pub len: usize,
     pub delivery: Result<Delivery, CommandError>,
 }
@@ -51,6 +51,8 @@ pub struct DeliveryCounts {
     progress: ProduceProgress,
     /// The word for a delivered line in messages: `stored`, or `sent` without acknowledgements.
     done: &'static str,
+    /// The form of the input. In JSON, a record may have several lines, and a line several records.
+    input: InputForm,
     /// The notification that stops the sending of further lines after a failure; `None` with `--keep-going`.
     stop: Option<Arc<Notify>>,
     admin: Admin,
@@ -88,6 +90,7 @@ impl DeliveryCounts {
             listed: 0,
             progress,
             done: if args.acks == Acks::None { "sent" } else { "stored" },
+            input: args.input,
             stop,
             admin,
             topic: args.topic.clone(),
@@ -227,6 +230,9 @@ impl DeliveryCounts {
         let mut summary = match (stored, last) {
             (_, 0) => return "no line was sent".to_owned(),
             (0, _) => format!("no line is {done}"),
+            (stored, last) if self.input == InputForm::Json => {
+                format!("{} {done} of those up to line {last}", plural(*stored, "record"))
+            }
             (stored, last) if stored == last => format!("{} {done}", lines_are(*last)),
             (stored, last) => format!("{} of the first {} {done}", count(*stored), lines_are(*last)),
         };

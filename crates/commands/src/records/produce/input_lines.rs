@@ -22,7 +22,19 @@ const UTF_8: &[u8] = b"\xef\xbb\xbf";
 /// The byte-order marks of UTF-16, little-endian and big-endian. Such input is refused unless `--raw-lines` is given.
 const UTF_16: [&[u8]; 2] = [b"\xff\xfe", b"\xfe\xff"];
 
-/// The input of `ottla produce`, in chunks of whole lines. Only the last line of the input may lack its line end.
+/// The way in which the input is divided.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum InputLayout {
+    /// Lines that end with LF or CRLF, after an optional byte-order mark.
+    Lines,
+    /// Lines that end with LF. A CR and a byte-order mark belong to their line.
+    RawLines,
+    /// JSON objects, which the caller finds. Chunks are unchanged, and end anywhere.
+    Json,
+}
+
+/// The input of `ottla produce`, in chunks. Unless the input is JSON, they have whole lines, and only the last line of
+/// the input may lack its line end.
 pub struct ProduceInputLines {
     chunks: mpsc::Receiver<io::Result<Vec<u8>>>,
     /// The length of the input file in bytes; `None` for stdin.
@@ -34,22 +46,21 @@ pub struct ProduceInputLines {
 }
 
 impl ProduceInputLines {
-    /// Starts to read the file `path`, or stdin without one. `raw` keeps the CR of lines that end with CRLF, and a
-    /// byte-order mark.
-    pub fn open(path: Option<&Path>, raw: bool) -> Result<ProduceInputLines, CommandError> {
+    /// Starts to read the file `path`, or stdin without one.
+    pub fn open(path: Option<&Path>, layout: InputLayout) -> Result<ProduceInputLines, CommandError> {
         let (sender, chunks) = mpsc::channel(CHUNKS_AHEAD);
         let len = match path {
             None => {
-                std::thread::spawn(move || read_chunks(io::stdin().lock(), &sender));
+                std::thread::spawn(move || read_chunks(io::stdin().lock(), layout, &sender));
                 None
             }
             Some(path) => {
                 let (file, len) = file::open(path)?;
-                std::thread::spawn(move || read_chunks(file, &sender));
+                std::thread::spawn(move || read_chunks(file, layout, &sender));
                 Some(len)
             }
         };
-        Ok(ProduceInputLines { chunks, len, raw, begun: false })
+        Ok(ProduceInputLines { chunks, len, raw: layout != InputLayout::Lines, begun: false })
     }
 
     /// Returns the length of the input file in bytes; `None` for stdin.
@@ -98,10 +109,10 @@ fn split(chunk: &[u8], raw: bool) -> impl Iterator<Item = &[u8]> {
     })
 }
 
-/// Reads the input and sends it in chunks of whole lines, until the receiver is dropped.
-fn read_chunks(mut input: impl Read, sender: &mpsc::Sender<io::Result<Vec<u8>>>) {
+/// Reads the input and sends it in chunks, until the receiver is dropped.
+fn read_chunks(mut input: impl Read, layout: InputLayout, sender: &mpsc::Sender<io::Result<Vec<u8>>>) {
     let mut rest = Vec::new();
-    while let Some(chunk) = read_chunk(&mut input, &mut rest).transpose() {
+    while let Some(chunk) = read_chunk(&mut input, layout, &mut rest).transpose() {
         let failed = chunk.is_err();
         // The receiver is dropped when the command ends early.
         if sender.blocking_send(chunk).is_err() || failed {
@@ -111,8 +122,8 @@ fn read_chunks(mut input: impl Read, sender: &mpsc::Sender<io::Result<Vec<u8>>>)
 }
 
 /// Reads until there is a whole line. Returns all whole lines, and keeps the beginning of the next one in `rest`.
-/// Returns `None` at the end of the input.
-fn read_chunk(input: &mut impl Read, rest: &mut Vec<u8>) -> io::Result<Option<Vec<u8>>> {
+/// Returns JSON as it arrives, and `None` at the end of the input.
+fn read_chunk(input: &mut impl Read, layout: InputLayout, rest: &mut Vec<u8>) -> io::Result<Option<Vec<u8>>> {
     let mut chunk = std::mem::take(rest);
     loop {
         let seen = chunk.len();
@@ -121,6 +132,7 @@ fn read_chunk(input: &mut impl Read, rest: &mut Vec<u8>) -> io::Result<Option<Ve
         chunk.truncate(seen + read.as_ref().copied().unwrap_or(0));
         match read {
             Ok(0) => return Ok((!chunk.is_empty()).then_some(chunk)),
+            Ok(_) if layout == InputLayout::Json => return Ok(Some(chunk)),
             Ok(_) => {}
             Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
             Err(error) => return Err(error),
@@ -153,7 +165,7 @@ mod tests {
 
     fn lines(text: &[u8], at_a_time: usize, raw: bool) -> Vec<Vec<u8>> {
         let (mut input, mut rest, mut lines) = (ShortReadTestInput(text, at_a_time), Vec::new(), Vec::new());
-        while let Some(chunk) = read_chunk(&mut input, &mut rest).unwrap() {
+        while let Some(chunk) = read_chunk(&mut input, InputLayout::Lines, &mut rest).unwrap() {
             lines.extend(split(&chunk, raw).map(<[u8]>::to_vec));
         }
         lines
@@ -173,7 +185,7 @@ mod tests {
     #[test]
     fn a_line_without_end_is_refused() {
         let mut zeros = io::repeat(0);
-        let error = read_chunk(&mut zeros, &mut Vec::new()).unwrap_err();
+        let error = read_chunk(&mut zeros, InputLayout::Lines, &mut Vec::new()).unwrap_err();
         assert_eq!(error.kind(), io::ErrorKind::InvalidData);
     }
 

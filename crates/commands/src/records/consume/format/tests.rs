@@ -27,6 +27,8 @@ fn formatter(format: RecordFormat) -> RecordFormatter {
         key_separator: b":".to_vec(),
         null: b"NULL".to_vec(),
         is_terminal: false,
+        hex: Vec::new(),
+        indents_json: false,
     }
 }
 
@@ -74,4 +76,25 @@ fn control_characters_reach_only_pipes_and_files() {
     assert_eq!(line(RecordFormat::KeyValue, &hostile), "k\t:\x1b[2J\n\n");
     let at_terminal = RecordFormatter { is_terminal: true, ..formatter(RecordFormat::KeyValue) };
     assert_eq!(line_of(&at_terminal, &hostile), "k\t:\\u{1b}[2J\n\n");
+}
+
+#[test]
+fn only_the_chosen_parts_are_in_hex() {
+    let binary = record(Some(b"k"), Some(b"\x00\xff"));
+    let in_hex = |hex: &[RecordPart], format| RecordFormatter { hex: hex.to_vec(), ..formatter(format) };
+    assert_eq!(line_of(&in_hex(&[RecordPart::Value], RecordFormat::KeyValue), &binary), "k:00ff\n");
+    let all = [RecordPart::Key, RecordPart::Value, RecordPart::Headers];
+    assert!(line_of(&in_hex(&all, RecordFormat::Full), &binary).ends_with("Z\t6b\t00ff\th=31,h=NULL\n"));
+    let json = line_of(&in_hex(&all, RecordFormat::Json), &binary);
+    let headers = r#"[{"key":"h","value_hex":"31"},{"key":"h","value":null}]"#;
+    assert!(json.contains(&format!(r#""key_hex":"6b","value_hex":"00ff","headers":{headers}"#)), "{json}");
+}
+
+#[test]
+fn json_has_no_control_characters_in_a_terminal() {
+    let controls = record(None, Some("[\"\u{9b}\u{202e}\\u001b\"]".as_bytes()));
+    let at_terminal = |format| RecordFormatter { is_terminal: true, indents_json: true, ..formatter(format) };
+    assert_eq!(line_of(&at_terminal(RecordFormat::Value), &controls), "[\n  \"\\u009b\\u202e\\u001b\"\n]\n");
+    assert_eq!(line_of(&at_terminal(RecordFormat::Value), &record(None, Some(b"{\x1b"))), "{\\u{1b}\n");
+    assert!(line_of(&at_terminal(RecordFormat::Json), &controls).contains(r"\u009b\u202e"));
 }

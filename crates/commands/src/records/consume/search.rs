@@ -1,0 +1,120 @@
+//! The search of `ottla consume`: the options that choose records, and the counts that the user gets.
+
+use std::ffi::OsString;
+use std::io::{self, IsTerminal, Write};
+use std::os::unix::ffi::OsStrExt;
+use std::time::Duration;
+
+use clap::builder::NonEmptyStringValueParser;
+use client::{ConsumerRecord, RecordFilter};
+use tokio::time::Instant;
+
+use crate::command_error::CommandError;
+use crate::output::formatting::{count, plural};
+use crate::records::hex;
+
+/// The time without a match after which a terminal gets the number of records that were searched.
+const PROGRESS_AFTER: Duration = Duration::from_secs(5);
+
+/// The options that choose the records to print.
+#[derive(Debug, clap::Args)]
+#[command(next_help_heading = "Search")]
+pub struct SearchArgs {
+    /// Print only records with exactly this key; if repeated, with one of the keys
+    #[arg(long, value_name = "KEY")]
+    key: Vec<OsString>,
+    /// Like --key, for a binary key in hexadecimal digits
+    #[arg(long, value_name = "HEX")]
+    key_hex: Vec<String>,
+    /// Print only records with this header, with any value unless one is given; if repeated, with all of the headers
+    #[arg(short = 'H', long, value_name = "KEY[=VALUE]")]
+    header: Vec<OsString>,
+    /// Print only records with this text in the key, the value or the value of a header; if repeated, with all texts
+    #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
+    contains: Vec<String>,
+    /// Treat upper and lower case as equal in --contains
+    #[arg(short, long, requires = "contains")]
+    ignore_case: bool,
+    /// With --group: commit the offsets of records that don't match too, so that the group never gets them again
+    #[arg(long, requires = "group")]
+    commit_unmatched: bool,
+}
+
+impl SearchArgs {
+    /// Returns the filter that the options describe.
+    pub fn filter(&self) -> Result<RecordFilter, CommandError> {
+        let mut filter = self.key.iter().fold(RecordFilter::default(), |filter, key| filter.key(key.as_bytes()));
+        for digits in &self.key_hex {
+            filter = filter.key(hex::decode(digits).map_err(|why| CommandError::usage(format!("--key-hex: {why}")))?);
+        }
+        for header in &self.header {
+            let mut parts = header.as_bytes().splitn(2, |&byte| byte == b'=');
+            filter = filter.header(parts.next().unwrap_or_default(), parts.next().map(<[u8]>::to_vec));
+        }
+        Ok(self.contains.iter().fold(filter, |filter, text| match self.ignore_case {
+            true => filter.text_in_any_case(text),
+            false => filter.text(text),
+        }))
+    }
+
+    /// Returns whether the user allows that a group passes over records that don't match.
+    pub fn commits_unmatched(&self) -> bool {
+        self.commit_unmatched
+    }
+}
+
+/// A filter with the counts of the records that it has tested.
+pub struct RecordSearch {
+    /// `None` if all records are printed.
+    filter: Option<RecordFilter>,
+    tested: u64,
+    matched: u64,
+    /// The time of the last check for progress, and the number of matches then.
+    last_progress: (Instant, u64),
+}
+
+impl RecordSearch {
+    /// Starts a search with counts of zero.
+    pub fn new(filter: RecordFilter) -> RecordSearch {
+        let filter = (!filter.is_empty()).then_some(filter);
+        RecordSearch { filter, tested: 0, matched: 0, last_progress: (Instant::now(), 0) }
+    }
+
+    /// Returns whether the search has a condition.
+    pub fn is_filtering(&self) -> bool {
+        self.filter.is_some()
+    }
+
+    /// Counts `record`, and returns whether it is to be printed.
+    pub fn takes(&mut self, record: &ConsumerRecord) -> bool {
+        let matches = self.filter.as_ref().is_none_or(|filter| filter.matches(record));
+        self.tested += 1;
+        self.matched += u64::from(matches);
+        matches
+    }
+
+    /// Returns the number of records that have matched.
+    pub fn matched(&self) -> u64 {
+        self.matched
+    }
+
+    /// Shows a terminal that the search goes on, if it has printed no record for some seconds.
+    pub fn show_progress(&mut self) {
+        let (since, matched_then) = self.last_progress;
+        if self.is_filtering() && since.elapsed() >= PROGRESS_AFTER {
+            self.last_progress = (Instant::now(), self.matched);
+            if self.matched == matched_then && io::stderr().is_terminal() {
+                self.report(" so far");
+            }
+        }
+    }
+
+    /// Writes the counts of a search with a condition to stderr, followed by `more`.
+    pub fn report(&self, more: &str) {
+        if self.is_filtering() {
+            // A closed stderr must not fail the command.
+            let _ =
+                writeln!(io::stderr(), "{} of {} matched{more}", count(self.matched), plural(self.tested, "record"));
+        }
+    }
+}

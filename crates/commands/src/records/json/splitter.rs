@@ -1,0 +1,111 @@
+//! Divides an input into its JSON objects, and notes their lines.
+//!
+//! The objects may stand one in a line, be indented over several lines, or be the elements of an array. The splitter
+//! checks no syntax. It returns damaged text too, and goes on behind it, so that each mistake gets its line.
+
+use super::encoding::Utf8Converter;
+use crate::input::error::InvalidInput;
+
+/// The length of the longest object in bytes. The largest record has 8 MiB, and JSON may need six bytes for one.
+const LEN_MAX: usize = 64 << 20;
+
+/// A part of the input that should be one JSON object.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct JsonText {
+    /// The number of the line in which the text begins, from 1.
+    pub line: u64,
+    /// The number of the line in which the text ends.
+    pub last_line: u64,
+    /// The text, which may be neither JSON nor UTF-8.
+    pub bytes: Vec<u8>,
+}
+
+/// A splitter of an input that comes in chunks.
+#[derive(Default)]
+pub struct JsonSplitter {
+    converter: Utf8Converter,
+    state: SplitterState,
+    /// The number of objects and arrays that are open in `text`.
+    depth: usize,
+    text: JsonText,
+    /// The number of line ends so far: LF, CRLF or CR.
+    line_ends: u64,
+    follows_cr: bool,
+    /// The last byte of `text` that is not white space.
+    last_mark: u8,
+}
+
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+enum SplitterState {
+    #[default]
+    BetweenObjects,
+    InObject,
+    InString,
+    AfterBackslash,
+    /// The state for text that is no object, up to the end of its line.
+    InOtherText,
+}
+
+impl JsonSplitter {
+    /// Takes the next `chunk` of the input, which may end anywhere. Returns the texts that it completes.
+    ///
+    /// # Errors
+    /// The text that an earlier chunk has begun is too long.
+    pub fn push(&mut self, chunk: &[u8]) -> Result<Vec<JsonText>, InvalidInput> {
+        if self.text.bytes.len() > LEN_MAX {
+            return Err(InvalidInput::new(format!("line {} is longer than any record can be", self.text.line)));
+        }
+        Ok(self.converter.convert(chunk).iter().filter_map(|&byte| self.step(byte)).collect())
+    }
+
+    /// Returns the texts that the end of the input has cut off.
+    pub fn finish(mut self) -> Vec<JsonText> {
+        let mut texts: Vec<JsonText> = self.converter.finish().into_iter().filter_map(|byte| self.step(byte)).collect();
+        texts.extend((self.state != SplitterState::BetweenObjects).then_some(self.text));
+        texts
+    }
+
+    fn step(&mut self, byte: u8) -> Option<JsonText> {
+        use SplitterState::{AfterBackslash, BetweenObjects, InObject, InOtherText, InString};
+        let line = self.line_ends + 1;
+        self.line_ends += u64::from(byte == b'\r' || (byte == b'\n' && !self.follows_cr));
+        self.follows_cr = byte == b'\r';
+        match (self.state, byte) {
+            // The last three are the bytes of a byte-order mark, which joined files have in their middle.
+            (BetweenObjects, b' ' | b'\t' | b'\r' | b'\n' | b'[' | b',' | b']' | 0xef | 0xbb | 0xbf) => return None,
+            (BetweenObjects, _) => self.begin(byte, line),
+            (InOtherText, b'\r' | b'\n') => return Some(self.end()),
+            (InString | AfterBackslash, b'\r' | b'\n') if line == self.text.line => return Some(self.end()),
+            (InString | AfterBackslash, b'\r' | b'\n') | (InString, b'"') => self.state = InObject,
+            (InString, b'\\') => self.state = AfterBackslash,
+            (InObject, b'"') | (AfterBackslash, _) => self.state = InString,
+            // No value can begin here, so the object lacks its end, and this line has the next one.
+            (InObject, b'{') if line > self.text.last_line && !matches!(self.last_mark, b':' | b'[' | b',') => {
+                let unfinished = self.end();
+                self.step(byte);
+                return Some(unfinished);
+            }
+            (InObject, b'{' | b'[') => self.depth += 1,
+            (InObject, b'}' | b']') => self.depth -= 1,
+            _ => {}
+        }
+        self.text.bytes.push(byte);
+        if !byte.is_ascii_whitespace() {
+            (self.last_mark, self.text.last_line) = (byte, line);
+        }
+        (self.state == InObject && self.depth == 0).then(|| self.end())
+    }
+
+    fn begin(&mut self, byte: u8, line: u64) {
+        self.state = if byte == b'{' { SplitterState::InObject } else { SplitterState::InOtherText };
+        (self.depth, self.text.line, self.text.last_line) = (1, line, line);
+    }
+
+    fn end(&mut self) -> JsonText {
+        self.state = SplitterState::BetweenObjects;
+        std::mem::take(&mut self.text)
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,47 @@
+//! The records of `ottla produce --input json`, with the partitions to which they go.
+
+use client::{Admin, PartitionIndex, SendError};
+
+use super::args::ProduceArgs;
+use crate::command_error::CommandError;
+use crate::records::json::fields::JsonFields;
+use crate::records::json::record::JsonRecord;
+use crate::records::json::splitter::JsonText;
+
+/// A reader of records that gives each the partition that the options demand.
+pub struct JsonRecordReader<'a> {
+    args: &'a ProduceArgs,
+    /// The number of partitions of the topic; `None` without `--keep-partitions`.
+    partition_count: Option<usize>,
+}
+
+impl<'a> JsonRecordReader<'a> {
+    /// Returns the reader. With `--keep-partitions` the topic must exist, because one that the first record creates
+    /// would have the default number of partitions.
+    pub async fn new(args: &'a ProduceArgs, admin: &Admin) -> Result<JsonRecordReader<'a>, CommandError> {
+        let mut partition_count = None;
+        if args.keep_partitions {
+            for (_, topic) in admin.describe_topics(&[&args.topic]).await? {
+                let hint = "--keep-partitions needs a topic with enough partitions: `ottla topic create` makes one";
+                let topic = topic.map_err(|refusal| CommandError::from(refusal).with_hint(Some(hint)))?;
+                partition_count = Some(topic.partitions.len());
+            }
+        }
+        Ok(JsonRecordReader { args, partition_count })
+    }
+
+    /// Returns the record in `text`. Its partition is `None` if the partitioner chooses one.
+    pub fn read(&self, text: &JsonText) -> Result<JsonRecord, CommandError> {
+        let mut record = JsonFields::parse(text).and_then(JsonRecord::from_fields).map_err(CommandError::failed)?;
+        match (self.partition_count, record.partition) {
+            (None, _) => record.partition = self.args.partition.map(PartitionIndex),
+            (Some(_), None) => return Err(CommandError::failed("--keep-partitions needs the field `partition`")),
+            // The producer would wait until somebody adds the partition.
+            (Some(count), Some(partition)) if usize::try_from(partition.0).is_ok_and(|index| index >= count) => {
+                return Err(SendError::NoSuchPartition { topic: self.args.topic.clone(), partition, count }.into());
+            }
+            (Some(_), Some(_)) => {}
+        }
+        Ok(record)
+    }
+}

@@ -1,0 +1,84 @@
+//! Tests that `ottla consume` finds records without taking others from a group, and that `ottla produce --input json`
+//! copies records exactly.
+
+use serde_json::{Value, json};
+
+use super::groups::{failed, lines, output};
+use super::ottla;
+use crate::harness::{Broker, unique};
+use crate::tools::{output_of, run};
+
+/// Creates a topic, and produces the records of `json` to the partitions that they name.
+fn topic_with(broker: &Broker, partitions: &str, json: &[u8]) -> String {
+    let topic = unique("records");
+    output(broker, &["topic", "create", &topic, "--partitions", partitions]);
+    output_of(&mut ottla(broker, &["produce", &topic, "--input", "json", "--keep-partitions"]), json);
+    topic
+}
+
+#[test]
+fn a_copy_through_json_is_exact() {
+    let broker = Broker::start();
+    let headers = json!([
+        {"key": "h", "value": "1"}, {"key": "h", "value": null}, {"key": "", "value": ""},
+        {"key_base64": "/w==", "value_base64": "AP4="},
+    ]);
+    let (time, text) = (1_700_000_000_123_i64, "\0\r\n\"\\ \u{9b}\u{feff}😀");
+    let records = [
+        json!({"partition": 0, "offset": 0, "timestamp": time, "key": null, "value": text, "headers": headers}),
+        json!({"partition": 2, "offset": 0, "timestamp": -1, "key": "", "value": null, "headers": []}),
+        json!({"partition": 2, "offset": 1, "timestamp": time, "key_base64": "gAA=", "value": "", "headers": []}),
+        json!({"partition": 2, "offset": 2, "timestamp": 0, "key": "k", "value_base64": "/woA", "headers": []}),
+    ];
+    let source = topic_with(&broker, "3", json!(records).to_string().as_bytes());
+    for form in [&["--json"][..], &["--json", "--hex"]] {
+        let printed = output(&broker, &[&["consume", &source], form].concat());
+        let mut copied = lines(&broker, &["consume", &topic_with(&broker, "3", printed.as_bytes())]);
+        copied.sort_by_key(|record| record["partition"].as_i64());
+        copied.iter_mut().for_each(|record| drop(record.as_object_mut().unwrap().remove("topic")));
+        assert_eq!(copied, records, "{form:?}");
+    }
+}
+
+#[test]
+fn bad_objects_are_reported_with_their_lines() {
+    let broker = Broker::start();
+    let topic = topic_with(&broker, "1", b"");
+    let input = "\u{feff}{\"value\":1,\"partition\":0}\r\n\r\n{\"value\":\"cut\r\n{\"value\":2,\"partition\":1}\r\n\
+                 {\"value\":3}\r\n{\r\n  \"value\": 4,\r\n  \"partition\": 0\r\n}\r\n{\"value\":";
+    let produce = ["produce", &topic, "--input", "json", "--keep-partitions", "-H", "added=yes"];
+    let ended = run(ottla(&broker, &produce).arg("--keep-going"), input.as_bytes());
+    let said = String::from_utf8(ended.stderr).unwrap();
+    assert_eq!(ended.status.code(), Some(1), "{said}");
+    for (line, reason) in [(3, "has no end"), (4, "no partition 1"), (5, "field `partition`"), (10, "has no end")] {
+        let start = format!("line {line} was not delivered");
+        assert!(said.lines().any(|said| said.starts_with(&start) && said.contains(reason)), "{line}: {said}");
+    }
+    assert_eq!(run(&mut ottla(&broker, &produce), input.as_bytes()).status.code(), Some(1));
+    assert_eq!(output(&broker, &["consume", &topic, "-H", "added=yes"]), "1\n4\n1\n", "only --keep-going goes on");
+}
+
+#[test]
+fn a_search_counts_matches_and_takes_nothing_from_a_group_unasked() {
+    let broker = Broker::start();
+    let order = |(id, city): (u8, &str)| json!({"partition": 0, "key": id % 2, "value": {"id": id, "to": city}});
+    let orders: Vec<Value> = (0..).zip(["Oslo", "Bern", "Oslo", "Bern", "Rome"]).map(order).collect();
+    let topic = topic_with(&broker, "1", json!(orders).to_string().as_bytes());
+    let offsets = |options: &[&str]| {
+        let found = lines(&broker, &[&["consume", &topic], options].concat());
+        found.iter().map(|record| record["offset"].as_i64().unwrap()).collect::<Vec<_>>()
+    };
+    assert_eq!(offsets(&["--key", "0", "--max", "2"]), [0, 2]);
+    assert_eq!(offsets(&["--key-hex", "30", "--contains", "ROME", "-i"]), [4]);
+    let ended = run(&mut ottla(&broker, &["consume", &topic, "--contains", "Rome", "--pretty"]), b"");
+    assert_eq!(String::from_utf8(ended.stdout).unwrap(), "{\n  \"id\": 4,\n  \"to\": \"Rome\"\n}\n");
+    assert_eq!(String::from_utf8(ended.stderr).unwrap(), "1 of 5 records matched\n");
+
+    let group = unique("readers");
+    for kind in ["--group", "--queue"] {
+        assert_eq!(failed(&broker, &["consume", &topic, kind, &group, "--key", "1"]).0, Some(2), "{kind}");
+    }
+    let member = ["--group", &group, "--protocol", "consumer"];
+    assert_eq!(offsets(&[&member[..], &["--key", "1", "--commit-unmatched", "--max", "1"]].concat()), [1]);
+    assert_eq!(offsets(&member), [2, 3, 4], "the group goes on behind the last match");
+}
