@@ -14,6 +14,7 @@ pub mod page_cache;
 pub mod prometheus_format;
 mod readiness;
 mod startup;
+mod temporary;
 
 use crate::batch::{self, Identity, Record};
 

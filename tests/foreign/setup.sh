@@ -2,9 +2,10 @@
 # Installs what the end-to-end tests need besides Rust. target/foreign gets the Python clients (python), Apache Kafka's
 # tools and clients (kafka), our Java programs that use them (java), kafkajs (node), and our Go programs with franz-go,
 # kafka-go and Sarama (go, sarama), workers of share groups (share), the brokers of other releases of Kafka
-# (kafka-VERSION), and Apache Flink with a job of ours (flink-jars, flink). The distribution provides kcat,
-# Prometheus (prometheus), and the tools that watch and harm a broker. Clients are pinned to versions, most of them by
-# hash. The script keeps what is installed already, so running it again costs next to nothing.
+# (kafka-VERSION), Apache Flink with a job of ours (flink-jars, flink), and JUnit with the recipes for the tests of
+# applications (junit, recipes). The distribution provides kcat, Prometheus (prometheus), and the tools that watch and
+# harm a broker. Clients are pinned to versions, most of them by hash. The script keeps what is installed already, so
+# running it again costs next to nothing.
 #
 # It needs Debian or Ubuntu, and root or sudo. Elsewhere, first install the packages of `install_packages`.
 # Distributions have old versions of Go and Node.js: if one is missing or too old, both come as wheels from PyPI.
@@ -16,6 +17,7 @@ requirements=tests/foreign/python/requirements.txt
 kafka=target/foreign/kafka
 releases=(3.9.1 4.4.0 ${OTTLA_KAFKA:+"$OTTLA_KAFKA"})
 flink=target/foreign/flink-jars
+junit=target/foreign/junit
 toolchains=target/foreign/toolchains
 node=target/foreign/node
 go=target/foreign/go
@@ -90,7 +92,7 @@ has_jars() { # DIRECTORY TO
 has_all_jars() {
   local version
   for version in "${releases[@]}"; do has_jars kafka-release "$kafka-$version" || return 1; done
-  has_jars java "$kafka" && has_jars flink "$flink"
+  has_jars java "$kafka" && has_jars flink "$flink" && has_jars recipes/junit "$junit"
 }
 install_jars() { # DIRECTORY TO [MAVEN_OPTION...]
   local pom=tests/foreign/$1/pom.xml to=$2
@@ -124,6 +126,7 @@ compile_java() {
   compile login/java "$kafka" Login.java
   compile share/java "$kafka" Worker.java
   compile flink "$flink" Sink.java
+  compile recipes/junit "$junit/libs/*:$kafka" OrdersTest.java
 }
 compile() { # DIRECTORY JARS FILE...
   local from=tests/foreign/$1 to=target/foreign/$1 jars=$2 files=("${@:3}")
@@ -195,14 +198,16 @@ install_go_client() {
   build_go tests/foreign/sarama "$sarama" main.go
   build_go tests/foreign/login/go target/foreign/login/go main.go
   build_go tests/foreign/share/go target/foreign/share/go main.go
+  build_go tests/foreign/recipes/go target/foreign/recipes/go orders_test.go
 }
 build_go() { # FROM TO FILE...
-  local from=$1 to=$2 files=(go.mod go.sum "${@:3}")
+  local from=$1 to=$2 files=(go.mod go.sum "${@:3}") build=(build)
+  if [[ $3 == *_test.go ]]; then build=(test -c); fi
   if same_files "$from" "$to" "${files[@]}" && [[ -x $to/serve ]]; then return 0; fi
   rm -rf "$to"
   mkdir -p "$to"
   fetch 180 env -C "$from" GOFLAGS=-mod=readonly go mod download
-  env -C "$from" GOFLAGS=-mod=readonly CGO_ENABLED=0 go build -trimpath -o "$PWD/$to/serve" .
+  env -C "$from" GOFLAGS=-mod=readonly CGO_ENABLED=0 go "${build[@]}" -trimpath -o "$PWD/$to/serve" .
   cp "${files[@]/#/$from/}" "$to"
 }
 
@@ -214,6 +219,7 @@ install_clients() {
   (
     install_jars java "$kafka"
     install_jars flink "$flink"
+    install_jars recipes/junit "$junit"
     install_releases &
     compile_java
     archive_classes

@@ -14,7 +14,7 @@ pub mod simulated;
 mod start;
 mod threads;
 
-pub use api::log_levels::LogLevels;
+pub use api::log_levels::{LogLevels, LoggerLevel};
 pub use cluster::membership::fatal_error::ClusterError;
 pub use net::notify;
 pub use running_node::RunningNode;

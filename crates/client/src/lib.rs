@@ -75,7 +75,7 @@ pub use admin::{
 };
 pub use client::{Client, ClientError};
 pub use config::ClientConfig;
-pub use consumer::{Consumer, ConsumerConfig, ConsumerRecord, Damage, PollError, Reset, Start};
+pub use consumer::{Consumer, ConsumerConfig, ConsumerRecord, Damage, PollError, RecordFilter, Reset, Start};
 pub use coordinator::CommittedOffset;
 pub use error::{Outcomes, Refusal, RequestError};
 pub use group::{Assignor, GroupConfig, GroupConsumer, GroupError, GroupEvent, GroupProtocol};

@@ -4,9 +4,10 @@
 //!
 //! | module | holds |
 //! |---|---|
-//! | `server/` | `serve`, `doctor`, `health`, `cert` and `log dump`, which work on the machine of a node |
 //! | `admin/` | `topic`, `group`, `txn`, `cluster`, `clients`, `top`, `config`, `acl`, `quota` and `user` |
+//! | `server/` | `serve`, `run`, `doctor`, `health`, `cert` and `log dump`, which work on the machine of a node |
 //! | `records/` | `produce` and `consume` |
+//! | `profile` | `profile`, which keeps the options for a connection under a name |
 //! | `completions_and_man_pages/` | `completions` and `man-pages` |
 //! | `partition_reassignment/` | the placement, reassignment and lag of replicas, for `topic` and `cluster` |
 //! | `connection/` | the options for addresses, TLS and the login |
@@ -22,6 +23,7 @@ mod input;
 mod logging;
 mod output;
 mod partition_reassignment;
+mod profile;
 mod records;
 mod server;
 
@@ -98,6 +100,7 @@ struct GlobalArgs {
 #[derive(Subcommand)]
 enum Command {
     Serve(serve::ServeArgs),
+    Run(server::run::RunArgs),
     #[command(subcommand)]
     Topic(topic::TopicCommand),
     Produce(produce::ProduceArgs),
@@ -121,6 +124,8 @@ enum Command {
     User(user::UserCommand),
     #[command(subcommand)]
     Log(log_dump::LogCommand),
+    #[command(subcommand)]
+    Profile(profile::ProfileCommand),
     Doctor(doctor::DoctorArgs),
     Health(health::HealthArgs),
     Completions(completions::CompletionsArgs),
@@ -141,13 +146,14 @@ pub fn main() -> ExitCode {
 }
 
 fn run(global: &GlobalArgs, command: Command) -> Result<(), CommandError> {
-    let default_level = if matches!(command, Command::Serve(_)) { "info" } else { "warn" };
+    let default_level = if matches!(&command, Command::Serve(args) if !args.is_temporary()) { "info" } else { "warn" };
     let levels = logging::start(global.log_level.as_deref().unwrap_or(default_level), global.log_format)?;
     let output = OutputFormat { json: global.json };
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(CommandError::from_io)?;
     runtime.block_on(async {
         match command {
             Command::Serve(args) => serve::run(args, &global.connect, levels, output).await,
+            Command::Run(args) => server::run::run(args, levels).await,
             Command::Topic(command) => topic::run(command, &global.connect, output).await,
             Command::Produce(args) => produce::run(args, &global.connect, output).await,
             Command::Consume(args) => consume::run(args, &global.connect, output).await,
@@ -162,6 +168,7 @@ fn run(global: &GlobalArgs, command: Command) -> Result<(), CommandError> {
             Command::Cert(command) => cert::run(command, &global.connect, output),
             Command::User(command) => user::run(command, &global.connect, output).await,
             Command::Log(log_dump::LogCommand::Dump(args)) => log_dump::run(&args, output),
+            Command::Profile(command) => profile::run(command, &global.connect, output),
             Command::Doctor(args) => doctor::run(args, &global.connect, output),
             Command::Health(args) => health::run(&args, output),
             Command::Completions(args) => completions::run(&args, Cli::command()),

@@ -4,4 +4,6 @@ pub mod cert;
 pub mod doctor;
 pub mod health;
 pub mod log_dump;
+pub mod run;
 pub mod serve;
+mod temporary;

@@ -16,6 +16,7 @@ use crate::input::error::InvalidInput;
 use crate::input::key_value::SettingParser;
 use crate::input::signals::{SignalListener, StopSignal};
 use crate::output::OutputFormat;
+use crate::server::temporary::{self, plan::TemporaryArgs};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -37,11 +38,28 @@ Examples:
   ottla serve --config server.properties --replace-kafka
   ottla serve --metrics 127.0.0.1:9404
   KAFKA_NUM_PARTITIONS=3 ottla serve --env
+  # for the tests of an application; `ottla run` does this around a command
+  ottla serve --temporary --seed seed.json --nodes 3
 
 Ctrl-C or SIGTERM stops the broker cleanly, a second one stops it at once.";
 
 /// The address for metrics and health checks with `--container`.
 const CONTAINER_METRICS: &str = "0.0.0.0:9404";
+
+/// The options that `--temporary` excludes: they name data that must stay, another cluster, or protection.
+const NOT_TEMPORARY: [&str; 11] = [
+    "data",
+    "config",
+    "container",
+    "join",
+    "cluster",
+    "replace_kafka",
+    "tls",
+    "tls_cert",
+    "tls_key",
+    "login",
+    "add_scram",
+];
 
 /// Run a broker
 #[derive(clap::Args)]
@@ -49,6 +67,22 @@ const CONTAINER_METRICS: &str = "0.0.0.0:9404";
 pub struct ServeArgs {
     #[command(flatten)]
     settings: BrokerArgs,
+    /// Run for the tests of an application: take a free port, print one line of JSON when ready, and remove the data at
+    /// the end
+    #[arg(long, conflicts_with_all = NOT_TEMPORARY)]
+    temporary: bool,
+    #[command(flatten)]
+    temporary_cluster: TemporaryArgs,
+    /// With --temporary: also stop when standard input ends, so that the broker doesn't outlive a test that is killed
+    #[arg(long)]
+    stop_with_stdin: bool,
+}
+
+impl ServeArgs {
+    /// Returns whether the command runs a temporary cluster.
+    pub fn is_temporary(&self) -> bool {
+        self.temporary
+    }
 }
 
 /// The settings of a broker. `ottla doctor` has the same options, and checks them. Without `Debug`, because they may
@@ -151,6 +185,24 @@ impl BrokerArgs {
             log_levels,
         })
     }
+
+    /// Converts the arguments to the options that all nodes of a temporary cluster have.
+    fn temporary_options(self, log_levels: LogLevels) -> Result<ServeOptions, CommandError> {
+        if self.env {
+            return Err(CommandError::usage(
+                "--temporary takes settings from --set, not --env or OTTLA_READ_VARIABLES",
+            ));
+        }
+        Ok(ServeOptions {
+            overrides: self.set,
+            listen: self.listen,
+            durable: self.durable,
+            metrics: self.metrics,
+            metrics_partitions: Some(self.metrics_partitions),
+            log_levels,
+            ..ServeOptions::default()
+        })
+    }
 }
 
 /// Reads a user of `--add-scram`, with the password that it names. No error has the password.
@@ -177,6 +229,13 @@ pub async fn run(
     log_levels: LogLevels,
     _output: OutputFormat,
 ) -> Result<(), CommandError> {
+    if args.temporary {
+        let plan = args.temporary_cluster.plan(args.settings.temporary_options(log_levels)?)?;
+        return temporary::serve(plan, args.stop_with_stdin).await;
+    }
+    if args.temporary_cluster.is_used() || args.stop_with_stdin {
+        return Err(CommandError::usage("--nodes, --seed and --stop-with-stdin need --temporary"));
+    }
     // Before the start, which may recover logs for a long time, so that no signal is missed.
     let mut signals = SignalListener::listen()?;
     let options = args.settings.options(connect, log_levels)?;

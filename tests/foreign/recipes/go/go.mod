@@ -1,0 +1,1 @@
+../../share/go/go.mod
