@@ -6,6 +6,7 @@ mod authentication;
 mod data_dirs;
 mod encryption;
 mod finding;
+mod kept_topics;
 mod network;
 mod overridden_settings;
 mod stray_logs;
@@ -34,6 +35,7 @@ pub fn examine(options: &ServeOptions) -> Vec<DoctorFinding> {
             findings.extend(overridden_settings::examine(&disk, &config));
             let is_running = data_dirs::examine(&disk, &config, options.replaces_kafka, &mut findings);
             findings.extend(stray_logs::examine(&disk, &config));
+            findings.extend(kept_topics::examine(&disk, &config));
             network::examine(&config, options.metrics.as_deref(), is_running, &mut findings);
             encryption::examine(&disk, &config, options.tls.as_ref(), &mut findings);
             authentication::examine(&disk, &config, options, &mut findings);

@@ -11,6 +11,7 @@
 //! | `simulated/log_writes.rs` | batches of producers, markers of transactions, compactions |
 //! | `simulated/leader.rs` | fetches of followers, which wait for records |
 //! | `simulated/follower.rs` | copies partitions from their leaders |
+//! | `simulated/topic_copies.rs` | the kept and staged logs of forks and undeletes |
 
 mod follower;
 mod leader;
@@ -18,6 +19,7 @@ mod log_writes;
 mod rejoin;
 mod replicas;
 mod startup;
+mod topic_copies;
 
 pub use crate::start::bootstrap_decision::{BootstrapStep, NO_ANSWER, SeedNodeState, StoredClusterMembership};
 pub use cluster::membership::join_decision::ClusterJoinError;
@@ -28,3 +30,4 @@ pub use partitions::replica_fetcher::PartitionKey;
 pub use rejoin::{RejoinOutcome, SimulatedRosterContext, worth_asking};
 pub use replicas::SimulatedReplicas;
 pub use startup::{AdmittedNodes, ClusterJoinRequest, SimulatedStartedNode, SimulatedStartingNode};
+pub use topic_copies::SimulatedTopicCopies;

@@ -6,4 +6,5 @@ pub(crate) mod operated_cluster;
 pub(crate) mod operation;
 pub(crate) mod partial_faults;
 pub(crate) mod random_faults;
+pub(crate) mod topic_copies;
 pub(crate) mod unclean_election;

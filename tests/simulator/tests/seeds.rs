@@ -72,6 +72,12 @@ fn one_cluster_spreads_its_replicas_over_new_nodes() {
     balance(2).unwrap_or_else(|violation| panic!("{violation}"));
 }
 
+#[test]
+fn one_cluster_forks_and_undeletes_topics() {
+    let seed = number("OTTLA_SEED").unwrap_or(1);
+    operate(seed, Some(Operation::ForkAndUndelete)).unwrap_or_else(|violation| panic!("{violation}"));
+}
+
 #[test(long, needs_optimized)]
 fn clusters_keep_their_promises_whatever_happens() {
     campaign("promises", CLUSTERS, simulate);

@@ -265,7 +265,9 @@ fn cleaned_dir(dir: &Path, findings: &mut Vec<DoctorFinding>) {
 
 fn damage(disk: &Disk, dir: &Path, findings: &mut Vec<DoctorFinding>) {
     let mut damaged = Vec::new();
-    for log in disk.read_dir(dir).unwrap_or_default().iter().filter(|entry| entry.is_dir) {
+    // Nobody reads or repairs the logs of deleted topics.
+    let entries = disk.read_dir(dir).unwrap_or_default();
+    for log in entries.iter().filter(|entry| entry.is_dir && !entry.name.ends_with("-delete")) {
         let files = disk.read_dir(&dir.join(&log.name)).unwrap_or_default();
         damaged.extend(
             files

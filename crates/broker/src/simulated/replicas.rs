@@ -14,7 +14,7 @@ use metadata::decide::{AlterPartitions, AlteredPartition, ReplicaLogs};
 use metadata::{Image, Refusal, Topic};
 use metrics::Metrics;
 use partitions::fetch::LeaderFetchContext;
-use partitions::hosting::ReplicaDataLossTracker;
+use partitions::hosting::{ReplicaDataLossTracker, inherited_end};
 use partitions::log_dirs::Trash;
 use partitions::partition::{FlushQueue, IsrChangeQueue, OutOfServiceLog, Partition, TopicSettings};
 use partitions::replica_fetcher::{FollowedPartition, FollowerAppender, PartitionKey};
@@ -194,13 +194,19 @@ impl SimulatedReplicas {
         self.view = self.view.next(Arc::clone(&image), moved.collect());
     }
 
-    fn open(&self, topic: &Topic, index: PartitionIndex, settings: Arc<TopicSettings>, log: Log) -> Arc<Partition> {
+    fn open(&self, topic: &Topic, index: PartitionIndex, settings: Arc<TopicSettings>, mut log: Log) -> Arc<Partition> {
+        log.set_inherited_end(inherited_end(topic, index));
         Arc::new(Partition::new(index, topic.id, settings, log, self.flush_queue.clone(), self.alterations.clone()))
     }
 
     /// Compacts the dirtiest log. Returns `false` if no log needs that.
     pub fn compact(&self, rng: &Rng) -> bool {
         log_writes::compact(&self.view, &self.appender, rng)
+    }
+
+    /// Returns the cluster metadata that are in force, with the open partitions.
+    pub fn view(&self) -> &View {
+        &self.view
     }
 
     /// Returns the cluster metadata that are in force.

@@ -32,8 +32,8 @@ impl<'i> KeptTopics<'i> {
         self.record(id).is_some()
     }
 
-    /// Keeps `logs` of the log directory `dir`, each with the id of its topic, which the caller deletes next. Returns the
-    /// paths that the kept logs get. Logs an error for the others, which the caller removes.
+    /// Keeps `logs` of the log directory `dir`, each with the id of its topic, which the caller deletes next. Returns
+    /// the paths that the kept logs get. Logs an error for the others, which the caller removes.
     pub fn keep(&self, dir: &LogDir, logs: Vec<(Uuid, io::Result<KeptLog>)>) -> HashSet<PathBuf> {
         let report = |error: &io::Error| {
             tracing::error!(dir = %dir.path().display(), %error,
@@ -50,9 +50,9 @@ impl<'i> KeptTopics<'i> {
         kept.inspect_err(report).map_or_else(|_| HashSet::new(), |()| paths)
     }
 
-    /// Takes over the kept and the staged logs in `contents`, which a start has found in `dir` after `stop`. Deletes the
-    /// logs in `deleted`, whose topics were deleted meanwhile, and keeps those that are listed. Returns the leftovers
-    /// that are neither kept nor staged.
+    /// Takes over the kept and the staged logs in `contents`, which a start has found in `dir` after `stop`. Deletes
+    /// the logs in `deleted`, whose topics were deleted meanwhile, and keeps those that are listed. Returns the
+    /// leftovers that are neither kept nor staged.
     pub fn resume(
         &self,
         (dir, stop): (&LogDir, LastShutdown),

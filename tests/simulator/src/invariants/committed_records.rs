@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use broker::simulated::{Partition as Replica, PartitionKey};
+use metadata::topic_copy::LogCut;
 use metadata::{Image, Partition, Topic};
 use record::{BrokerId, LeaderEpoch, Offset};
 use storage::ReadOptions;
@@ -94,6 +95,18 @@ impl CommittedRecords {
         self.given_up.remove(&key);
         self.adopted.insert(key);
         Ok(())
+    }
+
+    /// Makes the records of `source` below `cut` the committed ones of its fork or undeleted successor `copy`.
+    pub(crate) fn inherit(&mut self, source: PartitionKey, copy: PartitionKey, cut: &LogCut) {
+        if self.given_up.contains(&source) {
+            self.given_up.insert(copy);
+        }
+        let Some(source) = self.partitions.get(&source) else { return };
+        let sums = source.sums.range(..cut.end).map(|(offset, sum)| (*offset, *sum)).collect();
+        let history = source.history.as_ref().map(|history| history.copied(cut));
+        let batches = CommittedBatches { sums, history, end: cut.end_after_markers(), epoch: cut.marker_epoch };
+        self.partitions.insert(copy, batches);
     }
 
     /// Checks that a consumer gets the committed records from a replica that has all of them.

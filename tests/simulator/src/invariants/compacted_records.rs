@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use broker::simulated::Partition as Replica;
+use metadata::topic_copy::LogCut;
 use record::{Batch, DecompressionLimits, Offset, ProducerId, TransactionMarker, TransactionResult};
 use storage::ReadOptions;
 
@@ -24,6 +25,15 @@ pub(crate) struct ConsumedRecords {
 pub(crate) struct RecordHistory(BTreeMap<Offset, KeyedRecord>);
 
 impl RecordHistory {
+    /// Returns the records with which a copy of the partition begins: those below `cut`, and its markers.
+    pub(crate) fn copied(&self, cut: &LogCut) -> RecordHistory {
+        let markers = cut.transactions.iter().zip(0..).map(|(open, index)| {
+            let result = if open.is_committed { TransactionResult::Commit } else { TransactionResult::Abort };
+            (cut.end + index, KeyedRecord::Marker(open.producer_id, result))
+        });
+        RecordHistory(self.0.range(..cut.end).map(|(offset, record)| (*offset, *record)).chain(markers).collect())
+    }
+
     /// Compares the records between two offsets of a replica with the committed ones, which end at `end`. Adds those
     /// that are new.
     pub(crate) fn compare(&mut self, replica: &Replica, from: Offset, to: Offset, end: Offset) -> Result<(), String> {

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use broker::simulated::{PartitionKey, SimulatedReplicas, UnacknowledgedBatch};
+use broker::simulated::{PartitionKey, SimulatedReplicas, SimulatedTopicCopies, UnacknowledgedBatch};
 use host::{Clock, Disk, SimClock};
 use metadata::{Image, Topic};
 use record::{
@@ -26,6 +26,7 @@ pub(crate) struct HostedLogs {
     dir: Arc<LogDir>,
     stop: LastShutdown,
     pub(crate) replicas: SimulatedReplicas,
+    pub(crate) copies: SimulatedTopicCopies,
     clock: SimClock,
     now: Duration,
     /// The logs on the disk that are not open yet; `None` until the logs were compared with the cluster metadata.
@@ -45,7 +46,8 @@ impl HostedLogs {
         let clock = SimClock::at(NOW.0);
         clock.advance(now);
         let replicas = SimulatedReplicas::new(id, (Arc::clone(&dir), stop), Clock::sim(clock.clone()), MAX_LAG);
-        Ok(HostedLogs { id, dir, stop, replicas, clock, now, closed: None, len: 0, watched: BTreeMap::new() })
+        let copies = SimulatedTopicCopies::new(id, Arc::clone(&dir), Clock::sim(clock.clone()));
+        Ok(HostedLogs { id, dir, stop, replicas, copies, clock, now, closed: None, len: 0, watched: BTreeMap::new() })
     }
 
     /// Moves the clock of the replicas to `now`.
@@ -76,10 +78,12 @@ impl HostedLogs {
             Some(closed) => closed,
             None => self.set_strays_aside(image, history)?,
         };
+        self.copies.follow(image)?;
         let (dir, stop) = (&self.dir, self.stop);
         let open = |key: PartitionKey, topic: &str, config| -> Result<Log, ProcessExit> {
             let name = log_name(topic, key.1);
-            Ok(match closed.remove(&key) {
+            // The log of a fork or an undeleted topic has just got its name.
+            Ok(match closed.remove(&key) || dir.topic_id(&name)? == Some(key.0) {
                 true => Log::open(dir, &name, config, stop)?,
                 false => Log::create(dir, &name, key.0, config)?,
             })
@@ -91,7 +95,7 @@ impl HostedLogs {
         self.closed = Some(closed);
         for ((topic, index), log) in deleted {
             history.check_unwanted(self.id, topic, index)?;
-            self.dir.disk().remove_dir_all(&log.mark_deleted()?)?;
+            self.copies.delete(image, topic, log)?;
         }
         self.watch(image);
         Ok(())
@@ -126,6 +130,7 @@ impl HostedLogs {
         history: &MetadataHistory,
     ) -> Result<BTreeSet<PartitionKey>, ProcessExit> {
         self.dir.begin_session()?;
+        self.copies.resume(image, self.stop)?;
         let mut closed = BTreeSet::new();
         for name in self.dir.all_logs()? {
             let id = self.dir.topic_id(&name)?.unwrap_or_default();

@@ -9,7 +9,7 @@ use host::sim::PowerLossOutcome;
 use record::{BrokerId, Uuid};
 
 use super::operation::Operation;
-use super::{cluster_formation, partial_faults, unclean_election};
+use super::{cluster_formation, partial_faults, topic_copies, unclean_election};
 use crate::client::any;
 use crate::invariants::violation::Violation;
 use crate::network::packet::MachineId;
@@ -117,6 +117,7 @@ fn carry_out(world: &mut World, operation: Operation) -> Result<(), Violation> {
         Operation::SilenceFollowers => partial_faults::silence_followers(world, node),
         Operation::DelayAlterations => partial_faults::delay_alterations(world, node),
         Operation::MoveLogs => partial_faults::move_logs(world, node),
+        Operation::ForkAndUndelete => topic_copies::fork_and_undelete(world),
         Operation::Faults => Ok(()),
         beginning => unreachable!("{beginning:?} is no operation on a cluster that runs"),
     }

@@ -45,6 +45,8 @@ pub enum Operation {
     DelayAlterations,
     /// The logs of a node move to another log directory while its followers are idle.
     MoveLogs,
+    /// A topic is forked, and the fork is deleted and undeleted.
+    ForkAndUndelete,
     /// Random faults strike.
     Faults,
 }
@@ -55,7 +57,7 @@ impl Operation {
         [Operation::GrowBesideDeadNode, Operation::GrowOverRacks, Operation::NameFiveVoters, Operation::RestoreFounder];
 
     /// The operations on a cluster that runs.
-    pub const LATER: [Operation; 17] = [
+    pub const LATER: [Operation; 18] = [
         Operation::JoinOrLeave,
         Operation::ReplaceDisk,
         Operation::RestoreDisk,
@@ -72,12 +74,13 @@ impl Operation {
         Operation::SilenceFollowers,
         Operation::DelayAlterations,
         Operation::MoveLogs,
+        Operation::ForkAndUndelete,
         Operation::Faults,
     ];
 
     /// Returns whether random faults may strike during the operation.
     pub(crate) fn meets_faults(self) -> bool {
         use Operation::*;
-        matches!(self, JoinOrLeave | ReplaceDisk | MoveNode | LongAbsence)
+        matches!(self, JoinOrLeave | ReplaceDisk | MoveNode | LongAbsence | ForkAndUndelete)
     }
 }
