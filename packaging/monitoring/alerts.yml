@@ -65,6 +65,18 @@ groups:
           description: >-
             Start the node that `ottla cluster` shows as down. If it will not return, drain and remove it.
 
+      - alert: OttlaBalancerStuck
+        expr: max by (job) (ottla_balancer_state{state="stuck"}) == 1
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            The balancer of {{ $labels.job }} cannot finish a drain or a move.
+          description: >-
+            `ottla cluster balance` shows the reason. Add a node or free disk space, or end the drain with
+            `ottla cluster drain NODE --cancel`.
+
   - name: ottla-replicas
     rules:
       - alert: OttlaPartitionsWithoutLeader
@@ -92,9 +104,7 @@ groups:
             down, or look at the disks and the network of those that are behind.
 
       - alert: OttlaReplicasOutOfSync
-        expr: |-
-          ottla_under_replicated_partitions > 0
-          and ottla_under_replicated_partitions > ottla_reassigning_partitions
+        expr: ottla_under_replicated_partitions > ottla_reassigning_partitions
         for: 10m
         labels:
           severity: warning

@@ -21,8 +21,8 @@ const SCRAPES: usize = 5;
 /// The number of records in a batch. It is above [`SCRAPES`], so that no two groups ever have the same offset.
 const BATCH_RECORDS: usize = 10;
 
-/// Measures scrapes with `groups` groups, each with offsets in `partitions` partitions: without the metrics of lag, with
-/// groups that have all moved since the last scrape, and with groups that stand still.
+/// Measures scrapes with `groups` groups, each with offsets in `partitions` partitions: without the metrics of lag,
+/// with groups that have all moved since the last scrape, and with groups that stand still.
 pub fn run(setup: &Setup, groups: usize, partitions: i32) -> Result<Report> {
     let mut report = Report::new("lag-scrape", COLUMNS).plotted(&["groups"], "lag", "p50 ms");
     let off = ["--set", "ottla.metrics.lag.max.series=0"];

@@ -1,5 +1,6 @@
 //! Shows the state of a node to operators: health checks, and metrics for Prometheus.
 
+mod balancer_metrics;
 pub mod http_endpoints;
 mod lag_metrics;
 mod metrics_page;

@@ -224,6 +224,7 @@ fn serving(node: &Node, server: &net::Server, protected: &[Option<Arc<EncryptedL
         broker: node.config.broker_id(),
         published: Arc::clone(&node.partitions.published),
         peers: node.cluster.peers.clone(),
+        control: Some(node.cluster.control.clone()),
         loops: server.observers(),
         coordinators: Some(Arc::clone(&node.coordinators.groups)),
         lag: Some(LagMeter::new(&node.coordinators, node.pools.lag_searches.clone(), node.config.lag_series_max)),

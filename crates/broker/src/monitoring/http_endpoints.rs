@@ -9,6 +9,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
+use cluster::control::MetadataControlHandle;
 use cluster::peers::Peers;
 use coordinator_runtime::group_lag::{LagMeter, LagReport};
 use coordinator_runtime::groups::GroupCoordinators;
@@ -56,6 +57,8 @@ pub struct MonitoredServices {
     pub published: Arc<ArcSwap<View>>,
     /// The connections to the other nodes, which tell whether the controllers accept this node's heartbeats.
     pub peers: Peers,
+    /// The way to the node's controller, whose balancer has metrics.
+    pub control: Option<MetadataControlHandle>,
     /// The statistics of the event loops, which serve the connections.
     pub loops: LoopObservers,
     /// The group coordinators, whose groups `/metrics` counts.
@@ -142,6 +145,7 @@ impl MonitoredNode {
             encrypted: serving.map_or(&[], |serving| &serving.encrypted),
             logins: serving.map_or(&[], |serving| &serving.logins),
             quorum: serving.map(|serving| serving.peers.quorum_health(self.metrics.clock.monotonic())),
+            balancer: serving.and_then(|serving| serving.control.as_ref()?.balancer()),
             view: &view,
             partitions_max: self.partitions_max,
         };
@@ -299,6 +303,7 @@ mod tests {
             published,
             peers,
             loops,
+            control: None,
             coordinators: None,
             lag: None,
             transactions: None,

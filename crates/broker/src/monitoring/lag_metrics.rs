@@ -28,8 +28,8 @@ pub fn write(text: &mut PrometheusText, report: &LagReport) {
     text.single("ottla_group_lag_omitted_pairs", Gauge, help, report.omitted);
     let help = "Number of pairs of a group and a topic whose lag is unknown, including those that are left out.";
     text.single("ottla_group_lag_unknown_pairs", Gauge, help, report.unknown);
-    let help = "Number of partitions of __consumer_offsets whose groups have no metrics of lag, because the partition is \
-                loading or waits for a slow disk.";
+    let help = "Number of partitions of __consumer_offsets whose groups have no metrics of lag, because the partition \
+                is loading or waits for a slow disk.";
     text.single("ottla_group_lag_unknown_shards", Gauge, help, report.unread_shards);
 }
 

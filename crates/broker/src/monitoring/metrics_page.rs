@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use api::table::TABLE;
 use cluster::peers::QuorumHealth;
+use controller::BalancerSummary;
 use coordinator_runtime::group_lag::LagReport;
 use coordinator_runtime::groups::GroupCoordinators;
 use coordinator_runtime::transactions::TransactionCoordinators;
@@ -31,7 +32,7 @@ use storage::LogDir;
 use wire::ApiKey;
 
 use super::queue_metrics::{self, QueueFigures};
-use super::{lag_metrics, quorum_metrics, replica_metrics, transaction_metrics};
+use super::{balancer_metrics, lag_metrics, quorum_metrics, replica_metrics, transaction_metrics};
 
 /// The longest time that one scrape spends on querying the page cache. The query that is running at its end is
 /// completed.
@@ -61,6 +62,8 @@ pub struct MetricsScrapeSources<'s> {
     pub logins: &'s [Arc<SaslListener>],
     /// The state of the metadata quorum; `None` until the node serves clients.
     pub quorum: Option<QuorumHealth>,
+    /// The state of the balancer; `None` unless the node has the active controller.
+    pub balancer: Option<BalancerSummary>,
     /// The latest view of the cluster: the topics and their open partitions.
     pub view: &'s View,
     /// The number of partitions on the node up to which each partition has metrics of its own. With more partitions,
@@ -73,6 +76,7 @@ pub fn text(metrics: &Metrics, of: &MetricsScrapeSources<'_>) -> String {
     let mut text = PrometheusText::default();
     node(&mut text, of);
     of.quorum.iter().for_each(|health| quorum_metrics::write(&mut text, health, of.view.image()));
+    balancer_metrics::write(&mut text, of.balancer.as_ref());
     process(&mut text);
     disk(&mut text, metrics, of);
     loops(&mut text, of.loops);
@@ -157,7 +161,12 @@ const SPACES: [SpaceValue; 3] = [
 /// The name and help text of a metric, with the function that returns its value for a log directory.
 type DirValue = (&'static str, &'static str, fn(&LogDir) -> u64);
 
-const DIRS: [DirValue; 5] = [
+const DIRS: [DirValue; 6] = [
+    (
+        "ottla_log_deleted_topics_bytes",
+        "Size of the logs of deleted topics that the log directory keeps for an undelete.",
+        LogDir::kept_bytes,
+    ),
     (
         "ottla_log_dir_slow",
         "1 while writes to the log directory take long, so that side loops serve the requests that use it.",

@@ -58,8 +58,8 @@ impl EndHistory {
         self.0.push(ObservedEnd { end, reached_by: now.answered_at, kept_until: now.asked_at });
     }
 
-    /// Returns the age of the record at `offset`: the time since its timestamp, within the limits that the observed ends
-    /// prove. Returns `None` if neither the timestamp nor the ends tell anything.
+    /// Returns the age of the record at `offset`: the time since its timestamp, within the limits that the observed
+    /// ends prove. Returns `None` if neither the timestamp nor the ends tell anything.
     pub fn age(&self, offset: Offset, timestamp: Timestamp, now: Observation) -> Option<Duration> {
         let since = |time: Duration| now.answered_at.saturating_sub(time);
         let above = self.0.partition_point(|observed| observed.end <= offset);

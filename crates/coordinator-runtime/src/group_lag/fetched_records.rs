@@ -13,7 +13,7 @@ use super::first_record::{FirstRecord, Search};
 const FETCHES_MAX: usize = 64;
 /// The size of a response, in bytes. A leader exceeds it only for the first batch.
 const RESPONSE_BYTES: i32 = 1 << 20;
-/// The size of one partition's records in a response, in bytes. A larger batch comes when it is the first of a response.
+/// The size of one partition's records in a response, in bytes. A larger batch comes only as the first one.
 const PARTITION_BYTES: i32 = 32 << 10;
 /// The isolation level with which a response lists the aborted transactions.
 const READ_COMMITTED: i8 = 1;

@@ -4,6 +4,7 @@ use std::fs::{self, File};
 use std::os::unix::fs::FileExt;
 use std::thread;
 
+use ottla_client::{BalancerAction, BrokerId};
 use rustix::fs::{FallocateFlags, fallocate};
 use rustix::process::{Pid, Resource, Rlimit, prlimit};
 use serde_json::Value;
@@ -11,6 +12,7 @@ use serde_json::Value;
 use super::prometheus::{Prometheus, RANGE, packaged, program};
 use super::{HOUR_MS, commit, create_on, metrics_address, now_ms, produce_aged};
 use crate::batch::{self, Identity, Record};
+use crate::client_library::{block_on, connect};
 use crate::harness::{Broker, BrokerPlacement, unused_address};
 use crate::image::LoopFilesystem;
 use crate::operations::http::{get, scrape};
@@ -35,7 +37,8 @@ fn each_alert_fires_after_its_fault_and_each_panel_has_data() {
     let disk = LoopFilesystem::mount(256 << 20).unwrap_or_else(|reason| testkit::cannot_run(reason));
     // A node keeps its address for metrics when it restarts.
     let addresses: Vec<String> = (0..5).map(|_| unused_address()).collect();
-    let options = |index: usize| vec!["--metrics".to_owned(), addresses[index].clone()];
+    let options =
+        |index: usize| ["--metrics", &addresses[index], "--set", "ottla.balance=off"].map(str::to_owned).to_vec();
     let mut nodes = Nodes::start_at(3, |id| (BrokerPlacement::default(), options(id as usize - 1)));
     let mut with_disks = start_with_disks(&disk, &addresses[3]);
     let mut single = Broker::own(&["--metrics", &addresses[4], "--set", "ottla.metrics.lag.max.series=1"]);
@@ -47,6 +50,7 @@ fn each_alert_fires_after_its_fault_and_each_panel_has_data() {
             assert_panels_have_data(&prometheus, &nodes);
             addresses[..3].iter().for_each(|address| assert_promtool_accepts(address));
             nodes_fail(&prometheus, &mut nodes);
+            a_drain_cannot_end(&prometheus, &nodes);
         });
         scope.spawn(|| disks_fail(&prometheus, &mut with_disks, &disk));
         scope.spawn(|| limits_are_reached(&prometheus, &mut single));
@@ -113,6 +117,16 @@ fn nodes_fail(prometheus: &Prometheus, nodes: &mut Nodes) {
     prometheus.assert_fired_by(CLUSTER, &["OttlaUncleanElection", "OttlaRecordsQuarantined"], || {
         nodes.ottla(&["cluster", "elect", "--topic", "pair"], "");
         nodes.node_mut(3).start_again_there();
+    });
+}
+
+/// The topic `jobs` has a replica on each node. The command line would refuse this drain.
+fn a_drain_cannot_end(prometheus: &Prometheus, nodes: &Nodes) {
+    prometheus.assert_fired_by(CLUSTER, &["OttlaBalancerStuck"], || {
+        block_on(async {
+            let admin = connect(&nodes.addresses()).await.admin();
+            admin.alter_balancer(BalancerAction::Drain(BrokerId(1))).await.unwrap();
+        });
     });
 }
 

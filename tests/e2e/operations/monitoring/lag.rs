@@ -17,7 +17,8 @@ use crate::raw::Connection;
 use crate::tools::output_of;
 
 /// The settings with which the first node coordinates all groups and transactions, if it is alone when they begin.
-const ONE_COORDINATOR: [&str; 4] = [
+const ONE_COORDINATOR: [&str; 5] = [
+    "ottla.balance=off",
     "offsets.topic.num.partitions=1",
     "offsets.topic.replication.factor=1",
     "transaction.state.log.num.partitions=1",
@@ -149,6 +150,8 @@ fn lag_covers_all_partitions_of_a_topic_until_it_is_deleted() {
     let age = scraped.value("ottla_group_lag_seconds", &[]).unwrap();
     assert!(age > 0.0 && age <= began.elapsed().as_secs_f64(), "{age}");
     output(&node, &["topic", "delete", "t"]);
+    let kept = || metrics_of(&node).sum("ottla_log_deleted_topics_bytes");
+    assert_eventually!(kept() == super::small_batch().len() as f64, "the deleted topic has one batch: {}", kept());
     connection.create_topic("t", 1);
     assert_eq!(lag(&metrics_of(&node), "g", "t"), [None; 3]);
 }

@@ -153,7 +153,8 @@ fn keeps_up(samples: &[Sample]) -> bool {
     last.end - last.lag >= last_commit.map_or(middle.end, |pair| pair[0].end.min(middle.end))
 }
 
-/// Measures the lag from the first commit to the last; without two commits, over all samples. There must be two samples.
+/// Measures the lag from the first commit to the last; without two commits, over all samples, of which there
+/// must be two.
 fn change_of(samples: &[Sample]) -> LagChange {
     let (first, last) = (samples[0], samples[samples.len() - 1]);
     let commits: Vec<Sample> =

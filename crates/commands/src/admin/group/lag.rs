@@ -32,8 +32,8 @@ are with a member. All before START are finished.")]
 pub struct GroupLagArgs {
     /// Groups to show [default: all]
     groups: Vec<String>,
-    /// Watch the commits for this time to find the trend; it should include two commits, and 0s shows no trend [default:
-    /// 12s for groups that are behind if stdout is a terminal and there is no --json, otherwise 0s]
+    /// Watch the commits for this time to find the trend; it should include two commits, and 0s shows no trend
+    /// [default: 12s for groups that are behind if stdout is a terminal and there is no --json, otherwise 0s]
     #[arg(long, value_name = "DURATION", value_parser = parse_duration)]
     trend: Option<i64>,
 }
