@@ -34,10 +34,10 @@
 //! All files are in Apache Kafka's formats, byte for byte. What Ottla stores in addition lies in separate files:
 //! `.windows` beside each producer snapshot, `.damage` beside a damaged segment, `.aborted` beside an index of aborted
 //! transactions, `append-times` and `partition.metadata.copy` in the directory of a log; `quarantine/`,
-//! `.ottla-session`, `.ottla-closed-logs`, `.ottla-log-start-offsets`, `.ottla-kept-*` and `.ottla-scrubbed` in the log directory. A
-//! batch is stored as the producer sent it, except for the base offset and leader epoch that [`record::stamp`] puts in
-//! front. Reads look at batch headers only. Only lookups by timestamp, compactions and repairs decode the records of
-//! producers.
+//! `.ottla-session`, `.ottla-closed-logs`, `.ottla-log-start-offsets`, `.ottla-kept-*` and `.ottla-scrubbed` in the log
+//! directory. A batch is stored as the producer sent it, except for the base offset and leader epoch that
+//! [`record::stamp`] puts in front. Reads look at batch headers only. Only lookups by timestamp, compactions and
+//! repairs decode the records of producers.
 //!
 //! An idle log has no open files: a segment opens its files on first use, and beyond a limit per [`LogDir`] the least
 //! recently used ones are closed.

@@ -223,7 +223,10 @@ impl Log {
             return Ok(());
         }
         let rolled = self.dir.take_room(ROLL_BYTES).and_then(|()| self.roll(now, Durable::No));
-        self.refusable(rolled)
+        self.refusable(rolled)?;
+        // A compaction may replace the sealed segment, so the published end must not stay in it.
+        self.shared.end.store(self.active.end(self.next_offset));
+        Ok(())
     }
 
     /// Seals the log's active segment and begins a new one.

@@ -1,8 +1,8 @@
 //! Keeps the logs of deleted topics for an undelete, until their time is over or the disk is short of room.
 //!
 //! A kept log has Kafka's name for a deleted log, so Kafka and earlier versions simply remove it. It is kept because
-//! the file of its topic (`kept_topic_file`) lists it. That file is durable before a log is renamed, and is gone durably
-//! before the first file of a log is removed. So a listed log never lacks files.
+//! the file of its topic (`kept_topic_file`) lists it. That file is durable before a log is renamed, and is gone
+//! durably before the first file of a log is removed. So a listed log never lacks files.
 //!
 //! A kept log is not open. The memory has three numbers for each deleted topic.
 

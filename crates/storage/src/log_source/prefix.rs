@@ -1,7 +1,7 @@
 //! The part of a log that a new topic gets, and the transactions that its end cuts.
 //!
-//! Transactions overlap, so almost any end cuts some: their first records lie below it, and their markers don't. The new
-//! log gets a marker for each, with the result that the transaction has in the source. So a consumer of committed
+//! Transactions overlap, so almost any end cuts some: their first records lie below it, and their markers don't. The
+//! new log gets a marker for each, with the result that the transaction has in the source. So a consumer of committed
 //! records reads the same in both logs, and the new one has no open transaction.
 
 use std::collections::BTreeMap;

@@ -89,8 +89,8 @@ struct LogStaging<'s> {
 
 impl LogSource {
     /// Builds the log for `target` with the records of `prefix`, durably, in the log directory of the source. The log
-    /// then waits for its topic ([`crate::LogDir::take_staged`]) from `now` on, a time on the monotonic clock. It begins
-    /// at the present log start offset of the source. An error leaves nothing behind.
+    /// then waits for its topic ([`crate::LogDir::take_staged`]) from `now` on, a time on the monotonic clock. It
+    /// begins at the present log start offset of the source. An error leaves nothing behind.
     pub fn stage(&self, target: StagingTarget, prefix: &LogPrefix, now: Duration) -> Result<StagedContent, StageError> {
         self.dir.check()?;
         if self.is_damaged_below(prefix.end) {
@@ -185,7 +185,8 @@ impl LogStaging<'_> {
         Ok(())
     }
 
-    /// Takes the first `len` bytes of `segment`: by a link if that is all of a sealed segment, otherwise by a later copy.
+    /// Takes the first `len` bytes of `segment`: by a link if that is all of a sealed segment, otherwise by a later
+    /// copy.
     fn take_segment(&mut self, segment: &Arc<Segment>, len: u32) -> io::Result<()> {
         let (disk, base) = (self.source.dir.disk(), segment.base_offset);
         let (from, to) = (segment.files().dir(), self.log.path());

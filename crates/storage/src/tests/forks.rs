@@ -8,6 +8,7 @@ use host::sim::{CrashModel, DiskFault, DiskOperationKind, InjectedDiskFailure, P
 use host::{Disk, OpenMode, SimDisk};
 use record::{Compression, LeaderEpoch, Offset, PartitionIndex, ReplicatedBatches, TransactionResult, Uuid};
 
+use super::compaction::{compact, keyed, records};
 use super::support::*;
 use super::transactions::{committed, end, transactional, verify_transaction};
 use crate::{
@@ -79,6 +80,19 @@ fn a_fork_links_whole_segments_and_copies_only_the_one_that_is_cut() {
         assert_eq!(log.dir().topic_id(FORK).unwrap(), Some(TARGET.topic_id));
         assert_eq!(log.dir().high_watermark(FORK).unwrap(), Some(Offset(2 * batches as i64)));
     }
+}
+
+#[test]
+fn a_log_that_was_compacted_since_it_was_sealed_is_forked_with_its_gaps() {
+    let mut log = create(&SimDisk::new(), small());
+    for key in ["a", "b", "a", "b", "b"] {
+        append(&mut log, &[keyed(Compression::None, &[(key, Some("value"))])]);
+    }
+    log.seal(NOW).unwrap();
+    assert_eq!(compact(&mut log, NOW.0), 1);
+    let copy = fork(&log, 5);
+    assert_eq!(records(&copy.reader()).iter().map(|(offset, ..)| *offset).collect::<Vec<_>>(), [2, 4]);
+    assert_eq!(log.dir().compacted_to(FORK).unwrap(), Some(Offset(5)));
 }
 
 #[test]
@@ -182,7 +196,7 @@ fn no_change_of_one_log_reaches_the_other() {
     }
     fn reopen(log: Log, stop: LastShutdown) -> Log {
         log.dir().note_recovery_point(log.name(), Offset(0)).unwrap();
-        Log::open(log.dir(), log.name(), crate::LogConfig { index_interval_bytes: 1, ..small() }, stop).unwrap()
+        Log::open(log.dir(), log.name(), crate::LogConfig { index_interval_bytes: 300, ..small() }, stop).unwrap()
     }
     type Change = fn(Log) -> Log;
     let changes: [(&str, Change); 7] = [
