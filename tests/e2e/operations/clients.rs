@@ -94,6 +94,20 @@ fn the_writers_and_readers_of_a_topic_are_named_also_after_they_have_left() {
 }
 
 #[test]
+fn a_worker_of_a_queue_is_a_reader_with_its_share_group() {
+    let broker = Broker::own(&[]);
+    let mut writer = Connection::open(&broker);
+    writer.create_topic("jobs", 1);
+    writer.produce("jobs", 0, small_batch()).unwrap();
+    let from_start = ["config", "alter", "--group", "workers", "--set", "share.auto.offset.reset=earliest"];
+    output_of(&mut ottla(&broker, &from_start), b"");
+    output_of(&mut ottla(&broker, &["consume", "jobs", "--queue", "workers"]), b"");
+    let workers = clients(&broker, &["--topic", "jobs", "--group", "workers"]);
+    let bytes_read: u64 = workers.iter().filter_map(|worker| worker["topics"][0]["bytes_read"].as_u64()).sum();
+    assert_eq!(bytes_read, small_batch().len() as u64, "{workers:?}");
+}
+
+#[test]
 fn refused_batches_bad_requests_and_pauses_are_shown() {
     let broker = Broker::own(&[]);
     let [mut large, mut lost, mut garbled, mut fast] =

@@ -1,4 +1,4 @@
-//! The handlers for clients themselves: the versions that they may use, their traffic, their telemetry and their quotas.
+//! The handlers for clients themselves: the versions that they may use, their traffic, telemetry and quotas.
 
 pub mod alter_client_quotas;
 pub mod api_versions;

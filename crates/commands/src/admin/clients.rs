@@ -9,6 +9,7 @@ mod table_rows;
 use std::time::Duration;
 
 use client::ClientFilter;
+use serde_json::Value;
 
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
@@ -60,10 +61,10 @@ pub async fn run(args: ClientsArgs, connect: &ConnectionArgs, output: OutputForm
         lines.try_for_each(|line| output.line("", &line))?;
     } else if !coverage::knows_nothing(&activity) {
         match activity.connections.is_empty() {
-            true => output.line("no connection matches", &().into())?,
+            true => output.line("no connection matches", &Value::Null)?,
             false => output.table(&table_rows::connections(&activity.connections))?,
         }
-        activity.nodes.iter().filter_map(coverage::missing).try_for_each(|note| output.line(&note, &().into()))?;
+        activity.nodes.iter().filter_map(coverage::missing).try_for_each(|note| output.line(&note, &Value::Null))?;
     }
     coverage::check(&activity)
 }
