@@ -20,7 +20,7 @@ use anyhow::Result;
 use clap::{Parser, Subcommand};
 
 use programs::{
-    balance_plan, cluster, cold_reads, compaction, durable_writes, encryption, everyday, fetch_sessions, groups,
+    balance_plan, cluster, cold_reads, compaction, durable_writes, encryption, everyday, fetch_sessions, fork, groups,
     headline, idle_connections, idle_partitions, lag_scrape, lookups, metadata, queue, recovery, scale, security, soak,
     speed, transactions, unfinished_handshakes,
 };
@@ -68,6 +68,8 @@ enum Program {
         #[arg(long, value_delimiter = ',', default_value = "10000,100000")]
         partitions: Vec<i32>,
     },
+    /// Measures the time and the disk space for the fork of a topic.
+    Fork(fork::Options),
     /// Measures look-ups by time and by offset in a growing log.
     Lookups {
         /// The sizes in GB to which the log grows, ascending. Look-ups are measured at each size.
@@ -331,6 +333,7 @@ fn measure(program: Program, setup: &Setup, outputs: &ReportOutputs) -> Result<R
         Program::Everyday(options) => everyday::run(setup, &options, outputs)?,
         Program::Queue(options) => queue::run(setup, &options, outputs)?,
         Program::BalancePlan { partitions } => balance_plan::run(&partitions),
+        Program::Fork(options) => fork::run(setup, &options)?,
         Program::Lookups { sizes, count } => lookups::run(setup, &sizes, count)?,
         Program::Recovery { partitions, bulk_gb } => recovery::run(setup, &partitions, bulk_gb)?,
         Program::Idle { partitions } => idle_partitions::run(setup, partitions)?,

@@ -8,6 +8,7 @@ pub mod durable_writes;
 pub mod encryption;
 pub mod everyday;
 pub mod fetch_sessions;
+pub mod fork;
 pub mod groups;
 pub mod headline;
 pub mod idle_connections;

@@ -9,6 +9,7 @@ mod partitions;
 mod producers;
 mod security;
 mod telemetry;
+mod topic_copies;
 mod topic_edge_cases;
 pub mod topic_recreation;
 

@@ -55,6 +55,7 @@ const GUARDED: &[ClusterAclProtectedApi] = guarded! {
         assign_replicas_to_dirs::AssignReplicasToDirsResponse
         broker_heartbeat::BrokerHeartbeatResponse
         broker_registration::BrokerRegistrationResponse
+        commit_topic_copy::CommitTopicCopyResponse
         controller_registration::ControllerRegistrationResponse
         envelope::EnvelopeResponse
         fetch_snapshot::FetchSnapshotResponse
@@ -64,6 +65,7 @@ const GUARDED: &[ClusterAclProtectedApi] = guarded! {
         quorum_messages::QuorumMessagesResponse
         report_logs::ReportLogsResponse
         report_sizes::ReportSizesResponse
+        stage_replicas::StageReplicasResponse
         update_raft_voter::UpdateRaftVoterResponse
     }
 };

@@ -4,9 +4,10 @@ use std::sync::Arc;
 
 use arc_swap::Guard;
 use cluster::Cluster;
-use config::{Config, topic};
+use config::{Config, TopicConfig, effective_settings, topic};
 use coordinator_runtime::Coordinators;
 use host::{Clock, Rng};
+use metadata::Image;
 use metadata::decide::{CreateTopics, NewTopic, TopicDefaults};
 use metrics::Metrics;
 use partitions::Partitions;
@@ -61,6 +62,14 @@ impl Node {
             replication_factor: self.config.default_replication_factor,
         };
         CreateTopics { topics: Vec::new(), validate_only, defaults, check_configs: topic::check }
+    }
+
+    /// Returns the settings that this node applies to topics without own values, by the cluster metadata `image`.
+    pub fn topic_defaults(&self, image: &Image) -> TopicConfig {
+        let stored = [Some(image.default_broker_configs()), image.broker_configs(self.config.node_id)];
+        stored.into_iter().flatten().fold(self.config.topic_defaults.clone(), |defaults, configs| {
+            effective_settings::topic_defaults(&defaults, configs.iter().map(|(key, value)| (&**key, &**value)))
+        })
     }
 
     /// Returns a topic to be created, with this name, a new id, and defaults for everything else.

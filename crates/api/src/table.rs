@@ -164,6 +164,11 @@ pub const TABLE: &[Api] = &[
     api!(between nodes replicas::report_sizes::ReportSizesRequest),
     api!(between nodes records::find_first_records::FindFirstRecordsRequest),
     api!(everywhere clients::describe_clients::DescribeClientsRequest),
+    api!(topics::copy_topic::CopyTopicRequest),
+    api!(prepared topics::list_deleted_topics::ListDeletedTopicsRequest),
+    api!(topics::stage_replicas::StageReplicasRequest),
+    api!(between nodes topics::commit_topic_copy::CommitTopicCopyRequest),
+    api!(prepared topics::discard_deleted_topic::DiscardDeletedTopicRequest),
 ];
 
 /// Returns the table's entry for the API and version of a request; `None` when the broker doesn't serve them.

@@ -20,6 +20,8 @@ pub struct ThreadPools {
     pub lag_searches: BlockingPool,
     /// The threads on which fetches look up records that the page cache lacks.
     pub disk_lookups: BlockingPool,
+    /// The queue for the steps of undeletes and forks. They run one at a time, because they may copy segments.
+    pub topic_copies: BlockingPool,
 }
 
 impl ThreadPools {
@@ -35,6 +37,7 @@ impl ThreadPools {
             page_cache_queries: BlockingPool::new(&general, 1),
             lag_searches: BlockingPool::new(&general, 1),
             disk_lookups: BlockingPool::new(&lookups, BLOCKING_CALLS_MAX),
+            topic_copies: BlockingPool::new(&general, 1),
             general,
         })
     }

@@ -7,7 +7,9 @@ mod clients;
 mod configs;
 mod create_partitions;
 mod delete_records;
+mod deleted_topics;
 mod features;
+mod fork_and_undelete;
 mod groups;
 mod log_sizes;
 mod node_status;
@@ -28,7 +30,6 @@ use tokio::time::Instant;
 use wire::messages::create_topics::{
     CreatableTopic, CreatableTopicConfig, CreatableTopicResult, CreateTopicsRequest, CreateTopicsResponse,
 };
-use wire::messages::delete_topics::{DeleteTopicState, DeleteTopicsRequest, DeleteTopicsResponse};
 use wire::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopic,
 };
@@ -45,7 +46,9 @@ pub use clients::{
 };
 pub use configs::{Config, ConfigOrigin, ConfigResource};
 pub use delete_records::DeleteBefore;
+pub use deleted_topics::DeletedTopic;
 pub use features::Features;
+pub use fork_and_undelete::{CopiedPartition, CopiedTopic, TopicCopy};
 pub use groups::{
     AnyGroup, GroupDescription, GroupHappening, GroupListing, GroupMember, LagTrend, MemberToRemove, PartitionLag,
     SharePartitionLag, StreamsApplication, StreamsMember, StreamsTask, Subtopology, UnreadRecords,
@@ -200,20 +203,8 @@ impl Admin {
     /// # Errors
     /// The broker did not respond. Some of the topics may have been deleted.
     pub async fn delete_topics(&self, topics: &[&str]) -> Result<Outcomes<String, ()>, RequestError> {
-        let by_name = |&name| DeleteTopicState { name: Some(name), ..DeleteTopicState::default() };
-        let request = DeleteTopicsRequest {
-            topics: topics.iter().map(by_name).collect(),
-            topic_names: topics.into(),
-            timeout_ms: self.timeout_ms(),
-        };
-        let frame = self.client.any_connection().await?.call(&request).await?;
-        // A new topic of the same name has another id and other leaders.
-        topics.iter().for_each(|topic| self.client.forget_topic(topic));
-        let response = frame.read::<DeleteTopicsResponse<'_>>()?;
-        let outcomes = response.responses.iter();
-        Ok(outcomes
-            .map(|topic| outcome(topic.name.unwrap_or_default(), topic.error_code, topic.error_message))
-            .collect())
+        let outcomes = self.delete_and_identify_topics(topics).await?.into_iter();
+        Ok(outcomes.map(|(name, outcome)| (name, outcome.map(drop))).collect())
     }
 
     /// Returns all topics, sorted by name.

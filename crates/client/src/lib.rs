@@ -73,6 +73,7 @@ pub use admin::{
     ConnectionFailure, ConnectionRates, ConnectionTotals, GroupLoad, NodeCoverage, TopicLoad, TopicRates, TopicUse,
     UnknownClients,
 };
+pub use admin::{CopiedPartition, CopiedTopic, DeletedTopic, TopicCopy};
 pub use client::{Client, ClientError};
 pub use config::ClientConfig;
 pub use consumer::{Consumer, ConsumerConfig, ConsumerRecord, Damage, PollError, RecordFilter, Reset, Start};

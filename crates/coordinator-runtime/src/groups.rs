@@ -209,6 +209,7 @@ impl GroupCoordinators {
             return;
         }
         let changes = TopicChanges::between(before.image(), next.image());
+        let has_kept_changed = !Arc::ptr_eq(before.image().deleted_topics(), next.image().deleted_topics());
         for shard in self.shards() {
             shard.contain_panic(|shard| {
                 if !changes.deleted.is_empty() {
@@ -218,6 +219,11 @@ impl GroupCoordinators {
                     // A step, so that the timers run which groups set. A shard that is out of service will see the
                     // topics when it is loaded.
                     let _ = shard.run(Uuid::ZERO, |state, _| state.topics_changed(&changes.names));
+                }
+                if has_kept_changed {
+                    // `run` sets the timer of the shard, but refuses a shard whose log takes no records at the moment.
+                    shard.if_active(Shard::kept_topics_changed);
+                    let _ = shard.run(Uuid::ZERO, |_, _| ());
                 }
             });
         }

@@ -9,6 +9,7 @@ pub(crate) mod consumer_group;
 pub(crate) mod consumer_group_error;
 pub(crate) mod consumer_member;
 pub(crate) mod group_configs;
+pub(crate) mod kept_offsets;
 pub(crate) mod pending_transactional_offsets;
 pub(crate) mod share_group;
 pub(crate) mod streams_group;

@@ -11,6 +11,7 @@ mod fetch;
 mod group_state_checks;
 mod list_groups;
 mod transactional;
+mod undelete;
 
 #[cfg(test)]
 pub(crate) mod tests;

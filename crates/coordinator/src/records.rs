@@ -41,6 +41,18 @@ pub enum Record {
         /// The committed offset; `None` removes it.
         value: Option<OffsetCommit>,
     },
+    /// The committed offset of one partition of a deleted topic, kept for an undelete (record type 20000). Only Ottla
+    /// has this type; Kafka and earlier releases skip it.
+    KeptOffset {
+        /// The name of the group that the record belongs to.
+        group: Arc<str>,
+        /// The id that the deleted topic had.
+        topic_id: TopicId,
+        /// The number of the partition whose offset is kept.
+        partition: i32,
+        /// The committed offset; `None` removes it.
+        value: Option<OffsetCommit>,
+    },
     /// A classic group that is stable or empty (record type 2).
     GroupMetadata {
         /// The name of the group that the record belongs to.

@@ -75,6 +75,9 @@ impl Shard {
     pub fn replay(&mut self, record: &Record) {
         match record {
             Record::OffsetCommit { .. } => self.replay_offset(record),
+            Record::KeptOffset { group, topic_id, partition, value } => {
+                self.offsets.kept.set(*topic_id, group, *partition, value.as_ref());
+            }
             Record::GroupMetadata { .. } => self.replay_classic(record),
             Record::Share(record) => self.replay_share(record),
             Record::Streams(record) => self.replay_streams(record),
@@ -94,6 +97,7 @@ impl Shard {
     /// timeout.
     pub fn loaded(&mut self, step: &mut CoordinatorStep<'_>) {
         self.offsets.loaded(step.now);
+        self.loaded_kept_offsets(step);
         self.loaded_classic(step);
         self.loaded_consumer(step);
         self.loaded_share(step);
@@ -112,6 +116,7 @@ impl Shard {
             match timer {
                 GroupTimer::OffsetExpiry => self.expire_offsets(step),
                 GroupTimer::DeletedTopics => self.delete_offsets_of_deleted_topics(step),
+                GroupTimer::KeptOffsets => self.settle_kept_offsets(step),
                 GroupTimer::PendingMember(group, member) => self.pending_member_expired(step, &group, &member),
                 GroupTimer::JoinPhase(group) => self.join_phase_ended(step, &group),
                 GroupTimer::SyncPhase(group) => self.sync_phase_ended(step, &group),

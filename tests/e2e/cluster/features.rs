@@ -48,7 +48,7 @@ fn raise(broker: &Broker, args: &[&str]) -> (i32, String) {
 }
 
 /// Gives the cluster the features with which Ottla 0.9.0 founded one.
-fn lower_features(broker: &Broker) {
+pub fn lower_features(broker: &Broker) {
     let off = |feature| FeatureUpdateKey { feature, upgrade_type: 2, ..Default::default() };
     let feature_updates = vec![off("share.version"), off("streams.version")].into();
     let request = UpdateFeaturesRequest { feature_updates, ..Default::default() };
@@ -56,7 +56,7 @@ fn lower_features(broker: &Broker) {
 }
 
 /// Registers the broker 7 with the features of Ottla 0.9.0. It never sends a heartbeat, like a node that is down.
-fn register_old_broker(broker: &Broker) {
+pub fn register_old_broker(broker: &Broker) {
     let cluster = shown(broker, &["cluster"]);
     let feature = |(name, max_supported_version)| Feature { name, min_supported_version: 0, max_supported_version };
     let features = [("metadata.version", 30), ("group.version", 1), ("transaction.version", 2)].map(feature);

@@ -106,6 +106,11 @@ fn of_topics() -> Vec<DeniedRequest> {
             name: Some(SECRET),
             ..Default::default()
         })),
+        denied!(TOPIC: copy_topic::CopyTopicRequest -> CopyTopicResponse, 0, name: "new"),
+        denied!(HIDDEN: list_deleted_topics::ListDeletedTopicsRequest -> ListDeletedTopicsResponse, 0, name: None),
+        denied!(HIDDEN: discard_deleted_topic::DiscardDeletedTopicRequest -> DiscardDeletedTopicResponse, 0),
+        denied!(CLUSTER: stage_replicas::StageReplicasRequest -> StageReplicasResponse, 0),
+        denied!(CLUSTER: commit_topic_copy::CommitTopicCopyRequest -> CommitTopicCopyResponse, 0),
         denied!(TOPIC: delete_records::DeleteRecordsRequest -> DeleteRecordsResponse, 2, topics: one(m::delete_records::DeleteRecordsTopic {
             name: SECRET,
             partitions: one(m::delete_records::DeleteRecordsPartition { partition_index: 0, offset: -1 }),

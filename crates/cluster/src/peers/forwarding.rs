@@ -116,6 +116,26 @@ impl Peers {
         }
     }
 
+    /// Sends a request of this broker that needs a decision to the active controller, which is another node. Repeats
+    /// the request until `result` accepts a response, and waits like [`Peers::forward`].
+    ///
+    /// # Errors
+    /// NOT_CONTROLLER if no active controller could be reached in time.
+    pub async fn ask_active<'q, Q: Request + Message<'q>, T>(
+        &self,
+        request: &Q,
+        result: impl Fn(&ResponseFrame) -> Option<T>,
+    ) -> Result<T, ErrorCode> {
+        let deadline = Instant::now() + self.0.client_timeout;
+        loop {
+            let response = self.call_one(&self.running().forwarding, request, deadline).await;
+            if let Some(result) = response.as_ref().and_then(&result) {
+                return Ok(result);
+            }
+            pause(deadline).await?;
+        }
+    }
+
     /// Sends a request of this broker to the active controller, once there is one. Returns `None` if the controller
     /// can't be reached, or if there is none before `deadline`.
     pub(super) async fn call_active<'q, Q: Request + Message<'q>>(

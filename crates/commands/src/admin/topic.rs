@@ -1,18 +1,19 @@
-//! `ottla topic`: creates, lists, describes, changes and deletes topics.
+//! `ottla topic`: creates, lists, describes, changes, deletes, undeletes and forks topics.
 
 mod alter;
 mod compaction_status;
+mod delete;
 mod delete_records;
 mod describe;
+mod fork_and_undelete;
 mod page_cache_residency;
 mod replication_factor;
 
-use client::{Admin, CreatedTopic, ErrorCode, NewTopic, Operation, Topic};
+use client::{Admin, CreatedTopic, ErrorCode, NewTopic, Topic};
 use serde_json::{Value, json};
 
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
-use crate::input::confirmation::confirm;
 use crate::input::key_value::key_value;
 use crate::output::formatting::plural;
 use crate::output::{OutputFormat, table};
@@ -24,9 +25,11 @@ Examples:
   ottla topic describe greetings
   ottla topic alter greetings --set max.message.bytes=2097152
   ottla topic replicas 3 --all
-  ottla topic delete greetings";
+  ottla topic fork greetings greetings-test
+  ottla topic delete greetings
+  ottla topic undelete greetings";
 
-/// Create, list, describe, alter and delete topics
+/// Create, list, describe, alter, delete, undelete and fork topics
 #[derive(Debug, clap::Subcommand)]
 #[command(after_help = EXAMPLES)]
 pub enum TopicCommand {
@@ -35,7 +38,9 @@ pub enum TopicCommand {
     Describe(describe::TopicDescribeArgs),
     Alter(alter::TopicAlterArgs),
     Replicas(replication_factor::TopicReplicasArgs),
-    Delete(TopicDeleteArgs),
+    Delete(delete::TopicDeleteArgs),
+    Undelete(fork_and_undelete::TopicUndeleteArgs),
+    Fork(fork_and_undelete::TopicForkArgs),
     DeleteRecords(delete_records::DeleteRecordsArgs),
 }
 
@@ -68,26 +73,15 @@ pub struct TopicCreateArgs {
 #[command(after_help = "\
 Examples:
   ottla topic list
+  ottla topic list --deleted
   ottla topic list --json | jq -r .name")]
 pub struct TopicListArgs {
     /// Include internal topics, such as __consumer_offsets
     #[arg(long)]
     internal: bool,
-}
-
-/// Delete topics with all their records
-#[derive(Debug, clap::Args)]
-#[command(after_help = "\
-Examples:
-  ottla topic delete greetings
-  ottla topic delete greetings orders --yes")]
-pub struct TopicDeleteArgs {
-    /// Topics to delete
-    #[arg(required = true)]
-    names: Vec<String>,
-    /// Delete without a question; there is none either if stdin is not a terminal
-    #[arg(short, long)]
-    yes: bool,
+    /// List the deleted topics that can be undeleted instead, with the time until which they are kept
+    #[arg(long, conflicts_with = "internal")]
+    deleted: bool,
 }
 
 /// Runs a subcommand of `ottla topic`.
@@ -95,11 +89,14 @@ pub async fn run(command: TopicCommand, connect: &ConnectionArgs, output: Output
     let admin = connect.client().await?.admin();
     match command {
         TopicCommand::Create(args) => create(args, &admin, output).await,
+        TopicCommand::List(args) if args.deleted => delete::list(&admin, output).await,
         TopicCommand::List(args) => list(&args, &admin, output).await,
         TopicCommand::Describe(args) => describe::run(&args, &admin, output).await,
         TopicCommand::Alter(args) => alter::run(args, &admin, output).await,
         TopicCommand::Replicas(args) => replication_factor::run(&args, &admin, output).await,
-        TopicCommand::Delete(args) => delete(&args, &admin, output).await,
+        TopicCommand::Delete(args) => delete::run(&args, &admin, output).await,
+        TopicCommand::Undelete(args) => fork_and_undelete::undelete(&args, &admin, output).await,
+        TopicCommand::Fork(args) => fork_and_undelete::fork(&args, &admin, output).await,
         TopicCommand::DeleteRecords(args) => delete_records::run(&args, &admin, output).await,
     }
 }
@@ -168,37 +165,4 @@ fn listed(topic: &Topic) -> Value {
 
 fn replication_factor(topic: &Topic) -> usize {
     topic.partitions.iter().map(|partition| partition.replicas.len()).max().unwrap_or(0)
-}
-
-async fn delete(args: &TopicDeleteArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
-    let question =
-        format!("delete {} and all records ({})?", plural(args.names.len() as u64, "topic"), args.names.join(", "));
-    let names: Vec<&str> = args.names.iter().map(String::as_str).collect();
-    let mut unauthorized = Vec::new();
-    // The cluster decides on each topic by itself, but one wrong name must not cost the other topics.
-    if names.len() > 1 {
-        let described = admin.describe_topics(&names).await?.into_iter();
-        CommandError::of_all(described.filter_map(|(_, topic)| topic.err().map(CommandError::from)))?;
-        unauthorized = admin.unauthorized_topics(&names, Operation::Delete).await?;
-    }
-    confirm(args.yes, &question, "nothing was deleted")?;
-    // Only the attempt shows whether an ACL for the whole cluster allows what those of a topic don't.
-    let (doubtful, allowed): (Vec<&str>, _) =
-        names.iter().partition(|name| unauthorized.iter().any(|one| one == *name));
-    // The doubtful topics go first, so that a denial ends the command before the others are deleted.
-    for names in [doubtful, allowed].iter().filter(|names| !names.is_empty()) {
-        delete_all(names, admin, output).await?;
-    }
-    Ok(())
-}
-
-async fn delete_all(names: &[&str], admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
-    let mut failed = Vec::new();
-    for (name, outcome) in admin.delete_topics(names).await? {
-        match outcome {
-            Ok(()) => output.line(&format!("deleted topic `{name}`"), &json!({"name": name, "deleted": true}))?,
-            Err(refusal) => failed.push(refusal.into()),
-        }
-    }
-    CommandError::of_all(failed)
 }

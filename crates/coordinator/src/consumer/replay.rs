@@ -18,7 +18,11 @@ pub(super) fn group_of(record: &Record) -> Option<&Arc<str>> {
         | Record::ConsumerGroupTargetAssignmentMember { group, .. }
         | Record::ConsumerGroupCurrentMemberAssignment { group, .. }
         | Record::ConsumerGroupRegularExpression { group, .. } => Some(group),
-        Record::OffsetCommit { .. } | Record::GroupMetadata { .. } | Record::Share(_) | Record::Streams(_) => None,
+        Record::OffsetCommit { .. }
+        | Record::KeptOffset { .. }
+        | Record::GroupMetadata { .. }
+        | Record::Share(_)
+        | Record::Streams(_) => None,
     }
 }
 
@@ -71,7 +75,11 @@ impl ConsumerGroup {
                 self.resolved_regexes.remove(regex);
                 self.volatile.hash = None;
             }
-            Record::OffsetCommit { .. } | Record::GroupMetadata { .. } | Record::Share(_) | Record::Streams(_) => {}
+            Record::OffsetCommit { .. }
+            | Record::KeptOffset { .. }
+            | Record::GroupMetadata { .. }
+            | Record::Share(_)
+            | Record::Streams(_) => {}
         }
     }
 

@@ -103,7 +103,7 @@ fn tick(shard: &mut Shard, step: &mut CoordinatorStep<'_>) {
             GroupTimer::SyncPhase(group) => shard.sync_phase_ended(step, &group),
             GroupTimer::PendingMember(group, member) => shard.pending_member_expired(step, &group, &member),
             GroupTimer::Streams(timer) => shard.streams_timer_expired(step, timer),
-            GroupTimer::OffsetExpiry | GroupTimer::DeletedTopics | GroupTimer::Share(_) => {}
+            GroupTimer::OffsetExpiry | GroupTimer::DeletedTopics | GroupTimer::KeptOffsets | GroupTimer::Share(_) => {}
         }
     }
 }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use record::TopicId;
 
+use super::kept_offsets::KeptOffsets;
 use super::pending_transactional_offsets::PendingTxnOffsets;
 use crate::records::OffsetCommit;
 use crate::runtime::monotonic_timestamps::JumpLimitedWallClock;
@@ -27,6 +28,7 @@ pub(crate) struct CommittedOffsets {
     /// The deleted topics whose committed offsets still have to be removed.
     pub(crate) deleted: DeletedTopics,
     pub(crate) pending: PendingTxnOffsets,
+    pub(crate) kept: KeptOffsets,
 }
 
 impl CommittedOffsets {
@@ -113,8 +115,13 @@ impl CommittedOffsets {
 }
 
 impl DeletedTopics {
+    /// Returns the ids of the topics of the current scan and of the next one.
+    pub(crate) fn ids(&self) -> impl Iterator<Item = TopicId> {
+        self.current.values().flatten().copied().chain(self.next.iter().map(|(_, id)| *id))
+    }
+
     /// Returns the group, topic and partition of up to `room` committed offsets of deleted topics, which the caller
-    /// then removes. Fewer than `room` mean that all groups were searched.
+    /// then removes. Fewer than `room` mean that all groups were searched; the caller then clears `current`.
     pub(crate) fn take_offsets(
         &mut self,
         groups: &BTreeMap<Arc<str>, GroupOffsets>,
@@ -145,7 +152,6 @@ impl DeletedTopics {
                 return gone;
             }
         }
-        self.current.clear();
         gone
     }
 }

@@ -8,6 +8,7 @@ use wire::ErrorCode;
 use wire::messages::offset_delete::OffsetDeleteRequest;
 
 use super::expiry::{DELETED_PER_STEP_MAX, STEP_INTERVAL};
+use super::undelete::DeletedTopicFates;
 use crate::runtime::timers::GroupTimer;
 use crate::shard::Group;
 use crate::{CoordinatorStep, Record, Shard};
@@ -74,13 +75,14 @@ impl Shard {
         for (topic, partition) in all {
             self.delete_offset(step, &name, &topic, partition);
         }
+        self.delete_kept_offsets(step, &name);
         // After the offsets, because the replay of an offset creates its group.
         self.delete_group_records(step, &name);
         ErrorCode::NONE
     }
 
     /// Removes the committed offsets of deleted topics from all groups: some at once, the others later by a timer.
-    /// Offsets of a newer topic with the same name stay.
+    /// Offsets of a newer topic with the same name stay. Those of a topic that can be undeleted are kept out of sight.
     pub fn topics_deleted(&mut self, step: &mut CoordinatorStep<'_>, topics: &[(Arc<str>, TopicId)]) {
         self.offsets.deleted.next.extend_from_slice(topics);
         // A scan that is under way takes these topics up when it has ended.
@@ -91,7 +93,7 @@ impl Shard {
 
     /// Removes the next part of the committed offsets that belong to deleted topics.
     pub(crate) fn delete_offsets_of_deleted_topics(&mut self, step: &mut CoordinatorStep<'_>) {
-        let before = step.records().len();
+        let (before, fates) = (step.records().len(), DeletedTopicFates::new(step.image));
         loop {
             let deleted = &mut self.offsets.deleted;
             if deleted.current.is_empty() {
@@ -99,22 +101,39 @@ impl Shard {
                     deleted.current.entry(topic).or_default().push(id);
                 }
                 if deleted.current.is_empty() {
-                    return;
+                    return self.kept_topics_changed();
                 }
                 // All at once, before a transaction commits them in a group that the scan has passed.
-                for (group, topic, partition) in self.offsets.pending_of_deleted() {
-                    self.delete_offset(step, &group, &topic, partition);
+                for pending in self.offsets.pending_of_deleted() {
+                    self.retire_offset(step, &fates, &pending);
                 }
             }
             let room = DELETED_PER_STEP_MAX.saturating_sub(step.records().len() - before);
             let gone = self.offsets.deleted.take_offsets(&self.offsets.groups, &self.offsets.pending, room);
-            for (group, topic, partition) in gone {
-                self.delete_offset(step, &group, &topic, partition);
+            gone.iter().for_each(|offset| self.retire_offset(step, &fates, offset));
+            if gone.len() < room {
+                self.offsets.deleted.current.clear();
             }
             if step.records().len() - before >= DELETED_PER_STEP_MAX {
                 return self.timers.set(GroupTimer::DeletedTopics, step.now.monotonic + STEP_INTERVAL);
             }
         }
+    }
+
+    /// Removes the offset of a group in one partition of a topic of the current scan.
+    fn retire_offset(
+        &mut self,
+        step: &mut CoordinatorStep<'_>,
+        fates: &DeletedTopicFates<'_>,
+        offset @ (group, topic, partition): &(Arc<str>, Arc<str>, i32),
+    ) {
+        let stored = self.offsets.offset(group, topic, *partition).map(|commit| commit.topic_id);
+        // Old records have no topic id.
+        let latest = || self.offsets.deleted.current.get(topic)?.last().copied();
+        if let Some(topic_id) = stored.filter(|id| *id != TopicId::ZERO).or_else(latest) {
+            self.keep_offset(step, fates, topic_id, offset);
+        }
+        self.delete_offset(step, group, topic, *partition);
     }
 
     pub(super) fn delete_offset(

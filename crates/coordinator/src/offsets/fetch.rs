@@ -17,7 +17,8 @@ impl Shard {
     /// partition whose offset an open transaction will change gets UNSTABLE_OFFSET_COMMIT instead (KIP-447).
     ///
     /// # Errors
-    /// The group does not have the member, or the member is in another epoch.
+    /// The group does not have the member, or the member is in another epoch. COORDINATOR_LOAD_IN_PROGRESS
+    /// while the offsets of an undeleted topic are restored: without them the consumer would reset its position.
     pub fn offset_fetch(
         &mut self,
         step: &mut CoordinatorStep<'_>,
@@ -28,6 +29,9 @@ impl Shard {
     ) -> Result<Vec<PartitionCommittedOffset>, ErrorCode> {
         let found = self.groups.get(group);
         found.map_or(Ok(()), |found| found.validate_offset_fetch(member))?;
+        if self.is_restoring(step.image, group, partitions) {
+            return Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS);
+        }
         let offsets = found.and_then(|_| self.offsets.of(group));
         let mut fetched = match partitions {
             Some(partitions) => self.fetch_some(step.image, offsets, partitions),

@@ -7,6 +7,7 @@ mod expiry;
 mod fetch;
 mod list;
 mod transactional;
+mod undelete;
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -6,7 +6,7 @@ use wire::{Array, Message, Reader};
 
 use super::key_and_value::{DecodeError, EncodedOffsetsRecordValue, group, group_and};
 use super::schemas::{
-    ClassicMember, ConsumerGroupMetadataValue, CurrentAssignmentValue, GroupMember, GroupMetadataValue,
+    ClassicMember, ConsumerGroupMetadataValue, CurrentAssignmentValue, GroupMember, GroupMetadataValue, KeptOffsetKey,
     MemberMetadataValue, MemberTargetAssignmentValue, OffsetCommitKey, OffsetCommitValue, RegularExpressionValue,
     TargetAssignmentEpochValue, TopicPartitions,
 };
@@ -76,6 +76,7 @@ impl Record {
             }
             10..=15 => return Ok(ShareRecord::decode(kind, key, value)?.map(Record::Share)),
             17..=23 => return Ok(StreamsRecord::decode(kind, key, value)?.map(Record::Streams)),
+            20_000 => kept_offset(key, EncodedOffsetsRecordValue { kind, bytes: value })?,
             _ => return Ok(None),
         }))
     }
@@ -83,16 +84,24 @@ impl Record {
 
 fn offset_commit(key: &mut Reader<'_>, value: EncodedOffsetsRecordValue<'_>) -> Result<Record, DecodeError> {
     let key = OffsetCommitKey::decode(key, 0).map_err(DecodeError::Key)?;
-    let read = |value: OffsetCommitValue<'_>| OffsetCommit {
+    let value = value.read(4, 4, committed_offset)?;
+    Ok(Record::OffsetCommit { group: key.group.into(), topic: key.topic.into(), partition: key.partition, value })
+}
+
+fn kept_offset(key: &mut Reader<'_>, value: EncodedOffsetsRecordValue<'_>) -> Result<Record, DecodeError> {
+    let KeptOffsetKey { group, topic_id, partition } = KeptOffsetKey::decode(key, 0).map_err(DecodeError::Key)?;
+    Ok(Record::KeptOffset { group: group.into(), topic_id, partition, value: value.read(4, 4, committed_offset)? })
+}
+
+fn committed_offset(value: OffsetCommitValue<'_>) -> OffsetCommit {
+    OffsetCommit {
         offset: value.offset,
         leader_epoch: value.leader_epoch,
         metadata: value.metadata.into(),
         commit_timestamp: value.commit_timestamp,
         expire_timestamp: Some(value.expire_timestamp).filter(|at| *at != -1),
         topic_id: value.topic_id,
-    };
-    let value = value.read(4, 4, read)?;
-    Ok(Record::OffsetCommit { group: key.group.into(), topic: key.topic.into(), partition: key.partition, value })
+    }
 }
 
 fn group_metadata(value: GroupMetadataValue<'_>) -> GroupMetadata {

@@ -3,8 +3,8 @@
 use super::key_and_value::{EncodedRecord, bytes, flexible, named, record};
 use super::schemas::{
     ClassicMember, ClassicProtocol, ConsumerGroupMetadataValue, CurrentAssignmentValue, GroupKey, GroupMember,
-    GroupMetadataValue, MemberMetadataValue, MemberTargetAssignmentValue, NullableClassicMemberSchema, OffsetCommitKey,
-    OffsetCommitValue, RegularExpressionValue, TargetAssignmentEpochValue, TopicPartitions,
+    GroupMetadataValue, KeptOffsetKey, MemberMetadataValue, MemberTargetAssignmentValue, NullableClassicMemberSchema,
+    OffsetCommitKey, OffsetCommitValue, RegularExpressionValue, TargetAssignmentEpochValue, TopicPartitions,
 };
 use super::{
     ConsumerGroupMemberMetadata, GroupMetadata, MemberMetadata, OffsetCommit, PartitionEpochs, Partitions, Record,
@@ -29,6 +29,10 @@ impl Record {
             Record::OffsetCommit { group, topic, partition, value } => {
                 let key = OffsetCommitKey { group, topic, partition: *partition };
                 record(1, &key, value.as_ref().map(offset_commit))
+            }
+            Record::KeptOffset { group, topic_id, partition, value } => {
+                let key = KeptOffsetKey { group, topic_id: *topic_id, partition: *partition };
+                record(20_000, &key, value.as_ref().map(offset_commit))
             }
             Record::GroupMetadata { group, value } => {
                 record(2, &GroupKey { group }, value.as_ref().map(group_metadata))

@@ -14,6 +14,14 @@ pub(super) struct OffsetCommitKey<'a> {
     pub partition: i32,
 }
 
+/// The key of a committed offset of a deleted topic (record type 20000). The value is that of a committed offset.
+#[derive(Clone, Debug, PartialEq, Message)]
+pub(super) struct KeptOffsetKey<'a> {
+    pub group: &'a str,
+    pub topic_id: Uuid,
+    pub partition: i32,
+}
+
 /// The key of a record about a group as a whole (record types 2, 3 and 6).
 #[derive(Clone, Debug, PartialEq, Message)]
 pub(super) struct GroupKey<'a> {

@@ -40,6 +40,8 @@ pub enum GroupTimer {
     OffsetExpiry,
     /// The time at which the shard removes the next part of the offsets of deleted topics.
     DeletedTopics,
+    /// The time at which the shard restores or removes the next part of the offsets that it keeps for an undelete.
+    KeptOffsets,
 }
 
 /// The time at which a timer expires, and the time at which the heap has an entry for the timer.

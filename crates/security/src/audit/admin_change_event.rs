@@ -35,6 +35,16 @@ impl AuditedChange {
         AuditedChange { kind: "topic", name: name.to_owned(), text: "deleted the topic".to_owned() }
     }
 
+    /// Returns the change that ends the keeping of the deleted topic `name`.
+    pub fn of_discarded_topic(name: &str) -> AuditedChange {
+        AuditedChange { kind: "topic", name: name.to_owned(), text: "discarded the deleted topic".to_owned() }
+    }
+
+    /// Returns the change that creates the topic `name` from `source`. `verb` is `undeleted` or `forked`.
+    pub fn of_copied_topic(name: &str, verb: &str, source: &str) -> AuditedChange {
+        AuditedChange { kind: "topic", name: name.to_owned(), text: format!("{verb} the topic from {source}") }
+    }
+
     /// Returns the change of the quotas of one owner.
     pub fn of_quota(change: &QuotaChange) -> AuditedChange {
         let owner = change.owner.iter();

@@ -84,7 +84,7 @@ impl ClientQuotaAllowances {
 
 /// Returns whether the requests of `api` create or delete partitions.
 pub fn has_mutations(api: ApiKey) -> bool {
-    matches!(api, ApiKey::CREATE_TOPICS | ApiKey::DELETE_TOPICS | ApiKey::CREATE_PARTITIONS)
+    matches!(api, ApiKey::CREATE_TOPICS | ApiKey::DELETE_TOPICS | ApiKey::CREATE_PARTITIONS | ApiKey::COPY_TOPIC)
 }
 
 /// The limits of the client that sent the latest request on a connection. They are looked up again when the client or

@@ -3,8 +3,9 @@
 use std::sync::Arc;
 
 use access::{Operation, Resource};
+use cluster::control::ControllerCommandError;
 use metadata::Image;
-use metadata::decide::{DeleteTopics, TopicDeletionResult, TopicSelector};
+use metadata::decide::{DeleteTopics, KeepDeleted, TopicDeletionResult, TopicSelector};
 use metadata::image::Topic;
 use net::Outbox;
 use partitions::error_codes::refusal_error;
@@ -16,12 +17,13 @@ use wire::messages::delete_topics::{
 use wire::{ErrorCode, KafkaError};
 
 use crate::call::{Call, HandlerResult, Responder};
+use crate::node::Node;
 
 /// The first version of DeleteTopics whose clients know the error for a used-up quota (KIP-599).
 const STRICT_FROM: i16 = 5;
 
-/// Deletes the requested topics, and responds when they are gone from the cluster metadata. Their files are deleted
-/// after `file.delete.delay.ms`.
+/// Deletes the requested topics, and responds when they are gone from the cluster metadata. The cluster keeps them
+/// for an undelete: for a day, or for `file.delete.delay.ms` if that is set.
 pub fn handle(call: &Call<'_>, request: DeleteTopicsRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let selectors = selectors(call.version(), &request);
     let responder = call.responder();
@@ -37,11 +39,10 @@ pub fn handle(call: &Call<'_>, request: DeleteTopicsRequest<'_>, outbox: &mut Ou
     let (node, authorization, client) =
         (Arc::clone(call.node), call.authorization().clone(), call.connection.forwarded());
     HandlerResult::later(async move {
-        let mut answers: Vec<DeleteTopicOutcome> =
-            match node.cluster.control.delete_topics(DeleteTopics { topics: selectors.clone(), keep: None }).await {
-                Ok(deletions) => deletions.into_iter().map(DeleteTopicOutcome::new).collect(),
-                Err(error) => fail_all(selectors, &KafkaError::new(error.code(), error.to_string())),
-            };
+        let mut answers: Vec<DeleteTopicOutcome> = match delete(&node, &selectors).await {
+            Ok(deletions) => deletions.into_iter().map(DeleteTopicOutcome::new).collect(),
+            Err(error) => fail_all(selectors, &KafkaError::new(error.code(), error.to_string())),
+        };
         let deleted = answers.iter().filter(|answer| answer.error.is_none()).map(|answer| &answer.topic);
         let deleted = deleted.filter_map(|topic| Some((topic.name.as_deref()?, topic.id)));
         for (topic, id) in deleted.clone() {
@@ -51,6 +52,19 @@ pub fn handle(call: &Call<'_>, request: DeleteTopicsRequest<'_>, outbox: &mut Ou
         answers.extend(refused);
         move |outbox: &mut Outbox| respond(responder, &answers, outbox)
     })
+}
+
+async fn delete(node: &Node, topics: &[TopicSelector]) -> Result<Vec<TopicDeletionResult>, ControllerCommandError> {
+    let delay = node.topic_defaults(node.view().image()).deleted_topic_delay;
+    let default_delay_ms = i64::try_from(delay.as_millis()).unwrap_or(i64::MAX);
+    let keep = Some(KeepDeleted { now_ms: node.clock.now_ms(), default_delay_ms });
+    match node.cluster.control.delete_topics(DeleteTopics { topics: topics.to_vec(), keep }).await {
+        // A deletion must work on a full disk, which may have room only for the smaller records.
+        Err(ControllerCommandError::DiskFull) => {
+            node.cluster.control.delete_topics(DeleteTopics { topics: topics.to_vec(), keep: None }).await
+        }
+        deletions => deletions,
+    }
 }
 
 /// The result for one topic of a DeleteTopics request.

@@ -1,0 +1,113 @@
+//! Deletes topics, and lists and discards the deleted topics that an Ottla cluster keeps for an undelete.
+
+use std::cmp::Reverse;
+use std::time::Duration;
+
+use net::outgoing::ResponseFrame;
+use record::{Timestamp, TopicId};
+use wire::messages::delete_topics::{
+    DeletableTopicResult, DeleteTopicState, DeleteTopicsRequest, DeleteTopicsResponse,
+};
+use wire::messages::discard_deleted_topic::{DiscardDeletedTopicRequest, DiscardDeletedTopicResponse};
+use wire::messages::list_deleted_topics::{ListDeletedTopicsRequest, ListDeletedTopicsResponse, ListedDeletedTopic};
+use wire::{ErrorCode, Message, Request};
+
+use super::{Admin, outcome};
+use crate::{CallError, Outcomes, Refusal, RequestError};
+
+/// A deleted topic that the cluster keeps for an undelete.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct DeletedTopic {
+    /// The name that the topic had. Several deleted topics may have had one name.
+    pub name: String,
+    /// The id that the topic had.
+    pub id: TopicId,
+    /// The number of partitions.
+    pub partitions: u32,
+    /// The time of the deletion.
+    pub deleted: Timestamp,
+    /// The time from which the topic is no longer kept. A broker whose disk gets short removes its logs earlier.
+    pub expires: Timestamp,
+}
+
+impl Admin {
+    /// Deletes topics like [`Admin::delete_topics`], and returns the id that each one had; zero if the broker is too
+    /// old to tell it.
+    ///
+    /// # Errors
+    /// The broker did not respond. Some of the topics may have been deleted.
+    pub async fn delete_and_identify_topics(&self, topics: &[&str]) -> Result<Outcomes<String, TopicId>, RequestError> {
+        let by_name = |&name| DeleteTopicState { name: Some(name), ..DeleteTopicState::default() };
+        let request = DeleteTopicsRequest {
+            topics: topics.iter().map(by_name).collect(),
+            topic_names: topics.into(),
+            timeout_ms: self.timeout_ms(),
+        };
+        let frame = self.client.any_connection().await?.call(&request).await?;
+        // A new topic of the same name has another id and other leaders.
+        topics.iter().for_each(|topic| self.client.forget_topic(topic));
+        let deleted = |topic: DeletableTopicResult<'_>| {
+            let (name, checked) = outcome(topic.name.unwrap_or_default(), topic.error_code, topic.error_message);
+            (name, checked.map(|()| topic.topic_id))
+        };
+        Ok(frame.read::<DeleteTopicsResponse<'_>>()?.responses.iter().map(deleted).collect())
+    }
+
+    /// Returns the deleted topics that can be undeleted: all, or those with this name. They are sorted by name, and
+    /// then by the time of the deletion, the latest first.
+    ///
+    /// # Errors
+    /// The broker did not respond. UNSUPPORTED_VERSION if a node of the cluster keeps no deleted topics.
+    pub async fn list_deleted_topics(&self, name: Option<&str>) -> Result<Vec<DeletedTopic>, RequestError> {
+        let subject = || "deleted topics".to_owned();
+        let frame = match self.call_own(&ListDeletedTopicsRequest { name }, Duration::ZERO).await {
+            Err(CallError::Closed { address, .. }) => {
+                let message = format!(
+                    "undelete and fork need Ottla 0.11 or later on all nodes, but {address} has closed the \
+                     connection, as earlier releases and Apache Kafka do"
+                );
+                let code = ErrorCode::UNSUPPORTED_VERSION;
+                return Err(Refusal { subject: subject(), code, message: Some(message) }.into());
+            }
+            frame => frame?,
+        };
+        let response = frame.read::<ListDeletedTopicsResponse<'_>>()?;
+        Refusal::check_with(response.error_code, response.error_message, subject)?;
+        let listed = |topic: ListedDeletedTopic<'_>| DeletedTopic {
+            name: topic.name.to_owned(),
+            id: topic.topic_id,
+            partitions: u32::try_from(topic.partitions).unwrap_or(0),
+            deleted: Timestamp(topic.deleted_timestamp),
+            expires: Timestamp(topic.expiry_timestamp),
+        };
+        let mut topics: Vec<_> = response.topics.iter().map(listed).collect();
+        topics.sort_by(|a, b| (&a.name, Reverse(a.deleted)).cmp(&(&b.name, Reverse(b.deleted))));
+        Ok(topics)
+    }
+
+    /// Makes the deletion of the topic that had this id final: the brokers remove its records and the offsets of its
+    /// groups. A topic that is not kept is no error.
+    ///
+    /// # Errors
+    /// The broker refused, or did not respond.
+    pub async fn discard_deleted_topic(&self, id: TopicId) -> Result<(), RequestError> {
+        let frame = self.call_own(&DiscardDeletedTopicRequest { topic_id: id }, Duration::ZERO).await?;
+        let response = frame.read::<DiscardDeletedTopicResponse<'_>>()?;
+        match response.error_code {
+            ErrorCode::UNKNOWN_TOPIC_ID => Ok(()),
+            code => Ok(Refusal::check_with(code, response.error_message, || format!("the deleted topic {id}"))?),
+        }
+    }
+
+    /// Sends a request that only Ottla has to any broker. `extra_time` is added to the request timeout.
+    pub(super) async fn call_own<'q, Q: Request + Message<'q>>(
+        &self,
+        request: &Q,
+        extra_time: Duration,
+    ) -> Result<ResponseFrame, CallError> {
+        // A broker that does not support the request closes the connection, so no other request may share it.
+        let address = self.client.any_connection().await?.address().clone();
+        self.client.open_connection(&address).await?.call_in(Q::VERSIONS.min, request, extra_time).await
+    }
+}

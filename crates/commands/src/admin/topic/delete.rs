@@ -1,0 +1,150 @@
+//! `ottla topic delete`: deletes topics, and `ottla topic list --deleted`: lists those that can be undeleted.
+
+use client::{Admin, DeletedTopic, ErrorCode, Operation, Refusal, TopicId};
+use serde_json::json;
+
+use crate::command_error::CommandError;
+use crate::input::confirmation::confirm;
+use crate::output::formatting::{plural, time};
+use crate::output::{OutputFormat, table};
+
+/// Delete topics with all their records
+#[derive(Debug, clap::Args)]
+#[command(after_help = "\
+Examples:
+  ottla topic delete greetings
+  ottla topic delete greetings orders --yes
+  ottla topic delete personal-data --now
+
+An Ottla cluster keeps a deleted topic for a day, or for file.delete.delay.ms if that is set. \
+Until then `ottla topic undelete` brings it back.")]
+pub struct TopicDeleteArgs {
+    /// Topics to delete
+    #[arg(required = true)]
+    names: Vec<String>,
+    /// Keep nothing for an undelete; if no topic has the name, discard all deleted topics that had it
+    #[arg(long)]
+    now: bool,
+    /// Delete without a question; there is none either if stdin is not a terminal
+    #[arg(short, long)]
+    yes: bool,
+}
+
+/// Deletes the topics after a question to the user, and prints for each one whether it can be undeleted.
+pub async fn run(args: &TopicDeleteArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
+    let mut names: Vec<&str> = args.names.iter().map(String::as_str).collect();
+    let (mut unauthorized, mut deleted_before) = (Vec::new(), Vec::new());
+    // The cluster decides on each topic by itself, but one wrong name must not cost the other topics.
+    if names.len() > 1 || args.now {
+        let kept = if args.now { kept_topics(admin).await? } else { Vec::new() };
+        let mut failures = Vec::new();
+        for (name, topic) in admin.describe_topics(&names).await? {
+            let is_missing = |refusal: &Refusal| refusal.code == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
+            match topic {
+                Err(refusal) if is_missing(&refusal) && kept.iter().any(|kept| kept.name == name) => {
+                    deleted_before.extend(kept.iter().filter(|kept| kept.name == name).cloned());
+                    names.retain(|other| *other != name);
+                }
+                topic => failures.extend(topic.err().map(CommandError::from)),
+            }
+        }
+        CommandError::of_all(failures)?;
+    }
+    if args.names.len() > 1 && !names.is_empty() {
+        unauthorized = admin.unauthorized_topics(&names, Operation::Delete).await?;
+    }
+    let (count, all) = (plural(args.names.len() as u64, "topic"), args.names.join(", "));
+    let finally = if args.now { " for good" } else { "" };
+    confirm(args.yes, &format!("delete {count} and all records{finally} ({all})?"), "nothing was deleted")?;
+    // Only the attempt shows whether an ACL for the whole cluster allows what those of a topic don't.
+    let (doubtful, allowed): (Vec<&str>, _) =
+        names.iter().partition(|name| unauthorized.iter().any(|one| one == *name));
+    // The doubtful topics go first, so that a denial ends the command before the others are deleted.
+    for names in [doubtful, allowed].iter().filter(|names| !names.is_empty()) {
+        delete_all(names, args, admin, output).await?;
+    }
+    for topic in &deleted_before {
+        admin.discard_deleted_topic(topic.id).await?;
+        let text = format!("discarded topic `{}`, which was deleted at {}", topic.name, time(topic.deleted));
+        output.line(&text, &result(&topic.name, topic.id, None))?;
+    }
+    Ok(())
+}
+
+async fn delete_all(
+    names: &[&str],
+    args: &TopicDeleteArgs,
+    admin: &Admin,
+    output: OutputFormat,
+) -> Result<(), CommandError> {
+    let outcomes = admin.delete_and_identify_topics(names).await?;
+    let kept = match outcomes.iter().any(|(_, outcome)| outcome.is_ok()) {
+        true => kept_topics(admin).await,
+        false => Ok(Vec::new()),
+    };
+    let mut failed = Vec::new();
+    for (name, outcome) in outcomes {
+        let id = match outcome {
+            Ok(id) => id,
+            Err(refusal) => {
+                failed.push(refusal.into());
+                continue;
+            }
+        };
+        let deleted = format!("deleted topic `{name}`");
+        match kept.as_ref().map(|kept| kept.iter().find(|kept| kept.id == id)) {
+            Ok(None) => output.line(&deleted, &result(&name, id, None))?,
+            _ if args.now => match admin.discard_deleted_topic(id).await {
+                Ok(()) => output.line(&deleted, &result(&name, id, None))?,
+                Err(error) => failed.push(CommandError::failed(format!("{deleted}, but it may be kept: {error}"))),
+            },
+            Ok(Some(kept)) => {
+                let text =
+                    format!("{deleted}; `ottla topic undelete {name}` brings it back until {}", time(kept.expires));
+                output.line(&text, &result(&name, id, Some(kept)))?;
+            }
+            Err(error) => {
+                let text = format!("{deleted}; whether it can be undeleted is unknown: {error}");
+                output.line(&text, &json!({"name": name, "id": id.to_string(), "deleted": true}))?;
+            }
+        }
+    }
+    CommandError::of_all(failed)
+}
+
+fn result(name: &str, id: TopicId, kept: Option<&DeletedTopic>) -> serde_json::Value {
+    json!({"name": name, "id": id.to_string(), "deleted": true, "kept_until": kept.map(|kept| kept.expires.0)})
+}
+
+/// Returns the deleted topics that the cluster keeps; none in a cluster that can't keep any.
+async fn kept_topics(admin: &Admin) -> Result<Vec<DeletedTopic>, CommandError> {
+    match admin.list_deleted_topics(None).await {
+        Err(error) if error.code() == Some(ErrorCode::UNSUPPORTED_VERSION) => Ok(Vec::new()),
+        kept => Ok(kept?),
+    }
+}
+
+/// Prints the deleted topics that can be undeleted, with their expiry.
+pub async fn list(admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
+    let topics = admin.list_deleted_topics(None).await?;
+    if output.json {
+        for DeletedTopic { name, id, partitions, deleted, expires, .. } in &topics {
+            let id = id.to_string();
+            let topic = json!({
+                "name": name,
+                "id": id,
+                "partitions": partitions,
+                "deleted_at": deleted.0,
+                "kept_until": expires.0,
+            });
+            output.line("", &topic)?;
+        }
+        return Ok(());
+    }
+    let mut table = table(&["NAME", "PARTITIONS", "DELETED", "KEPT UNTIL", "ID"], &[1]);
+    for topic in topics {
+        let (partitions, id) = (topic.partitions.to_string(), topic.id.to_string());
+        table.add_row([topic.name, partitions, time(topic.deleted), time(topic.expires), id]);
+    }
+    Ok(output.table(&table)?)
+}

@@ -1,0 +1,66 @@
+//! Tests that undelete and fork obey ACLs and quotas, are in the audit log, and wait for all nodes.
+
+use super::*;
+use crate::cluster::features::{lower_features, register_old_broker};
+
+#[test]
+fn a_copy_needs_read_on_its_source_and_create_on_its_name() {
+    let home = tempfile::tempdir().unwrap();
+    let log = home.path().join("audit.log");
+    let authorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+    let audit = format!("ottla.audit.log={}", log.display());
+    let mut broker =
+        Broker::own(&["--set", authorizer, "--set", "allow.everyone.if.no.acl.found=true", "--set", &audit]);
+    for name in ["live", "gone"] {
+        topic(&broker, &["create", name]);
+    }
+    topic(&broker, &["delete", "gone"]);
+    let allow = |what: &[&str]| {
+        output_of(&mut ottla(&broker, &[&["acl", "add", "--user", "ANONYMOUS", "--do"], what].concat()), b"");
+    };
+    allow(&["describe", "--topic", "live", "--topic", "gone", "--topic", "forbidden"]);
+    allow(&["alter,describe", "--cluster"]);
+    let denied = |args: &[&str]| assert_says(&broker, args, 1, "TOPIC_AUTHORIZATION_FAILED");
+    denied(&["fork", "live", "forked"]);
+    denied(&["undelete", "gone", "undeleted", "--dry-run"]);
+    denied(&["delete", "gone", "--now"]);
+    topic(&broker, &["create", "hidden"]);
+    topic(&broker, &["delete", "hidden"]);
+    allow(&["create", "--topic", "hidden"]);
+    assert_eq!(topic(&broker, &["list", "--deleted"]).len(), 1, "only `gone` may be described");
+    allow(&["read", "--topic", "live", "--topic", "gone"]);
+    denied(&["fork", "live", "forbidden"]);
+    denied(&["undelete", "gone", "forbidden"]);
+    topic(&broker, &["fork", "live", "forked"]);
+    topic(&broker, &["undelete", "gone", "undeleted"]);
+    topic(&broker, &["delete", "forked", "--now"]);
+    assert!(broker.stop().success());
+    let text = std::fs::read_to_string(&log).unwrap();
+    for change in ["forked the topic from live", "undeleted the topic from gone", "discarded the deleted topic"] {
+        assert_eq!(text.matches(change).count(), 1, "{text}");
+    }
+}
+
+#[test]
+fn invalid_copies_copies_beyond_the_quota_and_those_beside_an_old_node_are_refused() {
+    let broker = Broker::own(&[]);
+    topic(&broker, &["create", "t", "--partitions", "3"]);
+    assert_says(&broker, &["fork", "missing", "copy"], 4, "missing");
+    assert_says(&broker, &["fork", "t", "t"], 4, "already exists");
+    assert_says(&broker, &["fork", "t", "not/a/name"], 1, "INVALID_TOPIC");
+    assert_says(&broker, &["fork", "t", "__consumer_offsets"], 1, "internal topic");
+    assert_says(&broker, &["fork", "t", "copy", "--config", "retention.ms=soon"], 1, "INVALID_CONFIG");
+
+    let quota = |args: &[&str]| output_of(&mut ottla(&broker, &[&["quota"], args].concat()), b"");
+    quota(&["set", "--user", "*", "controller_mutation_rate=0.01"]);
+    topic(&broker, &["fork", "t", "first"]);
+    assert_says(&broker, &["fork", "t", "second"], 1, "THROTTLING_QUOTA_EXCEEDED");
+    quota(&["set", "--user", "*", "controller_mutation_rate=1000000"]);
+
+    lower_features(&broker);
+    register_old_broker(&broker);
+    assert_says(&broker, &["fork", "t", "copy"], 1, "node 7 runs an earlier release");
+    assert!(topic(&broker, &["delete", "t"])[0]["kept_until"].is_null());
+    assert_says(&broker, &["undelete", "t"], 1, "node 7 runs an earlier release");
+    topic(&broker, &["delete", "first", "--now"]);
+}
