@@ -52,9 +52,9 @@ fn nodes_of_both_kinds_go_and_come_back() {
     let topic = unique("kept");
     output_of(&mut ottla(&ours, &["topic", "create", &topic, "--partitions", "8", "--replication-factor", "1"]), b"");
     produce(&ours, &topic, 0..1_000);
-    let listed = run(&mut ottla(&ours, &["clients", "--topic", &topic, "--interval", "100ms"]), b"");
-    let (writers, unknown) = (String::from_utf8_lossy(&listed.stdout), String::from_utf8_lossy(&listed.stderr));
-    assert!(writers.contains("wrote") && unknown.contains("node 10 are unknown: it runs Apache Kafka"), "{listed:?}");
+    let listed = run(&mut ottla(&ours, &["clients", "--interval", "100ms"]), b"");
+    let (known, unknown) = (String::from_utf8_lossy(&listed.stdout), String::from_utf8_lossy(&listed.stderr));
+    assert!(known.contains("ottla-cli") && unknown.contains("node 10 are unknown: it runs Apache Kafka"), "{listed:?}");
 
     kafka.kill();
     until(&ours, &["cluster"], |cluster| is_down(cluster, KAFKA));
