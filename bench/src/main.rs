@@ -70,6 +70,15 @@ enum Program {
     },
     /// Measures the time and the disk space for the fork of a topic.
     Fork(fork::Options),
+    /// Measures a backup, its verification and its restore, beside `cp` of the same logs.
+    Backup {
+        /// The size of the topic, in MB.
+        #[arg(long, default_value_t = 5_000)]
+        megabytes: u64,
+        /// The number of partitions of the topic.
+        #[arg(long, default_value_t = 8, value_parser = clap::value_parser!(i32).range(1..))]
+        partitions: i32,
+    },
     /// Measures look-ups by time and by offset in a growing log.
     Lookups {
         /// The sizes in GB to which the log grows, ascending. Look-ups are measured at each size.
@@ -334,6 +343,7 @@ fn measure(program: Program, setup: &Setup, outputs: &ReportOutputs) -> Result<R
         Program::Queue(options) => queue::run(setup, &options, outputs)?,
         Program::BalancePlan { partitions } => balance_plan::run(&partitions),
         Program::Fork(options) => fork::run(setup, &options)?,
+        Program::Backup { megabytes, partitions } => programs::backup::run(setup, megabytes, partitions)?,
         Program::Lookups { sizes, count } => lookups::run(setup, &sizes, count)?,
         Program::Recovery { partitions, bulk_gb } => recovery::run(setup, &partitions, bulk_gb)?,
         Program::Idle { partitions } => idle_partitions::run(setup, partitions)?,

@@ -1,5 +1,6 @@
 //! The measurements, one module for each command of `ottla-bench`. README.md describes them.
 
+pub mod backup;
 pub mod balance_plan;
 pub mod cluster;
 pub mod cold_reads;

@@ -44,6 +44,7 @@ const GUARDED: &[ClusterAclProtectedApi] = guarded! {
     }
     Alter {
         add_raft_voter::AddRaftVoterResponse
+        import_scram_credentials::ImportScramCredentialsResponse
         remove_raft_voter::RemoveRaftVoterResponse
         unregister_broker::UnregisterBrokerResponse
         unregister_controller::UnregisterControllerResponse
@@ -58,6 +59,7 @@ const GUARDED: &[ClusterAclProtectedApi] = guarded! {
         commit_topic_copy::CommitTopicCopyResponse
         controller_registration::ControllerRegistrationResponse
         envelope::EnvelopeResponse
+        export_scram_credentials::ExportScramCredentialsResponse
         fetch_snapshot::FetchSnapshotResponse
         find_first_records::FindFirstRecordsResponse
         join_cluster::JoinClusterResponse

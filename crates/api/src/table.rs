@@ -169,6 +169,9 @@ pub const TABLE: &[Api] = &[
     api!(topics::stage_replicas::StageReplicasRequest),
     api!(between nodes topics::commit_topic_copy::CommitTopicCopyRequest),
     api!(prepared topics::discard_deleted_topic::DiscardDeletedTopicRequest),
+    api!(records::restore_batches::RestoreBatchesRequest),
+    api!(security::export_scram_credentials::ExportScramCredentialsRequest),
+    api!(decided security::import_scram_credentials::ImportScramCredentialsRequest),
 ];
 
 /// Returns the table's entry for the API and version of a request; `None` when the broker doesn't serve them.

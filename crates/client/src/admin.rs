@@ -2,6 +2,7 @@
 
 mod acls;
 mod authorized_operations;
+mod backup;
 mod balance;
 mod clients;
 mod configs;
@@ -35,6 +36,10 @@ use wire::messages::list_offsets::{
 };
 
 pub use acls::{AccessDecision, AccessQuestion};
+pub use backup::{
+    BatchRange, BatchTransfer, CommittedBatches, FetchedBatches, IdentifiedPartition, ScramCredential,
+    UNFINISHED_RESTORE,
+};
 pub use balance::{
     BalanceError, BalanceGoal, BalanceObstacle, BalancePlan, BalanceProgress, BalanceRun, BalancerAction, BalancerMove,
     BalancerStatus, DEFAULT_COPY_RATE, MoveReason, NodeShare, PlannedMove,

@@ -69,6 +69,10 @@ pub use admin::{
     BalancerStatus, DEFAULT_COPY_RATE, MoveReason, NodeShare, PlannedMove, StopBlocker,
 };
 pub use admin::{
+    BatchRange, BatchTransfer, CommittedBatches, FetchedBatches, IdentifiedPartition, ScramCredential,
+    UNFINISHED_RESTORE,
+};
+pub use admin::{
     ClientActivity, ClientConnection, ClientFilter, ClientIdentity, ClientLoad, ClientMonitor, ClosedConnection,
     ConnectionFailure, ConnectionRates, ConnectionTotals, GroupLoad, NodeCoverage, TopicLoad, TopicRates, TopicUse,
     UnknownClients,

@@ -6,6 +6,7 @@
 //! |---|---|
 //! | `admin/` | `topic`, `group`, `txn`, `cluster`, `clients`, `top`, `config`, `acl`, `quota` and `user` |
 //! | `server/` | `serve`, `run`, `doctor`, `health`, `cert` and `log dump`, which work on the machine of a node |
+//! | `backup_and_restore/` | `backup` and `restore` |
 //! | `records/` | `produce` and `consume` |
 //! | `profile` | `profile`, which keeps the options for a connection under a name |
 //! | `completions_and_man_pages/` | `completions` and `man-pages` |
@@ -16,6 +17,7 @@
 //! | `command_error`, `logging` | error messages with their exit codes; log lines on stderr |
 
 mod admin;
+mod backup_and_restore;
 mod command_error;
 mod completions_and_man_pages;
 mod connection;
@@ -32,6 +34,7 @@ use std::process::ExitCode;
 use clap::{CommandFactory, Parser, Subcommand};
 
 use admin::{acl, clients, cluster, config, group, quota, top, topic, txn, user};
+use backup_and_restore::{backup_command, restore_command};
 use command_error::CommandError;
 use completions_and_man_pages::{completions, man_pages};
 use connection::options::ConnectionArgs;
@@ -126,6 +129,8 @@ enum Command {
     Log(log_dump::LogCommand),
     #[command(subcommand)]
     Profile(profile::ProfileCommand),
+    Backup(backup_command::BackupArgs),
+    Restore(restore_command::RestoreArgs),
     Doctor(doctor::DoctorArgs),
     Health(health::HealthArgs),
     Completions(completions::CompletionsArgs),
@@ -169,6 +174,8 @@ fn run(global: &GlobalArgs, command: Command) -> Result<(), CommandError> {
             Command::User(command) => user::run(command, &global.connect, output).await,
             Command::Log(log_dump::LogCommand::Dump(args)) => log_dump::run(&args, output),
             Command::Profile(command) => profile::run(command, &global.connect, output),
+            Command::Backup(args) => backup_command::run(args, &global.connect, output).await,
+            Command::Restore(args) => restore_command::run(args, &global.connect, output).await,
             Command::Doctor(args) => doctor::run(args, &global.connect, output),
             Command::Health(args) => health::run(&args, output),
             Command::Completions(args) => completions::run(&args, Cli::command()),

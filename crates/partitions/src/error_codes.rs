@@ -5,7 +5,7 @@ use record::{InvalidBatch, InvalidBatchKind, InvalidRecordReport};
 use storage::{AppendError, EndTransactionError, ReadError, SequenceError, StageError, StaleMarkerError};
 use wire::{ErrorCode, KafkaError};
 
-use crate::partition::{DeleteRecordsError, MarkerAppendError, PartitionAppendError};
+use crate::partition::{DeleteRecordsError, MarkerAppendError, PartitionAppendError, RestoreError};
 
 /// Returns whether the response to a Produce request contains the message that [`invalid_batch`] returns for the error
 /// `invalid`. For most errors Apache Kafka sends only the code, and clients show a message of their own.
@@ -71,6 +71,7 @@ pub fn append_failure(error: &PartitionAppendError) -> KafkaError {
     match error {
         PartitionAppendError::Deleted => ErrorCode::UNKNOWN_TOPIC_OR_PARTITION.into(),
         PartitionAppendError::Moved | PartitionAppendError::NotLeader => ErrorCode::NOT_LEADER_OR_FOLLOWER.into(),
+        PartitionAppendError::BeingRestored => KafkaError::new(ErrorCode::REPLICA_NOT_AVAILABLE, error.to_string()),
         PartitionAppendError::TimedOut => KafkaError::new(ErrorCode::REQUEST_TIMED_OUT, error.to_string()),
         PartitionAppendError::TooFewInSync => {
             KafkaError::new(ErrorCode::NOT_ENOUGH_REPLICAS_AFTER_APPEND, error.to_string())
@@ -78,6 +79,17 @@ pub fn append_failure(error: &PartitionAppendError) -> KafkaError {
         PartitionAppendError::Log(AppendError::StorageFull) => disk_full(),
         PartitionAppendError::Broken | PartitionAppendError::NotDurable | PartitionAppendError::Log(_) => {
             KafkaError::new(ErrorCode::KAFKA_STORAGE_ERROR, error.to_string())
+        }
+    }
+}
+
+/// Returns the error for a client whose batches from a backup could not be appended to a partition.
+pub fn restore_failure(error: &RestoreError) -> KafkaError {
+    match error {
+        RestoreError::Partition(error) => append_failure(error),
+        RestoreError::NotBeingRestored => KafkaError::new(ErrorCode::POLICY_VIOLATION, error.to_string()),
+        RestoreError::Invalid(_) | RestoreError::Incomplete | RestoreError::Unfit(_) | RestoreError::BelowEnd(_) => {
+            KafkaError::new(ErrorCode::INVALID_RECORD, error.to_string())
         }
     }
 }

@@ -28,6 +28,7 @@ mod log_lock;
 mod maintenance_access;
 mod offset_waiters;
 mod replication;
+mod restore;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
 mod transactions;
@@ -60,6 +61,7 @@ pub use log_lock::OutOfServiceLog;
 use log_lock::{LogLock, LogState};
 pub use offset_waiters::{OffsetWaiterId, Waiters};
 use replication::ReplicationState;
+pub use restore::{RestoreError, RestoredBatches};
 
 /// A partition of which this node has a replica, with its open log.
 pub struct Partition {
@@ -76,6 +78,8 @@ pub struct Partition {
     /// The queue of partitions whose in-sync set should change.
     alterations: IsrChangeQueue<Partition>,
     settings: ArcSwap<TopicSettings>,
+    /// A copy of the setting that each produce and fetch request checks. It changes only while `log` is locked.
+    is_being_restored: AtomicBool,
     log: LogLock,
     reader: LogReader,
     dir: Arc<LogDir>,
@@ -118,7 +122,11 @@ pub enum ReadUpperBound {
 
 impl TopicSettings {
     /// Creates the settings of a topic's partitions and logs from the configuration of the topic.
-    pub fn new(topic: TopicConfig) -> Arc<TopicSettings> {
+    pub fn new(mut topic: TopicConfig) -> Arc<TopicSettings> {
+        if topic.is_being_restored {
+            // Nothing may leave a log before it is whole, and followers must not take its gaps for missed tombstones.
+            topic.cleanup = CleanupPolicy { deletes: false, compacts: false };
+        }
         Arc::new(TopicSettings { log: topic.log_config().into(), topic })
     }
 
@@ -147,6 +155,7 @@ impl Partition {
             exempts_adding: AtomicBool::new(false),
             is_being_added: AtomicBool::new(false),
             alterations,
+            is_being_restored: AtomicBool::new(settings.topic.is_being_restored),
             settings: ArcSwap::new(settings),
             reader: log.reader(),
             dir: Arc::clone(log.dir()),
@@ -258,6 +267,9 @@ impl Partition {
             let Leadership { epoch, is_here } = self.leadership.load();
             if !is_here {
                 return Err(PartitionAppendError::NotLeader);
+            }
+            if self.is_being_restored() {
+                return Err(PartitionAppendError::BeingRestored);
             }
             let appended = log.append(batches, epoch, now, outcomes);
             self.traffic.appended(batches, &outcomes[decided..]);
@@ -380,6 +392,7 @@ impl Partition {
                 );
             }
             log.set_config(Arc::clone(&settings.log));
+            self.is_being_restored.store(settings.topic.is_being_restored, Ordering::Release);
             // Stored under the lock: no append may come between the flush and the new rule for acknowledgements.
             self.settings.store(settings);
         });

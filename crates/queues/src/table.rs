@@ -102,6 +102,9 @@ impl SharePartitionTable {
         partition: &Arc<Partition>,
         enter: impl Fn(&Arc<HostedSharePartition>) -> bool,
     ) -> Result<Arc<HostedSharePartition>, KafkaError> {
+        if partition.is_being_restored() {
+            return Err(ErrorCode::REPLICA_NOT_AVAILABLE.into());
+        }
         let id = PartitionId { topic: partition.topic_id(), index: partition.index() };
         let mut by_group = lock(&self.by_group);
         let known = by_group.get(group).and_then(|partitions| partitions.get(&id));

@@ -6,3 +6,4 @@ pub mod find_first_records;
 pub mod list_offsets;
 pub mod offset_for_leader_epoch;
 pub mod produce;
+pub mod restore_batches;

@@ -11,6 +11,8 @@ pub mod describe_acls;
 pub mod describe_delegation_token;
 pub mod describe_user_scram_credentials;
 pub mod expire_delegation_token;
+pub mod export_scram_credentials;
+pub mod import_scram_credentials;
 pub mod node_certificate;
 pub mod renew_delegation_token;
 pub mod sasl_authenticate;

@@ -6,14 +6,14 @@ use record::{Batch, DecompressionLimits, Offset, ProducerId};
 
 /// The aborted transactions that a Fetch response lists for one partition, so that their records can be left out.
 #[derive(Debug, Default)]
-pub(super) struct AbortedTransactions {
+pub(crate) struct AbortedTransactions {
     /// The aborted transactions that begin after the last batch that was checked, in the order of their first offsets.
     to_come: VecDeque<(Offset, ProducerId)>,
     under_way: HashSet<ProducerId>,
 }
 
 impl AbortedTransactions {
-    pub(super) fn new(transactions: impl Iterator<Item = (Offset, ProducerId)>) -> AbortedTransactions {
+    pub(crate) fn new(transactions: impl Iterator<Item = (Offset, ProducerId)>) -> AbortedTransactions {
         let mut to_come: Vec<_> = transactions.collect();
         to_come.sort_unstable_by_key(|(first_offset, _)| *first_offset);
         AbortedTransactions { to_come: to_come.into(), under_way: HashSet::new() }
@@ -21,7 +21,7 @@ impl AbortedTransactions {
 
     /// Returns whether to leave out a batch because its transaction was aborted. Must be called for each batch in
     /// order.
-    pub(super) fn skips(&mut self, batch: &Batch<'_>, scratch: &mut Vec<u8>) -> bool {
+    pub(crate) fn skips(&mut self, batch: &Batch<'_>, scratch: &mut Vec<u8>) -> bool {
         let header = batch.header();
         while let Some(&(first_offset, producer)) = self.to_come.front()
             && first_offset <= header.last_offset()

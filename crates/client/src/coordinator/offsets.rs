@@ -67,6 +67,14 @@ pub(crate) fn fetch<'a>(
     })
 }
 
+/// Returns all committed offsets of a group, also those for which an open transaction has newer ones.
+pub(crate) async fn fetch_without_waiting(
+    coordinator: &CoordinatorClient,
+) -> Result<Outcomes<TopicPartition, CommittedOffset>, RequestError> {
+    let request = OffsetFetchRequest { require_stable: false, ..fetch_request(coordinator.name(), None) };
+    coordinator.ask(LAST_BY_NAME, &request, |frame| read_fetched(coordinator, frame)).await
+}
+
 fn fetch_request<'a>(group: &'a str, topics: Option<&'a PartitionsByTopic<'a>>) -> OffsetFetchRequest<'a> {
     let one = |(&name, partitions): (&&'a str, &'a Vec<i32>)| OffsetFetchRequestTopic {
         name,

@@ -288,6 +288,9 @@ impl PartitionFetchRequest {
         if partition.is_retired() {
             return Err(append_failure(&partition.retired_error()).code);
         }
+        if self.end != ReadUpperBound::LogEnd && partition.is_being_restored() {
+            return Err(ErrorCode::REPLICA_NOT_AVAILABLE);
+        }
         match self.needs_leader {
             true => partition.check_leader(self.current_leader_epoch),
             false => partition.check_epoch(self.current_leader_epoch),

@@ -15,6 +15,9 @@ pub enum PartitionAppendError {
     /// Another broker leads the partition, or none does. Clients refresh their metadata and retry.
     #[error("this broker does not lead the partition")]
     NotLeader,
+    /// The topic is being restored from a backup. Clients retry.
+    #[error("the topic is being restored from a backup")]
+    BeingRestored,
     /// An earlier append panicked and may have left the partition's log half changed. The next start recovers the log.
     #[error("the partition's log is out of service")]
     Broken,

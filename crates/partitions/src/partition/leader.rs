@@ -327,10 +327,13 @@ impl Partition {
     ///
     /// # Errors
     /// OFFSET_NOT_AVAILABLE while a new leader doesn't know yet which records of earlier leaders are committed
-    /// (KIP-207). Followers need not wait for that.
+    /// (KIP-207), and while the topic is being restored. Followers need not wait for either.
     pub fn latest_offset(&self, end: ReadUpperBound) -> Result<Offset, ErrorCode> {
         if end == ReadUpperBound::LogEnd {
             return Ok(self.reader.end().offset);
+        }
+        if self.is_being_restored() {
+            return Err(ErrorCode::OFFSET_NOT_AVAILABLE);
         }
         let high_watermark = self.high_watermark().offset;
         let epoch_start = self.replication.get().and_then(|of| of.with_leader(|leader| leader.epoch_start()));

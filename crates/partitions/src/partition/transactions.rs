@@ -31,7 +31,10 @@ impl Partition {
             if !is_here {
                 return Err(MarkerAppendError::Partition(PartitionAppendError::NotLeader));
             }
-            log.end_transaction(end, epoch, now)?;
+            // A log that is being restored has no records of any transaction, and its next offset is not free.
+            if !self.is_being_restored() {
+                log.end_transaction(end, epoch, now)?;
+            }
             Ok(self.leadership.tenure())
         });
         let tenure = tenure??;

@@ -1,0 +1,30 @@
+//! Reads settings and quotas in the form of a manifest, for a backup and for the comparison before a restore.
+
+use client::{Admin, ConfigOrigin, ConfigResource, RequestError};
+
+use crate::manifest::{Quota, Setting};
+
+/// Returns the resource that has the settings of `group`, or with `None` those of all brokers.
+pub fn settings_owner(group: Option<&str>) -> ConfigResource {
+    group.map_or(ConfigResource::AllBrokers, |group| ConfigResource::Group(group.to_owned()))
+}
+
+/// Returns the configs that were set at run time for `group`, or with `None` for all brokers. Brokers send no secrets.
+pub async fn read_settings(admin: &Admin, group: Option<&str>) -> Result<Vec<Setting>, RequestError> {
+    let origin = if group.is_some() { ConfigOrigin::Group } else { ConfigOrigin::AllBrokers };
+    let configs = admin.describe_configs(&settings_owner(group)).await?;
+    let own = configs.into_iter().filter(|config| config.origin == origin);
+    let group = group.map(str::to_owned);
+    Ok(own.filter_map(|config| Some(Setting { group: group.clone(), key: config.key, value: config.value? })).collect())
+}
+
+/// Returns all quotas, with the properties of each owner sorted.
+pub async fn read_quotas(admin: &Admin) -> Result<Vec<Quota>, RequestError> {
+    let mut quotas = Vec::new();
+    for mut listed in admin.list_quotas().await? {
+        listed.owner.properties.sort_unstable();
+        let owner = listed.owner;
+        quotas.extend(listed.limits.into_iter().map(|(key, value)| Quota { owner: owner.clone(), key, value }));
+    }
+    Ok(quotas)
+}

@@ -1,0 +1,63 @@
+//! Reads the state of a cluster that belongs to no topic: settings, quotas, users and ACLs.
+
+use client::{AclFilter, Admin, ErrorCode, GroupListing, RequestError, ScramCredential};
+
+use super::options::CopyOptions;
+use super::warning::CopyWarning;
+use crate::cluster_reads::{read_quotas, read_settings};
+use crate::error::BackupError;
+use crate::manifest::{ClusterState, Setting};
+use crate::part::Part;
+
+/// Returns the state of the cluster. Parts that are left out, or that the brokers don't have, are those of `earlier`.
+pub async fn read_cluster_state(
+    admin: &Admin,
+    earlier: &ClusterState,
+    groups: &[GroupListing],
+    options: &CopyOptions,
+    warnings: &mut Vec<CopyWarning>,
+) -> Result<ClusterState, BackupError> {
+    let mut state = earlier.clone();
+    if options.has(Part::Settings) {
+        state.settings = all_settings(admin, groups).await.map_err(BackupError::of_part(Part::Settings))?;
+    }
+    if options.has(Part::Quotas) {
+        state.quotas = read_quotas(admin).await.map_err(BackupError::of_part(Part::Quotas))?;
+    }
+    if options.has(Part::Users) {
+        match users(admin).await {
+            Err(error) if error.code() == Some(ErrorCode::UNSUPPORTED_VERSION) => {
+                warnings.push(CopyWarning::NoUsers(error));
+            }
+            users => state.users = users.map_err(BackupError::of_part(Part::Users))?,
+        }
+    }
+    if options.has(Part::Acls) {
+        match admin.describe_acls(&AclFilter::default()).await {
+            Err(error) if error.code() == Some(ErrorCode::SECURITY_DISABLED) => {}
+            acls => state.acls = acls.map_err(BackupError::of_part(Part::Acls))?,
+        }
+    }
+    Ok(state)
+}
+
+async fn all_settings(admin: &Admin, groups: &[GroupListing]) -> Result<Vec<Setting>, RequestError> {
+    let mut settings = read_settings(admin, None).await?;
+    // The controller stores this default when a second broker joins. A client that sets it would switch off the higher
+    // value for topics with three replicas.
+    settings.retain(|setting| (setting.key.as_str(), setting.value.as_str()) != ("min.insync.replicas", "1"));
+    for listed in groups.iter().filter(|listed| !listed.group_id.is_empty()) {
+        match read_settings(admin, Some(&listed.group_id)).await {
+            Ok(of_group) => settings.extend(of_group),
+            // Before Kafka 4, groups have no configs.
+            Err(error) if error.code() == Some(ErrorCode::INVALID_REQUEST) => break,
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(settings)
+}
+
+/// Returns the credentials of all users. A cluster without users needs neither ClusterAction nor Ottla for that.
+async fn users(admin: &Admin) -> Result<Vec<ScramCredential>, RequestError> {
+    if admin.list_scram_users().await?.is_empty() { Ok(Vec::new()) } else { admin.export_scram_credentials().await }
+}

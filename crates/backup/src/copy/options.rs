@@ -1,0 +1,20 @@
+//! The choices for one run of a backup.
+
+use crate::part::Part;
+
+/// The choices for one run of a backup.
+#[derive(Clone, Debug, Default)]
+pub struct CopyOptions {
+    /// The topics to copy; all if empty. The copies of other topics stay as they are.
+    pub topics: Vec<String>,
+    /// The parts to leave as they are in the backup.
+    pub without: Vec<Part>,
+    /// `true` to copy the topics from their start. Their earlier copies stay in the backup as replaced ones.
+    pub anew: bool,
+}
+
+impl CopyOptions {
+    pub(crate) fn has(&self, part: Part) -> bool {
+        !self.without.contains(&part)
+    }
+}

@@ -1,0 +1,196 @@
+//! Copies the new committed batches of one partition.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use client::{Admin, BatchRange, BatchTransfer, CommittedBatches, FetchedBatches, IdentifiedPartition, OffsetSpec};
+use host::Clock;
+use record::{LeaderEpoch, Offset, Timestamp};
+
+use super::continuation::{Restart, has_outgrown, is_same_log, may_lack_tombstones};
+use super::file_writer::FileWriter;
+use super::warning::CopyWarning;
+use crate::directory::BackupDir;
+use crate::error::BackupError;
+use crate::manifest::{LastBatch, PartitionCopy};
+use crate::progress::Progress;
+
+/// The most bytes that one fetch asks for.
+const FETCH_BYTES: i32 = 4 << 20;
+
+/// The parts that all partitions of one run share.
+pub struct RunContext {
+    pub admin: Admin,
+    pub dir: Arc<BackupDir>,
+    pub clock: Clock,
+    pub progress: Progress,
+    /// The number of the run.
+    pub number: u32,
+}
+
+/// The work of one run for one partition.
+pub struct PartitionJob {
+    pub run: Arc<RunContext>,
+    pub partition: IdentifiedPartition,
+    /// The log start offset and the last stable offset at the start of the run.
+    pub bounds: Range<Offset>,
+    /// The copy to continue, with the start of the run that last read the partition.
+    pub earlier: Option<(PartitionCopy, Timestamp)>,
+    /// The time for which tombstones stay; `None` if the topic is not compacted.
+    pub tombstone_retention_ms: Option<i64>,
+}
+
+/// The copy of a partition after a run.
+#[derive(Default)]
+pub struct CopiedPartition {
+    pub copy: PartitionCopy,
+    /// The reason why the earlier copy was not continued.
+    pub restart: Option<Restart>,
+    /// The number of records that this run has fetched for the copy.
+    pub records: u64,
+    /// The size of the batches that this run has fetched for the copy.
+    pub bytes: u64,
+    pub warnings: Vec<CopyWarning>,
+}
+
+impl PartitionJob {
+    /// Copies the partition. The inner error concerns only its topic; the outer one, of the disk, ends the run.
+    pub async fn run(
+        mut self,
+        mut transfer: BatchTransfer,
+    ) -> Result<(Result<CopiedPartition, BackupError>, BatchTransfer), BackupError> {
+        match self.continue_or_restart(&mut transfer).await {
+            Err(error @ BackupError::Io { .. }) => Err(error),
+            result => Ok((result, transfer)),
+        }
+    }
+
+    async fn continue_or_restart(&mut self, transfer: &mut BatchTransfer) -> Result<CopiedPartition, BackupError> {
+        let mut restart = None;
+        if let Some((earlier, complete_at)) = self.earlier.take() {
+            restart = self.check(&earlier, transfer).await?;
+            if restart.is_none() {
+                match self.extend(earlier, Some(complete_at), transfer).await? {
+                    Ok(copied) => return Ok(copied),
+                    Err(reason) => restart = Some(reason),
+                }
+            }
+        }
+        let empty = PartitionCopy { start: self.bounds.start, end: self.bounds.start, ..PartitionCopy::default() };
+        let copied = self.extend(empty, None, transfer).await?;
+        Ok(CopiedPartition { restart, ..copied.map_err(|_| BackupError::LogChanged(self.partition.name.clone()))? })
+    }
+
+    /// Returns the reason why `earlier` can't be continued, as far as that is known before new records are fetched.
+    async fn check(
+        &self,
+        earlier: &PartitionCopy,
+        transfer: &mut BatchTransfer,
+    ) -> Result<Option<Restart>, BackupError> {
+        if self.bounds.end < earlier.end {
+            return Ok(Some(Restart::Truncated));
+        }
+        // Leader epochs don't show everything: a cluster that is put back to a snapshot gives the same ones again.
+        let has_work = self.bounds.end > earlier.end || earlier.may_lack_tombstones;
+        if let Some(last) = earlier.last_batch.filter(|last| has_work && last.start >= self.bounds.start) {
+            let range = BatchRange { from: last.start, last_epoch: LeaderEpoch::NONE, until: last.end, max_bytes: 1 };
+            if let FetchedBatches::Batches(found) = transfer.fetch(&self.partition, range).await?
+                && !is_same_log(last, found.last, self.tombstone_retention_ms.is_some())
+            {
+                return Ok(Some(Restart::Truncated));
+            }
+        }
+        Ok(earlier.may_lack_tombstones.then_some(Restart::Compacted))
+    }
+
+    /// Adds the batches up to the end of the bounds to `copy`, or returns the reason why it must begin anew.
+    /// `complete_at` is the time of the run that made `copy`; `None` for a new copy.
+    async fn extend(
+        &self,
+        mut copy: PartitionCopy,
+        complete_at: Option<Timestamp>,
+        transfer: &mut BatchTransfer,
+    ) -> Result<Result<CopiedPartition, Restart>, BackupError> {
+        let files = std::mem::take(&mut copy.files);
+        let is_outgrown = has_outgrown(&files);
+        let (mut has_records, begun) = (!files.is_empty(), Timestamp(self.run.clock.now_ms()));
+        let mut writer = FileWriter::new(Arc::clone(&self.run.dir), self.partition.clone(), self.run.number, files);
+        let mut copied = CopiedPartition { copy, ..CopiedPartition::default() };
+        self.raise_start(&mut copied, self.bounds.start);
+        while copied.copy.end < self.bounds.end {
+            let read = match self.fetch_next(&mut copied, transfer).await? {
+                Ok(read) => read,
+                Err(restart) => return writer.abandon().await.map(|()| Err(restart)),
+            };
+            if let Some(retention_ms) = self.tombstone_retention_ms.filter(|_| read.has_gap && has_records) {
+                let now = Timestamp(self.run.clock.now_ms());
+                let may_lack = may_lack_tombstones(complete_at.unwrap_or(begun), now, retention_ms);
+                if complete_at.is_some() && (may_lack || is_outgrown) {
+                    return writer.abandon().await.map(|()| Err(Restart::Compacted));
+                }
+                copied.copy.may_lack_tombstones |= may_lack;
+            }
+            has_records |= !read.batches.is_empty();
+            self.store(&read, &mut copied, &mut writer).await?;
+        }
+        if copied.copy.may_lack_tombstones {
+            copied.warnings.push(CopyWarning::SlowCopy(self.partition.name.clone()));
+        }
+        copied.copy.files = writer.finish().await?;
+        Ok(Ok(copied))
+    }
+
+    /// Fetches the batches at the end of the copy. Skips records that the cluster has deleted meanwhile.
+    async fn fetch_next(
+        &self,
+        copied: &mut CopiedPartition,
+        transfer: &mut BatchTransfer,
+    ) -> Result<Result<Box<CommittedBatches>, Restart>, BackupError> {
+        loop {
+            let PartitionCopy { end: from, last_batch, .. } = copied.copy;
+            let last_epoch =
+                last_batch.filter(|last| last.end == from).map_or(LeaderEpoch::NONE, |last| last.leader_epoch);
+            let range = BatchRange { from, last_epoch, until: self.bounds.end, max_bytes: FETCH_BYTES };
+            match transfer.fetch(&self.partition, range).await? {
+                FetchedBatches::Batches(read) => return Ok(Ok(read)),
+                FetchedBatches::Deleted => return Err(BackupError::NotInCluster(self.partition.name.topic.clone())),
+                FetchedBatches::Diverged => return Ok(Err(Restart::Truncated)),
+                FetchedBatches::OutOfRange => {}
+            }
+            let wanted = [(self.partition.name.clone(), OffsetSpec::Earliest)];
+            let found = self.run.admin.list_offsets(&wanted).await?.pop().map(|(_, found)| found).transpose()?;
+            match found.and_then(|found| found.offset) {
+                Some(start) if start > from => self.raise_start(copied, start),
+                _ => return Ok(Err(Restart::Truncated)),
+            }
+        }
+    }
+
+    /// Notes that the log in the cluster begins at `start`.
+    fn raise_start(&self, copied: &mut CopiedPartition, start: Offset) {
+        let copy = &mut copied.copy;
+        if start > copy.end {
+            let partition = self.partition.name.clone();
+            copied.warnings.push(CopyWarning::Missed { partition, offsets: copy.end..start });
+        }
+        (copy.start, copy.end) = (copy.start.max(start), copy.end.max(start));
+    }
+
+    async fn store(
+        &self,
+        read: &CommittedBatches,
+        copied: &mut CopiedPartition,
+        writer: &mut FileWriter,
+    ) -> Result<(), BackupError> {
+        let mut bytes = 0;
+        for batch in &read.batches {
+            writer.add(batch).await?;
+            bytes += batch.len() as u64;
+        }
+        self.run.progress.advance(read.next.0.abs_diff(copied.copy.end.0), bytes);
+        (copied.records, copied.bytes) = (copied.records + read.records, copied.bytes + bytes);
+        copied.copy.last_batch = read.last.as_ref().map(LastBatch::of).or(copied.copy.last_batch);
+        copied.copy.end = read.next;
+        Ok(())
+    }
+}

@@ -1,0 +1,40 @@
+//! The facts about a run of a backup that the operator should know.
+
+use std::ops::Range;
+
+use client::{RequestError, TopicPartition};
+use record::Offset;
+
+/// A fact about a run of a backup that the operator should know, although the run has succeeded.
+#[derive(Debug, thiserror::Error)]
+pub enum CopyWarning {
+    /// The cluster no longer has a topic.
+    #[error("the cluster no longer has the topic of copy `{label}`; the copy stays in the backup")]
+    Deleted {
+        /// The label of the topic's copy.
+        label: String,
+    },
+    /// The cluster has lost or replaced records that the backup has.
+    #[error("the cluster has lost records of copy `{label}`; that copy stays in the backup, and a new one has begun")]
+    Truncated {
+        /// The label of the earlier copy, which has the lost records.
+        label: String,
+    },
+    /// The cluster removed records before a run had copied them.
+    #[error("{partition}: offsets {} to {} were deleted before they were copied", offsets.start, offsets.end.0 - 1)]
+    Missed {
+        /// The partition that had the records.
+        partition: TopicPartition,
+        /// The offsets of the records.
+        offsets: Range<Offset>,
+    },
+    /// A partition was compacted during a copy that took longer than its tombstones stay.
+    #[error("{0}: the copy took longer than delete.retention.ms and may lack tombstones; the next run copies it anew")]
+    SlowCopy(TopicPartition),
+    /// The topic with this name is being restored, and can't be read.
+    #[error("topic `{0}` is left out, because its restore is unfinished")]
+    Unfinished(String),
+    /// The brokers don't give out the credentials of users.
+    #[error("the users are left out: {0}")]
+    NoUsers(RequestError),
+}

@@ -1,0 +1,109 @@
+//! The errors of backups and restores.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use client::{Refusal, RequestError, TopicPartition};
+
+use crate::part::Part;
+
+/// The reason why a backup could not be made, read or restored.
+#[derive(Debug, thiserror::Error)]
+pub enum BackupError {
+    /// A request to the cluster failed.
+    #[error(transparent)]
+    Request(#[from] RequestError),
+    /// A request for a part that can be left out failed.
+    #[error("{source}; `--without {part}` leaves the {part} out")]
+    Part {
+        /// The part that the request was for.
+        part: Part,
+        /// The failure of the request.
+        source: RequestError,
+    },
+    /// A file or directory of the backup could not be read or written.
+    #[error("{}: {source}", path.display())]
+    Io {
+        /// The file or directory.
+        path: PathBuf,
+        /// The error of the operating system.
+        source: io::Error,
+    },
+    /// A file of the backup doesn't have the content that it was written with.
+    #[error("{} is damaged: {reason}", path.display())]
+    Damaged {
+        /// The damaged or missing file.
+        path: PathBuf,
+        /// The difference from the expected content.
+        reason: String,
+    },
+    /// The manifest has the format with this number, which this version doesn't know.
+    #[error("the backup has format {0}, which only a later version of Ottla reads")]
+    UnknownFormat(u64),
+    /// This directory has no manifest.
+    #[error("{} has no backup: the file manifest.json is missing", .0.display())]
+    NoBackup(PathBuf),
+    /// The first run of the backup in this directory was interrupted.
+    #[error("the backup in {} is empty: its first run has not finished", .0.display())]
+    NoFinishedRun(PathBuf),
+    /// This directory has no manifest, but other files.
+    #[error("{} is not empty and has no backup; a new backup needs an empty directory", .0.display())]
+    NotEmpty(PathBuf),
+    /// Another process holds the lock on this directory.
+    #[error("another command is using the backup in {}", .0.display())]
+    Locked(PathBuf),
+    /// The directory has the backup of another cluster.
+    #[error("the backup is of cluster {backup}, but this is cluster {cluster}; each cluster needs its own directory")]
+    OtherCluster {
+        /// The id of the cluster in the backup.
+        backup: String,
+        /// The id of the cluster that was to be copied.
+        cluster: String,
+    },
+    /// The cluster has no topic with this name.
+    #[error("the cluster has no topic `{0}`")]
+    NotInCluster(String),
+    /// The backup has no topic with this name.
+    #[error("the backup has no topic `{0}`")]
+    NotInBackup(String),
+    /// The brokers are too old to tell a topic from an earlier one with its name.
+    #[error("topic `{0}` has no id; a backup needs brokers with topic ids (KIP-516)")]
+    NoTopicId(String),
+    /// These topics exist in the cluster, and are not unfinished restores of the same copies.
+    #[error("the cluster has these topics already: {}", .0.join(", "))]
+    TopicsExist(Vec<String>),
+    /// Several copies would be restored to the topic with this name.
+    #[error("several copies would be restored to topic `{0}`")]
+    SameTarget(String),
+    /// The group with this id can't take offsets now.
+    #[error("group `{0}` has members, or is of another type; stop its members, or pass `--without offsets`")]
+    GroupInUse(String),
+    /// The log of this partition changed in another way than by growing while it was copied or restored.
+    #[error("{0} was truncated or replaced meanwhile")]
+    LogChanged(TopicPartition),
+}
+
+impl BackupError {
+    /// Returns a function that adds `path` to an error of the operating system.
+    pub(crate) fn at(path: &Path) -> impl FnOnce(io::Error) -> BackupError + '_ {
+        |source| BackupError::Io { path: path.to_owned(), source }
+    }
+
+    /// Returns a function that adds `part` to the error of a request, unless the broker did not respond.
+    pub(crate) fn of_part(part: Part) -> impl FnOnce(RequestError) -> BackupError {
+        move |source| match source {
+            RequestError::Call(_) if source.is_retriable() => BackupError::Request(source),
+            source => BackupError::Part { part, source },
+        }
+    }
+
+    pub(crate) fn damaged(path: &Path, reason: impl ToString) -> BackupError {
+        BackupError::Damaged { path: path.to_owned(), reason: reason.to_string() }
+    }
+}
+
+impl From<Refusal> for BackupError {
+    fn from(refusal: Refusal) -> BackupError {
+        BackupError::Request(refusal.into())
+    }
+}

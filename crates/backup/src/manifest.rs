@@ -1,0 +1,263 @@
+//! The manifest: everything that a backup contains except for the batches, and the list of the files that have those.
+//!
+//! The manifest has no paths. The names of data files follow from topic ids and numbers, so no manifest leads to a file
+//! outside of its directory.
+
+mod encoding;
+mod json;
+
+use std::collections::BTreeMap;
+
+use client::{Acl, QuotaOwner, ScramCredential};
+use record::{BatchHeader, LeaderEpoch, Offset, PartitionIndex, ReplicatedBatches, Timestamp, TopicId};
+
+/// The content of a backup after its latest finished run.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Manifest {
+    /// The id of the cluster that is copied.
+    pub cluster_id: String,
+    /// The number of the latest run, from 1; 0 if no run has finished yet.
+    pub run: u32,
+    /// The time at which the latest run began.
+    pub time: Timestamp,
+    /// The copies of topics, sorted by name, and those of one name from the oldest to the newest.
+    pub topics: Vec<TopicCopy>,
+    /// The state of the cluster that belongs to no topic.
+    pub cluster: ClusterState,
+}
+
+/// The copy of one topic, with its configs and the offsets of its groups.
+#[derive(Clone, Debug, PartialEq)]
+pub struct TopicCopy {
+    /// The name of the topic.
+    pub name: String,
+    /// The id of the topic in the cluster that was copied.
+    pub id: TopicId,
+    /// The relation of the copy to the cluster.
+    pub state: CopyState,
+    /// The latest run that copied a partition from its start. Later runs have only added records.
+    pub first_run: u32,
+    /// The start of the latest run that read the topic. The copy has all records that were stable then.
+    pub time: Timestamp,
+    /// The number of replicas of each partition.
+    pub replication_factor: i16,
+    /// The configs that were set for the topic.
+    pub configs: BTreeMap<String, String>,
+    /// The configs that decide when records are removed, as far as the topic had them from the brokers' defaults.
+    pub defaults: BTreeMap<String, String>,
+    /// The partitions, in the order of their numbers.
+    pub partitions: Vec<PartitionCopy>,
+    /// The offsets of groups in the topic, sorted by group.
+    pub offsets: Vec<GroupOffset>,
+}
+
+/// The relation of a [`TopicCopy`] to the cluster.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CopyState {
+    /// The cluster has the topic, and the next run continues the copy.
+    Current,
+    /// The cluster no longer has the topic, or no longer shows it to the user who makes the backup.
+    Deleted,
+    /// A later copy of the same topic has taken the place of this one, for example after the cluster lost records.
+    Replaced,
+}
+
+/// The copy of one partition.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct PartitionCopy {
+    /// The log start offset in the cluster. The files may have older records, which the cluster has removed since.
+    pub start: Offset,
+    /// The offset up to which the log was read, at most the last stable offset.
+    pub end: Offset,
+    /// The last batch that was read, which the next run looks for in the cluster; `None` without batches.
+    pub last_batch: Option<LastBatch>,
+    /// `true` if a compaction may have removed tombstones before they were read. The next run then copies anew.
+    pub may_lack_tombstones: bool,
+    /// The files with the committed batches, in the order of their offsets.
+    pub files: Vec<DataFile>,
+}
+
+/// The facts that tell a batch from another one at the same offsets.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LastBatch {
+    /// The first offset of the batch.
+    pub start: Offset,
+    /// The offset after the batch.
+    pub end: Offset,
+    /// The epoch of the leader that appended the batch.
+    pub leader_epoch: LeaderEpoch,
+    /// The number of records in the batch.
+    pub records: i32,
+    /// The checksum in the header of the batch.
+    pub crc32c: u32,
+}
+
+/// A file with whole batches of one partition, byte for byte as the cluster had them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct DataFile {
+    /// The run that wrote the file.
+    pub run: u32,
+    /// The first offset of the first batch.
+    pub start: Offset,
+    /// The offset after the last batch.
+    pub end: Offset,
+    /// The size of the file.
+    pub bytes: u32,
+    /// The number of records in the file.
+    pub records: u32,
+    /// The largest timestamp of the records.
+    pub max_timestamp: Timestamp,
+    /// The CRC-32C of the whole file.
+    pub crc32c: u32,
+}
+
+/// The position of a group in one partition.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct GroupOffset {
+    /// The id of the group.
+    pub group: String,
+    /// `true` for the start offset of a share group, `false` for a committed offset.
+    pub is_share: bool,
+    /// The number of the partition.
+    pub partition: PartitionIndex,
+    /// The offset of the next record that the group is to read.
+    pub offset: Offset,
+    /// The text that the group keeps with a committed offset.
+    pub metadata: String,
+}
+
+/// The state of a cluster that belongs to no topic.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct ClusterState {
+    /// The configs that were set at run time for all brokers and for groups, without secrets.
+    pub settings: Vec<Setting>,
+    /// The quotas of clients.
+    pub quotas: Vec<Quota>,
+    /// The credentials of users who log in by SCRAM.
+    pub users: Vec<ScramCredential>,
+    /// The ACLs.
+    pub acls: Vec<Acl>,
+}
+
+/// A config that was set at run time.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Setting {
+    /// The group that has the config; `None` for all brokers.
+    pub group: Option<String>,
+    /// The key of the config.
+    pub key: String,
+    /// The value of the config.
+    pub value: String,
+}
+
+/// One limit for some clients.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Quota {
+    /// The clients that have the limit.
+    pub owner: QuotaOwner,
+    /// The name of the quota, such as `producer_byte_rate`.
+    pub key: String,
+    /// The limit.
+    pub value: f64,
+}
+
+impl Manifest {
+    /// Returns the copy that `label` names: `NAME@RUN` as [`TopicCopy::label`] returns it, or `NAME` for the copy of
+    /// that topic that was read last.
+    pub fn find(&self, label: &str) -> Option<&TopicCopy> {
+        let named = self.topics.iter().filter(|copy| copy.name == label || copy.label() == label);
+        named.max_by_key(|copy| (copy.state == CopyState::Current, copy.time))
+    }
+}
+
+impl TopicCopy {
+    /// Returns the text that tells this copy from others of the same topic name, such as `orders@3`.
+    pub fn label(&self) -> String {
+        format!("{}@{}", self.name, self.first_run)
+    }
+
+    /// Returns the value that the topic had for a config that decides when records are removed.
+    pub fn config(&self, key: &str) -> Option<&str> {
+        self.configs.get(key).or_else(|| self.defaults.get(key)).map(String::as_str)
+    }
+
+    /// Returns all data files of the topic, each with the number of its partition.
+    pub fn files(&self) -> impl Iterator<Item = (PartitionIndex, &DataFile)> {
+        let numbered = (0..).map(PartitionIndex).zip(&self.partitions);
+        numbered.flat_map(|(index, partition)| partition.files.iter().map(move |file| (index, file)))
+    }
+
+    /// Returns the size of all data files of the topic, in bytes.
+    pub fn bytes(&self) -> u64 {
+        self.files().map(|(_, file)| u64::from(file.bytes)).sum()
+    }
+
+    /// Returns the number of records in all data files of the topic.
+    pub fn records(&self) -> u64 {
+        self.files().map(|(_, file)| u64::from(file.records)).sum()
+    }
+}
+
+impl CopyState {
+    /// Returns the name of the state in the manifest and in the output of commands.
+    pub fn name(self) -> &'static str {
+        match self {
+            CopyState::Current => "current",
+            CopyState::Deleted => "deleted",
+            CopyState::Replaced => "replaced",
+        }
+    }
+}
+
+impl PartitionCopy {
+    /// Returns the files that have records from `offset` on.
+    pub fn files_from(&self, offset: Offset) -> &[DataFile] {
+        &self.files[self.files.partition_point(|file| file.end <= offset)..]
+    }
+}
+
+impl LastBatch {
+    pub(crate) fn of(header: &BatchHeader) -> LastBatch {
+        LastBatch {
+            start: header.base_offset,
+            end: header.next_offset(),
+            leader_epoch: header.partition_leader_epoch,
+            records: header.record_count,
+            crc32c: header.crc,
+        }
+    }
+}
+
+impl DataFile {
+    /// The largest size of a data file in bytes. It bounds the memory that a manifest can ask for.
+    pub(crate) const BYTES_MAX: u32 = 1 << 30;
+
+    /// Returns the description of a file with the content `bytes`; `None` unless these are whole batches of the sort
+    /// that a backup stores, in ascending order.
+    pub(crate) fn describe(run: u32, bytes: &[u8]) -> Option<DataFile> {
+        let (mut batches, mut file) = (record::batches(bytes), None::<DataFile>);
+        let len = u32::try_from(bytes.len()).ok().filter(|len| *len <= DataFile::BYTES_MAX)?;
+        for batch in &mut batches {
+            let header = *batch.ok()?.header();
+            let (start, max_timestamp) = (header.base_offset, Timestamp::NONE);
+            let first = DataFile { run, start, end: start, bytes: len, records: 0, max_timestamp, crc32c: 0 };
+            let file = file.get_or_insert(first);
+            let is_in_order = file.end <= start && start < header.next_offset();
+            if !is_in_order || header.next_offset() > ReplicatedBatches::OFFSET_MAX || header.attributes.is_control() {
+                return None;
+            }
+            file.end = header.next_offset();
+            file.records = file.records.saturating_add(u32::try_from(header.record_count).ok()?);
+            file.max_timestamp = file.max_timestamp.max(header.max_timestamp);
+        }
+        file.filter(|_| batches.rest().is_empty()).map(|file| DataFile { crc32c: record::crc32c(bytes), ..file })
+    }
+}
+
+/// Returns whether the value `policies` of `cleanup.policy` has `policy`, which is `delete` or `compact`.
+pub(crate) fn has_policy(policies: Option<&str>, policy: &str) -> bool {
+    policies.is_some_and(|policies| policies.split(',').any(|one| one.trim() == policy))
+}
+
+#[cfg(test)]
+pub(crate) mod tests;

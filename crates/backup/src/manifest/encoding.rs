@@ -1,0 +1,69 @@
+//! The file of a manifest: `{"format": 1, "crc32c": N, "backup": {...}}`.
+//!
+//! The checksum covers the value of `backup` without white space, so the file may be indented in any way.
+
+use std::path::Path;
+
+use record::{Offset, ReplicatedBatches};
+use serde_json::{Value, json};
+
+use super::json::Json as _;
+use super::{DataFile, Manifest, PartitionCopy, TopicCopy};
+use crate::error::BackupError;
+
+/// The number of the format that this version writes and reads.
+const FORMAT: u64 = 1;
+
+impl Manifest {
+    /// Returns the content of the manifest's file.
+    pub(crate) fn encode(&self) -> Vec<u8> {
+        let backup = self.to_json();
+        let mut file = json!({"format": FORMAT, "crc32c": checksum(&backup)});
+        file["backup"] = backup;
+        format!("{file}\n").into_bytes()
+    }
+
+    /// Reads a manifest from `bytes`, the content of the file `path`, and checks that its numbers fit together.
+    pub(crate) fn decode(bytes: &[u8], path: &Path) -> Result<Manifest, BackupError> {
+        let file: Value = serde_json::from_slice(bytes).map_err(|error| BackupError::damaged(path, error))?;
+        match file["format"].as_u64() {
+            Some(FORMAT) => {}
+            Some(later) if later > FORMAT => return Err(BackupError::UnknownFormat(later)),
+            _ => return Err(BackupError::damaged(path, "it names no format")),
+        }
+        if file["crc32c"].as_u64() != Some(checksum(&file["backup"]).into()) {
+            return Err(BackupError::damaged(path, "its content does not match its checksum"));
+        }
+        let manifest = Manifest::from_json(&file["backup"]).map_err(|error| BackupError::damaged(path, error))?;
+        if manifest.run == u32::MAX {
+            return Err(BackupError::damaged(path, "the number of its run is too large"));
+        }
+        match manifest.topics.iter().find(|topic| !is_consistent(topic, manifest.run)) {
+            Some(topic) => Err(BackupError::damaged(path, format!("the numbers of topic `{}` don't fit", topic.name))),
+            None => Ok(manifest),
+        }
+    }
+}
+
+fn checksum(backup: &Value) -> u32 {
+    record::crc32c(backup.to_string().as_bytes())
+}
+
+fn is_consistent(topic: &TopicCopy, run: u32) -> bool {
+    let exists = |index: i32| usize::try_from(index).is_ok_and(|index| index < topic.partitions.len());
+    topic.replication_factor > 0
+        && exists(0)
+        && topic.offsets.iter().all(|of_group| exists(of_group.partition.0) && of_group.offset >= Offset(0))
+        && topic.partitions.iter().all(|partition| is_in_order(partition, run))
+}
+
+fn is_in_order(partition: &PartitionCopy, run: u32) -> bool {
+    let PartitionCopy { start, end, last_batch, files, .. } = partition;
+    let offsets = files.iter().flat_map(|file| [file.start, file.end]);
+    // The next run would overwrite a file that has its number.
+    let is_possible = |file: &DataFile| file.run <= run && file.start < file.end && file.bytes <= DataFile::BYTES_MAX;
+    [Offset(0), *start, *end, ReplicatedBatches::OFFSET_MAX].is_sorted()
+        && [Offset(0)].into_iter().chain(offsets).chain([*end]).is_sorted()
+        && files.iter().all(is_possible)
+        && last_batch.is_none_or(|last| [Offset(0), last.start, last.end, *end].is_sorted() && last.start < last.end)
+}

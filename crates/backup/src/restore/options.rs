@@ -1,0 +1,31 @@
+//! The choices for a restore.
+
+use crate::part::Part;
+
+/// The choices for a restore. The default restores everything that the cluster had at the latest run.
+#[derive(Clone, Debug, Default)]
+pub struct RestoreOptions {
+    /// The copies to restore, as `NAME` or `NAME@RUN`; all current ones if empty. With names, the restore leaves out
+    /// the settings, quotas, users and ACLs.
+    pub topics: Vec<String>,
+    /// The name of the restored topic if there is only one; `None` for its old name.
+    pub new_name: Option<String>,
+    /// The parts to leave out.
+    pub without: Vec<Part>,
+    /// The number of replicas; `None` for that of the copied topic, but at most one on each broker.
+    pub replication_factor: Option<i16>,
+    /// The configs that all restored topics get in place of their own; `None` for the default of the cluster.
+    pub configs: Vec<(String, Option<String>)>,
+    /// `true` to restore also the records below the log start offset that the backup still has.
+    pub with_expired: bool,
+    /// `true` to leave out topics that exist, instead of refusing the restore.
+    pub skip_existing: bool,
+    /// `true` to replace settings, quotas and credentials that the cluster has with other values.
+    pub overwrite: bool,
+}
+
+impl RestoreOptions {
+    pub(crate) fn has(&self, part: Part) -> bool {
+        !self.without.contains(&part) && (self.topics.is_empty() || matches!(part, Part::Topics | Part::Offsets))
+    }
+}

@@ -1,0 +1,121 @@
+//! Appends the batches of one partition's copy to a topic that is being restored.
+//!
+//! The log in the cluster is the only record of the progress. Each request names the offset at which the log must end,
+//! so a repeated request appends nothing twice, and records that a leader has lost are sent again.
+
+use std::sync::Arc;
+
+use client::{Admin, BatchTransfer, DeleteBefore, IdentifiedPartition};
+use record::{Batch, Offset, TopicId};
+use tokio::task::{JoinHandle, spawn_blocking};
+
+use crate::directory::BackupDir;
+use crate::error::BackupError;
+use crate::manifest::{DataFile, PartitionCopy};
+use crate::progress::Progress;
+use crate::transfers::joined;
+
+/// The size in bytes from which a request takes no more batches.
+const REQUEST_BYTES: usize = 4 << 20;
+/// The number of times that the log may end elsewhere than expected before the restore gives up.
+const ATTEMPTS: usize = 10;
+
+/// The restore of one partition.
+pub struct PartitionRestore {
+    pub admin: Admin,
+    pub dir: Arc<BackupDir>,
+    pub progress: Progress,
+    /// The id of the topic in the backup.
+    pub copied_topic: TopicId,
+    pub copy: PartitionCopy,
+    pub target: IdentifiedPartition,
+}
+
+impl PartitionRestore {
+    /// Brings the partition to the start and the end of its copy, wherever an earlier attempt has stopped.
+    pub async fn run(self, mut transfer: BatchTransfer) -> Result<((), BatchTransfer), BackupError> {
+        let mut end = transfer.restore(&self.target, Offset(-1), &[], false).await?;
+        let restored = &self.copy.files[..self.copy.files.len() - self.copy.files_from(end).len()];
+        self.progress.advance(restored.iter().map(|file| u64::from(file.bytes)).sum(), 0);
+        for _ in 0..ATTEMPTS {
+            end = match self.append_files(end, &mut transfer).await? {
+                Ok(end) => self.append_end(end, &mut transfer).await?,
+                Err(unexpected) => {
+                    end = unexpected;
+                    continue;
+                }
+            };
+            if end == self.copy.end {
+                if self.copy.start > Offset(0) {
+                    self.admin.delete_records(&self.target.name, DeleteBefore::Offset(self.copy.start)).await?;
+                }
+                return Ok(((), transfer));
+            }
+        }
+        Err(BackupError::LogChanged(self.target.name))
+    }
+
+    /// Appends all batches that follow `end`, the end of the log, and returns the new end. The inner error is the end
+    /// of a log that has not got what was sent.
+    async fn append_files(
+        &self,
+        mut end: Offset,
+        transfer: &mut BatchTransfer,
+    ) -> Result<Result<Offset, Offset>, BackupError> {
+        let from = end.max(self.copy.start);
+        let mut files = self.copy.files_from(from).iter();
+        let mut reading = files.next().map(|file| self.begin_read(*file));
+        while let Some(read) = reading {
+            let bytes = joined(read.await)?;
+            // The next file is read while this one is sent.
+            reading = files.next().map(|file| self.begin_read(*file));
+            for (batches, expected) in requests(&bytes, from) {
+                end = transfer.restore(&self.target, end, batches, false).await?;
+                if end != expected {
+                    return Ok(Err(end));
+                }
+                self.progress.advance(batches.len() as u64, batches.len() as u64);
+            }
+        }
+        Ok(Ok(end))
+    }
+
+    /// Brings the log from `end` to the end of the copy, and has the leader sync it. Returns the end of the log.
+    async fn append_end(&self, end: Offset, transfer: &mut BatchTransfer) -> Result<Offset, BackupError> {
+        // The last offsets may be those of markers or of deleted records. New records must not get them again.
+        let placeholder = (end < self.copy.end).then(|| record::placeholder_batch(self.copy.end + -1));
+        Ok(transfer.restore(&self.target, end, placeholder.as_slice().as_flattened(), true).await?)
+    }
+
+    /// Begins to read a data file. The result has its batches without producers and transactions.
+    fn begin_read(&self, file: DataFile) -> JoinHandle<Result<Vec<u8>, BackupError>> {
+        let (dir, topic, partition) = (Arc::clone(&self.dir), self.copied_topic, self.target.name.partition);
+        spawn_blocking(move || {
+            let mut bytes = dir.read_file(topic, partition, &file)?;
+            let mut rest = &mut bytes[..];
+            while let Ok(len) = Batch::parse(rest).map(|batch| batch.bytes().len()) {
+                let (batch, later) = rest.split_at_mut(len);
+                record::detach_from_cluster(batch);
+                rest = later;
+            }
+            Ok(bytes)
+        })
+    }
+}
+
+/// Divides the batches in `bytes` that have offsets from `from` on among requests. Returns each request's batches with
+/// the offset after them.
+fn requests(bytes: &[u8], from: Offset) -> Vec<(&[u8], Offset)> {
+    let (mut requests, mut start, mut position) = (Vec::new(), 0, 0);
+    for batch in record::batches(bytes).map_while(Result::ok) {
+        position += batch.bytes().len();
+        let end = batch.header().next_offset();
+        if end <= from {
+            start = position;
+        } else if position - start >= REQUEST_BYTES || position == bytes.len() {
+            requests.push((&bytes[start..position], end));
+            start = position;
+        }
+    }
+    requests
+}

@@ -1,0 +1,5 @@
+//! The commands `backup` and `restore`. The crate `backup` does the work; these modules parse and print.
+
+pub mod backup_command;
+mod common;
+pub mod restore_command;

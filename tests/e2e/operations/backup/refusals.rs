@@ -1,0 +1,101 @@
+//! Tests of what a backup or a restore refuses, and that a refusal changes nothing.
+
+use std::path::{Path, PathBuf};
+
+use client::{ErrorCode, IdentifiedPartition, Offset, PartitionIndex, TopicPartition};
+
+use super::{Backup, assert_warns, broker_with, failure, objects, values, write};
+use crate::batch::{self, Identity, Record};
+use crate::client_library::block_on;
+use crate::raw::Connection;
+use crate::storage::kafka_logs::tree;
+use crate::transactions::writer::Writer;
+
+fn data_file(backup: &Backup) -> PathBuf {
+    let mut paths = tree(Path::new(&backup.path)).into_keys();
+    Path::new(&backup.path).join(paths.find(|path| path.extension().is_some_and(|end| end == "batches")).unwrap())
+}
+
+#[test]
+fn existing_topics_other_clusters_and_damaged_files_are_refused() {
+    let (source, target, backup) = (broker_with(&[]), broker_with(&[]), Backup::new());
+    let (mut old, mut new) = (Connection::open(&source), Connection::open(&target));
+    ["empty", "orders"].into_iter().for_each(|topic| old.create_topic(topic, 1));
+    old.produce("orders", 0, batch::at(1_000, &batch::encode(Identity::NONE, &[Record::of("of 1970")]))).unwrap();
+    backup.copy(&source, &[]);
+    assert_warns(&backup.restore(&target, &["--dry-run"]), "retention will empty `orders` at once");
+    let (code, error) = failure(&target, &["backup", &backup.path]);
+    assert!(code == 1 && error.contains("each cluster needs its own directory"), "{error}");
+
+    let (code, error) = backup.refused_restore(&target, &["--config", "no.such=1"]);
+    assert!(code == 1 && error.contains("no.such"), "{error}");
+    new.create_topic("orders", 1);
+    let (code, error) = backup.refused_restore(&target, &[]);
+    assert!(code == 4 && error.contains("has these topics already: orders"), "{error}");
+    assert_eq!(new.topics(), ["orders"]);
+
+    // No checksum of Kafka covers the base offset of a batch.
+    let (file, to_copy) = (data_file(&backup), ["--topic", "orders", "--to", "copy", "--config", "retention.ms=-1"]);
+    let intact = std::fs::read(&file).unwrap();
+    std::fs::write(&file, batch::stamped(&intact, 7, 0)).unwrap();
+    assert_eq!(failure(&source, &["backup", "verify", &backup.path]).0, 1);
+    let (code, error) = backup.refused_restore(&target, &to_copy);
+    assert!(code == 1 && error.contains("does not match the checksum"), "{error}");
+    assert_eq!(new.latest_offset("copy", 0), Err("OffsetNotAvailable".to_owned()));
+    std::fs::write(&file, intact).unwrap();
+    backup.restore(&target, &to_copy);
+    assert_eq!(values(&target, "copy"), ["of 1970"]);
+
+    std::fs::remove_file(&file).unwrap();
+    assert!(failure(&source, &["backup", &backup.path]).1.contains("it is missing"));
+    backup.copy(&source, &["--topic", "orders", "--anew"]);
+    objects(&source, &["backup", "prune", &backup.path, "--topic", "orders@1", "--execute"]);
+    objects(&source, &["backup", "verify", &backup.path]);
+}
+
+#[test]
+fn only_a_topic_that_was_created_for_a_restore_takes_batches_at_their_own_offsets() {
+    let broker = broker_with(&[]);
+    let mut connection = Connection::open(&broker);
+    connection.create_topic("live", 1);
+    write(&broker, "live", 0, &["one"]);
+    let (_, error) = failure(&broker, &["topic", "alter", "live", "--set", "ottla.unfinished.restore=x"]);
+    assert!(error.contains("can only be set when a topic is created"), "{error}");
+    objects(&broker, &["topic", "create", "unfinished", "--config", "ottla.unfinished.restore=x"]);
+    let plain = batch::encode(Identity::NONE, &[Record::of("restored")]);
+    assert_eq!(connection.produce("unfinished", 0, plain.clone()), Err("ReplicaNotAvailable".to_owned()));
+    // The marker of a transaction would take an offset.
+    let mut writer = Writer::start(&broker, "writer", 60_000);
+    writer.add("unfinished", 0);
+    writer.abort();
+
+    let at = |offset| batch::stamped(&plain, offset, 99);
+    let of_producer = batch::encode(Identity { producer_id: 0, epoch: 0, sequence: 0 }, &[Record::of("x")]);
+    let (mut damaged, invalid) = (at(20), Err(Some(ErrorCode::INVALID_RECORD)));
+    *damaged.last_mut().unwrap() ^= 1;
+    block_on(async {
+        let admin = client::Client::connect(broker.bootstrap()).await.unwrap().admin();
+        let (topics, mut transfer) = (admin.list_topics().await.unwrap(), admin.batch_transfer());
+        for (case, topic, log_end, batches, expected) in [
+            ("a live topic", "live", 1, at(5), Err(Some(ErrorCode::POLICY_VIOLATION))),
+            ("behind a gap", "unfinished", 0, at(10), Ok(11)),
+            ("repeated", "unfinished", 0, at(10), Ok(11)),
+            ("after lost records", "unfinished", 15, at(15), Ok(11)),
+            ("below the end", "unfinished", 11, at(10), invalid),
+            ("descending", "unfinished", 11, [at(21), at(20)].concat(), invalid),
+            ("of a producer", "unfinished", 11, batch::stamped(&of_producer, 20, 0), invalid),
+            ("damaged", "unfinished", 11, damaged, invalid),
+            ("incomplete", "unfinished", 11, at(20)[..70].to_vec(), invalid),
+            ("too large an offset", "unfinished", 11, at(i64::MAX), invalid),
+            ("behind a gap that no segment spans", "unfinished", 11, at(1 << 40), Ok((1 << 40) + 1)),
+        ] {
+            let topic_id = topics.iter().find(|one| one.name == topic).unwrap().id;
+            let name = TopicPartition { topic: topic.to_owned(), partition: PartitionIndex(0) };
+            let end = transfer.restore(&IdentifiedPartition { name, topic_id }, Offset(log_end), &batches, true).await;
+            assert_eq!(end.map(|end| end.0).map_err(|error| error.code()), expected, "{case}");
+        }
+    });
+    assert_eq!(connection.fetch("unfinished", 0, 0, 1_000).error, "ReplicaNotAvailable");
+    objects(&broker, &["topic", "alter", "unfinished", "--unset", "ottla.unfinished.restore"]);
+    assert_eq!(values(&broker, "unfinished"), ["restored", "restored"]);
+}
