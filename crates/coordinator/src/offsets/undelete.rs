@@ -57,8 +57,9 @@ impl<'i> DeletedTopicFates<'i> {
         undeleted.get(&id).map_or(DeletedTopicFate::Gone, |topic| DeletedTopicFate::Undeleted(topic))
     }
 
+    /// Returns whether the topic with this id is deleted, and is kept or undeleted.
     fn needs_offsets(&self, id: TopicId) -> bool {
-        !matches!(self.of(id), DeletedTopicFate::Gone)
+        self.image.topic_by_id(id).is_none() && !matches!(self.of(id), DeletedTopicFate::Gone)
     }
 }
 
@@ -78,7 +79,7 @@ impl Shard {
     /// Takes up the work for deleted topics that the previous coordinator of the shard has left.
     pub(crate) fn loaded_kept_offsets(&mut self, step: &CoordinatorStep<'_>) {
         let fates = DeletedTopicFates::new(step.image);
-        let is_missed = |id| id != TopicId::ZERO && step.image.topic_by_id(id).is_none() && fates.needs_offsets(id);
+        let is_missed = |id| id != TopicId::ZERO && fates.needs_offsets(id);
         let mut missed = BTreeSet::new();
         for (name, partitions) in self.offsets.groups.values().flatten() {
             let ids = partitions.values().map(|commit| commit.topic_id);
