@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use metadata::balance::marks::BalancerMarks;
 use metadata::balance::settings::{BalanceMode, BalanceSettings};
-use metadata::balance::{Move, Plan, PlanOptions, plan};
+use metadata::balance::{Move, MoveReason, Obstacle, Plan, PlanOptions, plan};
 use metadata::decide::TopicReplicationDefaults;
 use metadata::features::BALANCE_AND_RESTORE;
 use metadata::{Image, LogEnd, Partition, Record, Refusal};
@@ -70,7 +70,33 @@ struct Circumstances {
 impl Circumstances {
     /// Returns whether the balancer follows all goals, and not only drains.
     fn balances(&self) -> bool {
-        self.settings.mode == BalanceMode::Continuous || !self.marks.due.is_empty()
+        self.settings.mode == BalanceMode::Continuous || self.marks.has_unfinished_balance()
+    }
+
+    /// Makes a balance due if `plan` gives replicas to a node that waits for room. Until then only drains remain in the
+    /// plan: the wait may never end, and other moves would keep undoing the placements of users.
+    fn await_room(&mut self, plan: &mut Plan) {
+        let BalancerMarks { due, full, .. } = &mut self.marks;
+        let copies = plan.moves.iter().filter(|planned| planned.reason != MoveReason::Leaders);
+        due.extend(copies.map(|planned| planned.to).filter(|to| full.contains(to)));
+        if !due.is_empty() {
+            full.clear();
+        } else if !full.is_empty() {
+            plan.moves.retain(|planned| planned.reason == MoveReason::Drain);
+            plan.next.retain(|planned| planned.reason == MoveReason::Drain);
+        }
+    }
+
+    /// Marks the balance as finished, except for the nodes in `obstacles` that lack room for their share.
+    fn end_balance(&mut self, obstacles: &[Obstacle]) {
+        if !std::mem::take(&mut self.marks.due).is_empty() && obstacles.is_empty() {
+            tracing::info!("the cluster is balanced");
+        }
+        let full = obstacles.iter().filter_map(|obstacle| match obstacle {
+            Obstacle::FullDisk { node, .. } if self.settings.mode == BalanceMode::Join => Some(*node),
+            _ => None,
+        });
+        self.marks.full = full.collect();
     }
 }
 
@@ -128,6 +154,7 @@ impl Balancer {
         let mut marks = before.clone();
         marks.draining.retain(|id| image.broker(*id).is_some());
         marks.due.retain(|_| settings.mode != BalanceMode::Off);
+        marks.full.retain(|_| settings.mode == BalanceMode::Join);
         self.watch_service(image, suspects, &marks, now);
         if self.moves.forget_ended(image, &settings, &mut marks, now) {
             self.reports.outdate(image);
@@ -167,11 +194,15 @@ impl Balancer {
     pub(crate) fn status(&self, image: &Image) -> BalancerStatus {
         let (settings, marks) = (self.settings(image), BalancerMarks::read(image));
         let is_reviewed = self.reviewed.as_ref().is_some_and(|last| last.settings == settings && last.marks == marks);
-        let has_task = settings.mode == BalanceMode::Continuous || !marks.due.is_empty() || !marks.draining.is_empty();
+        let balances = match settings.mode {
+            BalanceMode::Off => false,
+            BalanceMode::Join => marks.has_unfinished_balance(),
+            BalanceMode::Continuous => true,
+        };
         // Somebody who waits for the share of a node that has just joined must not hear that the balancer is idle.
         let outlook = match is_reviewed {
             true => &self.outlook,
-            false if has_task => &Outlook::Planning,
+            false if balances || !marks.draining.is_empty() => &Outlook::Planning,
             false => &Outlook::NoTask,
         };
         BalancerStatus {
@@ -211,7 +242,7 @@ impl Balancer {
             settings.mode != BalanceMode::Off && settings.replace_after.is_some_and(|time| steady_for >= time);
         // With several nodes down, the fault is more likely one of the network, and the others would fill up.
         draining.extend(down.first().filter(|_| replaces && down.len() == 1));
-        let delay = if marks.due.is_empty() { settings.restart_delay } else { settings.join_delay };
+        let delay = if marks.has_unfinished_balance() { settings.join_delay } else { settings.restart_delay };
         let hold = match down.first() {
             Some(node) => Some(Hold::NodeDown(*node)),
             None if steady_for < delay => Some(Hold::RecentChange(delay)),
@@ -235,28 +266,29 @@ impl Balancer {
             Err(outlook) => return (outlook, Vec::new()),
         };
         // A node that joins or leaves may need several replicas of one partition to move.
-        let is_urgent = scope != Scope::Balance || !present.marks.due.is_empty();
+        let is_urgent = scope != Scope::Balance || present.marks.has_unfinished_balance();
         let only_drains = scope == Scope::Drains;
         let is_resting = |key| self.moves.is_resting(key, is_urgent);
         let cluster = layout::of(image, suspects, &present.draining, &present.settings, &self.reports, is_resting);
         let count: usize = cluster.topics.iter().map(|topic| topic.partitions.len()).sum();
         self.next_look = now + PAUSE_PER_PARTITION * u32::try_from(count).unwrap_or(u32::MAX);
-        let Plan { moves, next, obstacles } = plan(&cluster, &PlanOptions { only_drains, ..present.settings.limits });
+        let mut planned = plan(&cluster, &PlanOptions { only_drains, ..present.settings.limits });
+        present.await_room(&mut planned);
+        let Plan { moves, next, obstacles } = planned;
         let (begun, records) = running_moves::begin(image, &self.defaults, &next, &mut present.marks);
-        let trouble = obstacles.first().map(ToString::to_string).or_else(|| self.moves.failure());
+        let failure = self.moves.failure();
         let has_reassignments = !present.marks.due.is_empty() && partitions(image).any(Partition::is_reassigning);
-        let outlook = match trouble {
+        let is_waiting = !moves.is_empty() || has_reassignments || only_drains;
+        if !is_waiting && present.marks.moves.is_empty() && failure.is_none() {
+            present.end_balance(&obstacles);
+        }
+        let outlook = match obstacles.first().map(ToString::to_string).or(failure) {
             _ if begun > 0 || !present.marks.moves.is_empty() => {
                 Outlook::Moving { moves: moves.len() - begun, bytes: bytes(&moves).saturating_sub(bytes(&next)) }
             }
             Some(trouble) => Outlook::Stuck(trouble),
-            None if !moves.is_empty() || has_reassignments || only_drains => Outlook::Held(Hold::OtherReassignments),
-            None => {
-                if !std::mem::take(&mut present.marks.due).is_empty() {
-                    tracing::info!("the cluster is balanced");
-                }
-                Outlook::Balanced
-            }
+            None if is_waiting => Outlook::Held(Hold::OtherReassignments),
+            None => Outlook::Balanced,
         };
         (outlook, records)
     }

@@ -1,6 +1,6 @@
 //! Moves of replicas to other brokers (KIP-455), and elections of leaders (KIP-183).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 
 use record::{BrokerId, PartitionIndex};
 use wire::Array;
@@ -13,7 +13,7 @@ use wire::messages::list_partition_reassignments::{
 };
 
 use super::Admin;
-use crate::{ErrorCode, Outcomes, Refusal, RequestError, TopicPartition};
+use crate::{ErrorCode, Outcomes, Refusal, RequestError, Topic, TopicPartition};
 
 /// The largest number of partitions in one request to move replicas.
 const REQUEST_MAX: usize = 1000;
@@ -142,6 +142,17 @@ impl Admin {
             }
         }
         Ok(outcomes)
+    }
+
+    /// Returns all topics, and the moves that were running while they were listed. In a topic, a moving partition looks
+    /// like one with more replicas, so moves that end or begin meanwhile count too.
+    pub(super) async fn list_topics_and_moves(
+        &self,
+    ) -> Result<(Vec<Topic>, HashMap<TopicPartition, Reassignment>), RequestError> {
+        let before = self.list_reassignments().await?;
+        let topics = self.list_topics().await?;
+        let running = before.into_iter().chain(self.list_reassignments().await?);
+        Ok((topics, running.map(|one| (one.partition.clone(), one)).collect()))
     }
 
     /// Returns all partitions whose replicas are moving.

@@ -8,7 +8,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::Admin;
-use crate::{NodeDescription, Partition, Quorum, RequestError, Topic, TopicPartition};
+use crate::{NodeDescription, Partition, Quorum, Reassignment, RequestError, Topic, TopicPartition};
 
 /// The time after which a node that doesn't describe itself counts as out of service.
 const ANSWER_WITHIN: Duration = Duration::from_secs(3);
@@ -37,7 +37,8 @@ pub enum StopBlocker {
     OutOfSync(Vec<TopicPartition>),
     /// The cluster has only this number of controllers, and needs each of them.
     TooFewControllers(usize),
-    /// These partitions need each of their replicas: they have only one, or as many as `min.insync.replicas`.
+    /// These partitions need each of their replicas: they have only one, or as many as `min.insync.replicas`, now or
+    /// at the end of their running move.
     TooFewReplicas(Vec<TopicPartition>),
 }
 
@@ -58,8 +59,7 @@ struct ClusterHealth {
     topics: Vec<Topic>,
     /// The value of `min.insync.replicas` of each topic whose configs the client may read.
     min_in_sync: HashMap<String, usize>,
-    /// The replicas that running moves add.
-    adding: HashMap<TopicPartition, Vec<BrokerId>>,
+    moves: HashMap<TopicPartition, Reassignment>,
     /// The topics of which each broker in service has logs.
     stored: Vec<(BrokerId, BTreeSet<String>)>,
 }
@@ -152,11 +152,10 @@ impl Admin {
             let replicas = self.logs_of_broker(id, None).await?.replicas;
             stored.push((id, replicas.into_iter().map(|(partition, _)| partition.topic).collect()));
         }
-        let topics = self.list_topics().await?;
-        let adding = self.list_reassignments().await?.into_iter().map(|one| (one.partition, one.adding)).collect();
+        let (topics, moves) = self.list_topics_and_moves().await?;
         let names: Vec<&str> = topics.iter().map(|topic| topic.name.as_str()).collect();
         let min_in_sync = self.min_in_sync_replicas(&names).await?;
-        Ok(ClusterHealth { brokers, voters, topics, min_in_sync, adding, stored })
+        Ok(ClusterHealth { brokers, voters, topics, min_in_sync, moves, stored })
     }
 
     /// Returns `min.insync.replicas` of each of `topics` whose configs the client may read.
@@ -207,16 +206,17 @@ impl ClusterHealth {
                     continue;
                 };
                 let named = TopicPartition { topic: topic.name.clone(), partition: partition.index };
-                let adding = self.adding.get(&named).map_or(&[][..], Vec::as_slice);
-                let counted =
-                    || partition.replicas.iter().filter(|id| !adding.contains(id) || partition.isr.contains(id));
-                let others = || counted().filter(|id| Some(**id) != node);
-                let remaining = others().count().saturating_sub(usize::from(node.is_none()));
+                let (adding, removing) =
+                    self.moves.get(&named).map_or((&[][..], &[][..]), |one| (&one.adding, &one.removing));
+                let replicas = || partition.replicas.iter().copied();
+                let present = || replicas().filter(|id| !adding.contains(id) || partition.isr.contains(id));
+                // The move may end between this look and the stop.
+                let target = replicas().filter(|id| !removing.contains(id));
                 if partition.leader == BrokerId::NONE {
                     no_leader.push(named);
-                } else if !others().all(|id| partition.isr.contains(id)) {
+                } else if !present().all(|id| Some(id) == node || partition.isr.contains(&id)) {
                     out_of_sync.push(named);
-                } else if remaining < min_in_sync.min(counted().count()).max(1) {
+                } else if needs_node(present(), node, min_in_sync) || needs_node(target, node, min_in_sync) {
                     too_few.push(named);
                 }
             }
@@ -229,6 +229,12 @@ impl ClusterHealth {
         ];
         blockers.into_iter().flatten()
     }
+}
+
+/// Returns whether a partition with `replicas` in sync can't spare `node`, or any one node with `None`.
+fn needs_node(replicas: impl Iterator<Item = BrokerId>, node: Option<BrokerId>, min_in_sync: usize) -> bool {
+    let replicas: Vec<BrokerId> = replicas.collect();
+    node.is_none_or(|node| replicas.contains(&node)) && replicas.len() <= min_in_sync.max(1)
 }
 
 #[cfg(test)]
@@ -289,12 +295,26 @@ mod tests {
         }
     }
 
+    /// Returns a cluster whose partition is getting a replica on broker 4.
+    fn moving(isr: &[i32], removing: &[i32]) -> ClusterHealth {
+        let replicas = [&[4], isr].concat();
+        let running =
+            Reassignment { partition: named(), replicas: ids(&replicas), adding: ids(&[4]), removing: ids(removing) };
+        ClusterHealth { moves: [(named(), running)].into(), ..cluster(&replicas, isr) }
+    }
+
     #[test]
     fn a_replica_that_is_being_added_neither_blocks_nor_helps() {
-        let moving = |replicas, isr| ClusterHealth { adding: [(named(), ids(&[4]))].into(), ..cluster(replicas, isr) };
-        assert_eq!(moving(&[4, 1, 2, 3], &[1, 2, 3]).blockers(None), []);
-        assert_eq!(moving(&[4, 1, 2], &[1, 2]).blockers(None), [TooFewReplicas(vec![named()])]);
-        assert_eq!(moving(&[4, 1, 2], &[1, 2]).blockers(Some(BrokerId(4))), []);
+        assert_eq!(moving(&[1, 2, 3], &[3]).blockers(None), []);
+        assert_eq!(moving(&[1, 2], &[]).blockers(None), [TooFewReplicas(vec![named()])]);
+        assert_eq!(moving(&[1, 2], &[]).blockers(Some(BrokerId(4))), []);
+    }
+
+    #[test]
+    fn a_node_blocks_if_the_end_of_a_move_would_make_a_partition_need_it() {
+        assert_eq!(moving(&[1], &[1]).blockers(Some(BrokerId(4))), [TooFewReplicas(vec![named()])]);
+        assert_eq!(moving(&[1, 2, 3], &[2, 3]).blockers(Some(BrokerId(1))), [TooFewReplicas(vec![named()])]);
+        assert_eq!(moving(&[1, 2, 3], &[2, 3]).blockers(Some(BrokerId(2))), []);
     }
 
     #[test]

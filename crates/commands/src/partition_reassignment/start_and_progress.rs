@@ -218,7 +218,8 @@ impl From<BalanceError> for CommandError {
 fn hindrance(progress: &BalanceProgress) -> Option<String> {
     let halted = progress.balancer.as_ref().filter(|balancer| ["paused", "stuck"].contains(&balancer.state.as_str()));
     let halted = halted.map(|balancer| format!("the balancer is {}: {}", balancer.state, balancer.reason));
-    halted.or_else(|| progress.down.first().map(|id| format!("node {id} is down")))
+    let down = || progress.down.first().map(|id| format!("node {id} is down"));
+    halted.or_else(down).or_else(|| (!progress.out_of_sync.is_empty()).then(|| "replicas are out of sync".to_owned()))
 }
 
 /// Returns `error` unless it may pass, and the cluster has `answered` not long ago.

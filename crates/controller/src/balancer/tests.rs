@@ -67,6 +67,14 @@ impl Fixture {
         self.apply(records);
     }
 
+    /// Reassigns a partition as a user does.
+    fn reassign(&mut self, index: i32, replicas: [i32; 2]) {
+        let replicas = Some(replicas.map(BrokerId).into());
+        let partitions = vec![Reassignment { topic: "t".into(), index: PartitionIndex(index), replicas }];
+        let intent = MetadataOp::ReassignReplicas(ReassignReplicas { partitions, may_change_factor: false });
+        self.apply(metadata::decide(&self.image, &Default::default(), &intent).unwrap().records);
+    }
+
     fn run(&mut self, seconds: u32) {
         for _ in 0..seconds {
             self.now += PAUSE;
@@ -179,11 +187,30 @@ fn a_full_node_gets_its_share_when_it_has_room() {
     fixture.used = 80;
     fixture.register(3, false);
     fixture.run(20);
-    assert_eq!(fixture.state(), "stuck 0: node 3 gets no replicas: its disk is 80 % full");
+    let stuck = "stuck 0: node 3 has no room for its share of replicas: its disk is 80 % full";
+    assert_eq!(fixture.state(), stuck);
     fixture.assert_quiet();
+
+    // Meanwhile a user's choice of preferred leaders stays, also under a new controller.
+    let chosen = vec![vec![BrokerId(1), BrokerId(2)]; 6];
+    (0..6).for_each(|index| fixture.reassign(index, [1, 2]));
+    fixture.run(75);
+    fixture.balancer.begin(fixture.now);
+    fixture.run(75);
+    assert_eq!((fixture.replicas(), &*fixture.state()), (chosen, stuck));
+
     fixture.used = 10;
     fixture.run(75);
     assert_eq!(fixture.counts(), [(4, 2); 3]);
+    assert_eq!(BalancerMarks::read(&fixture.image), BalancerMarks::default());
+}
+
+#[test]
+fn a_balancer_that_was_switched_off_is_idle_at_once() {
+    let mut fixture = Fixture::new();
+    fixture.register(3, false);
+    fixture.set(settings::MODE, "off");
+    assert_eq!(fixture.state(), "idle 0: ");
 }
 
 #[test]
@@ -223,10 +250,7 @@ fn a_cancellation_restores_the_replicas_and_spares_other_reassignments() {
     let mut fixture = Fixture::new();
     fixture.copies = false;
     fixture.register(3, false);
-    let replicas = Some(vec![BrokerId(1), BrokerId(3)]);
-    let partitions = vec![Reassignment { topic: "t".into(), index: PartitionIndex(5), replicas }];
-    let other = MetadataOp::ReassignReplicas(ReassignReplicas { partitions, may_change_factor: false });
-    fixture.apply(metadata::decide(&fixture.image, &Default::default(), &other).unwrap().records);
+    fixture.reassign(5, [1, 3]);
     let before = fixture.replicas();
     fixture.run(20);
     assert_eq!(fixture.state(), "moving 1: ");

@@ -9,6 +9,7 @@
 //! | `balancer.paused` | `true` while an operator has paused the balancer |
 //! | `balancer.reports` | the milliseconds between two reports of a broker, while the balancer needs reports |
 //! | `balancer.due.NODE` | `true` if the cluster was not balanced since the node joined, or since its drain began |
+//! | `balancer.full.NODE` | `true` if the latest balance ended without room on the node for its share |
 //! | `balancer.drain.NODE` | `true` while the balancer keeps the node empty |
 //! | `balancer.move.TOPIC_ID.PARTITION` | `FROM TO REASON` for a move that the balancer has begun |
 
@@ -28,6 +29,7 @@ const FOUNDED: &str = "balancer.founded";
 const PAUSED: &str = "balancer.paused";
 const REPORTS: &str = "balancer.reports";
 const DUE: &str = "balancer.due.";
+const FULL: &str = "balancer.full.";
 const DRAIN: &str = "balancer.drain.";
 const MOVE: &str = "balancer.move.";
 
@@ -40,6 +42,8 @@ pub struct BalancerMarks {
     pub report_interval: Option<Duration>,
     /// The nodes that have joined, or whose drain has begun, since the cluster was balanced last.
     pub due: BTreeSet<BrokerId>,
+    /// The nodes that had no room for their share at the end of the latest balance. They are due when they have some.
+    pub full: BTreeSet<BrokerId>,
     /// The nodes that the balancer keeps empty.
     pub draining: BTreeSet<BrokerId>,
     /// The moves that the balancer has begun. A mark outlives its move for a moment.
@@ -69,9 +73,15 @@ impl BalancerMarks {
             is_paused: value(image, PAUSED).is_some(),
             report_interval: report_interval(image),
             due: nodes(DUE),
+            full: nodes(FULL),
             draining: nodes(DRAIN),
             moves: below(MOVE).filter_map(|(key, value)| parse_move(key, value)).collect(),
         }
+    }
+
+    /// Returns whether a balance is due, or a node waits for room for its share.
+    pub fn has_unfinished_balance(&self) -> bool {
+        !self.due.is_empty() || !self.full.is_empty()
     }
 
     /// Returns the records that change these marks to `wanted`.
@@ -84,8 +94,9 @@ impl BalancerMarks {
 
     fn configs(&self) -> BTreeMap<String, String> {
         let due = self.due.iter().map(|id| format!("{DUE}{id}"));
+        let full = self.full.iter().map(|id| format!("{FULL}{id}"));
         let draining = self.draining.iter().map(|id| format!("{DRAIN}{id}"));
-        let flags = due.chain(draining).chain(self.is_paused.then(|| PAUSED.to_owned()));
+        let flags = due.chain(full).chain(draining).chain(self.is_paused.then(|| PAUSED.to_owned()));
         let moves = self.moves.iter().map(|((topic, index), MarkedMove { from, to, reason })| {
             (format!("{MOVE}{topic}.{index}"), format!("{from} {to} {}", reason.name()))
         });

@@ -119,8 +119,8 @@ pub enum Obstacle {
         /// The draining node.
         node: BrokerId,
     },
-    /// A node has less than its share of replicas, and its disk is above the limit for moves.
-    #[error("node {node} gets no replicas: its disk is {percent} % full")]
+    /// A node has less than its share of replicas, and each further one would fill its disk beyond the limit for moves.
+    #[error("node {node} has no room for its share of replicas: its disk is {percent} % full")]
     FullDisk {
         /// The node that lacks replicas.
         node: BrokerId,

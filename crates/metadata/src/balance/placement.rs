@@ -164,20 +164,27 @@ impl<'a> Placement<'a> {
     /// Returns whether a move of the replica of `partition` on `from` to the available node `to` keeps the rules,
     /// serves `reason`, and harms no earlier goal.
     pub(super) fn permits(&self, partition: usize, from: usize, to: usize, reason: MoveReason) -> bool {
+        let percent =
+            if reason == MoveReason::Drain { self.disk_percent.max(DRAIN_PERCENT) } else { self.disk_percent };
+        self.serves(partition, from, to, reason) && self.stays_within(to, self.partitions[partition].bytes(), percent)
+    }
+
+    /// Returns whether [`Placement::permits`] would allow a move if the disk of `to` had room for it.
+    pub(super) fn serves(&self, partition: usize, from: usize, to: usize, reason: MoveReason) -> bool {
         let known = &self.partitions[partition];
         if known.replicas.contains(&to) || !known.replicas.contains(&from) {
             return false;
         }
         let neighbours = |node: usize| self.others_in_rack(partition, from, self.nodes[node].rack);
-        let keeps_rules = || self.has_room(to, known.bytes()) && neighbours(to) <= neighbours(from);
+        let keeps_racks = || neighbours(to) <= neighbours(from);
         let (from_topic, from_total) = self.counts(known.topic_number, from);
         let (to_topic, to_total) = self.counts(known.topic_number, to);
         match reason {
-            MoveReason::Drain => self.stays_within(to, known.bytes(), self.disk_percent.max(DRAIN_PERCENT)),
-            MoveReason::Racks => neighbours(to) < neighbours(from) && keeps_rules(),
-            MoveReason::Disk => known.bytes() > 0 && self.is_overfull(from) && keeps_rules(),
-            MoveReason::TopicReplicas => from_topic > to_topic + 1 && keeps_rules(),
-            MoveReason::Replicas => from_total > to_total + 1 && from_topic > to_topic && keeps_rules(),
+            MoveReason::Drain => true,
+            MoveReason::Racks => neighbours(to) < neighbours(from),
+            MoveReason::Disk => known.bytes() > 0 && self.is_overfull(from) && keeps_racks(),
+            MoveReason::TopicReplicas => from_topic > to_topic + 1 && keeps_racks(),
+            MoveReason::Replicas => from_total > to_total + 1 && from_topic > to_topic && keeps_racks(),
             MoveReason::Leaders => false,
         }
     }

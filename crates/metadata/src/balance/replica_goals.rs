@@ -6,7 +6,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use super::moves::{MoveReason, Obstacle};
-use super::placement::{Placement, Step};
+use super::placement::{Partition, Placement, Step};
 
 /// Moves replicas in `placement` until no goal can be improved, and returns the moves.
 pub(super) fn reach(placement: &mut Placement<'_>, only_drains: bool) -> Vec<Step> {
@@ -162,10 +162,17 @@ pub(super) fn drain_obstacles(placement: &Placement<'_>) -> Vec<Obstacle> {
     (0..placement.partitions.len()).filter_map(obstacle).collect()
 }
 
-/// Returns the nodes that lack replicas, and whose disks are too full to get any.
+/// Returns the nodes that would get more replicas in the finished plan `placement` if their disks had room.
 pub(super) fn full_nodes(placement: &Placement<'_>) -> Vec<Obstacle> {
-    let most = placement.available.iter().map(|node| placement.nodes[*node].replicas).max().unwrap_or(0);
-    let full = placement.available.iter().filter(|node| !placement.has_room(**node, 0));
-    let lacking = full.map(|node| &placement.nodes[*node]).filter(|node| node.replicas + 1 < most);
-    lacking.map(|node| Obstacle::FullDisk { node: node.id, percent: node.used_percent() }).collect()
+    let largest = placement.partitions.iter().map(Partition::bytes).max().unwrap_or(0);
+    let would_move = |partition: usize, to: usize| {
+        let reasons = [MoveReason::Racks, MoveReason::TopicReplicas, MoveReason::Replicas];
+        let mut sources = placement.partitions[partition].replicas.iter().filter(|from| placement.is_available(**from));
+        sources.any(|from| reasons.iter().any(|reason| placement.serves(partition, *from, to, *reason)))
+            && placement.is_movable(partition)
+    };
+    let tight = placement.available.iter().copied().filter(|node| !placement.has_room(*node, largest));
+    let full = tight.filter(|node| (0..placement.partitions.len()).any(|partition| would_move(partition, *node)));
+    let full = full.map(|node| &placement.nodes[node]);
+    full.map(|node| Obstacle::FullDisk { node: node.id, percent: node.used_percent() }).collect()
 }

@@ -133,6 +133,17 @@ fn running_moves_count_as_finished_and_against_the_limits() {
 }
 
 #[test]
+fn a_disk_is_an_obstacle_only_if_it_prevents_a_move() {
+    let mut small = cluster("aa", &[vec![vec![0]; 8]]);
+    small.nodes[1].disk = Some(DiskSpace { total_bytes: 2 * GIB, usable_bytes: 2 * GIB });
+    assert_eq!(planned(&small).obstacles, [Obstacle::FullDisk { node: BrokerId(1), percent: 50 }]);
+
+    let mut uneven_racks = cluster("aab", &[vec![vec![0, 2], vec![1, 2], vec![2, 0], vec![2, 1]]]);
+    uneven_racks.nodes[0].disk = disk(80);
+    assert_eq!(planned(&uneven_racks).obstacles, []);
+}
+
+#[test]
 fn partitions_that_rest_or_lack_replicas_stay() {
     let mut cluster = cluster("aaa", &[vec![vec![0, 1]; 3]]);
     cluster.topics[0].partitions[0].is_resting = true;
@@ -240,6 +251,7 @@ fn marks_return_from_the_metadata_as_they_were_written() {
         is_paused: true,
         report_interval: Some(Duration::from_secs(1)),
         due: [BrokerId(4)].into(),
+        full: [BrokerId(6)].into(),
         draining: [BrokerId(5), BrokerId(10)].into(),
         moves: [((uuid(251), PartitionIndex(7)), moved)].into(),
     };

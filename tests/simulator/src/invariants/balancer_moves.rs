@@ -18,6 +18,11 @@ const MOVES_PER_NODE: usize = 2;
 /// Checks the changes of replicas from the metadata `before` to `image`.
 pub(crate) fn check(before: &Image, image: &Image) -> Result<(), Violation> {
     let marks = BalancerMarks::read(image);
+    // The moves alone would not show this fault, because the cluster is even when its nodes restart.
+    let is_explained = |id: &&BrokerId| before.broker(**id).is_none() || marks.draining.contains(*id);
+    if let Some(id) = marks.due.difference(&BalancerMarks::read(before).due).find(|id| !is_explained(id)) {
+        return Err(Violation(format!("node {id} has made a balance due, although it is neither new nor drained")));
+    }
     let mut targets = Vec::new();
     for topic in image.topics().iter() {
         for (index, partition) in topic.partitions() {

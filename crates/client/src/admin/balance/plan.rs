@@ -43,6 +43,9 @@ pub struct BalancePlan {
     pub nodes: Vec<NodeShare>,
     /// The brokers that have replicas, are down, and are not being drained.
     pub down: Vec<BrokerId>,
+    /// The partitions that lack a leader or a replica in sync. Only a drain moves them, so a later plan may have more
+    /// moves. Replicas that are being added or drained don't count.
+    pub out_of_sync: Vec<TopicPartition>,
     /// The number of running reassignments; for a drain, only of partitions on the drained node.
     pub running: usize,
     /// The number of bytes that `moves` copy; `None` if the size of a partition is unknown.
@@ -98,6 +101,7 @@ impl BalancePlan {
         BalancePlan {
             elections: if matches!(goal, BalanceGoal::Drain(_)) { Vec::new() } else { elections(survey, &layout) },
             down: holders.filter(|id| survey.report(*id).is_none() && !is_draining(*id)).collect(),
+            out_of_sync: out_of_sync(&layout, is_draining),
             bytes: plan.moves.iter().map(|one| one.bytes).sum(),
             duration: duration(survey, &plan.moves),
             balancer: survey.balancer.clone(),
@@ -108,6 +112,25 @@ impl BalancePlan {
             running,
         }
     }
+
+    /// Returns whether all brokers with replicas run, and all replicas are in sync. Otherwise a plan without moves
+    /// doesn't show that the cluster is balanced.
+    pub fn is_complete(&self) -> bool {
+        self.down.is_empty() && self.out_of_sync.is_empty()
+    }
+}
+
+fn out_of_sync(layout: &ClusterLayout, is_draining: impl Fn(BrokerId) -> bool) -> Vec<TopicPartition> {
+    let is_whole = |one: &PartitionLayout| {
+        let is_fine = |id: &BrokerId| one.isr.contains(id) || one.adding.contains(id) || is_draining(*id);
+        one.has_leader && one.replicas.iter().all(is_fine)
+    };
+    let mut found = Vec::new();
+    for topic in layout.topics.iter().filter(|topic| !topic.is_excluded) {
+        let lacking = topic.partitions.iter().filter(|one| !is_whole(one));
+        found.extend(lacking.map(|one| TopicPartition { topic: topic.name.to_string(), partition: one.index }));
+    }
+    found
 }
 
 fn node_of(obstacle: &Obstacle) -> BrokerId {

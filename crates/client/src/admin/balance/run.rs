@@ -61,6 +61,8 @@ pub struct BalanceProgress {
     pub planned_bytes: u64,
     /// The brokers that must run again before further moves begin.
     pub down: Vec<BrokerId>,
+    /// The partitions whose replicas must be in sync again before further moves begin.
+    pub out_of_sync: Vec<TopicPartition>,
     /// The reasons why the goal is still missed after all moves.
     pub obstacles: Vec<Obstacle>,
     /// The state of the balancer, if it carries out the drain.
@@ -130,22 +132,24 @@ impl BalanceRun {
             return Ok(&self.progress);
         }
         let plan = BalancePlan::new(&survey, &self.goal);
+        // A node that is down may return in a moment, and its partitions need the network then.
+        let is_held = matches!(self.goal, BalanceGoal::Even { .. }) && !plan.is_complete();
         let due = match self.goal {
             BalanceGoal::Drain(_) if self.is_delegated => &[][..],
             BalanceGoal::Drain(_) => &plan.moves[..],
-            // A node that is down may return in a moment, and its partitions need the network then.
-            BalanceGoal::Even { .. } if !plan.down.is_empty() => &[][..],
+            BalanceGoal::Even { .. } if is_held => &[][..],
             BalanceGoal::Even { .. } => &plan.next[..],
         };
         self.begin(due).await?;
-        let is_moved = plan.moves.is_empty() && plan.running == 0;
+        let is_moved = !is_held && plan.moves.is_empty() && plan.running == 0;
         let is_done = is_moved && !self.elect(&plan.elections).await?;
         let bytes = |moves: &[Move]| moves.iter().filter_map(|one| one.bytes).sum::<u64>();
         self.progress = BalanceProgress {
             is_done,
             planned_moves: plan.moves.len().saturating_sub(due.len()),
             planned_bytes: bytes(&plan.moves).saturating_sub(bytes(due)),
-            down: if matches!(self.goal, BalanceGoal::Drain(_)) { Vec::new() } else { plan.down },
+            down: if is_held { plan.down } else { Vec::new() },
+            out_of_sync: if is_held { plan.out_of_sync } else { Vec::new() },
             obstacles: plan.obstacles,
             balancer: plan.balancer.filter(|_| self.is_delegated),
             ..self.progress

@@ -52,11 +52,7 @@ impl ClusterSurvey {
         }
         let mut reports: HashMap<BrokerId, BrokerReport> = tasks.join_all().await.into_iter().flatten().collect();
         let balancer = admin.describe_balancer().await?;
-        // In the list of topics, a moving partition looks like one with more replicas. So moves that end or begin
-        // meanwhile must count as running.
-        let before = admin.list_reassignments().await?;
-        let topics = admin.list_topics().await?;
-        let running = before.into_iter().chain(admin.list_reassignments().await?);
+        let (topics, running) = admin.list_topics_and_moves().await?;
         let with_report = |broker: Broker| {
             let report = reports.remove(&broker.id);
             (broker, report)
@@ -65,7 +61,7 @@ impl ClusterSurvey {
             brokers: described.brokers.into_iter().map(|one| one.broker).map(with_report).collect(),
             cordoned: described.status.map(|status| status.cordoned).unwrap_or_default(),
             topics,
-            running: running.map(|one| (one.partition.clone(), one)).collect(),
+            running,
             balancer,
         })
     }

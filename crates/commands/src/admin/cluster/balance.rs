@@ -144,7 +144,10 @@ fn print(plan: &BalancePlan, output: OutputFormat) -> Result<(), CommandError> {
         line(&balancer_state::text(status))?;
     }
     let down = plan.down.iter().map(|id| format!("node {id} is down, so its partitions stay as they are"));
-    for warning in down.chain(plan.obstacles.iter().take(ROWS_MAX).map(ToString::to_string)) {
+    let lacking = plan.out_of_sync.len() as u64;
+    let lacking = (lacking > 0 && plan.down.is_empty())
+        .then(|| format!("the plan leaves out {} with replicas that are out of sync", plural(lacking, "partition")));
+    for warning in down.chain(lacking).chain(plan.obstacles.iter().take(ROWS_MAX).map(ToString::to_string)) {
         line(&format!("warning: {warning}"))?;
     }
     Ok(())
@@ -168,12 +171,12 @@ fn summary(plan: &BalancePlan) -> String {
 
 fn advice(plan: &BalancePlan) -> String {
     match (plan.moves.len(), plan.elections.len()) {
-        (0, 0) if plan.obstacles.is_empty() && plan.down.is_empty() => "the cluster is balanced".to_owned(),
-        (0, 0) => "nothing can be moved now".to_owned(),
-        (0, elections) => {
+        (0, 0) if plan.obstacles.is_empty() && plan.is_complete() => "the cluster is balanced".to_owned(),
+        (0, elections @ 1..) if plan.is_complete() => {
             let partitions = plural(elections as u64, "partition");
             format!("no replica needs to move; --apply elects the preferred leaders of {partitions}")
         }
+        (0, _) => "nothing can be moved now".to_owned(),
         _ => "nothing was changed; --apply runs the moves".to_owned(),
     }
 }
@@ -207,6 +210,7 @@ fn plan_json(plan: &BalancePlan) -> Value {
         "nodes": plan.nodes.iter().map(share).collect::<Vec<_>>(),
         "running": plan.running,
         "down": plan.down.iter().map(|id| id.0).collect::<Vec<_>>(),
+        "out_of_sync": plan.out_of_sync.len(),
         "obstacles": plan.obstacles.iter().map(ToString::to_string).collect::<Vec<_>>(),
         "balancer": plan.balancer.as_ref().map(balancer_state::json),
     })

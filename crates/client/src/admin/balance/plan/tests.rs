@@ -66,6 +66,15 @@ fn brokers_that_are_cordoned_or_silent_get_nothing() {
 }
 
 #[test]
+fn a_plan_is_incomplete_while_replicas_catch_up() {
+    let mut survey = survey();
+    assert!(even(&survey).is_complete());
+    survey.topics[0].partitions.iter_mut().for_each(|partition| partition.replicas.push(BrokerId(2)));
+    let plan = even(&survey);
+    assert_eq!((plan.moves.len(), plan.out_of_sync.len(), plan.is_complete()), (0, 6, false));
+}
+
+#[test]
 fn only_a_drain_moves_excluded_topics() {
     let mut survey = survey();
     assert_eq!(BalancePlan::new(&survey, &BalanceGoal::Even { excluded_topics: vec!["t*".to_owned()] }).moves, []);
