@@ -99,8 +99,8 @@ async fn refuse_any(id: BrokerId, obstacles: &[&BalanceObstacle], admin: &Admin)
         Some(BalanceObstacle::TooFewNodes { topic, index, .. }) => {
             let placer = ReplicaPlacer::load(admin).await?;
             format!(
-                "{topic}-{index} can't keep all its replicas, because only {} can take them: {}, or lower the number with \
-                 `ottla topic replicas`",
+                "{topic}-{index} can't keep all its replicas, because only {} can take them: {}, or lower the \
+                 number with `ottla topic replicas`",
                 plural(placer.brokers_without(id) as u64, "other node"),
                 placer.remedy(id)
             )

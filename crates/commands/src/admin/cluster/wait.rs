@@ -22,7 +22,8 @@ Examples:
   ottla cluster wait --timeout 0s            look once
 
 It is safe to stop a node if all other nodes are in service, the quorum works without the node, and its partitions have
-leaders and all other replicas in sync. The exit code is 0 only if the command has seen all that. Stop one node at a time.";
+leaders and all other replicas in sync. The exit code is 0 only if the command has seen all that.
+Stop one node at a time.";
 
 /// The time between two looks at the cluster.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
