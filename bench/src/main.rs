@@ -286,6 +286,9 @@ enum Program {
         /// The size in GB of the records that a node copies after it was away.
         #[arg(long, default_value_t = 10)]
         missed_gb: u64,
+        /// The size in MB of the records that the cluster has in `balance`. The disk needs five times as much.
+        #[arg(long, default_value_t = 2000)]
+        stored_mb: u64,
         /// Reduces the records of `costs` to a tenth, for a quick look at the figures.
         #[arg(long)]
         quick: bool,
@@ -378,7 +381,17 @@ fn measure(program: Program, setup: &Setup, outputs: &ReportOutputs) -> Result<R
         Program::Security { rounds, with_kafka } => {
             security::run(setup, &security::Options { rounds, kafka: with_kafka }, outputs)?
         }
-        Program::Cluster { only, rounds, faults, kafka_faults, partitions, missed_gb, quick, with_kafka } => {
+        Program::Cluster {
+            only,
+            rounds,
+            faults,
+            kafka_faults,
+            partitions,
+            missed_gb,
+            stored_mb,
+            quick,
+            with_kafka,
+        } => {
             let options = cluster::Options {
                 only,
                 rounds,
@@ -386,6 +399,7 @@ fn measure(program: Program, setup: &Setup, outputs: &ReportOutputs) -> Result<R
                 kafka_faults,
                 partitions,
                 missed_gb,
+                stored_mb,
                 quick,
                 kafka: with_kafka,
             };

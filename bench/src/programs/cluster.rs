@@ -2,6 +2,7 @@
 //! the same measurements afterwards, because idle nodes of one cluster would disturb the latencies of the other.
 
 mod ack_latency;
+mod balancing;
 mod failover;
 mod false_failovers;
 mod follower_catch_up;
@@ -43,6 +44,8 @@ pub enum Measurement {
     Failover,
     /// The time in which a node copies the records that it missed, and the latency of other records meanwhile.
     CatchUp,
+    /// The latency of `acks=all` while three nodes of Ottla grow to five and shrink to three.
+    Balance,
     /// The time from the start of a node until it is in service.
     Start,
     /// The time from the death of the active controller until the next topic is created.
@@ -65,6 +68,8 @@ pub struct Options {
     pub partitions: usize,
     /// The size in GB of the records that a node copies after it was away.
     pub missed_gb: u64,
+    /// The size in MB of the records that the cluster has when it grows.
+    pub stored_mb: u64,
     /// Reduces the records of the measurement `costs` to a tenth.
     pub quick: bool,
     /// The directory of an unpacked Apache Kafka, which is measured too; `None` to measure only Ottla.
@@ -79,20 +84,27 @@ impl Options {
 
 /// Runs the measurements on three nodes of Ottla, then on three of Apache Kafka if requested, and returns the table.
 pub fn run(setup: &Setup, options: &Options, outputs: &ReportOutputs) -> Result<Report> {
-    let _warm = WarmMemory::prepare()?;
+    let _warm = match options.only[..] {
+        [Measurement::Balance] => WarmMemory::for_runs_of(options.stored_mb as f64 / 1000.0 * 2.0)?,
+        _ => WarmMemory::prepare()?,
+    };
     let mut results = Results::default();
     for kafka in std::iter::once(None).chain(options.kafka.as_deref().map(Some)) {
         let mut keep = |figures: Figures| {
             results.add(kafka.is_some(), figures);
             outputs.keep(&results.report())
         };
-        if options.only != [Measurement::Failover] {
+        let has_own_nodes = |one: &Measurement| [Measurement::Failover, Measurement::Balance].contains(one);
+        if options.only.is_empty() || !options.only.iter().all(has_own_nodes) {
             with_defaults(setup, kafka, options, &mut keep)?;
         }
         if options.has(Measurement::Failover) {
             let mut nodes = Nodes::start(setup, kafka, &[])?;
             failover::measure(&mut nodes, kafka.map_or(options.faults, |_| options.kafka_faults), &mut keep)?;
             keep(false_failovers::measure(&nodes, options.partitions)?)?;
+        }
+        if options.has(Measurement::Balance) && kafka.is_none() {
+            keep(balancing::measure(setup, options.stored_mb)?)?;
         }
         if options.has(Measurement::KillShort) {
             let mut nodes = Nodes::start(setup, kafka, &SHORT_SESSION)?;

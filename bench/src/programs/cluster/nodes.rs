@@ -24,7 +24,9 @@ use crate::servers::measured_server::MeasuredServer;
 
 /// The number of nodes, and of the replicas of each partition.
 pub const COUNT: usize = 3;
-const SETTINGS: [&str; 3] = ["default.replication.factor=3", "min.insync.replicas=2", "log.segment.delete.delay.ms=0"];
+/// The settings of all nodes. Without the balancer, leaders stay where a measurement has put them.
+const SETTINGS: [&str; 4] =
+    ["ottla.balance=off", "default.replication.factor=3", "min.insync.replicas=2", "log.segment.delete.delay.ms=0"];
 /// The time between two looks at a state of the cluster that the program waits for.
 const LOOK_AGAIN: Duration = Duration::from_millis(10);
 

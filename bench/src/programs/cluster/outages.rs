@@ -45,11 +45,12 @@ impl Fault {
 /// A write that was acknowledged in the end.
 pub struct AcknowledgedWrite {
     partition: i32,
-    begun: Instant,
+    /// The time of the first attempt.
+    pub begun: Instant,
     /// The time from the first attempt until the acknowledgement.
-    took: Duration,
+    pub took: Duration,
     /// The number of errors after which clients don't try again.
-    errors: usize,
+    pub errors: usize,
 }
 
 /// Ends a node `faults` times. Every second time it is the one with the active controller, after whose death the others

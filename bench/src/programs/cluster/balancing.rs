@@ -1,0 +1,135 @@
+//! Measures the latency of clients while three nodes with data grow to five and shrink to three.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::process::Command;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::mpsc::channel;
+use std::thread::{scope, sleep};
+use std::time::{Duration, Instant};
+
+use anyhow::{Context as _, Result, ensure};
+
+use super::nodes::{Nodes, partitions};
+use super::outages::{AcknowledgedWrite, write};
+use super::results::{Figures, percentiles};
+use crate::load::producer;
+use crate::load::workload::BULK;
+use crate::servers::broker_process::{Broker, PATIENCE, Setup};
+
+/// The topics with their replicas, so that each of the first three nodes leads one.
+const TOPICS: [(&str, [i32; 3]); 3] = [("moved-1", [1, 2, 3]), ("moved-2", [2, 3, 1]), ("moved-3", [3, 1, 2])];
+/// The number of partitions of each topic. Each has a writer of its own.
+const PARTITIONS: i32 = 5;
+/// The settings of all nodes. The pace of the moves has its defaults.
+const SETTINGS: [&str; 2] = ["ottla.balance=join", "ottla.balance.disk.percent=100"];
+/// The time for which the latency is measured before nodes join.
+const BEFORE: Duration = Duration::from_secs(10);
+const LOOK_AGAIN: Duration = Duration::from_millis(200);
+
+/// The times at which a phase of the measurement began and ended.
+type Phase = Range<Instant>;
+
+/// Writes `megabytes`, adds two nodes, and drains and removes two others. Returns the latencies of small writes before
+/// and during the moves, and the durations of the moves.
+pub fn measure(setup: &Setup, megabytes: u64) -> Result<Figures> {
+    let mut nodes = Nodes::start(setup, None, &SETTINGS)?;
+    for (topic, replicas) in TOPICS {
+        nodes.create(topic, PARTITIONS, &replicas)?;
+    }
+    for (topic, replicas) in TOPICS {
+        let workload = BULK.with_bytes(megabytes as f64 * 1e6 / TOPICS.len() as f64);
+        producer::send(&nodes.target(replicas[0])?, topic, &workload, PARTITIONS)?;
+    }
+    // The page cache must not write these records back while the latency without moves is measured.
+    ensure!(Command::new("sync").status()?.success(), "sync failed");
+    let (addresses, is_over, (sender, writes)) = (nodes.addresses(), AtomicBool::new(false), channel());
+    let mut joined = Vec::new();
+    let [before, growing, shrinking] = scope(|scope| {
+        for (topic, partition) in TOPICS.iter().flat_map(|(topic, _)| (0..PARTITIONS).map(move |one| (*topic, one))) {
+            let (sender, addresses, is_over) = (sender.clone(), &addresses, &is_over);
+            scope.spawn(move || write(addresses, topic, partition, is_over, &sender));
+        }
+        let phases = grow_and_shrink(setup, &mut nodes, &mut joined);
+        is_over.store(true, Relaxed);
+        phases
+    })?;
+    let writes: Vec<AcknowledgedWrite> = writes.try_iter().collect();
+    let (mut figures, mut p99_before) = (Figures::new(), None);
+    for (name, phase) in [("before moves", before), ("3 to 5 nodes", growing), ("5 to 3 nodes", shrinking)] {
+        let during = writes.iter().filter(|write| phase.contains(&write.begun));
+        let times =
+            percentiles(&format!("acks=all, {name}"), during.map(|write| write.took.as_nanos() as u64).collect());
+        let p99 = times.iter().find(|(name, ..)| name.ends_with("p99")).context("too few writes for a p99")?.2;
+        figures.extend(times);
+        match p99_before {
+            None => p99_before = Some(p99),
+            Some(before) => figures.extend([
+                (format!("{name}, p99 / p99 before"), "times", p99 / before),
+                (format!("{name}, duration"), "s", (phase.end - phase.start).as_secs_f64()),
+            ]),
+        }
+    }
+    let errors = writes.iter().map(|write| write.errors).sum::<usize>();
+    figures.push(("moves, errors that clients see".to_owned(), "errors", errors as f64));
+    Ok(figures)
+}
+
+/// Returns the phases without moves, with the moves to two nodes that go to `joined`, and with the drains.
+fn grow_and_shrink(setup: &Setup, nodes: &mut Nodes, joined: &mut Vec<Broker>) -> Result<[Phase; 3]> {
+    let (first, begun) = (nodes.addresses().remove(0), Instant::now());
+    sleep(BEFORE);
+    let before = begun..Instant::now();
+    let settings = SETTINGS.iter().flat_map(|setting| ["--set", setting]);
+    let options: Vec<&str> = settings.chain(["--join", &first]).collect();
+    for _ in 0..2 {
+        joined.push(Broker::start(setup, &options)?);
+    }
+    // The time until the balancer begins would dilute the percentiles.
+    let begun = until(&first, |replicas, _| replicas.len() > 3)?;
+    let growing = begun..until(&first, |replicas, leaders| is_even(replicas, 5) && is_even(leaders, 5))?;
+    for id in ["2", "3"] {
+        ottla(setup, &first, &["cluster", "drain", id])?;
+    }
+    let shrinking = growing.end..until(&first, |replicas, leaders| is_even(replicas, 3) && is_even(leaders, 3))?;
+    for id in [2, 3] {
+        ottla(setup, &first, &["cluster", "wait", &id.to_string()])?;
+        nodes.node_mut(id).stop()?;
+        ottla(setup, &first, &["cluster", "remove", &id.to_string()])?;
+    }
+    Ok([before, growing, shrinking])
+}
+
+/// The number of replicas, or of leaders, of each node that has some.
+type CountByNode = BTreeMap<i32, usize>;
+
+/// Returns whether `nodes` nodes have equal shares. A moving partition has one replica more, which makes them unequal.
+fn is_even(counts: &CountByNode, nodes: usize) -> bool {
+    let total = TOPICS.len() * PARTITIONS as usize;
+    counts.len() == nodes && [total, 3 * total].iter().any(|all| counts.values().all(|count| *count == all / nodes))
+}
+
+/// Returns the time at which `is_reached` accepts the numbers of replicas and of leaders.
+fn until(address: &str, is_reached: impl Fn(&CountByNode, &CountByNode) -> bool) -> Result<Instant> {
+    let deadline = Instant::now() + PATIENCE;
+    loop {
+        let (mut replicas, mut leaders) = (CountByNode::new(), CountByNode::new());
+        for (topic, _) in TOPICS {
+            for partition in partitions(address, topic)? {
+                partition.replica_nodes.iter().for_each(|id| *replicas.entry(id.0).or_default() += 1);
+                *leaders.entry(partition.leader_id.0).or_default() += 1;
+            }
+        }
+        if is_reached(&replicas, &leaders) {
+            return Ok(Instant::now());
+        }
+        ensure!(Instant::now() < deadline, "the nodes keep the replicas {replicas:?} and the leaders {leaders:?}");
+        sleep(LOOK_AGAIN);
+    }
+}
+
+fn ottla(setup: &Setup, address: &str, args: &[&str]) -> Result<()> {
+    let ended = Command::new(&setup.ottla).args(args).args(["--bootstrap", address]).output()?;
+    ensure!(ended.status.success(), "ottla {}: {}", args.join(" "), String::from_utf8_lossy(&ended.stderr));
+    Ok(())
+}
