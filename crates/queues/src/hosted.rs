@@ -145,10 +145,15 @@ impl HostedSharePartition {
         self.update(|state| self.close_with(state, ErrorCode::NOT_LEADER_OR_FOLLOWER.into()));
     }
 
+    /// Returns whether another leader, or a copy of the log in another log directory, may have served the group.
+    fn is_outdated(&self) -> bool {
+        !self.partition.is_served() || self.partition.tenure() != self.tenure
+    }
+
     /// Calls `change` with the state, and starts the work that is due afterwards.
     fn update<T>(self: &Arc<Self>, change: impl FnOnce(&mut HostedState) -> T) -> T {
         let mut state = lock(&self.state);
-        if !self.partition.is_served() || self.partition.tenure() != self.tenure {
+        if self.is_outdated() {
             self.close_with(&mut state, ErrorCode::NOT_LEADER_OR_FOLLOWER.into());
         }
         let result = change(&mut state);

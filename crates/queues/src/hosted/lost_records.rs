@@ -42,6 +42,10 @@ impl HostedSharePartition {
     /// Returns `read` without the offsets whose records the log has lost. If there are any, stores the result first.
     pub(super) async fn without_lost_records(&self, mut read: ReadState) -> Result<ReadState, KafkaError> {
         let Some(intact_end) = self.intact_end(&read.stored)?.filter(|end| *end < read.end()) else { return Ok(read) };
+        // The state may be that of a successor, whose log is longer.
+        if self.is_outdated() {
+            return Err(ErrorCode::FENCED_LEADER_EPOCH.into());
+        }
         tracing::warn!(
             share_partition = %self.key,
             from = intact_end.0,
