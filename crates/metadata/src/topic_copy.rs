@@ -53,10 +53,9 @@ impl CopySource {
     }
 
     fn existing(topic: &Topic) -> CopySource {
-        let partition = |partition: &Partition| SourcePartition {
-            replicas: KeptPartition::of(partition).replicas,
-            asked: partition.leader.into_iter().collect(),
-            leader_epoch: partition.leader_epoch,
+        let partition = |partition: &Partition| {
+            let KeptPartition { replicas, in_sync, leader_epoch } = KeptPartition::of(partition);
+            SourcePartition { replicas, in_sync, asked: partition.leader.into_iter().collect(), leader_epoch }
         };
         CopySource {
             name: Arc::clone(&topic.name),
@@ -70,6 +69,7 @@ impl CopySource {
         let registered = |ids: &[BrokerId]| ids.iter().copied().filter(|id| image.broker(*id).is_some()).collect();
         let partition = |partition: &KeptPartition| SourcePartition {
             replicas: registered(&partition.replicas),
+            in_sync: registered(&partition.in_sync),
             asked: registered(&partition.in_sync),
             leader_epoch: partition.leader_epoch,
         };
@@ -104,6 +104,9 @@ impl KeptPartition {
 pub struct SourcePartition {
     /// The ids of the brokers that get a replica of the copy, the preferred leader first.
     pub replicas: Vec<BrokerId>,
+    /// The ids of the brokers that may be in sync when the copy begins. Another replica may have all records, but
+    /// also some that DeleteRecords has removed since. It learns the log start offset as a follower.
+    pub in_sync: Vec<BrokerId>,
     /// The ids of the brokers whose logs decide what is copied: the leader, or the replicas that were in sync when the
     /// topic was deleted.
     pub asked: Vec<BrokerId>,
@@ -216,7 +219,7 @@ pub struct ChosenCut {
 /// The state of a log that a replica has prepared for a copy.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum StagedLog {
-    /// The log has all records below the cut, and the markers. The replica is in sync from the beginning.
+    /// The log has all records below the cut, and the markers. A replica that was in sync stays so.
     Complete,
     /// The log is shorter or differs. The replica gets the rest from the leader.
     Partial,

@@ -37,7 +37,7 @@ pub(crate) struct SealedSegmentsLock {
     pub(crate) truncations: u64,
     /// The number of copies of the log that are being made. Segments must not change meanwhile.
     pub(crate) copies: u32,
-    /// `true` once the log was closed. Another log may use the files from then on.
+    /// `true` once the log was closed or is to be kept. Another log may use the files from then on.
     pub(crate) is_closed: bool,
 }
 

@@ -129,6 +129,16 @@ fn end_transactions_despite(code: ErrorCode) {
 }
 
 #[test]
+fn one_closed_connection_does_not_mean_that_the_cluster_keeps_no_deleted_topics() {
+    const LIST_DELETED_TOPICS: i16 = 20013;
+    let proxy = Proxy::bind();
+    let (address, broker) = (proxy.address(), behind(&proxy));
+    let faults = proxy.serve(broker.bootstrap(), Faults::lost_once(LIST_DELETED_TOPICS));
+    block_on(async { connect(&address).await.admin().list_deleted_topics(None).await.unwrap() });
+    assert_eq!(faults.lock().unwrap().done, [Fault::Lost]);
+}
+
+#[test]
 fn a_silent_broker_causes_delivery_timeouts_and_a_full_buffer() {
     let proxy = Proxy::bind();
     let address = proxy.address();

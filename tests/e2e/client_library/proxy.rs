@@ -62,6 +62,11 @@ impl Faults {
         Faults { api: END_TXN, always: Some(Fault::Refused(code)), ..Faults::seeded(0, 1, count) }
     }
 
+    /// Returns a choice that closes the connection at the first request of the API with the key `api`.
+    pub fn lost_once(api: i16) -> Faults {
+        Faults { api, always: Some(Fault::Lost), ..Faults::seeded(0, 1, 1) }
+    }
+
     fn next(&mut self, api: [u8; 2]) -> Option<Fault> {
         if api != self.api.to_be_bytes() || self.left == 0 || !self.random().is_multiple_of(self.one_in) {
             return None;

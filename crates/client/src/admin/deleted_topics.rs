@@ -61,7 +61,13 @@ impl Admin {
     /// The broker did not respond. UNSUPPORTED_VERSION if a node of the cluster keeps no deleted topics.
     pub async fn list_deleted_topics(&self, name: Option<&str>) -> Result<Vec<DeletedTopic>, RequestError> {
         let subject = || "deleted topics".to_owned();
-        let frame = match self.call_own(&ListDeletedTopicsRequest { name }, Duration::ZERO).await {
+        let request = ListDeletedTopicsRequest { name };
+        let mut frame = self.call_own(&request, Duration::ZERO).await;
+        // A broker that stops closes connections too, and the caller must not conclude that nothing is kept.
+        if matches!(frame, Err(CallError::Closed { .. })) {
+            frame = self.call_own(&request, Duration::ZERO).await;
+        }
+        let frame = match frame {
             Err(CallError::Closed { address, .. }) => {
                 let message = format!(
                     "undelete and fork need Ottla 0.11 or later on all nodes, but {address} has closed the \

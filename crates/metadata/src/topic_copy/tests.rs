@@ -17,7 +17,8 @@ fn log(last_epoch: i32, end: i64, high_watermark: i64) -> SourceLog {
 
 #[test]
 fn the_longest_log_of_the_latest_epoch_is_copied() {
-    let partition = SourcePartition { replicas: ids(&[0, 1, 2]), asked: ids(&[0, 1]), leader_epoch: LeaderEpoch(4) };
+    let (replicas, in_sync) = (ids(&[0, 1, 2]), ids(&[0, 1]));
+    let partition = SourcePartition { replicas, asked: in_sync.clone(), in_sync, leader_epoch: LeaderEpoch(4) };
     let lost = IncompletePartition::LostRecords { end: Offset(7), committed: Offset(8) };
     let table = [
         (vec![(0, log(3, 9, 8)), (1, log(3, 10, 8))], Ok(10)),

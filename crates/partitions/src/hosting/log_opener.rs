@@ -41,8 +41,9 @@ pub enum LogUnavailableError {
     Missing,
     /// No log directory has the log with which a fork or an undeleted topic began, and an empty one would lose records.
     #[error(
-        "the log with which the topic was forked or undeleted is gone. If no other broker has it, delete the topic, or \
-         create the empty directory {0} in a log directory to go on without its records"
+        "the log with which the topic was forked or undeleted is gone. If another replica is in sync, restart this \
+         broker. Otherwise delete the topic, or create the empty directory {0} in a log directory to go on without its \
+         records"
     )]
     NotStaged(String),
 }

@@ -19,9 +19,11 @@ const VERIFIED: &str = "verified";
 
 impl Log {
     /// Describes this log of the deleted topic `id` for [`LogDir::keep`], and frees the disk space that is reserved for
-    /// appends. The log must take no more batches.
+    /// appends. The log must take no more batches, and is no longer compacted.
     pub fn describe_to_keep(&mut self, id: Uuid, high_watermark: Offset) -> io::Result<KeptLog> {
         self.dir.check().map_err(io::Error::other)?;
+        // A log that is smaller than its description counts as damaged.
+        self.shared.sealed().is_closed = true;
         if !self.active.is_empty() {
             let finished = self.active.finish();
             self.dir.watch(finished)?;

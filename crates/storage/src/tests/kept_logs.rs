@@ -6,6 +6,7 @@ use host::SimDisk;
 use host::sim::PowerLossOutcome;
 use record::{Compression, Offset, PartitionIndex, Timestamp, Uuid};
 
+use super::compaction::{MEMORY, keyed, try_compact};
 use super::forks::{at_each_crash, filled, fork_of};
 use super::support::*;
 use crate::{AppendError, KeptTopic, Log, LogDir, LogSource};
@@ -64,6 +65,20 @@ fn a_kept_log_reports_records_that_it_has_lost() {
     let path = &dir.deleted_logs().unwrap()[0];
     dir.disk().remove_file(&crate::files::path(path, Offset(10), "log")).unwrap();
     assert!(open_kept(&dir, TOPIC_ID).unwrap().summary().is_damaged);
+}
+
+#[test]
+fn a_log_that_is_deleted_during_a_compaction_has_lost_nothing() {
+    let mut log = create(&SimDisk::new(), small());
+    (0..3).for_each(|_| _ = append(&mut log, &[keyed(Compression::None, &[("key", Some("value"))])]));
+    log.seal(NOW).unwrap();
+    log.flush().unwrap();
+    let (dir, logs) = (Arc::clone(log.dir()), vec![log.describe_to_keep(TOPIC_ID, Offset(3)).unwrap()]);
+    dir.keep(vec![KeptTopic { id: TOPIC_ID, since: NOW, until: UNTIL, logs }]).unwrap();
+    // The compaction may be refused.
+    let _ = try_compact(&log, NOW, MEMORY);
+    log.mark_deleted().unwrap();
+    assert!(!open_kept(&dir, TOPIC_ID).unwrap().summary().is_damaged);
 }
 
 #[test]

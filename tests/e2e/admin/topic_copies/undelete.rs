@@ -60,7 +60,9 @@ fn nothing_is_kept_with_the_option_now_or_after_the_delay() {
         assert_eventually!(kept_logs(&broker, name).is_empty(), "the log of `{name}` is still there");
         assert_says(&broker, &["undelete", name], 4, "no such deleted topic");
     }
-    assert_eq!(kept_logs(&broker, "kept").len(), 1);
+    topic(&broker, &["create", "kept"]);
+    assert_says(&broker, &["delete", "kept", "--now"], 0, "an earlier topic `kept` is still kept");
+    assert_eventually!(kept_logs(&broker, "kept").len() == 1, "only the earlier log of `kept` must stay");
     assert_says(&broker, &["delete", "now", "--now"], 4, "`now`");
 }
 

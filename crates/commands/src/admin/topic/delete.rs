@@ -1,5 +1,7 @@
 //! `ottla topic delete`: deletes topics, and `ottla topic list --deleted`: lists those that can be undeleted.
 
+use std::io::{self, Write};
+
 use client::{Admin, DeletedTopic, ErrorCode, Operation, Refusal, TopicId};
 use serde_json::json;
 
@@ -91,6 +93,11 @@ async fn delete_all(
                 continue;
             }
         };
+        let is_namesake = |kept: &DeletedTopic| kept.name == name && kept.id != id;
+        if args.now && kept.as_ref().is_ok_and(|kept| kept.iter().any(is_namesake)) {
+            let hint = "the same command discards it";
+            writeln!(io::stderr(), "warning: an earlier topic `{name}` is still kept for an undelete; {hint}")?;
+        }
         let deleted = format!("deleted topic `{name}`");
         match kept.as_ref().map(|kept| kept.iter().find(|kept| kept.id == id)) {
             Ok(None) => output.line(&deleted, &result(&name, id, None))?,

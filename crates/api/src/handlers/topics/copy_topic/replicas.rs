@@ -68,7 +68,7 @@ impl ReplicaBrokers {
     /// Has all replicas stage their logs. Returns the partitions of the new topic.
     ///
     /// # Errors
-    /// REPLICA_NOT_AVAILABLE, with the partitions that no replica has staged completely.
+    /// REPLICA_NOT_AVAILABLE, with the partitions that no replica in sync has staged completely.
     pub async fn stage(&self, source: &CopySource, cuts: &[ChosenCut]) -> Result<Vec<StagedPartition>, KafkaError> {
         let asked = by_broker(source, |partition| &partition.replicas);
         let time = Timestamp(self.node.clock.now_ms());
@@ -78,9 +78,10 @@ impl ReplicaBrokers {
         });
         all_complete(source.partitions.iter().zip(cuts).zip(answers).map(|((partition, chosen), answers)| {
             let complete = answers.given.iter().filter(|(_, (staged, _))| *staged == StagedLog::Complete);
-            let holders: Vec<_> = complete.map(|(broker, (_, epoch))| (*broker, *epoch)).collect();
+            let in_sync = complete.filter(|(broker, _)| partition.in_sync.contains(broker));
+            let holders: Vec<_> = in_sync.map(|(broker, (_, epoch))| (*broker, *epoch)).collect();
             if holders.is_empty() {
-                return Err(answers.explain("no replica could link all its records"));
+                return Err(answers.explain("no replica in sync could link all its records"));
             }
             Ok(StagedPartition { cut: chosen.cut.clone(), replicas: partition.replicas.clone(), holders })
         }))
