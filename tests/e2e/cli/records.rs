@@ -56,6 +56,15 @@ fn bad_objects_are_reported_with_their_lines() {
     }
     assert_eq!(run(&mut ottla(&broker, &produce), input.as_bytes()).status.code(), Some(1));
     assert_eq!(output(&broker, &["consume", &topic, "-H", "added=yes"]), "1\n4\n1\n", "only --keep-going goes on");
+
+    let said = |args: &[&str], input: &[u8]| {
+        let ended = run(&mut ottla(&broker, args), input);
+        (ended.status.code(), String::from_utf8(ended.stderr).unwrap())
+    };
+    let (code, cut) = said(&produce, br#"[{"value":5,"partition":0},"#);
+    assert!(code == Some(1) && cut.contains("has no `]`") && cut.contains("1 record stored"), "{cut}");
+    let (code, as_text) = said(&produce[..2], output(&broker, &["consume", &topic, "--json"]).as_bytes());
+    assert!(code == Some(0) && as_text.matches("`--input json`").count() == 1, "{as_text}");
 }
 
 #[test]
@@ -70,6 +79,7 @@ fn a_search_counts_matches_and_takes_nothing_from_a_group_unasked() {
     };
     assert_eq!(offsets(&["--key", "0", "--max", "2"]), [0, 2]);
     assert_eq!(offsets(&["--key-hex", "30", "--contains", "ROME", "-i"]), [4]);
+    assert_eq!(offsets(&["--key", "-1", "--key", "1", "--contains", "-5"]), [0; 0]);
     let ended = run(&mut ottla(&broker, &["consume", &topic, "--contains", "Rome", "--pretty"]), b"");
     assert_eq!(String::from_utf8(ended.stdout).unwrap(), "{\n  \"id\": 4,\n  \"to\": \"Rome\"\n}\n");
     assert_eq!(String::from_utf8(ended.stderr).unwrap(), "1 of 5 records matched\n");

@@ -126,9 +126,12 @@ impl LoginArgs {
         let password = self.password()?;
         let Some(user) = self.user.as_ref().map(|user| user.text.clone()) else { return Ok(None) };
         let missing = || {
-            CommandError::usage(format!("--as needs a password: name its file with --password-file, or set {PASSWORD}"))
+            CommandError::usage(format!(
+                "`{user}` needs a password: name its file with --password-file, or set {PASSWORD}"
+            ))
         };
-        Ok(Some(InterNodeCredentials { user, password: password.ok_or_else(missing)? }))
+        let password = password.ok_or_else(missing)?;
+        Ok(Some(InterNodeCredentials { user, password }))
     }
 }
 

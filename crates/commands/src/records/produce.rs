@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use client::{Admin, Header, PartitionIndex, Producer, ProducerConfig, ProducerRecord, SendError};
-use serde_json::json;
+use serde_json::{Value, json};
 use tokio::sync::{Notify, mpsc};
 
 use crate::command_error::CommandError;
@@ -135,6 +135,12 @@ fn print_totals(
     Ok(())
 }
 
+/// Returns whether `line` has the form in which `ottla consume --json` prints a record.
+fn is_printed_record(line: &[u8]) -> bool {
+    let has_fields = |object: Value| ["offset", "timestamp", "headers"].iter().all(|name| object.get(name).is_some());
+    line.starts_with(br#"{"topic":"#) && serde_json::from_slice(line).is_ok_and(has_fields)
+}
+
 /// The state of the task that reads the input of `ottla produce` and gives each line to the producer.
 struct LineProducerTask<'a> {
     args: &'a ProduceArgs,
@@ -174,7 +180,8 @@ impl LineProducerTask<'_> {
             // Lets the other tasks notice signals and failures, even if input is always available.
             tokio::task::yield_now().await;
         }
-        self.send_objects(&splitter.finish(), json, &headers).await.map(drop)
+        self.send_objects(&splitter.finish(), json, &headers).await?;
+        splitter.check_end().map_err(CommandError::failed)
     }
 
     /// Sends a record for each line. Returns `false` if the command stops, because a line can't be delivered.
@@ -186,6 +193,11 @@ impl LineProducerTask<'_> {
         let (partition, topic) = (self.args.partition.map(PartitionIndex), &self.args.topic);
         for line in lines {
             self.lines += 1;
+            if self.lines == 1 && is_printed_record(line) {
+                // A closed stderr must not fail the command.
+                let _ =
+                    writeln!(io::stderr(), "warning: each whole line becomes a value; `--input json` copies records");
+            }
             // Such a line can't be a record, and editors leave one at the end of a file.
             if line.is_empty() && self.args.has_keys() {
                 continue;

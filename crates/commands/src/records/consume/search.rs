@@ -21,7 +21,7 @@ const PROGRESS_AFTER: Duration = Duration::from_secs(5);
 #[command(next_help_heading = "Search")]
 pub struct SearchArgs {
     /// Print only records with exactly this key; if repeated, with one of the keys
-    #[arg(long, value_name = "KEY")]
+    #[arg(long, value_name = "KEY", allow_negative_numbers = true)]
     key: Vec<OsString>,
     /// Like --key, for a binary key in hexadecimal digits
     #[arg(long, value_name = "HEX")]
@@ -30,7 +30,7 @@ pub struct SearchArgs {
     #[arg(short = 'H', long, value_name = "KEY[=VALUE]")]
     header: Vec<OsString>,
     /// Print only records with this text in the key, the value or the value of a header; if repeated, with all texts
-    #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
+    #[arg(long, value_name = "TEXT", allow_negative_numbers = true, value_parser = NonEmptyStringValueParser::new())]
     contains: Vec<String>,
     /// Treat upper and lower case as equal in --contains
     #[arg(short, long, requires = "contains")]

@@ -33,6 +33,8 @@ pub struct JsonSplitter {
     follows_cr: bool,
     /// The last byte of `text` that is not white space.
     last_mark: u8,
+    /// The line in which the array around the objects begins, while that array is open.
+    array_line: Option<u64>,
 }
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
@@ -59,10 +61,20 @@ impl JsonSplitter {
     }
 
     /// Returns the texts that the end of the input has cut off.
-    pub fn finish(mut self) -> Vec<JsonText> {
+    pub fn finish(&mut self) -> Vec<JsonText> {
         let mut texts: Vec<JsonText> = self.converter.finish().into_iter().filter_map(|byte| self.step(byte)).collect();
-        texts.extend((self.state != SplitterState::BetweenObjects).then_some(self.text));
+        texts.extend((self.state != SplitterState::BetweenObjects).then(|| self.end()));
         texts
+    }
+
+    /// Checks after [`JsonSplitter::finish`] that the input was not cut off between two elements of an array.
+    pub fn check_end(&self) -> Result<(), InvalidInput> {
+        match self.array_line {
+            Some(line) => {
+                Err(InvalidInput::new(format!("the array of line {line} has no `]`: the input is incomplete")))
+            }
+            None => Ok(()),
+        }
     }
 
     fn step(&mut self, byte: u8) -> Option<JsonText> {
@@ -71,8 +83,12 @@ impl JsonSplitter {
         self.line_ends += u64::from(byte == b'\r' || (byte == b'\n' && !self.follows_cr));
         self.follows_cr = byte == b'\r';
         match (self.state, byte) {
+            (BetweenObjects, b'[' | b']') => {
+                self.array_line = (byte == b'[').then_some(line);
+                return None;
+            }
             // The last three are the bytes of a byte-order mark, which joined files have in their middle.
-            (BetweenObjects, b' ' | b'\t' | b'\r' | b'\n' | b'[' | b',' | b']' | 0xef | 0xbb | 0xbf) => return None,
+            (BetweenObjects, b' ' | b'\t' | b'\r' | b'\n' | b',' | 0xef | 0xbb | 0xbf) => return None,
             (BetweenObjects, _) => self.begin(byte, line),
             (InOtherText, b'\r' | b'\n') => return Some(self.end()),
             (InString | AfterBackslash, b'\r' | b'\n') if line == self.text.line => return Some(self.end()),
@@ -98,6 +114,8 @@ impl JsonSplitter {
 
     fn begin(&mut self, byte: u8, line: u64) {
         self.state = if byte == b'{' { SplitterState::InObject } else { SplitterState::InOtherText };
+        // In a line such as `[INFO] text`, the bracket began no array.
+        self.array_line = self.array_line.filter(|&first| byte == b'{' || first < line);
         (self.depth, self.text.line, self.text.last_line) = (1, line, line);
     }
 

@@ -3,7 +3,7 @@
 use client::{Admin, PartitionIndex, SendError};
 
 use super::args::ProduceArgs;
-use crate::command_error::CommandError;
+use crate::command_error::{CommandError, CommandFailureKind};
 use crate::records::json::fields::JsonFields;
 use crate::records::json::record::JsonRecord;
 use crate::records::json::splitter::JsonText;
@@ -23,7 +23,10 @@ impl<'a> JsonRecordReader<'a> {
         if args.keep_partitions {
             for (_, topic) in admin.describe_topics(&[&args.topic]).await? {
                 let hint = "--keep-partitions needs a topic with enough partitions: `ottla topic create` makes one";
-                let topic = topic.map_err(|refusal| CommandError::from(refusal).with_hint(Some(hint)))?;
+                let topic = topic.map_err(CommandError::from).map_err(|error| match error.kind() {
+                    CommandFailureKind::Existence => error.with_hint(Some(hint)),
+                    _ => error,
+                })?;
                 partition_count = Some(topic.partitions.len());
             }
         }

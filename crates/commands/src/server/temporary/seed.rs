@@ -56,6 +56,7 @@ impl Seed {
         for text in texts.into_iter().chain(splitter.finish()) {
             seed.add(&text).map_err(|error| error_in(&seed.file, text.line, error))?;
         }
+        splitter.check_end().map_err(|error| CommandError::failed(format!("{}: {error}", seed.file)))?;
         for topic in seed.topics.values_mut() {
             topic.fit_partitions(&seed.file)?;
         }

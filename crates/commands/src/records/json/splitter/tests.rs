@@ -33,6 +33,18 @@ fn objects_may_be_indented_and_in_an_array() {
 }
 
 #[test]
+fn an_array_that_is_cut_between_its_elements_is_incomplete() {
+    let is_whole = |input: &str| {
+        let mut splitter = JsonSplitter::default();
+        splitter.push(input.as_bytes()).unwrap();
+        splitter.finish();
+        splitter.check_end().is_ok()
+    };
+    assert_eq!(["[{},\n{}", "[{}]\n[\n{},", "["].map(is_whole), [false; 3]);
+    assert_eq!(["[{},\n{}]", "{\"a\":\"[\"}", "[INFO] text\n{}"].map(is_whole), [true; 3]);
+}
+
+#[test]
 fn damage_takes_no_other_line_with_it() {
     let input = b"{\"a\":\"cut\n{}\n{\"a\":1\n{}\nplain {}\n{}}\n{\"a\"";
     let expected = ["1 {\"a\":\"cut", "2 {}", "3 {\"a\":1", "4 {}", "5 plain {}", "6 {}", "6 }", "7 {\"a\""];
