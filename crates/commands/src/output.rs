@@ -8,7 +8,7 @@ use std::io::{self, IsTerminal, Write};
 use comfy_table::{CellAlignment, ContentArrangement, Table};
 use serde_json::Value;
 
-use escape::{KeptControlChars, escaped};
+use escape::{KeptControlChars, escaped, escaped_json};
 
 /// The format in which a command writes its results to stdout.
 #[derive(Clone, Copy, Debug)]
@@ -22,7 +22,9 @@ impl OutputFormat {
     /// that clients have chosen, so its control characters are escaped.
     pub fn line(self, people: &str, scripts: &Value) -> io::Result<()> {
         let mut out = io::stdout().lock();
-        if self.json {
+        if self.json && out.is_terminal() {
+            writeln!(out, "{}", escaped_json(&scripts.to_string()))
+        } else if self.json {
             writeln!(out, "{scripts}")
         } else {
             writeln!(out, "{}", escaped(people.as_bytes(), KeptControlChars::Layout))

@@ -122,11 +122,12 @@ fn all_records_of_a_partition_without_a_commit_are_lag() {
 fn the_name_of_a_group_sends_no_commands_to_the_terminal() {
     let broker = Broker::start();
     let (topic, group) = prepared(&broker);
-    let group = format!("{group}\x1b[2J");
+    let group = format!("{group}\x1b[2J\nforged");
     output(&broker, &["consume", &topic, "--group", &group]);
     for args in [&["group", "list"][..], &["group", "lag", &group], &["group", "describe", &group]] {
         let shown = output(&broker, args);
         assert!(shown.contains(r"\u{1b}[2J") && !shown.contains('\x1b'), "{shown:?}");
+        assert!(args[1] == "list" || !shown.contains("\nforged"), "{shown:?}");
     }
 }
 

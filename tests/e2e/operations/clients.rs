@@ -91,6 +91,8 @@ fn the_writers_and_readers_of_a_topic_are_named_also_after_they_have_left() {
     let table = String::from_utf8(output_of(ottla(&broker, &["clients", "--writers"]).args(QUICK), b"")).unwrap();
     assert!(table.contains("wrote orders (6 records)") && table.contains(r"evil\n\u{1b}[2J"), "{table}");
     assert_eq!(table.lines().count(), 3, "{table}");
+    let mistyped = output_of(ottla(&broker, &["clients", "--topic", "ordres"]).args(QUICK), b"");
+    assert_eq!(mistyped, b"no connection matches, and the cluster has no topic `ordres`\n");
 }
 
 #[test]
@@ -161,7 +163,7 @@ fn only_users_who_may_describe_the_cluster_see_denials_and_refused_logins() {
     writers.sort_by_key(|writer| writer["client_id"].to_string());
     let errors = ["Metadata", "Produce"].map(|api| json!([api, "TOPIC_AUTHORIZATION_FAILED", "bob"]));
     assert_eq!(writers.iter().map(last_error).collect::<Vec<_>>(), errors);
-    let refused = closed(|| list(&["--user", "bob"]));
+    let refused = closed(|| list(&["--user", "User:bob"]));
     assert_eq!(last_error(&refused), json!(["SaslAuthenticate", "SASL_AUTHENTICATION_FAILED", null]));
     assert_eq!((&refused["user"], &refused["refused_user"]), (&json!("ANONYMOUS"), &json!("bob")));
     assert!(!refused.to_string().contains("a guess"), "{refused}");
@@ -264,6 +266,8 @@ fn the_clients_of_three_nodes_are_joined_and_a_node_that_is_down_is_unknown() {
     assert!(ended.status.code() == Some(3) && printed.contains("clients of node 3 are unknown"), "{printed}");
     let states = |node: i32| lines.iter().filter(move |line| line["node"] == node).map(|line| &line["state"]);
     assert!(states(2).any(|state| state == "open") && states(3).eq([&json!("unknown")]), "{lines:?}");
+    // The list of all groups waits until the dead node is fenced.
+    output_of(&mut ottla(&nodes[0], &["group", "lag"]), b"");
 }
 
 /// A process that is killed when the value is dropped.

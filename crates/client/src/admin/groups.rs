@@ -10,6 +10,7 @@ mod streams;
 use std::collections::BTreeMap;
 
 use record::Timestamp;
+use tokio::time::Instant;
 use wire::messages::delete_groups::{DeleteGroupsRequest, DeleteGroupsResponse};
 use wire::messages::explain_group::{ExplainGroupRequest, ExplainGroupResponse};
 use wire::messages::leave_group::{LeaveGroupRequest, LeaveGroupResponse, MemberIdentity};
@@ -77,13 +78,29 @@ impl Admin {
     /// brokers ignore both lists.
     ///
     /// # Errors
-    /// A broker refused or did not respond.
+    /// A broker refused, or neither responded nor left the cluster within the request timeout.
     pub async fn list_groups(&self, states: &[&str], types: &[&str]) -> Result<Vec<GroupListing>, RequestError> {
         let request = ListGroupsRequest { states_filter: states.into(), types_filter: types.into() };
+        let deadline = Instant::now() + self.client.config().request_timeout;
+        loop {
+            let brokers = self.describe_cluster().await?.brokers;
+            match self.groups_of(&brokers, &request).await {
+                // The cluster lists a dead broker until it is fenced. Other brokers then load its groups.
+                Err(error) if error.is_retriable() && Instant::now() < deadline => self.client.back_off().await,
+                listed => return listed,
+            }
+        }
+    }
+
+    async fn groups_of(
+        &self,
+        brokers: &[Broker],
+        request: &ListGroupsRequest<'_>,
+    ) -> Result<Vec<GroupListing>, RequestError> {
         let mut groups = Vec::new();
-        for broker in self.describe_cluster().await?.brokers {
+        for broker in brokers {
             // Each broker knows only the groups that it coordinates.
-            let frame = self.client.broker_connection(broker.id).await?.call(&request).await?;
+            let frame = self.client.broker_connection(broker.id).await?.call(request).await?;
             let response = frame.read::<ListGroupsResponse<'_>>()?;
             Refusal::check(response.error_code, || format!("the groups of broker {}", broker.id))?;
             groups.extend(response.groups.iter().map(|group| GroupListing {

@@ -8,7 +8,7 @@ mod table_rows;
 
 use std::time::Duration;
 
-use client::ClientFilter;
+use client::{Admin, ClientFilter, ErrorCode};
 use serde_json::Value;
 
 use crate::command_error::CommandError;
@@ -54,17 +54,31 @@ pub async fn run(args: ClientsArgs, connect: &ConnectionArgs, output: OutputForm
     let unfiltered = ClientFilter { node: filter.node, include_nodes: filter.include_nodes, ..ClientFilter::default() };
     let closed_by_default = if filter == unfiltered { Duration::ZERO } else { CLOSED_WITH_FILTER };
     filter.closed_within = args.closed.unwrap_or(closed_by_default);
-    let activity = connect.client().await?.admin().client_monitor().measure(&filter, args.interval).await?;
+    let admin = connect.client().await?.admin();
+    let activity = admin.client_monitor().measure(&filter, args.interval).await?;
     if output.json {
         let lines = activity.connections.iter().map(json_lines::connection);
         let mut lines = lines.chain(activity.nodes.iter().filter_map(coverage::json_line));
         lines.try_for_each(|line| output.line("", &line))?;
     } else if !coverage::knows_nothing(&activity) {
         match activity.connections.is_empty() {
-            true => output.line("no connection matches", &Value::Null)?,
+            true => output.line(&no_match(&admin, filter.topic.as_deref()).await, &Value::Null)?,
             false => output.table(&table_rows::connections(&activity.connections))?,
         }
         activity.nodes.iter().filter_map(coverage::missing).try_for_each(|note| output.line(&note, &Value::Null))?;
     }
     coverage::check(&activity)
+}
+
+/// Returns the text for an empty list. It names a `topic` that doesn't exist, so that a typing error doesn't look like
+/// a topic that nobody uses.
+async fn no_match(admin: &Admin, topic: Option<&str>) -> String {
+    if let Some(topic) = topic
+        && let Ok(described) = admin.describe_topics(&[topic]).await
+        && let [(_, Err(refusal))] = &described[..]
+        && [ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, ErrorCode::INVALID_TOPIC_EXCEPTION].contains(&refusal.code)
+    {
+        return format!("no connection matches, and the cluster has no topic `{topic}`");
+    }
+    "no connection matches".to_owned()
 }

@@ -30,6 +30,11 @@ pub fn escaped(bytes: &[u8], keep: KeptControlChars) -> Cow<'_, str> {
     Cow::Owned(text)
 }
 
+/// Returns a name that a client has chosen with all control characters escaped, so that it begins no further line.
+pub fn on_one_line(name: &str) -> Cow<'_, str> {
+    escaped(name.as_bytes(), KeptControlChars::Nothing)
+}
+
 /// Returns valid `json` with escapes such as `\u009b` for the control characters that JSON allows in strings. The
 /// result stands for the same value.
 pub fn escaped_json(json: &str) -> String {

@@ -38,7 +38,7 @@ pub enum LagTrend {
     },
     /// The group is behind and has committed nothing. It has stopped, or commits more rarely than the observation took.
     NoCommits,
-    /// The group has committed only once, its offsets were reset, or a partition has no leader.
+    /// The group has committed only once, its offsets were reset, a partition has no leader, or no offset is visible.
     Unknown,
 }
 
@@ -114,6 +114,11 @@ struct LagChange {
 
 /// Returns the trend of a group from the samples of its partitions.
 fn trend<'s>(partitions: impl Iterator<Item = &'s [Sample]>) -> LagTrend {
+    let mut partitions = partitions.peekable();
+    // A broker leaves out the topics that the user may not describe, so the group may be far behind.
+    if partitions.peek().is_none() {
+        return LagTrend::Unknown;
+    }
     let (mut changes, mut commits_max) = (Vec::new(), 0);
     for samples in partitions {
         let is_reset = samples.windows(2).any(|pair| pair[1].committed < pair[0].committed);
@@ -242,5 +247,6 @@ mod tests {
         let both = trend([&healthy[..], &stuck].into_iter());
         assert!(matches!(both, LagTrend::Growing { records_per_second: 990.0..1010.0 }), "{both:?}");
         assert_eq!(trend([&healthy[..], &[]].into_iter()), LagTrend::Unknown, "a partition without a leader");
+        assert_eq!(trend([].into_iter()), LagTrend::Unknown, "no partition that the user may describe");
     }
 }

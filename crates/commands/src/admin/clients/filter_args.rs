@@ -51,7 +51,8 @@ impl ClientFilterArgs {
             only_writers: self.writers,
             only_readers: self.readers,
             group: self.group,
-            user: self.user,
+            // ACLs and the audit log show a user as `User:alice`.
+            user: self.user.map(|user| user.strip_prefix("User:").unwrap_or(&user).to_owned()),
             client_id: self.client_id,
             host: self.ip,
             node: self.node.map(BrokerId),

@@ -3,7 +3,7 @@
 use client::{ConnectionRates, TopicRates};
 use serde_json::{Value, json};
 
-use crate::output::escape::{KeptControlChars, escaped};
+use crate::output::escape::on_one_line;
 use crate::output::formatting::{count, or_dash, size};
 
 /// The most characters of a name in a table. JSON has the whole name.
@@ -19,7 +19,7 @@ pub fn name(name: &str) -> String {
 
 /// Returns `text` with its control characters escaped, and cut after `chars_max` characters.
 pub fn shortened(text: &str, chars_max: usize) -> String {
-    let text = escaped(text.as_bytes(), KeptControlChars::Nothing);
+    let text = on_one_line(text);
     match text.char_indices().nth(chars_max) {
         Some((end, _)) => format!("{}...", &text[..end]),
         None => text.into_owned(),

@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 
 use super::streams_tasks;
 use crate::command_error::CommandError;
+use crate::output::escape::on_one_line;
 use crate::output::formatting::{or_dash, plural};
 use crate::output::{OutputFormat, table};
 
@@ -43,7 +44,7 @@ fn show(any: &AnyGroup, output: OutputFormat) -> Result<(), CommandError> {
     let epoch = group.epoch.map(|epoch| format!(", epoch {epoch}")).unwrap_or_default();
     let head = format!(
         "{} ({}, {kind}{epoch}, assignor {}, {}, coordinator {} at {})",
-        group.group_id,
+        on_one_line(&group.group_id),
         group.state,
         or_dash(&group.assignor),
         plural(group.members.len() as u64, "member"),

@@ -11,6 +11,7 @@ use super::lag_columns::{number, reader_name, total};
 use super::{lag_trend, share_lag};
 use crate::command_error::CommandError;
 use crate::input::datetime::parse_duration;
+use crate::output::escape::on_one_line;
 use crate::output::formatting::{duration, or_dash};
 use crate::output::{OutputFormat, table};
 
@@ -113,7 +114,8 @@ async fn show_to_people(
             .line(&format!("\nwatching the commits for {}; Ctrl-C skips the trend", duration(window)), &Value::Null)?;
     }
     for (group, trend) in watched.iter().zip(admin.lag_trends(&watched, window).await?) {
-        output.line(&format!("{}: {}", group.description().group_id, lag_trend::text(trend, window)), &Value::Null)?;
+        let name = on_one_line(&group.description().group_id);
+        output.line(&format!("{name}: {}", lag_trend::text(trend, window)), &Value::Null)?;
     }
     Ok(())
 }
@@ -121,7 +123,8 @@ async fn show_to_people(
 /// Prints the table of a group that is no share group. Returns whether the group has unread records.
 async fn show(group: &GroupDescription, admin: &Admin, output: OutputFormat) -> Result<bool, CommandError> {
     let rows = rows(group, admin).await?;
-    let head = format!("{} ({}, {})", group.group_id, group.state, total(rows.iter().map(|(row, _)| row.count)));
+    let name = on_one_line(&group.group_id);
+    let head = format!("{name} ({}, {})", group.state, total(rows.iter().map(|(row, _)| row.count)));
     output.line(&head, &Value::Null)?;
     let mut table = table(&["  TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "READ BY"], &[1, 2, 3, 4]);
     for (row, reader) in &rows {

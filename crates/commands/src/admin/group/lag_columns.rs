@@ -6,6 +6,9 @@ use crate::output::formatting::{count, plural};
 
 /// Describes the lag in all partitions together, such as `1,200 behind`.
 pub fn total(lags: impl Iterator<Item = Option<i64>> + Clone) -> String {
+    if lags.clone().next().is_none() {
+        return "no offsets in topics that you may describe".to_owned();
+    }
     let known = count(lags.clone().flatten().sum::<i64>().unsigned_abs());
     match lags.filter(Option::is_none).count() {
         0 => format!("{known} behind"),

@@ -21,7 +21,7 @@ pub fn text(trend: LagTrend, window: Duration) -> String {
         }
         LagTrend::NoCommits => format!("no commit in {window}; the group has stopped, or needs a longer --trend"),
         LagTrend::Unknown => {
-            format!("no trend in {window}: too few commits, a reset, or no leader; try a longer --trend")
+            format!("no trend in {window}: too few commits, a reset, no leader or no offsets; try a longer --trend")
         }
     }
 }

@@ -5,13 +5,15 @@ use serde_json::{Value, json};
 
 use super::lag_columns::{number, reader_name, total};
 use crate::command_error::CommandError;
+use crate::output::escape::on_one_line;
 use crate::output::{OutputFormat, table};
 
 /// Prints the start offset, the end and the number of unfinished records of each partition of a share group.
 /// Returns whether there are unfinished records.
 pub async fn show(group: &GroupDescription, admin: &Admin, output: OutputFormat) -> Result<bool, CommandError> {
     let rows = admin.share_group_lag(&group.group_id).await?;
-    let head = format!("{} ({}, share group, {})", group.group_id, group.state, total(rows.iter().map(|row| row.lag)));
+    let name = on_one_line(&group.group_id);
+    let head = format!("{name} ({}, share group, {})", group.state, total(rows.iter().map(|row| row.lag)));
     output.line(&head, &Value::Null)?;
     let mut table = table(&["  TOPIC", "PARTITION", "START", "END", "LAG", "MEMBERS"], &[1, 2, 3, 4, 5]);
     for row in &rows {
