@@ -5,6 +5,7 @@
 mod cluster_state;
 mod continuation;
 mod file_writer;
+mod groups;
 mod options;
 mod partition;
 mod source;

@@ -69,6 +69,9 @@ pub enum BackupError {
     /// The brokers are too old to tell a topic from an earlier one with its name.
     #[error("topic `{0}` has no id; a backup needs brokers with topic ids (KIP-516)")]
     NoTopicId(String),
+    /// This partition had no leader at the start of the run.
+    #[error("{0} has no leader")]
+    NoLeader(TopicPartition),
     /// These topics exist in the cluster, and are not unfinished restores of the same copies.
     #[error("the cluster has these topics already: {}", .0.join(", "))]
     TopicsExist(Vec<String>),

@@ -56,7 +56,7 @@ pub struct TopicCopy {
 pub enum CopyState {
     /// The cluster has the topic, and the next run continues the copy.
     Current,
-    /// The cluster no longer has the topic, or no longer shows it to the user who makes the backup.
+    /// The cluster no longer has the topic.
     Deleted,
     /// A later copy of the same topic has taken the place of this one, for example after the cluster lost records.
     Replaced,

@@ -1,6 +1,8 @@
 //! Reads the state of a cluster that belongs to no topic: settings, quotas, users and ACLs.
 
-use client::{AclFilter, Admin, ErrorCode, GroupListing, RequestError, ScramCredential};
+use std::collections::BTreeSet;
+
+use client::{AclFilter, Admin, ErrorCode, RequestError, ScramCredential};
 
 use super::options::CopyOptions;
 use super::warning::CopyWarning;
@@ -13,13 +15,12 @@ use crate::part::Part;
 pub async fn read_cluster_state(
     admin: &Admin,
     earlier: &ClusterState,
-    groups: &[GroupListing],
     options: &CopyOptions,
     warnings: &mut Vec<CopyWarning>,
 ) -> Result<ClusterState, BackupError> {
     let mut state = earlier.clone();
     if options.has(Part::Settings) {
-        state.settings = all_settings(admin, groups).await.map_err(BackupError::of_part(Part::Settings))?;
+        state.settings = all_settings(admin, &earlier.settings).await.map_err(BackupError::of_part(Part::Settings))?;
     }
     if options.has(Part::Quotas) {
         state.quotas = read_quotas(admin).await.map_err(BackupError::of_part(Part::Quotas))?;
@@ -41,13 +42,16 @@ pub async fn read_cluster_state(
     Ok(state)
 }
 
-async fn all_settings(admin: &Admin, groups: &[GroupListing]) -> Result<Vec<Setting>, RequestError> {
+async fn all_settings(admin: &Admin, earlier: &[Setting]) -> Result<Vec<Setting>, RequestError> {
     let mut settings = read_settings(admin, None).await?;
     // The controller stores this default when a second broker joins. A client that sets it would switch off the higher
     // value for topics with three replicas.
     settings.retain(|setting| (setting.key.as_str(), setting.value.as_str()) != ("min.insync.replicas", "1"));
-    for listed in groups.iter().filter(|listed| !listed.group_id.is_empty()) {
-        match read_settings(admin, Some(&listed.group_id)).await {
+    // A group without a coordinator is not listed, but still has its configs.
+    let mut groups: BTreeSet<String> = earlier.iter().filter_map(|setting| setting.group.clone()).collect();
+    groups.extend(admin.list_groups(&[], &[]).await?.into_iter().map(|listed| listed.group_id));
+    for group in groups.iter().filter(|group| !group.is_empty()) {
+        match read_settings(admin, Some(group)).await {
             Ok(of_group) => settings.extend(of_group),
             // Before Kafka 4, groups have no configs.
             Err(error) if error.code() == Some(ErrorCode::INVALID_REQUEST) => break,

@@ -17,4 +17,8 @@ impl CopyOptions {
     pub(crate) fn has(&self, part: Part) -> bool {
         !self.without.contains(&part)
     }
+
+    pub(crate) fn has_topic(&self, name: &str) -> bool {
+        self.has(Part::Topics) && (self.topics.is_empty() || self.topics.iter().any(|named| named == name))
+    }
 }

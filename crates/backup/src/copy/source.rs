@@ -3,20 +3,21 @@
 //! The offsets of groups are read before the ends. So no group has read a record that the backup lacks, unless it reads
 //! uncommitted ones.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use client::{
-    Admin, ConfigOrigin, ConfigResource, GroupListing, Isolation, OffsetSpec, RequestError, Topic, TopicPartition,
+    Admin, ConfigOrigin, ConfigResource, ErrorCode, Isolation, OffsetSpec, RequestError, Topic, TopicPartition,
     UNFINISHED_RESTORE,
 };
-use record::{Offset, TopicId};
+use record::{BrokerId, Offset, TopicId};
 
 use super::cluster_state::read_cluster_state;
+use super::groups::{OFFSETS_TOPIC, read_offsets};
 use super::options::CopyOptions;
 use super::warning::CopyWarning;
 use crate::error::BackupError;
-use crate::manifest::{ClusterState, GroupOffset, Manifest};
+use crate::manifest::{ClusterState, CopyState, GroupOffset, Manifest};
 use crate::part::Part;
 
 /// The configs that decide when records are removed. A restore keeps their values where its cluster has other defaults.
@@ -31,7 +32,7 @@ const THROTTLED_REPLICAS: [&str; 2] =
 pub struct Source {
     /// The topics that the run copies.
     pub topics: Vec<SourceTopic>,
-    /// The ids of all topics of the cluster.
+    /// The ids of all topics of the cluster, and of those in the backup that the user may no longer describe.
     pub topic_ids: BTreeSet<TopicId>,
     pub cluster: ClusterState,
     pub warnings: Vec<CopyWarning>,
@@ -56,31 +57,65 @@ impl Source {
     /// Reads the state of the cluster. Parts that are left out get their values from `earlier`.
     pub async fn read(admin: &Admin, earlier: &Manifest, options: &CopyOptions) -> Result<Source, BackupError> {
         let topics = select(admin.list_topics().await?, earlier, options)?;
-        let mut groups = Vec::new();
-        if options.has(Part::Offsets) || options.has(Part::Settings) {
-            groups = admin.list_groups(&[], &[]).await?;
-        }
         let mut source = Source::default();
-        source.cluster = read_cluster_state(admin, &earlier.cluster, &groups, options, &mut source.warnings).await?;
+        source.cluster = read_cluster_state(admin, &earlier.cluster, options, &mut source.warnings).await?;
         let mut offsets = None;
         if options.has(Part::Offsets) && !topics.is_empty() {
-            offsets = Some(read_offsets(admin, &groups).await.map_err(BackupError::of_part(Part::Offsets))?);
+            offsets = Some(read_offsets(admin).await.map_err(BackupError::of_part(Part::Offsets))?);
         }
+        let mut has_waited_for_leader = false;
         for topic in topics {
+            // With a broker down, each of its topics would otherwise cost a whole request timeout.
+            let offline = topic.partitions.iter().find(|one| has_waited_for_leader && one.leader == BrokerId::NONE);
+            if let Some(offline) = offline {
+                let name = TopicPartition { topic: topic.name.clone(), partition: offline.index };
+                source.failures.push((topic.name, BackupError::NoLeader(name)));
+                continue;
+            }
             match SourceTopic::read(admin, &topic).await {
                 Ok(None) => source.warnings.push(CopyWarning::Unfinished(topic.name)),
                 Ok(Some(read)) => {
                     let offsets = offsets.as_mut().map(|all| all.remove(&topic.name).unwrap_or_default());
                     source.topics.push(SourceTopic { offsets, ..read });
                 }
-                Err(error @ RequestError::Refused(_)) => source.failures.push((topic.name, error.into())),
+                Err(RequestError::Refused(refusal)) => {
+                    has_waited_for_leader |= refusal.code == ErrorCode::LEADER_NOT_AVAILABLE;
+                    source.failures.push((topic.name, refusal.into()));
+                }
                 Err(error) => return Err(error.into()),
             }
         }
         // Offsets and configs were requested by name. They are those of another topic if one was created meanwhile.
         source.topic_ids = admin.list_topics().await?.iter().map(|topic| topic.id).collect();
         source.topics.retain(|topic| source.topic_ids.contains(&topic.id));
+        source.note_hidden_topics(admin, earlier, options).await?;
         Ok(source)
+    }
+
+    /// Tells topics that the user may not describe from deleted ones. The list of all topics lacks both.
+    async fn note_hidden_topics(
+        &mut self,
+        admin: &Admin,
+        earlier: &Manifest,
+        options: &CopyOptions,
+    ) -> Result<(), RequestError> {
+        let current = earlier.topics.iter().filter(|copy| copy.state == CopyState::Current);
+        let unlisted = current.filter(|copy| !self.topic_ids.contains(&copy.id));
+        let unlisted: BTreeMap<&str, TopicId> = unlisted.map(|copy| (copy.name.as_str(), copy.id)).collect();
+        // Each user who may describe all topics may describe the topic of the offsets, whether it exists or not.
+        let names: Vec<&str> = unlisted.keys().copied().chain([OFFSETS_TOPIC]).collect();
+        for (name, described) in admin.describe_topics(&names).await? {
+            let refusal = described.err().filter(|refusal| refusal.code == ErrorCode::TOPIC_AUTHORIZATION_FAILED);
+            match (refusal, unlisted.get(name.as_str())) {
+                (None, _) => {}
+                (Some(_), None) => self.warnings.push(CopyWarning::LimitedRights),
+                (Some(refusal), Some(id)) => {
+                    self.topic_ids.insert(*id);
+                    self.failures.extend(options.has_topic(&name).then(|| (name, refusal.into())));
+                }
+            }
+        }
+        Ok(())
     }
 }
 
@@ -126,38 +161,11 @@ fn select(mut all: Vec<Topic>, earlier: &Manifest, options: &CopyOptions) -> Res
     if let Some(unknown) = options.topics.iter().find(|name| !is_known(name)) {
         return Err(BackupError::NotInCluster(unknown.clone()));
     }
-    let is_named = |topic: &Topic| options.topics.is_empty() || options.topics.contains(&topic.name);
-    all.retain(|topic| is_named(topic) && options.has(Part::Topics));
+    all.retain(|topic| options.has_topic(&topic.name));
     match all.iter().find(|topic| topic.id == TopicId::ZERO) {
         Some(topic) => Err(BackupError::NoTopicId(topic.name.clone())),
         None => Ok(all),
     }
-}
-
-/// Returns the offsets of `groups` by the name of the topic.
-async fn read_offsets(
-    admin: &Admin,
-    groups: &[GroupListing],
-) -> Result<HashMap<String, Vec<GroupOffset>>, RequestError> {
-    let mut by_topic: HashMap<String, Vec<GroupOffset>> = HashMap::new();
-    for listed in groups {
-        let is_share = listed.group_type.eq_ignore_ascii_case("share");
-        let mut add = |TopicPartition { topic, partition }, offset, metadata| {
-            let group = listed.group_id.clone();
-            by_topic.entry(topic).or_default().push(GroupOffset { group, is_share, partition, offset, metadata });
-        };
-        if is_share {
-            for lag in admin.share_group_lag(&listed.group_id).await? {
-                lag.start.into_iter().for_each(|start| add(lag.partition.clone(), start, String::new()));
-            }
-        } else {
-            for (partition, committed) in admin.last_committed_offsets(&listed.group_id).await? {
-                let committed = committed?;
-                add(partition, committed.offset, committed.metadata);
-            }
-        }
-    }
-    Ok(by_topic)
 }
 
 /// Returns one offset of each partition of `topic`, as a `read_committed` consumer sees it.

@@ -34,6 +34,9 @@ pub enum CopyWarning {
     /// The topic with this name is being restored, and can't be read.
     #[error("topic `{0}` is left out, because its restore is unfinished")]
     Unfinished(String),
+    /// The user may not describe all topics, so the cluster may have topics and groups that the run has not seen.
+    #[error("the backup may lack topics and groups, because its user may not describe all topics")]
+    LimitedRights,
     /// The brokers don't give out the credentials of users.
     #[error("the users are left out: {0}")]
     NoUsers(RequestError),

@@ -5,17 +5,30 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use serde_json::{Value, json};
 
-use super::{Backup, assert_warns, broker_with, commit, fields, objects, records, values, write};
+use super::{Backup, assert_warns, broker_with, commit, failure, fields, objects, records, values, write};
 use crate::batch::{self, Identity, Record};
 use crate::groups::member::committed;
 use crate::harness::Broker;
 use crate::raw::Connection;
+use crate::replication::Nodes;
 use crate::tools::output_of;
 
 fn states(backup: &Backup, broker: &Broker) -> Value {
     let listed = objects(broker, &["backup", "list", &backup.path]);
     let labels = fields(&listed, "topic", "label").into_iter().map(|label| label.as_str().unwrap().to_owned());
     labels.zip(fields(&listed, "topic", "state")).collect()
+}
+
+#[test]
+fn a_run_fails_while_groups_have_no_coordinator() {
+    let settings = ["--set", "offsets.topic.replication.factor=1", "--set", "offsets.topic.num.partitions=3"];
+    let (mut nodes, backup) = (Nodes::start_with(3, &settings), Backup::new());
+    let topic = nodes.create("orders", &["--replication-factor", "3"]);
+    nodes.ottla(&["group", "reset", "readers", "--topic", &topic, "--to-earliest", "--execute"], "");
+    nodes.node_mut(3).kill();
+    nodes.until("__consumer_offsets", "a partition has no leader", |all| all.iter().any(|one| one.leader < 0));
+    let (code, error) = failure(nodes.running(), &["backup", &backup.path]);
+    assert!(code == 1 && error.contains("has no leader") && error.contains("--without offsets"), "{error}");
 }
 
 #[test]

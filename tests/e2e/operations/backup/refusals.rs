@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use client::{ErrorCode, IdentifiedPartition, Offset, PartitionIndex, TopicPartition};
 
-use super::{Backup, assert_warns, broker_with, failure, objects, values, write};
+use super::{Backup, assert_warns, broker_with, failure, fields, objects, secure_broker, values, write};
 use crate::batch::{self, Identity, Record};
 use crate::client_library::block_on;
 use crate::raw::Connection;
@@ -14,6 +14,27 @@ use crate::transactions::writer::Writer;
 fn data_file(backup: &Backup) -> PathBuf {
     let mut paths = tree(Path::new(&backup.path)).into_keys();
     Path::new(&backup.path).join(paths.find(|path| path.extension().is_some_and(|end| end == "batches")).unwrap())
+}
+
+#[test]
+fn a_hidden_topic_is_not_taken_for_deleted_and_the_documented_rights_restore_one() {
+    let (home, backup) = (tempfile::tempdir().unwrap(), Backup::new());
+    let password = home.path().join("password").to_str().unwrap().to_owned();
+    std::fs::write(&password, "a long password\n").unwrap();
+    let broker = secure_broker(&password);
+    let [admin, alice] = ["admin", "alice"].map(|user| ["--as", user, "--password-file", password.as_str()]);
+    let as_admin = |args: &str| objects(&broker, &[&args.split(' ').collect::<Vec<_>>(), &admin[..]].concat());
+    as_admin("topic create orders");
+    as_admin(&format!("user add alice --new-password-file {password}"));
+    as_admin("acl add --user alice --do create,write,read,delete,alter-configs --topic copy");
+    let only_topics = [&["--without", "settings,quotas,users,acls"], &alice[..]].concat();
+    assert_warns(&backup.copy(&broker, &only_topics), "may lack topics");
+
+    backup.copy(&broker, &admin);
+    let (code, error) = failure(&broker, &[&["backup", &backup.path], &only_topics[..]].concat());
+    assert!(code == 1 && error.contains("`orders` was not copied"), "{error}");
+    assert_eq!(fields(&as_admin(&format!("backup list {}", backup.path)), "topic", "state"), ["current"]);
+    backup.restore(&broker, &[&["--topic", "orders", "--to", "copy"], &alice[..]].concat());
 }
 
 #[test]
@@ -62,6 +83,7 @@ fn only_a_topic_that_was_created_for_a_restore_takes_batches_at_their_own_offset
     let (_, error) = failure(&broker, &["topic", "alter", "live", "--set", "ottla.unfinished.restore=x"]);
     assert!(error.contains("can only be set when a topic is created"), "{error}");
     objects(&broker, &["topic", "create", "unfinished", "--config", "ottla.unfinished.restore=x"]);
+    assert_eq!(objects(&broker, &["topic", "describe", "unfinished"])[0]["unfinished_restore"], true);
     let plain = batch::encode(Identity::NONE, &[Record::of("restored")]);
     assert_eq!(connection.produce("unfinished", 0, plain.clone()), Err("ReplicaNotAvailable".to_owned()));
     // The marker of a transaction would take an offset.

@@ -52,6 +52,8 @@ fn restored_partition(
             authorization.check(Operation::Write, Resource::topic(&topic.name))?;
             authorization.check_topic_or_cluster(Operation::Create, &topic.name)?;
         }
+        // Write is named, too, because `may_any` doesn't count rights that others imply.
+        None if authorization.may_any(Operation::Write, ResourceType::Topic) => {}
         None if authorization.may_any(Operation::Describe, ResourceType::Topic) => {}
         None => return Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED.into()),
     }

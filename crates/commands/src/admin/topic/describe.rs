@@ -5,7 +5,7 @@ use std::io::{self, Write};
 
 use client::{
     Admin, BrokerId, Follower, Offset, OffsetSpec, Partition, Reassignment, Refusal, Replica, Topic, TopicConfig,
-    TopicPartition,
+    TopicPartition, UNFINISHED_RESTORE,
 };
 use serde_json::{Value, json};
 
@@ -61,8 +61,8 @@ pub async fn run(args: &TopicDescribeArgs, admin: &Admin, output: OutputFormat) 
     let configs = configs(&topics, admin).await?;
     let known =
         |topic: &Topic| configs.get(&topic.name).and_then(|configs| configs.as_deref().ok()).unwrap_or_default();
-    let is_compacted = |topic: &Topic| TopicConfigs { known: known(topic), shown: false }.is_compacted();
-    let partitions = PartitionReportsByTopic::load(&topics, is_compacted, has_controller, admin).await?;
+    let configs_of = |topic: &Topic| TopicConfigs { known: known(topic), shown: false };
+    let partitions = PartitionReportsByTopic::load(&topics, configs_of, has_controller, admin).await?;
     for topic in &topics {
         let logs = if args.cache { Some(admin.describe_logs(topic).await?) } else { None };
         let configs = configs.get(&topic.name).map_or(Ok(&[][..]), |configs| configs.as_deref().map_err(Clone::clone));
@@ -129,6 +129,11 @@ impl TopicConfigs<'_> {
     fn is_compacted(&self) -> bool {
         self.value("cleanup.policy").split(',').any(|policy| policy.trim() == "compact")
     }
+
+    /// Returns whether the restore of the topic is unfinished.
+    fn is_being_restored(&self) -> bool {
+        !self.value(UNFINISHED_RESTORE).is_empty()
+    }
 }
 
 async fn configs(
@@ -144,18 +149,21 @@ async fn configs(
 }
 
 impl PartitionReportsByTopic {
-    async fn load(
+    async fn load<'c>(
         topics: &[Topic],
-        is_compacted: impl Fn(&Topic) -> bool,
+        configs_of: impl Fn(&Topic) -> TopicConfigs<'c>,
         has_controller: bool,
         admin: &Admin,
     ) -> Result<PartitionReportsByTopic, CommandError> {
         let named = |topic: &Topic, partition: &Partition| topic_partition(topic, partition);
         let all = topics.iter().flat_map(|topic| topic.partitions.iter().map(move |partition| (topic, partition)));
         let led: Vec<_> = all.filter(|(_, partition)| partition.leader != BrokerId::NONE).collect();
-        let offsets = offsets(led.iter().map(|(topic, partition)| named(topic, partition)).collect(), admin).await?;
+        // A topic that is being restored has no latest offset, and the request would wait for one.
+        let served = led.iter().filter(|(topic, _)| !configs_of(topic).is_being_restored());
+        let offsets = offsets(served.map(|(topic, partition)| named(topic, partition)).collect(), admin).await?;
         let is_copied = |partition: &Partition| partition.replicas.len() > 1;
-        let told: Vec<_> = led.iter().filter(|(topic, one)| is_copied(one) || is_compacted(topic)).collect();
+        let told: Vec<_> =
+            led.iter().filter(|(topic, one)| is_copied(one) || configs_of(topic).is_compacted()).collect();
         let mut partitions =
             PartitionReportsByTopic { offsets, leaders: HashMap::new(), moving: HashMap::new(), exempts_adding: false };
         if told.is_empty() {
@@ -233,6 +241,9 @@ impl DescribedTopic<'_> {
             ]);
         }
         output.table(&table)?;
+        if configs.is_being_restored() {
+            output.line("  the topic serves no clients until `ottla restore` has finished it", &Value::Null)?;
+        }
         for note in topic.partitions.iter().flat_map(|partition| self.notes(partition)) {
             output.line(&format!("  {note}"), &Value::Null)?;
         }
@@ -264,6 +275,7 @@ impl DescribedTopic<'_> {
             "name": self.topic.name,
             "id": self.topic.id.to_string(),
             "internal": self.topic.is_internal,
+            "unfinished_restore": self.configs.is_being_restored(),
             "partitions": self.topic.partitions.iter().map(partition).collect::<Vec<_>>(),
         });
         if self.configs.shown {

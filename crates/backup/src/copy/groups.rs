@@ -1,0 +1,76 @@
+//! Lists the groups of a cluster and reads their offsets.
+//!
+//! Brokers list only the groups that they coordinate, and report no error for a group without a coordinator. A backup
+//! that took such a list for complete would drop the offsets of the missing groups.
+
+use std::collections::HashMap;
+
+use client::{Admin, BrokerId, ErrorCode, GroupListing, Refusal, RequestError, Topic, TopicPartition};
+use record::LeaderEpoch;
+
+use crate::manifest::GroupOffset;
+
+/// The topic whose leaders coordinate the groups.
+pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
+/// The topic whose leaders have the start offsets of share groups.
+const SHARE_STATE_TOPIC: &str = "__share_group_state";
+/// The number of times that the offsets are read while coordinators move.
+const ATTEMPTS: usize = 3;
+
+/// The offsets of groups by the name of the topic.
+pub type OffsetsByTopic = HashMap<String, Vec<GroupOffset>>;
+
+/// Returns the offsets of all groups. Fails if a coordinator is missing, as far as the user may describe its topic.
+pub async fn read_offsets(admin: &Admin) -> Result<OffsetsByTopic, RequestError> {
+    for _ in 0..ATTEMPTS {
+        let before = coordinator_epochs(admin).await?;
+        let offsets = offsets_of(admin, &admin.list_groups(&[], &[]).await?).await?;
+        // A group that moves between the requests to two brokers may be listed by neither.
+        if coordinator_epochs(admin).await? == before {
+            return Ok(offsets);
+        }
+    }
+    Err(unavailable("their coordinators keep moving".to_owned()))
+}
+
+/// Returns the leader epochs of the coordinators' partitions. Fails if one of these has no leader.
+async fn coordinator_epochs(admin: &Admin) -> Result<Vec<LeaderEpoch>, RequestError> {
+    let described = admin.describe_topics(&[OFFSETS_TOPIC, SHARE_STATE_TOPIC]).await?;
+    let mut epochs = Vec::new();
+    for Topic { name, partitions, .. } in described.into_iter().filter_map(|(_, topic)| topic.ok()) {
+        if let Some(offline) = partitions.iter().find(|partition| partition.leader == BrokerId::NONE) {
+            return Err(unavailable(format!("{name}-{} has no leader", offline.index)));
+        }
+        epochs.extend(partitions.iter().map(|partition| partition.leader_epoch));
+    }
+    // Brokers return the topics in any order.
+    epochs.sort_unstable();
+    Ok(epochs)
+}
+
+fn unavailable(reason: String) -> RequestError {
+    let subject = "the offsets of some groups can't be read".to_owned();
+    Refusal { subject, code: ErrorCode::COORDINATOR_NOT_AVAILABLE, message: Some(reason) }.into()
+}
+
+async fn offsets_of(admin: &Admin, groups: &[GroupListing]) -> Result<OffsetsByTopic, RequestError> {
+    let mut by_topic = OffsetsByTopic::new();
+    for listed in groups {
+        let is_share = listed.group_type.eq_ignore_ascii_case("share");
+        let mut add = |TopicPartition { topic, partition }, offset, metadata| {
+            let group = listed.group_id.clone();
+            by_topic.entry(topic).or_default().push(GroupOffset { group, is_share, partition, offset, metadata });
+        };
+        if is_share {
+            for lag in admin.share_group_lag(&listed.group_id).await? {
+                lag.start.into_iter().for_each(|start| add(lag.partition.clone(), start, String::new()));
+            }
+        } else {
+            for (partition, committed) in admin.last_committed_offsets(&listed.group_id).await? {
+                let committed = committed?;
+                add(partition, committed.offset, committed.metadata);
+            }
+        }
+    }
+    Ok(by_topic)
+}
