@@ -22,7 +22,9 @@ macro_rules! guarded {
             key: wire::messages::$name::$response::API_KEY,
             operation: Operation::$operation,
             refuse: |call, error_code, outbox| {
-                call.respond(outbox, &wire::messages::$name::$response { error_code, ..Default::default() });
+                #[allow(clippy::needless_update, reason = "most responses have further fields")]
+                let response = wire::messages::$name::$response { error_code, ..Default::default() };
+                call.respond(outbox, &response);
             },
         },)*)*]
     };

@@ -112,18 +112,18 @@ api_keys! { OWN_DEFINITIONS:
     20005 NODE_CERTIFICATE "NodeCertificate" 0..=0 0;
     20006 CHECK_ACCESS "CheckAccess" 0..=0 0;
     20007 REPORT_LOGS "ReportLogs" 0..=0 0;
+    20008 DESCRIBE_CLIENTS "DescribeClients" 0..=0 0;
+    20009 DISCARD_DELETED_TOPIC "DiscardDeletedTopic" 0..=0 0;
     20010 BALANCER "Balancer" 0..=0 0;
     20011 REPORT_SIZES "ReportSizes" 0..=0 0;
     20012 COPY_TOPIC "CopyTopic" 0..=0 0;
     20013 LIST_DELETED_TOPICS "ListDeletedTopics" 0..=0 0;
     20014 STAGE_REPLICAS "StageReplicas" 0..=0 0;
     20015 COMMIT_TOPIC_COPY "CommitTopicCopy" 0..=0 0;
-    20020 DISCARD_DELETED_TOPIC "DiscardDeletedTopic" 0..=0 0;
-    20018 FIND_FIRST_RECORDS "FindFirstRecords" 0..=0 0;
     20016 RESTORE_BATCHES "RestoreBatches" 0..=0 0;
     20017 EXPORT_SCRAM_CREDENTIALS "ExportScramCredentials" 0..=0 0;
+    20018 FIND_FIRST_RECORDS "FindFirstRecords" 0..=0 0;
     20019 IMPORT_SCRAM_CREDENTIALS "ImportScramCredentials" 0..=0 0;
-    20008 DESCRIBE_CLIENTS "DescribeClients" 0..=0 0;
 }
 
 api_keys! { DEFINITIONS:

@@ -16,6 +16,9 @@ const FILE_BYTES: usize = 32 << 20;
 /// runs would otherwise leave countless small files.
 const SMALL_FILE_BYTES: u32 = 1 << 20;
 
+/// A file that is on disk, and the buffer that had its content.
+type WriteResult = Result<(DataFile, Vec<u8>), BackupError>;
+
 /// The writer of one partition's data files in one run.
 pub struct FileWriter {
     dir: Arc<BackupDir>,
@@ -25,7 +28,7 @@ pub struct FileWriter {
     files: Vec<DataFile>,
     filling: Vec<u8>,
     /// The write that is under way, which returns its buffer for reuse.
-    writing: Option<JoinHandle<Result<(DataFile, Vec<u8>), BackupError>>>,
+    writing: Option<JoinHandle<WriteResult>>,
 }
 
 impl FileWriter {

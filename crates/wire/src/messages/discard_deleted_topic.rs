@@ -7,7 +7,7 @@ use crate::{ErrorCode, Message};
 
 /// A request to keep nothing of a deleted topic.
 #[derive(Clone, Debug, PartialEq, Message)]
-#[kafka(request, key = 20020, versions = 0..=0, flexible = 0..)]
+#[kafka(request, key = 20009, versions = 0..=0, flexible = 0..)]
 pub struct DiscardDeletedTopicRequest {
     /// The id that the topic had.
     pub topic_id: Uuid,
@@ -15,7 +15,7 @@ pub struct DiscardDeletedTopicRequest {
 
 /// The result of a [`DiscardDeletedTopicRequest`].
 #[derive(Clone, Debug, PartialEq, Message)]
-#[kafka(response, key = 20020, versions = 0..=0, flexible = 0..)]
+#[kafka(response, key = 20009, versions = 0..=0, flexible = 0..)]
 pub struct DiscardDeletedTopicResponse<'a> {
     /// The time for which the broker delays the client because of an exceeded quota, in milliseconds; 0 without a
     /// delay.

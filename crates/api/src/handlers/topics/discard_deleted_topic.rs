@@ -1,4 +1,4 @@
-//! DiscardDeletedTopic (key 20020), version 0: ends the keeping of a deleted topic. Only Ottla has this API.
+//! DiscardDeletedTopic (key 20009), version 0: ends the keeping of a deleted topic. Only Ottla has this API.
 
 use std::sync::Arc;
 
