@@ -1,6 +1,7 @@
 //! Shows the state of a node to operators: health checks, and metrics for Prometheus.
 
 mod balancer_metrics;
+mod group_label;
 pub mod http_endpoints;
 mod lag_metrics;
 mod metrics_page;

@@ -6,23 +6,25 @@ use coordinator_runtime::group_lag::{LagReport, TopicLag};
 use metrics::prometheus_text::MetricType::Gauge;
 use metrics::prometheus_text::PrometheusText;
 
+use super::group_label::GroupLabel;
+
 /// Adds the lag of each group and topic in `report` to `text`, and the numbers of those that the report lacks.
 pub fn write(text: &mut PrometheusText, report: &LagReport) {
     let help = "Records of the topic that the group has not committed. Absent if unknown.";
     text.metric("ottla_group_lag_records", Gauge, help);
     for lag in &report.worst {
-        lag.records().inspect(|records| text.series(&labels(lag), records));
+        lag.records().inspect(|records| series(text, lag, records));
     }
     let help =
         "Age of the oldest record of the topic that the group has not committed; 0 without one. Absent if unknown.";
     text.metric("ottla_group_lag_seconds", Gauge, help);
     for lag in &report.worst {
-        lag.age().inspect(|age| text.series(&labels(lag), age.as_millis() as f64 / 1000.0));
+        lag.age().inspect(|age| series(text, lag, age.as_millis() as f64 / 1000.0));
     }
     let help = "Number of partitions of the topic in which the lag of the group is unknown. Absent if there are none.";
     text.metric("ottla_group_lag_unknown_partitions", Gauge, help);
     for lag in report.worst.iter().filter(|lag| lag.unknown_partitions > 0) {
-        text.series(&labels(lag), lag.unknown_partitions);
+        series(text, lag, lag.unknown_partitions);
     }
     let help = "Number of pairs of a group and a topic whose lag is left out because of ottla.metrics.lag.max.series.";
     text.single("ottla_group_lag_omitted_pairs", Gauge, help, report.omitted);
@@ -33,6 +35,6 @@ pub fn write(text: &mut PrometheusText, report: &LagReport) {
     text.single("ottla_group_lag_unknown_shards", Gauge, help, report.unread_shards);
 }
 
-fn labels(lag: &TopicLag) -> [(&str, &dyn Display); 2] {
-    [("group", &lag.group), ("topic", &lag.topic)]
+fn series(text: &mut PrometheusText, lag: &TopicLag, value: impl Display) {
+    text.series(&[("group", &GroupLabel(&lag.group)), ("topic", &lag.topic)], value);
 }

@@ -4,6 +4,8 @@ use metrics::prometheus_text::MetricType::{Counter, Gauge};
 use metrics::prometheus_text::{MetricType, PrometheusText};
 use queues::{Queues, SharePartitionReport};
 
+use super::group_label::GroupLabel;
+
 /// The figures of a node's share sessions and share partitions at one scrape.
 #[derive(Default)]
 pub struct QueueFigures {
@@ -49,15 +51,16 @@ pub fn write(text: &mut PrometheusText, figures: &QueueFigures) {
     text.single("ottla_share_sessions", Gauge, "Number of open share sessions.", figures.sessions);
     for (name, kind, help, value) in VALUES {
         text.metric(name, kind, help);
-        figures.partitions.iter().for_each(|one| text.series(&labels(one), value(one)));
+        figures.partitions.iter().for_each(|one| text.series(&labels(&GroupLabel(&one.key.group), one), value(one)));
     }
     text.metric("ottla_share_oldest_record_age_seconds", Gauge, "Age of the first record that waits or is held.");
     for one in &figures.partitions {
-        one.oldest_age.inspect(|age| text.series(&labels(one), age.as_secs_f64()));
+        one.oldest_age.inspect(|age| text.series(&labels(&GroupLabel(&one.key.group), one), age.as_secs_f64()));
     }
     text.metric("ottla_share_acknowledgements_total", Counter, "Records that members have acknowledged, by type.");
     for one in &figures.partitions {
-        let (totals, [group, topic, partition]) = (&one.totals, labels(one));
+        let group = GroupLabel(&one.key.group);
+        let (totals, [group, topic, partition]) = (&one.totals, labels(&group, one));
         let types = [
             ("accept", totals.accepted),
             ("release", totals.released),
@@ -68,6 +71,6 @@ pub fn write(text: &mut PrometheusText, figures: &QueueFigures) {
     }
 }
 
-fn labels(one: &SharePartitionReport) -> [(&str, &dyn std::fmt::Display); 3] {
-    [("group", &one.key.group), ("topic", &one.topic), ("partition", &one.key.partition)]
+fn labels<'l>(group: &'l GroupLabel<'_>, one: &'l SharePartitionReport) -> [(&'l str, &'l dyn std::fmt::Display); 3] {
+    [("group", group), ("topic", &one.topic), ("partition", &one.key.partition)]
 }

@@ -134,6 +134,15 @@ fn the_worst_groups_are_kept_and_the_others_counted() {
 }
 
 #[test]
+fn a_long_group_id_is_shortened_in_labels() {
+    let (node, group) = (start_node(&[]), "ä".repeat(16_000));
+    create_on(&node, "t", &[1]);
+    commit(&[&node], &group, "t", 0);
+    let label = format!("{}...{:08x}", "ä".repeat(127), crate::batch::crc32c(group.as_bytes()));
+    assert_eq!(lag(&metrics_of(&node), &label, "t"), [Some(0.0), Some(0.0), None]);
+}
+
+#[test]
 fn lag_covers_all_partitions_of_a_topic_until_it_is_deleted() {
     let node = start_node(&[]);
     let mut connection = Connection::open(&node);
