@@ -36,6 +36,12 @@ fn a_profile_logs_in_only_at_its_own_address() {
     for (code, said) in [by_option, by_variables] {
         assert!(code == 3 && said.contains("its login is not used"), "{said}");
     }
+
+    assert_eq!(ottla(&[], &format!("profile add bare -b {} --as admin", own.bootstrap())).0, 0);
+    let as_user = |user| ottla(&[("OTTLA_USER", user), ("OTTLA_PASSWORD", PASSWORD)], "topic list --profile bare");
+    assert_eq!(as_user("admin").0, 0);
+    let (code, said) = as_user("bob");
+    assert!(code == 2 && said.contains("names another user"), "bob's password must not be sent: {said}");
 }
 
 #[test]

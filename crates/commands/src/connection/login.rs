@@ -35,6 +35,9 @@ pub struct LoginArgs {
     /// The password that a profile has for `user`.
     #[arg(skip)]
     stored_password: Option<Password>,
+    /// `true` if OTTLA_USER names another user than `user`. OTTLA_PASSWORD is then the password of that other user.
+    #[arg(skip)]
+    has_variables_of_other_user: bool,
 }
 
 impl LoginArgs {
@@ -83,15 +86,17 @@ impl LoginArgs {
         self.password_file.as_ref().is_some_and(|file| file.as_os_str() == "-")
     }
 
-    /// Returns these options, completed by the login `stored` of the profile `name`. A stored password counts only for
-    /// its own user.
+    /// Returns these options, completed by the login `stored` of the profile `name`. A stored password, and that of the
+    /// variable, each count only for their own user.
     pub fn with_profile(&self, name: &SourcedValue, stored: &ProfileLogin) -> LoginArgs {
         let own_user = self.user.clone().filter(|user| user.overrides(name));
         let has_own_login = own_user.is_some() || self.token_file.is_some();
         let stored_user = stored.user.as_deref().filter(|_| !has_own_login).map(SourcedValue::explicit);
         let user = own_user.or(stored_user);
         let is_stored_user = user.as_ref().map(|user| &user.text) == stored.user.as_ref();
+        let is_other_user = |named: &SourcedValue| user.as_ref().is_some_and(|user| user.text != named.text);
         LoginArgs {
+            has_variables_of_other_user: self.user.as_ref().is_some_and(is_other_user),
             password_file: self.password_file.clone(),
             mechanism: self.mechanism.or(stored.mechanism),
             token_file: self.token_file.clone().or_else(|| stored.token_file.clone().filter(|_| !has_own_login)),
@@ -118,6 +123,7 @@ impl LoginArgs {
             (None, None) => Ok(None),
             (Some(_), Some(file)) => password::read(file).map(Some),
             (Some(_), None) if self.stored_password.is_some() => Ok(self.stored_password.clone()),
+            (Some(_), None) if self.has_variables_of_other_user => Ok(None),
             (Some(_), None) => password::from_variable(PASSWORD),
         }
     }
@@ -126,9 +132,11 @@ impl LoginArgs {
         let password = self.password()?;
         let Some(user) = self.user.as_ref().map(|user| user.text.clone()) else { return Ok(None) };
         let missing = || {
-            CommandError::usage(format!(
-                "`{user}` needs a password: name its file with --password-file, or set {PASSWORD}"
-            ))
+            let variable = match self.has_variables_of_other_user {
+                true => format!("unset OTTLA_USER, which names another user, and set {PASSWORD}"),
+                false => format!("set {PASSWORD}"),
+            };
+            CommandError::usage(format!("`{user}` needs a password: name its file with --password-file, or {variable}"))
         };
         let password = password.ok_or_else(missing)?;
         Ok(Some(InterNodeCredentials { user, password }))
