@@ -29,6 +29,8 @@ struct RegistryState {
     /// wrong password doesn't push the writers out.
     closed_with_topics: ClosedConnections,
     closed_with_errors: ClosedConnections,
+    /// The connections that have failed before a request. At an encrypted listener, each check of the port does.
+    closed_without_requests: ClosedConnections,
     closed_others: ClosedConnections,
     /// The number of connections that the rings have taken.
     closed_count: u64,
@@ -86,6 +88,7 @@ impl ConnectionRegistry {
         state.closed_count += 1;
         let ring = match (topics, has_error) {
             (1.., _) => &mut state.closed_with_topics,
+            (0, true) if record.requests.value() == 0 => &mut state.closed_without_requests,
             (0, true) => &mut state.closed_with_errors,
             (0, false) => &mut state.closed_others,
         };
@@ -94,7 +97,12 @@ impl ConnectionRegistry {
 
     pub(super) fn snapshot(&self) -> RegistrySnapshot {
         let state = self.lock();
-        let rings = [&state.closed_with_topics, &state.closed_with_errors, &state.closed_others];
+        let rings = [
+            &state.closed_with_topics,
+            &state.closed_with_errors,
+            &state.closed_without_requests,
+            &state.closed_others,
+        ];
         RegistrySnapshot {
             open: state.open.values().cloned().collect(),
             closed: rings.into_iter().flat_map(|ring| &ring.records).map(|(record, _)| Arc::clone(record)).collect(),

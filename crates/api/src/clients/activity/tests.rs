@@ -106,16 +106,17 @@ fn a_window_has_only_its_own_traffic_also_of_connections_that_begin_or_end_in_it
 }
 
 #[test]
-fn a_flood_of_connections_is_bounded_and_pushes_no_writer_out() {
+fn a_flood_of_connections_is_bounded_and_pushes_out_no_writer_and_no_refused_login() {
     let scene = Scene::new();
     write(&scene.connect("writer"), "t", 1);
+    scene.connect("refused").ended(&ConnectionEnd { reason: &"wrong password", is_refusal: true });
     let measured = scene.measure(&with_closed(), || {
         for _ in 0..CLOSED_MAX + 7 {
-            scene.silent().ended(&ConnectionEnd { reason: &"wrong password", is_refusal: true });
+            scene.silent().ended(&ConnectionEnd { reason: &"the TLS handshake failed", is_refusal: true });
             drop(scene.silent());
         }
     });
-    assert_eq!((measured.connections.len(), measured.forgotten), (CLOSED_MAX + 1, 7));
+    assert_eq!((measured.connections.len(), measured.forgotten), (CLOSED_MAX + 2, 7));
     assert_eq!(scene.client_ids(&DescribeClientsRequest { topic: Some("t"), ..with_closed() }), ["writer"]);
 }
 
