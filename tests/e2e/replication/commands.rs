@@ -5,7 +5,8 @@ use serde_json::{Value, json};
 use super::Nodes;
 use crate::cli::ottla;
 use crate::cluster::{shown, until};
-use crate::tools::run;
+use crate::harness::Broker;
+use crate::tools::{output_of, run};
 
 /// Returns the row of a node in what `ottla cluster` shows.
 fn row(cluster: &Value, id: i32) -> &Value {
@@ -37,6 +38,10 @@ fn topics_get_more_replicas_and_a_node_is_emptied_and_removed() {
     let said = String::from_utf8(refused.stderr).unwrap();
     assert!(refused.status.code() == Some(1) && said.contains("only 2 other nodes can take them"), "{said}");
     nodes.join();
+    let preview = shown(nodes.node(1), &["cluster", "drain", "2", "--dry-run"]);
+    let moves = preview["moves"].as_array().unwrap();
+    assert!(moves.iter().all(|one| one["from"] == 2 && one["reason"] == "drain"), "{preview}");
+    assert_eq!(row(&shown(nodes.node(1), &["cluster"]), 2)["cordoned"], false);
     nodes.ottla(&["cluster", "drain", "2"], "");
     assert_eq!(row(&shown(nodes.node(1), &["cluster"]), 2)["replicas"], 0);
     let later = nodes.create("later", &["--partitions", "4"]);
@@ -46,6 +51,21 @@ fn topics_get_more_replicas_and_a_node_is_emptied_and_removed() {
     let consumed = nodes.ottla(&["consume", &topic], "");
     assert_eq!(consumed.lines().count(), 2_000);
     nodes.assert_equal_logs(&topic);
+}
+
+#[test]
+fn a_user_who_may_not_describe_a_topic_hears_neither_balanced_nor_drained() {
+    let authorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+    let broker = Broker::own(&["--set", authorizer, "--set", "allow.everyone.if.no.acl.found=true"]);
+    let succeed = |args: &[&str]| String::from_utf8(output_of(&mut ottla(&broker, args), b"")).unwrap();
+    succeed(&["topic", "create", "hidden"]);
+    succeed(&["acl", "add", "--user", "owner", "--do", "read", "--topic", "hidden"]);
+    until(&broker, &["cluster", "balance"], |plan| plan["hidden_topics"] == json!(["hidden"]));
+    assert!(!succeed(&["cluster", "balance"]).contains("is balanced"));
+    let id = shown(&broker, &["cluster"])["brokers"][0]["id"].to_string();
+    let refused = run(&mut ottla(&broker, &["cluster", "drain", &id]), b"");
+    let said = String::from_utf8(refused.stderr).unwrap();
+    assert!(refused.status.code() == Some(1) && said.contains("needs Describe on all topics"), "{said}");
 }
 
 #[test]

@@ -12,7 +12,7 @@ pub const CORDONED: &str = "cordoned.log.dirs";
 pub struct ReplicaPlacer {
     candidates: Vec<(BrokerId, usize)>,
     racks: HashMap<BrokerId, String>,
-    /// The brokers that get no replicas because they are fenced.
+    /// The brokers that get no replicas because they are fenced or don't answer.
     down: Vec<BrokerId>,
     /// The brokers that get no replicas because they are drained.
     cordoned: Vec<BrokerId>,
@@ -21,10 +21,13 @@ pub struct ReplicaPlacer {
 impl ReplicaPlacer {
     /// Asks the cluster for its brokers and their replicas. Only running brokers that are not drained may get more.
     pub async fn load(admin: &Admin) -> Result<ReplicaPlacer, RequestError> {
-        let (brokers, mut cordoned) = (admin.list_registered_brokers().await?, Vec::new());
-        for id in brokers.iter().filter(|registered| !registered.is_fenced).map(|registered| registered.broker.id) {
-            if cordoned_dirs(id, admin).await.as_deref() == Some("*") {
-                cordoned.push(id);
+        let (mut brokers, mut cordoned) = (admin.list_registered_brokers().await?, Vec::new());
+        for registered in brokers.iter_mut().filter(|registered| !registered.is_fenced) {
+            match is_cordoned(registered.broker.id, admin).await {
+                Ok(true) => cordoned.push(registered.broker.id),
+                // A dead broker is fenced only when its session has ended.
+                Err(RequestError::Call(_)) => registered.is_fenced = true,
+                Ok(false) | Err(RequestError::Refused(_)) => {}
             }
         }
         Ok(ReplicaPlacer::new(&brokers, cordoned, &admin.list_topics().await?))
@@ -94,10 +97,10 @@ impl ReplicaPlacer {
     }
 }
 
-/// Returns the value of [`CORDONED`] on a running broker; `None` if the broker is older than the config, or refuses.
-async fn cordoned_dirs(id: BrokerId, admin: &Admin) -> Option<String> {
-    let configs = admin.describe_configs(&ConfigResource::Broker(id)).await.ok()?;
-    configs.into_iter().find(|config| config.key == CORDONED)?.value
+/// Asks a broker whether [`CORDONED`] covers all its directories.
+async fn is_cordoned(id: BrokerId, admin: &Admin) -> Result<bool, RequestError> {
+    let configs = admin.describe_configs(&ConfigResource::Broker(id)).await?;
+    Ok(configs.iter().any(|config| config.key == CORDONED && config.value.as_deref() == Some("*")))
 }
 
 #[cfg(test)]

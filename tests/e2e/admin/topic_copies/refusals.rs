@@ -29,6 +29,7 @@ fn a_copy_needs_read_on_its_source_and_create_on_its_name() {
     allow(&["create", "--topic", "hidden"]);
     assert_eq!(topic(&broker, &["list", "--deleted"]).len(), 1, "only `gone` may be described");
     allow(&["read", "--topic", "live", "--topic", "gone"]);
+    assert_says(&broker, &["fork", "live", "forbidden"], 1, "Create on the new name");
     denied(&["fork", "live", "forbidden"]);
     denied(&["undelete", "gone", "forbidden"]);
     topic(&broker, &["fork", "live", "forked"]);

@@ -46,6 +46,8 @@ pub struct BalancePlan {
     /// The partitions that lack a leader or a replica in sync. Only a drain moves them, so a later plan may have more
     /// moves. Replicas that are being added or drained don't count.
     pub out_of_sync: Vec<TopicPartition>,
+    /// The topics that running brokers store, and that the plan leaves out because the client may not describe them.
+    pub hidden_topics: Vec<String>,
     /// The number of running reassignments; for a drain, only of partitions on the drained node.
     pub running: usize,
     /// The number of bytes that `moves` copy; `None` if the size of a partition is unknown.
@@ -74,7 +76,7 @@ pub struct NodeShare {
 
 impl Admin {
     /// Returns the moves that reach `goal`, and changes nothing. Needs only Kafka's requests. Topics that the client
-    /// may not describe are left out.
+    /// may not describe are left out, and named in [`BalancePlan::hidden_topics`].
     ///
     /// # Errors
     /// The cluster refused, or nobody responded.
@@ -102,6 +104,7 @@ impl BalancePlan {
             elections: if matches!(goal, BalanceGoal::Drain(_)) { Vec::new() } else { elections(survey, &layout) },
             down: holders.filter(|id| survey.report(*id).is_none() && !is_draining(*id)).collect(),
             out_of_sync: out_of_sync(&layout, is_draining),
+            hidden_topics: survey.hidden_topics.clone(),
             bytes: plan.moves.iter().map(|one| one.bytes).sum(),
             duration: duration(survey, &plan.moves),
             balancer: survey.balancer.clone(),

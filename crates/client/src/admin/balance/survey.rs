@@ -1,6 +1,6 @@
 //! Asks a cluster where its replicas are, how large they are, and which brokers may get more.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;
 
 use metadata::balance::DiskSpace;
@@ -9,7 +9,7 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use super::balancer::BalancerStatus;
-use crate::{Admin, Broker, ConfigResource, Reassignment, RequestError, Topic, TopicPartition};
+use crate::{Admin, Broker, ConfigResource, ErrorCode, Reassignment, RequestError, Topic, TopicPartition};
 
 /// The default of `ottla.reassignment.bytes.per.second`. Brokers list that config only if somebody has set it.
 pub const DEFAULT_COPY_RATE: u64 = 50 << 20;
@@ -25,6 +25,8 @@ pub(super) struct ClusterSurvey {
     /// The brokers that get no new partitions, as far as the cluster metadata tell.
     pub(super) cordoned: Vec<BrokerId>,
     pub(super) topics: Vec<Topic>,
+    /// The names of the topics that running brokers store, and that the client may not describe.
+    pub(super) hidden_topics: Vec<String>,
     /// The reassignments that were running while the topics were listed.
     pub(super) running: HashMap<TopicPartition, Reassignment>,
     pub(super) balancer: Option<BalancerStatus>,
@@ -53,6 +55,7 @@ impl ClusterSurvey {
         let mut reports: HashMap<BrokerId, BrokerReport> = tasks.join_all().await.into_iter().flatten().collect();
         let balancer = admin.describe_balancer().await?;
         let (topics, running) = admin.list_topics_and_moves().await?;
+        let hidden_topics = hidden_topics(&reports, &topics, admin).await?;
         let with_report = |broker: Broker| {
             let report = reports.remove(&broker.id);
             (broker, report)
@@ -61,6 +64,7 @@ impl ClusterSurvey {
             brokers: described.brokers.into_iter().map(|one| one.broker).map(with_report).collect(),
             cordoned: described.status.map(|status| status.cordoned).unwrap_or_default(),
             topics,
+            hidden_topics,
             running,
             balancer,
         })
@@ -105,6 +109,30 @@ impl BrokerReport {
             sizes: logs.replicas.into_iter().map(|(partition, replica)| (partition, replica.size_bytes)).collect(),
         })
     }
+}
+
+/// Returns the topics in `reports` that are missing in `listed` because the client may not describe them.
+async fn hidden_topics(
+    reports: &HashMap<BrokerId, BrokerReport>,
+    listed: &[Topic],
+    admin: &Admin,
+) -> Result<Vec<String>, RequestError> {
+    let stored = reports.values().flat_map(|report| report.sizes.keys());
+    let mut unlisted: BTreeSet<&str> = stored.map(|partition| partition.topic.as_str()).collect();
+    for topic in listed {
+        unlisted.remove(topic.name.as_str());
+    }
+    if unlisted.is_empty() {
+        return Ok(Vec::new());
+    }
+    // A topic that has just been deleted is not listed either.
+    let mut hidden = Vec::new();
+    for (name, topic) in admin.describe_topics(&Vec::from_iter(unlisted)).await? {
+        if topic.is_err_and(|refusal| refusal.code == ErrorCode::TOPIC_AUTHORIZATION_FAILED) {
+            hidden.push(name);
+        }
+    }
+    Ok(hidden)
 }
 
 /// Returns the answer of a broker, an empty one if it refused, and `None` if it didn't respond.

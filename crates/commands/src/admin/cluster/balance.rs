@@ -56,13 +56,23 @@ pub async fn run(args: &BalanceArgs, admin: &Admin, output: OutputFormat) -> Res
     }
     let goal = BalanceGoal::Even { excluded_topics: args.exclude.clone() };
     let plan = admin.plan_balance(&goal).await?;
-    if !output.json {
-        print(&plan, output)?;
+    if !args.apply {
+        return preview(&plan, &advice(&plan), output);
     }
-    if args.apply {
-        return apply(&plan, goal, admin, output).await;
-    }
-    Ok(output.line(&advice(&plan), &plan_json(&plan))?)
+    print(&plan, output)?;
+    apply(&plan, goal, admin, output).await
+}
+
+/// Prints a plan that is not carried out. For people, `conclusion` is the last line.
+pub fn preview(plan: &BalancePlan, conclusion: &str, output: OutputFormat) -> Result<(), CommandError> {
+    print(plan, output)?;
+    Ok(output.line(conclusion, &plan_json(plan))?)
+}
+
+/// Returns the words for the topics that `plan` can't see; `None` if it sees all.
+pub fn hidden_topics(plan: &BalancePlan) -> Option<String> {
+    let (first, topics) = (plan.hidden_topics.first()?, plural(plan.hidden_topics.len() as u64, "topic"));
+    Some(format!("{topics} that this user may not describe, such as `{first}`"))
 }
 
 /// Changes the balancer as `args` demand, and returns its state; `None` if they have no switch.
@@ -114,7 +124,11 @@ async fn apply(plan: &BalancePlan, goal: BalanceGoal, admin: &Admin, output: Out
     Ok(output.line(&text, &json)?)
 }
 
+/// Prints the tables and warnings of a plan for people, and nothing with `--json`.
 fn print(plan: &BalancePlan, output: OutputFormat) -> Result<(), CommandError> {
+    if output.json {
+        return Ok(());
+    }
     let line = |text: &str| output.line(text, &Value::Null);
     let change = |before: usize, after: usize| match before == after {
         true => before.to_string(),
@@ -147,7 +161,9 @@ fn print(plan: &BalancePlan, output: OutputFormat) -> Result<(), CommandError> {
     let lacking = plan.out_of_sync.len() as u64;
     let lacking = (lacking > 0 && plan.down.is_empty())
         .then(|| format!("the plan leaves out {} with replicas that are out of sync", plural(lacking, "partition")));
-    for warning in down.chain(lacking).chain(plan.obstacles.iter().take(ROWS_MAX).map(ToString::to_string)) {
+    let hidden = hidden_topics(plan).map(|topics| format!("the plan leaves out {topics}"));
+    let obstacles = plan.obstacles.iter().take(ROWS_MAX).map(ToString::to_string);
+    for warning in down.chain(lacking).chain(hidden).chain(obstacles) {
         line(&format!("warning: {warning}"))?;
     }
     Ok(())
@@ -171,7 +187,9 @@ fn summary(plan: &BalancePlan) -> String {
 
 fn advice(plan: &BalancePlan) -> String {
     match (plan.moves.len(), plan.elections.len()) {
-        (0, 0) if plan.obstacles.is_empty() && plan.is_complete() => "the cluster is balanced".to_owned(),
+        (0, 0) if plan.obstacles.is_empty() && plan.is_complete() && plan.hidden_topics.is_empty() => {
+            "the cluster is balanced".to_owned()
+        }
         (0, elections @ 1..) if plan.is_complete() => {
             let partitions = plural(elections as u64, "partition");
             format!("no replica needs to move; --apply elects the preferred leaders of {partitions}")
@@ -211,6 +229,7 @@ fn plan_json(plan: &BalancePlan) -> Value {
         "running": plan.running,
         "down": plan.down.iter().map(|id| id.0).collect::<Vec<_>>(),
         "out_of_sync": plan.out_of_sync.len(),
+        "hidden_topics": plan.hidden_topics,
         "obstacles": plan.obstacles.iter().map(ToString::to_string).collect::<Vec<_>>(),
         "balancer": plan.balancer.as_ref().map(balancer_state::json),
     })

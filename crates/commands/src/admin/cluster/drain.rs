@@ -6,6 +6,7 @@ use client::{
 };
 use serde_json::json;
 
+use super::balance::{hidden_topics, preview};
 use super::node_statuses::NodeStatuses;
 use crate::command_error::{CommandError, CommandFailureKind};
 use crate::output::OutputFormat;
@@ -16,6 +17,7 @@ use crate::partition_reassignment::start_and_progress;
 /// The help text below the options of the command.
 pub const EXAMPLES: &str = "\
 Examples:
+  ottla cluster drain 3 --dry-run
   ottla cluster drain 3
   ottla cluster drain 3 --cancel
 
@@ -34,6 +36,9 @@ pub struct DrainArgs {
     /// Return as soon as the drain has begun
     #[arg(long, conflicts_with = "cancel")]
     no_wait: bool,
+    /// Show the moves, and change nothing
+    #[arg(long, conflicts_with_all = ["cancel", "no_wait"])]
+    dry_run: bool,
 }
 
 /// Empties the node, or cancels that.
@@ -50,21 +55,24 @@ pub async fn run(
     };
     // A dead node is fenced only when its session has ended.
     node.is_fenced |= answers.is_silent(id);
-    if args.cancel { cancel(&node, admin, output).await } else { drain(&node, args.no_wait, admin, output).await }
+    if args.cancel { cancel(&node, admin, output).await } else { drain(&node, args, admin, output).await }
 }
 
 async fn drain(
     node: &RegisteredBroker,
-    no_wait: bool,
+    args: &DrainArgs,
     admin: &Admin,
     output: OutputFormat,
 ) -> Result<(), CommandError> {
     let id = node.broker.id;
     let plan = admin.plan_balance(&BalanceGoal::Drain(id)).await?;
     check(id, &plan, admin).await?;
+    if args.dry_run {
+        return preview(&plan, "nothing was changed", output);
+    }
     let run = begin(node, admin).await?;
     let moving = plan.moves.len() + plan.running;
-    if no_wait && moving > 0 {
+    if args.no_wait && moving > 0 {
         let partitions = plural(moving as u64, "partition");
         let text = format!("{partitions} will leave node {id}; `ottla cluster` shows the progress");
         return Ok(output.line(&text, &json!({"node": id.0, "moving": moving}))?);
@@ -82,6 +90,10 @@ async fn drain(
 /// Fails if the drain of node `id` can't end as planned. Partitions without a leader count only if nothing else is
 /// left, so that they don't keep the others from getting their replicas back.
 async fn check(id: BrokerId, plan: &BalancePlan, admin: &Admin) -> Result<(), CommandError> {
+    if let Some(topics) = hidden_topics(plan) {
+        let error = CommandError::failed(format!("what node {id} has is unknown: the cluster has {topics}"));
+        return Err(error.with_hint(Some("a drain needs Describe on all topics")));
+    }
     let has_work = !plan.moves.is_empty() || plan.running > 0;
     let counts = |obstacle: &&BalanceObstacle| !has_work || !matches!(obstacle, BalanceObstacle::NoLeader { .. });
     refuse_any(id, &plan.obstacles.iter().filter(counts).collect::<Vec<_>>(), admin).await?;

@@ -3,7 +3,8 @@
 use std::io::{self, IsTerminal, Write};
 
 use client::{
-    Admin, CopiedPartition, CopiedTopic, DeletedTopic, ErrorCode, RequestError, Timestamp, TopicCopy, TopicId,
+    Admin, CallError, CopiedPartition, CopiedTopic, DeletedTopic, ErrorCode, RequestError, Timestamp, TopicCopy,
+    TopicId,
 };
 use serde_json::{Value, json};
 
@@ -161,14 +162,26 @@ impl CopySource<'_> {
             CopySource::Deleted(deleted) => admin.undelete_topic(deleted, copy).await,
             CopySource::Existing { name, until } => admin.fork_topic(name, *until, copy).await,
         };
-        copied.map_err(|error: RequestError| match (error.code(), self) {
-            (Some(ErrorCode::TOPIC_ALREADY_EXISTS), CopySource::Deleted(_)) => {
-                CommandError::from(error).with_hint(Some("`ottla topic undelete NAME NEW_NAME` gives it another name"))
-            }
-            (Some(ErrorCode::TOPIC_ALREADY_EXISTS), _) => CommandError::from(error).with_hint(None),
-            _ => error.into(),
-        })
+        copied.map_err(|error| failure(&error, matches!(self, CopySource::Deleted(_)), copy.dry_run))
     }
+}
+
+/// Returns the failure for a request that was to copy a topic, with the next step for the user.
+fn failure(error: &RequestError, is_undelete: bool, dry_run: bool) -> CommandError {
+    let is_unanswered = matches!(error, RequestError::Call(CallError::Closed { .. } | CallError::TimedOut { .. }));
+    let hint = match error.code() {
+        _ if is_unanswered && dry_run => Some("nothing was changed; run the command again"),
+        _ if is_unanswered => Some("the topic may exist: if `ottla topic list` lacks it, run the command again"),
+        Some(ErrorCode::TOPIC_ALREADY_EXISTS) => is_undelete.then_some(
+            "`ottla topic undelete NAME NEW_NAME` gives it another name. If clients have created the topic anew, \
+             stop them before you delete that one",
+        ),
+        Some(ErrorCode::TOPIC_AUTHORIZATION_FAILED) => {
+            Some("the user needs Read on the source, and Create on the new name or on the cluster")
+        }
+        _ => return error.into(),
+    };
+    CommandError::from(error).with_hint(hint)
 }
 
 fn report(source: &CopySource<'_>, name: &str, copied: &CopiedTopic, output: OutputFormat) -> Result<(), CommandError> {
