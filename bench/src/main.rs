@@ -264,38 +264,7 @@ enum Program {
         with_kafka: Option<PathBuf>,
     },
     /// Measures partitions with three replicas: CPU time, latencies, and the time without a leader after a failure.
-    Cluster {
-        /// Runs only these measurements. The default is all of them.
-        #[arg(long, value_enum, value_delimiter = ',')]
-        only: Vec<cluster::Measurement>,
-        /// The number of runs of each workload. With more than two, the first one only warms the servers up.
-        #[arg(long, default_value_t = 4)]
-        rounds: usize,
-        /// The number of times that a node is killed or stopped. Each time ends the leadership of ten partitions. Every
-        /// second time, the node has the active controller. `failover` kills a node with the active controller this
-        /// often, and one without.
-        #[arg(long, default_value_t = 20)]
-        faults: usize,
-        /// The number that replaces `--faults` in `failover` for Apache Kafka, which needs 20 s for each kill and
-        /// restart.
-        #[arg(long, default_value_t = 2)]
-        kafka_faults: usize,
-        /// The number of partitions that `failover` creates on saturated cores.
-        #[arg(long, default_value_t = 50_000)]
-        partitions: usize,
-        /// The size in GB of the records that a node copies after it was away.
-        #[arg(long, default_value_t = 10)]
-        missed_gb: u64,
-        /// The size in MB of the records that the cluster has in `balance`. The disk needs five times as much.
-        #[arg(long, default_value_t = 2000)]
-        stored_mb: u64,
-        /// Reduces the records of `costs` to a tenth, for a quick look at the figures.
-        #[arg(long)]
-        quick: bool,
-        /// The directory of an unpacked Apache Kafka, of which three nodes are measured in the same run.
-        #[arg(long, value_name = "DIST")]
-        with_kafka: Option<PathBuf>,
-    },
+    Cluster(cluster::Options),
     /// Measures how long other clients wait while connections never finish their TLS handshake, or come and go by the
     /// thousand.
     Strangers {
@@ -381,30 +350,7 @@ fn measure(program: Program, setup: &Setup, outputs: &ReportOutputs) -> Result<R
         Program::Security { rounds, with_kafka } => {
             security::run(setup, &security::Options { rounds, kafka: with_kafka }, outputs)?
         }
-        Program::Cluster {
-            only,
-            rounds,
-            faults,
-            kafka_faults,
-            partitions,
-            missed_gb,
-            stored_mb,
-            quick,
-            with_kafka,
-        } => {
-            let options = cluster::Options {
-                only,
-                rounds,
-                faults,
-                kafka_faults,
-                partitions,
-                missed_gb,
-                stored_mb,
-                quick,
-                kafka: with_kafka,
-            };
-            cluster::run(setup, &options, outputs)?
-        }
+        Program::Cluster(options) => cluster::run(setup, &options, outputs)?,
         Program::Strangers { slow, hasty_per_second, seconds } => {
             let options = unfinished_handshakes::Options { slow, hasty_per_second, seconds };
             unfinished_handshakes::run(setup, &options, outputs)?

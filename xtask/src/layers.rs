@@ -20,6 +20,7 @@ const RESTRICTED: &[(&str, &[&str], &str)] = &[
         &[
             "net",
             "client",
+            "backup",
             "security",
             "partitions",
             "coordinator-runtime",

@@ -55,24 +55,37 @@ pub enum Measurement {
 }
 
 /// The options of the program `cluster`.
+#[derive(clap::Args)]
 pub struct Options {
-    /// The measurements to run; empty for all.
+    /// Runs only these measurements. The default is all of them.
+    #[arg(long, value_enum, value_delimiter = ',')]
     pub only: Vec<Measurement>,
-    /// The number of times that each workload runs. With more than two, the first one only warms the servers up.
+    /// The number of runs of each workload. With more than two, the first one only warms the servers up.
+    #[arg(long, default_value_t = 4)]
     pub rounds: usize,
-    /// The number of times that a node is killed or stopped in each measurement of failures.
+    /// The number of times that a node is killed or stopped. Each time ends the leadership of ten partitions. Every
+    /// second time, the node has the active controller. `failover` kills a node with the active controller this
+    /// often, and one without.
+    #[arg(long, default_value_t = 20)]
     pub faults: usize,
-    /// The number of times that the measurement `failover` kills each kind of node of Apache Kafka.
+    /// The number that replaces `--faults` in `failover` for Apache Kafka, which needs 20 s for each kill and
+    /// restart.
+    #[arg(long, default_value_t = 2)]
     pub kafka_faults: usize,
-    /// The number of partitions that the measurement `failover` creates on saturated cores.
+    /// The number of partitions that `failover` creates on saturated cores.
+    #[arg(long, default_value_t = 50_000)]
     pub partitions: usize,
     /// The size in GB of the records that a node copies after it was away.
+    #[arg(long, default_value_t = 10)]
     pub missed_gb: u64,
-    /// The size in MB of the records that the cluster has when it grows.
+    /// The size in MB of the records that the cluster has in `balance`. The disk needs five times as much.
+    #[arg(long, default_value_t = 2000)]
     pub stored_mb: u64,
-    /// Reduces the records of the measurement `costs` to a tenth.
+    /// Reduces the records of `costs` to a tenth, for a quick look at the figures.
+    #[arg(long)]
     pub quick: bool,
-    /// The directory of an unpacked Apache Kafka, which is measured too; `None` to measure only Ottla.
+    /// The directory of an unpacked Apache Kafka, of which three nodes are measured in the same run.
+    #[arg(long = "with-kafka", value_name = "DIST")]
     pub kafka: Option<PathBuf>,
 }
 

@@ -40,13 +40,13 @@ pub enum BackupError {
     /// The manifest has the format with this number, which this version doesn't know.
     #[error("the backup has format {0}, which only a later version of Ottla reads")]
     UnknownFormat(u64),
-    /// This directory has no manifest.
+    /// The directory has no manifest.
     #[error("{} has no backup: the file manifest.json is missing", .0.display())]
     NoBackup(PathBuf),
     /// The first run of the backup in this directory was interrupted.
     #[error("the backup in {} is empty: its first run has not finished", .0.display())]
     NoFinishedRun(PathBuf),
-    /// This directory has no manifest, but other files.
+    /// The directory has no manifest, but other files.
     #[error("{} is not empty and has no backup; a new backup needs an empty directory", .0.display())]
     NotEmpty(PathBuf),
     /// Another process holds the lock on this directory.
@@ -69,10 +69,10 @@ pub enum BackupError {
     /// The brokers are too old to tell a topic from an earlier one with its name.
     #[error("topic `{0}` has no id; a backup needs brokers with topic ids (KIP-516)")]
     NoTopicId(String),
-    /// This partition had no leader at the start of the run.
+    /// The partition had no leader at the start of the run.
     #[error("{0} has no leader")]
     NoLeader(TopicPartition),
-    /// These topics exist in the cluster, and are not unfinished restores of the same copies.
+    /// The topics exist in the cluster, and are not unfinished restores of the same copies.
     #[error("the cluster has these topics already: {}", .0.join(", "))]
     TopicsExist(Vec<String>),
     /// Several copies would be restored to the topic with this name.

@@ -3,7 +3,6 @@
 //! `partition_reader` and `fetch_session` decide what to request, without I/O. `fetch`, `offset_lookup` and
 //! `truncation_detection` send requests, each in a background task, so that a cancelled call cancels no request.
 
-pub(crate) mod aborted_transactions;
 mod background_task_result;
 mod background_tasks;
 mod config;

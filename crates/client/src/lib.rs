@@ -37,6 +37,7 @@
 #[doc = include_str!("../../../docs/client.md")]
 struct ClientManualDoctests;
 
+mod aborted_transactions;
 mod admin;
 mod boxed_future;
 mod client;

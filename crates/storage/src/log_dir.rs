@@ -7,13 +7,14 @@
 //! - Checkpoints: `offset_checkpoints` has the four files with one offset for each log.
 //! - Directories: `leftover_dirs` are those of deleted, unfinished and stray logs. `move_marker` marks the newer one of
 //!   two logs, and `old_message_format` finds logs that only Kafka reads. `kept_logs` keeps the logs of deleted topics
-//!   for an undelete, and `kept_topic_file` describes them. `staged_logs` are logs of forks and undeleted topics that
-//!   wait for the creation of their topics.
+//!   for an undelete; `kept_topic_file` describes them on disk, and `kept_topic_table` in memory. `staged_logs` are logs
+//!   of forks and undeleted topics that wait for the creation of their topics.
 
 pub(crate) mod closed_logs;
 mod free_space;
 mod kept_logs;
 mod kept_topic_file;
+mod kept_topic_table;
 mod last_shutdown;
 mod leftover_dirs;
 mod leftover_names;
@@ -40,7 +41,7 @@ use crate::files::{self, checkpoint, partition_metadata};
 use crate::producers::producer_id_limit::DirProducerIdCount;
 use closed_logs::{ClosedLogSummaries, ClosedLogSummary};
 use free_space::FreeSpaceReserve;
-use kept_logs::KeptLogs;
+use kept_topic_table::KeptLogs;
 use last_shutdown::NO_EPOCH;
 use offset_checkpoints::OffsetCheckpointFile;
 use stalls::StallDetector;

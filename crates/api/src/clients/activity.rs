@@ -1,4 +1,4 @@
-//! Who does what: the traffic and the errors of each connection, for DescribeClients.
+//! Keeps the traffic and the errors of each connection, for DescribeClients.
 //!
 //! Each connection has a [`tracker`], which counts in the connection's [`record`]. The [`registry`] of the node lists
 //! the records of all open connections and of the latest closed ones. A [`measurement`] reads them at both ends of a

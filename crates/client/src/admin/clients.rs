@@ -1,4 +1,4 @@
-//! Who does what: the connections of all brokers with their traffic and their errors. Only Ottla's nodes describe them.
+//! Lists the connections of all brokers with their traffic and their errors. Only Ottla's nodes describe them.
 
 mod activity;
 mod busiest;

@@ -25,19 +25,19 @@ pub enum StopBlocker {
     NoSuchNode(BrokerId),
     /// No active controller has answered, so nothing else is known.
     NoQuorum,
-    /// These brokers are fenced, starting or silent.
+    /// The brokers are fenced, starting or silent.
     BrokersOut(Vec<BrokerId>),
-    /// These controllers are down, or lack metadata records.
+    /// The controllers are down, or lack metadata records.
     ControllersBehind(Vec<BrokerId>),
     /// Brokers have logs of these topics, but the client can't see their state or their configs.
     UnknownTopics(Vec<String>),
-    /// These partitions have no leader.
+    /// The partitions have no leader.
     NoLeader(Vec<TopicPartition>),
-    /// These partitions have a replica that is not in sync. Replicas that a move still adds don't count.
+    /// The partitions have a replica that is not in sync. Replicas that a move still adds don't count.
     OutOfSync(Vec<TopicPartition>),
     /// The cluster has only this number of controllers, and needs each of them.
     TooFewControllers(usize),
-    /// These partitions need each of their replicas: they have only one, or as many as `min.insync.replicas`, now or
+    /// The partitions need each of their replicas: they have only one, or as many as `min.insync.replicas`, now or
     /// at the end of their running move.
     TooFewReplicas(Vec<TopicPartition>),
 }

@@ -9,11 +9,11 @@ use tokio::time::Instant;
 use wire::ErrorCode;
 use wire::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchTopic, ForgottenTopic, PartitionData};
 
-use super::aborted_transactions::AbortedTransactions;
 use super::background_task_result::{ConsumerTaskResult, FetchResult, LeaderChange};
 use super::fetch_session::{FetchSessionRequest, ForgottenPartition, PartitionFetchParams};
 use super::partition_reader::PartitionReader;
 use super::{Consumer, ConsumerConfig, PollError};
+use crate::aborted_transactions::AbortedTransactions;
 use crate::{CallError, Client, Refusal, RequestError};
 
 /// The last version of Fetch that names topics. Later versions use topic ids.

@@ -7,10 +7,10 @@ use bytes::Bytes;
 use record::{Batch, LeaderEpoch, Offset, PartitionIndex, TopicId, batches};
 use tokio::time::Instant;
 
-use super::aborted_transactions::AbortedTransactions;
 use super::decode::{WantedOffsetRange, decode_batch};
 use super::retries::Retries;
 use super::{ConsumerRecord, Damage};
+use crate::aborted_transactions::AbortedTransactions;
 use crate::{BrokerId, Partition, Topic, TopicPartition};
 
 /// The position of a partition reader whose start offset is not known yet.

@@ -31,7 +31,7 @@ pub(super) struct DeletedTopicFates<'i> {
     undeleted: OnceCell<HashMap<TopicId, &'i Topic>>,
 }
 
-/// What has become of a deleted topic.
+/// The present state of a topic that was deleted.
 enum DeletedTopicFate<'i> {
     /// The topic can be undeleted. Its offsets stay until this time, in milliseconds since 1970.
     KeptUntil(i64),

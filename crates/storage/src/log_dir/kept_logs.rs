@@ -4,51 +4,24 @@
 //! the file of its topic (`kept_topic_file`) lists it. That file is durable before a log is renamed, and is gone
 //! durably before the first file of a log is removed. So a listed log never lacks files.
 //!
-//! A kept log is not open. The memory has three numbers for each deleted topic.
+//! A kept log is not open.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::HashSet;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, MutexGuard};
 
 use record::{PartitionIndex, Timestamp, Uuid};
 
 use super::kept_topic_file::{self, KeptLog, KeptTopic};
+use super::kept_topic_table::{KeptLogsState, UNWANTED};
 use super::leftover_names::LeftoverPartitionDirKind;
 use super::{LogDir, lock};
 use crate::files::{self, Durable};
 
 /// The largest number of topics whose files are synced one by one; for more, the whole filesystem is synced.
 const FEW: usize = 4;
-/// The time until which a topic is kept that nobody can undelete any more.
-const UNWANTED: Timestamp = Timestamp(i64::MIN);
-
-/// The deleted topics whose logs a log directory keeps.
-#[derive(Debug, Default)]
-pub(super) struct KeptLogs {
-    /// The lock on the state, which is also held while the files of the topics change.
-    state: Mutex<KeptLogsState>,
-    bytes: AtomicU64,
-    /// The lock that is held while a kept log is opened, because its recovery changes files.
-    opening: Mutex<()>,
-}
-
-#[derive(Debug, Default)]
-struct KeptLogsState {
-    topics: BTreeMap<Uuid, KeptTopicEntry>,
-    /// The topics whose logs are being read, once for each reader. They stay meanwhile.
-    pinned: Vec<Uuid>,
-    /// The directories of logs that are no longer kept, and that may still exist.
-    given_up: Vec<PathBuf>,
-}
-
-#[derive(Clone, Copy, Debug)]
-struct KeptTopicEntry {
-    since: Timestamp,
-    until: Timestamp,
-    bytes: u64,
-}
 
 /// The reason why the logs of a deleted topic are no longer kept.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -232,34 +205,6 @@ impl LogDir {
     /// Locks out other threads that open a kept log.
     pub(crate) fn lock_kept_opening(&self) -> MutexGuard<'_, ()> {
         lock(&self.kept.opening)
-    }
-}
-
-impl KeptLogs {
-    fn add(&self, state: &mut KeptLogsState, topic: &KeptTopic) {
-        let entry = KeptTopicEntry { since: topic.since, until: topic.until, bytes: topic.bytes() };
-        let replaced = state.topics.insert(topic.id, entry);
-        self.bytes.fetch_add(entry.bytes, Ordering::Relaxed);
-        self.bytes.fetch_sub(replaced.map_or(0, |replaced| replaced.bytes), Ordering::Relaxed);
-    }
-}
-
-impl KeptLogsState {
-    fn removable(&self) -> impl Iterator<Item = (Uuid, KeptTopicEntry)> {
-        self.topics.iter().filter(|(id, _)| !self.pinned.contains(id)).map(|(id, topic)| (*id, *topic))
-    }
-
-    /// Returns the topics that go first to free `bytes`: those that nobody wants, then those that were deleted first.
-    fn oldest(&self, bytes: u64) -> Vec<Uuid> {
-        let mut topics: Vec<_> = self.removable().filter(|_| bytes > 0).collect();
-        topics.sort_by_key(|(_, topic)| (topic.until != UNWANTED, topic.since));
-        let mut freed = 0;
-        let needed = topics.into_iter().take_while(|(_, topic)| {
-            let is_needed = freed < bytes;
-            freed += topic.bytes;
-            is_needed
-        });
-        needed.map(|(id, _)| id).collect()
     }
 }
 

@@ -1,4 +1,4 @@
-//! RestoreBatches (an extension of Ottla), version 0: appends batches from a backup at their own offsets.
+//! RestoreBatches (key 20016), version 0: appends batches from a backup at their own offsets.
 //!
 //! The client needs Write and Create on the topic. The response follows when all replicas in sync have the whole log.
 

@@ -1,4 +1,4 @@
-//! ExportScramCredentials (an extension of Ottla), version 0: returns stored SCRAM credentials for a backup.
+//! ExportScramCredentials (key 20017), version 0: returns stored SCRAM credentials for a backup.
 //!
 //! The client needs ClusterAction, with which it could read the same keys from the metadata log.
 

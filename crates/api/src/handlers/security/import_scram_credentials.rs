@@ -1,4 +1,4 @@
-//! ImportScramCredentials (an extension of Ottla), version 0: stores SCRAM credentials from a backup.
+//! ImportScramCredentials (key 20019), version 0: stores SCRAM credentials from a backup.
 //!
 //! The client needs Alter on the cluster, as for AlterUserScramCredentials. That API takes a salted password, which the
 //! cluster doesn't keep and a backup therefore lacks.

@@ -10,7 +10,7 @@ use wire::ErrorCode;
 use wire::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchTopic, PartitionData};
 use wire::messages::restore_batches::{RestoreBatchesRequest, RestoreBatchesResponse};
 
-use crate::consumer::aborted_transactions::AbortedTransactions;
+use crate::aborted_transactions::AbortedTransactions;
 use crate::topic_partition::no_such_partition;
 use crate::{Admin, Isolation, Refusal, RequestError, TopicPartition};
 

@@ -23,7 +23,7 @@ pub enum BalanceGoal {
         /// `*` is a prefix.
         excluded_topics: Vec<String>,
     },
-    /// This node has no replicas. No other replica moves.
+    /// The node ends up without replicas, and no other replica moves.
     Drain(BrokerId),
 }
 

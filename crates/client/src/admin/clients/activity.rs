@@ -32,7 +32,7 @@ pub struct TopicLoad {
     pub rates: TopicRates,
 }
 
-/// How much a measurement knows of one broker.
+/// The extent to which a measurement knows one broker.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct NodeCoverage {

@@ -1,0 +1,67 @@
+//! The deleted topics whose logs a log directory keeps, as its memory has them: three numbers for each.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::Mutex;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use record::{Timestamp, Uuid};
+
+use super::kept_topic_file::KeptTopic;
+
+/// The time until which a topic is kept that nobody can undelete any more.
+pub(super) const UNWANTED: Timestamp = Timestamp(i64::MIN);
+
+/// The deleted topics whose logs a log directory keeps.
+#[derive(Debug, Default)]
+pub(super) struct KeptLogs {
+    /// The lock on the state, which is also held while the files of the topics change.
+    pub state: Mutex<KeptLogsState>,
+    pub bytes: AtomicU64,
+    /// The lock that is held while a kept log is opened, because its recovery changes files.
+    pub opening: Mutex<()>,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct KeptLogsState {
+    pub topics: BTreeMap<Uuid, KeptTopicEntry>,
+    /// The topics whose logs are being read, once for each reader. They stay meanwhile.
+    pub pinned: Vec<Uuid>,
+    /// The directories of logs that are no longer kept, and that may still exist.
+    pub given_up: Vec<PathBuf>,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct KeptTopicEntry {
+    pub since: Timestamp,
+    pub until: Timestamp,
+    pub bytes: u64,
+}
+
+impl KeptLogs {
+    pub fn add(&self, state: &mut KeptLogsState, topic: &KeptTopic) {
+        let entry = KeptTopicEntry { since: topic.since, until: topic.until, bytes: topic.bytes() };
+        let replaced = state.topics.insert(topic.id, entry);
+        self.bytes.fetch_add(entry.bytes, Ordering::Relaxed);
+        self.bytes.fetch_sub(replaced.map_or(0, |replaced| replaced.bytes), Ordering::Relaxed);
+    }
+}
+
+impl KeptLogsState {
+    pub fn removable(&self) -> impl Iterator<Item = (Uuid, KeptTopicEntry)> {
+        self.topics.iter().filter(|(id, _)| !self.pinned.contains(id)).map(|(id, topic)| (*id, *topic))
+    }
+
+    /// Returns the topics that go first to free `bytes`: those that nobody wants, then those that were deleted first.
+    pub fn oldest(&self, bytes: u64) -> Vec<Uuid> {
+        let mut topics: Vec<_> = self.removable().filter(|_| bytes > 0).collect();
+        topics.sort_by_key(|(_, topic)| (topic.until != UNWANTED, topic.since));
+        let mut freed = 0;
+        let needed = topics.into_iter().take_while(|(_, topic)| {
+            let is_needed = freed < bytes;
+            freed += topic.bytes;
+            is_needed
+        });
+        needed.map(|(id, _)| id).collect()
+    }
+}
