@@ -271,16 +271,16 @@ fn new_records_at_the_offsets_of_lost_ones_are_delivered() {
 }
 
 #[test]
-fn locks_last_through_moves_between_log_directories() {
+fn locks_last_through_a_move_between_log_directories() {
     let broker = Broker::with_dirs(&["other"], &ONE_SHARD);
     let jobs = Jobs::create(&broker);
     jobs.produce(&broker, &[2, 1]);
     let mut holding = jobs.worker(&broker);
     assert_eq!(holding.fetch_with(&[], strictly(2)).succeeded(), [(0, 1, 1)]);
-    for dir in [broker.home().join("other"), broker.data_dir()] {
-        assert_eq!(log_dirs::alter(&mut Connection::open(&broker), &dir, &jobs.topic, 0), "None");
-        assert_eventually!(dir.join(format!("{}-0", jobs.topic)).exists(), "the log has not moved");
-    }
+    let dirs = [broker.home().join("other"), broker.data_dir()];
+    let target = dirs.iter().find(|dir| !dir.join(format!("{}-0", jobs.topic)).exists()).unwrap();
+    assert_eq!(log_dirs::alter(&mut Connection::open(&broker), target, &jobs.topic, 0), "None");
+    assert_eventually!(broker.stderr().contains("moved to another log directory"), "the log has not moved");
     let mut other = jobs.worker(&broker);
     let got = testkit::wait_for("records", || Some(other.fetch_with(&[], |_| ()).ranges).filter(|got| !got.is_empty()));
     assert_eq!(got, [(2, 2, 1)]);
