@@ -12,7 +12,7 @@
 //! * Partitions that are being reassigned, or rest, stay as they are.
 //!
 //! A drain must end, so it also moves excluded topics and partitions that lack replicas in sync. If no other target is
-//! left, it uses fewer racks and fills a disk up to 95 %.
+//! left, it uses fewer racks and takes any disk on which the replica fits.
 //!
 //! | module | content |
 //! |---|---|

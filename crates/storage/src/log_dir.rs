@@ -7,8 +7,8 @@
 //! - Checkpoints: `offset_checkpoints` has the four files with one offset for each log.
 //! - Directories: `leftover_dirs` are those of deleted, unfinished and stray logs. `move_marker` marks the newer one of
 //!   two logs, and `old_message_format` finds logs that only Kafka reads. `kept_logs` keeps the logs of deleted topics
-//!   for an undelete; `kept_topic_file` describes them on disk, and `kept_topic_table` in memory. `staged_logs` are logs
-//!   of forks and undeleted topics that wait for the creation of their topics.
+//!   for an undelete; `kept_topic_file` describes them on disk, and `kept_topic_table` in memory. `staged_logs` are
+//!   logs of forks and undeleted topics that wait for the creation of their topics.
 
 pub(crate) mod closed_logs;
 mod free_space;

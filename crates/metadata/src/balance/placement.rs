@@ -12,7 +12,7 @@ use super::layout::{ClusterLayout, NodeLayout, NodeState, PartitionLayout, PlanO
 use super::moves::{Move, MoveReason};
 
 /// The share of a disk, in percent, up to which a drain fills it if no other disk has room.
-const DRAIN_PERCENT: u8 = 95;
+const DRAIN_PERCENT: u8 = 100;
 /// The number of percentage points above the limit for moves from which a disk is relieved. The distance keeps a
 /// relieved disk from being filled again.
 const RELIEF_MARGIN: u8 = 10;
