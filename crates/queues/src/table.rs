@@ -114,12 +114,13 @@ impl SharePartitionTable {
         let permit = Arc::clone(&self.loads).try_acquire_owned().map_err(|_| ErrorCode::NOT_LEADER_OR_FOLLOWER)?;
         let key = SharePartitionKey { group: Arc::clone(group), topic: id.topic, partition: id.index };
         let hosted = HostedSharePartition::new(key, topic_name, partition, &self.context, permit);
-        known.inspect(|earlier| hosted.succeed(earlier));
-        if !enter(&hosted) {
-            return Err(ErrorCode::NOT_LEADER_OR_FOLLOWER.into());
+        let is_successor = known.inspect(|earlier| hosted.succeed(earlier)).is_some();
+        let is_entered = enter(&hosted);
+        // A successor that is closed already, because its log is still moving, keeps the locks for the next one.
+        if is_entered || is_successor {
+            by_group.entry(Arc::clone(group)).or_default().insert(id, Arc::clone(&hosted));
         }
-        by_group.entry(Arc::clone(group)).or_default().insert(id, Arc::clone(&hosted));
-        Ok(hosted)
+        if is_entered { Ok(hosted) } else { Err(ErrorCode::NOT_LEADER_OR_FOLLOWER.into()) }
     }
 
     /// Applies the settings of groups in `image`, and removes the share partitions that this node no longer leads.
