@@ -50,7 +50,12 @@ fn setting_a_topics_key_to_its_default_changes_nothing() {
     for info in topic::KEYS.iter().map(|key| key.info) {
         let Some(default) = info.default else { continue };
         let with = config("").topic_defaults.with([(info.name, Some(default))]);
-        assert_eq!(with.as_ref(), Ok(&config("").topic_defaults), "{}={default}", info.name);
+        let mut expected = config("").topic_defaults;
+        // An operator who sets this delay wants deleted topics to go after it, as in Kafka.
+        if info.name == "file.delete.delay.ms" {
+            expected.deleted_topic_delay = expected.file_delete_delay;
+        }
+        assert_eq!(with.as_ref(), Ok(&expected), "{}={default}", info.name);
     }
 }
 

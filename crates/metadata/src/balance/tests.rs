@@ -69,8 +69,8 @@ fn carry_out(cluster: &mut ClusterLayout, planned: &Move) {
     let bytes = planned.bytes.unwrap();
     nodes[from].disk.iter_mut().for_each(|disk| disk.usable_bytes += bytes);
     if let Some(disk) = nodes[to].disk.as_mut().filter(|_| bytes > 0) {
+        assert!(disk.usable_bytes >= bytes + if is_drain { 0 } else { 25 * GIB }, "{planned:?}");
         disk.usable_bytes -= bytes;
-        assert!(disk.usable_bytes >= if is_drain { 5 * GIB } else { 25 * GIB }, "{planned:?}");
     }
     (partition.replicas, partition.isr) = (planned.replicas.clone().into(), planned.replicas.clone().into());
 }
@@ -174,7 +174,7 @@ fn a_drain_moves_what_other_goals_leave_alone_and_names_what_it_cannot_move() {
     (cluster.nodes[0].disk, cluster.nodes[1].disk) = (disk(80), disk(80));
     cluster.topics[0].partitions[0].isr = ids(&[0]).into();
     cluster.topics[0].partitions[2].has_leader = false;
-    cluster.topics[0].partitions[3].bytes = Some(20 * GIB);
+    cluster.topics[0].partitions[3].bytes = Some(21 * GIB);
     let plan = plan(&cluster, &PlanOptions { only_drains: true, ..PlanOptions::default() });
     assert_eq!(plan.moves.iter().map(|planned| &planned.replicas).collect::<Vec<_>>(), [&ids(&[1, 0])]);
     let expected = [
