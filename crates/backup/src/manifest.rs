@@ -135,7 +135,7 @@ pub struct ClusterState {
     pub quotas: Vec<Quota>,
     /// The credentials of users who log in by SCRAM.
     pub users: Vec<ScramCredential>,
-    /// The ACLs.
+    /// The access rules (ACLs) that the cluster had at the time of the backup.
     pub acls: Vec<Acl>,
 }
 
@@ -157,7 +157,7 @@ pub struct Quota {
     pub owner: QuotaOwner,
     /// The name of the quota, such as `producer_byte_rate`.
     pub key: String,
-    /// The limit.
+    /// The limit that the quota sets, in the unit that `key` names.
     pub value: f64,
 }
 

@@ -15,7 +15,7 @@ pub enum Part {
     Quotas,
     /// The credentials of users who log in by SCRAM.
     Users,
-    /// The ACLs.
+    /// The access rules (ACLs) of the cluster.
     Acls,
 }
 

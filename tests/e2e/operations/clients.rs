@@ -175,8 +175,7 @@ fn send_describe(connection: &mut Connection, request: &DescribeClientsRequest<'
     connection.send(&frame).unwrap();
 }
 
-/// Reads the response to DescribeClients. Returns its error code, and the numbers of its described and omitted
-/// connections.
+/// Reads a DescribeClients response. Returns its error code, and how many connections it describes and omits.
 fn described(connection: &mut Connection) -> (ErrorCode, usize, i32) {
     let frame = connection.frame().unwrap();
     let (_, body) = wire::decode_response_header(&frame, ApiKey::DESCRIBE_CLIENTS, 0).unwrap();

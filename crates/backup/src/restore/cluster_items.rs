@@ -23,7 +23,7 @@ pub enum ClusterItem {
     Quota(Quota),
     /// The credential of a user for one mechanism.
     User(ScramCredential),
-    /// An ACL.
+    /// One access rule (ACL) that a restore creates in the cluster.
     Acl(Acl),
 }
 

@@ -82,7 +82,7 @@ impl Admin {
     /// [`Admin::undelete_topic`].
     ///
     /// # Errors
-    /// Those of [`Admin::undelete_topic`]. UNSUPPORTED_VERSION if a node of the cluster can't fork.
+    /// Fails for the same reasons as [`Admin::undelete_topic`], and with UNSUPPORTED_VERSION if a node can't fork.
     pub async fn fork_topic(
         &self,
         source: &str,

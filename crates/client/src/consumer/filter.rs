@@ -30,8 +30,8 @@ impl RecordFilter {
         self
     }
 
-    /// Demands that the key, the value or the value of a header contains `text` in UTF-8. The bytes around the text may
-    /// be binary.
+    /// Demands that the key, the value or the value of a header contains `text` in UTF-8.
+    /// The bytes around the text may be binary.
     #[must_use]
     pub fn text(mut self, text: impl Into<String>) -> RecordFilter {
         self.texts.push(text.into());

@@ -158,8 +158,7 @@ impl BalanceRun {
         Ok(&self.progress)
     }
 
-    /// Returns whether the moves of the latest plan still run, all and only those, so that a new plan would be the
-    /// same.
+    /// Returns whether exactly the moves of the latest plan still run, so that planning again would change nothing.
     async fn has_same_moves(&mut self) -> Result<bool, RequestError> {
         if self.awaited.is_empty() || self.planned_at.is_none_or(|at| at.elapsed() >= PLAN_EVERY) {
             return Ok(false);

@@ -115,8 +115,7 @@ pub struct ConnectionFailure {
     pub time: Timestamp,
     /// The time since the error.
     pub ago: Duration,
-    /// The name of the request's API, such as `Produce`; `None` if the broker has closed the connection instead of a
-    /// response.
+    /// The name of the failed request's API, such as `Produce`; `None` if the failure was a closed connection.
     pub api: Option<String>,
     /// The first error code in the response; `None` if the broker has closed the connection instead of a response.
     pub code: Option<ErrorCode>,

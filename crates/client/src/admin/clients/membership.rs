@@ -1,7 +1,8 @@
 //! Finds the group of a connection that fetches.
 //!
 //! A Fetch request names no group, and a consumer sends its heartbeats on another connection, often to another broker.
-//! So the two are linked by the user, the client id and the address, if they were open at the same time.
+//! So a fetching connection counts for the group of a connection that was open at the same time, and that has the same
+//! user, client id and address.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -21,8 +22,8 @@ struct Membership {
 }
 
 impl Members {
-    /// Adds those of `connections` that have named groups. Their broker has described them `earlier` than the end of
-    /// the measurement.
+    /// Records each of `connections` that has named a group as a member of that group.
+    /// `earlier` is the time from their broker's response to the end of the measurement.
     pub fn add(&mut self, connections: &[ClientConnection], earlier: Duration) {
         for connection in connections.iter().filter(|connection| !connection.groups.is_empty()) {
             let closed_ago = connection.closed.as_ref().map_or(Duration::ZERO, |closed| closed.ago + earlier);

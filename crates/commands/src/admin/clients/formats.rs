@@ -11,8 +11,7 @@ const NAME_CHARS_MAX: usize = 60;
 /// The most names in one cell of a table.
 const NAMES_MAX: usize = 3;
 
-/// Returns a name that a client has chosen for a cell of a table: on one line, without control characters, and not too
-/// long.
+/// Formats a name that a client has chosen as a table cell: one line of limited length, without control characters.
 pub fn name(name: &str) -> String {
     or_dash(&shortened(name, NAME_CHARS_MAX))
 }

@@ -61,8 +61,8 @@ impl TopReport {
         share_rows(wanted.map(|rows| rows.min(limit.unwrap_or(rows))), room)
     }
 
-    /// Returns the lines of the report, with at most these numbers of topics, clients and groups. They have no control
-    /// characters.
+    /// Returns the lines of the report, with at most the given numbers of topics, clients and groups.
+    /// The lines contain no control characters.
     pub fn lines(&self, [topics, clients, groups]: [usize; 3]) -> Vec<String> {
         let mut lines = vec![self.summary()];
         lines.extend(self.notes.iter().map(|note| shortened(note, NOTE_CHARS_MAX)));

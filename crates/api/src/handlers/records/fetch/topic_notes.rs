@@ -26,8 +26,7 @@ pub fn add(response: &FetchResponse<'_>, sender: &FetchRequester, outbox: &mut O
     }
 }
 
-/// Notes the topics of a consumer's `response` whose partitions have neither records nor errors, without a look at
-/// each partition.
+/// Notes each topic of a consumer's empty `response` as read, without visiting its partitions.
 #[inline]
 pub fn add_idle(response: &FetchResponse<'_>, outbox: &mut Outbox) {
     for topic in elements(&response.responses).iter().filter(|topic| !topic.partitions.is_empty()) {
