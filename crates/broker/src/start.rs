@@ -403,7 +403,7 @@ fn prepare(bound: BoundNode<'_>, observed: &MonitoredNode, options: &ServeOption
     let cluster = Cluster {
         id: cluster,
         directory_id: directory,
-        log_dir_moves: LogDirMoves::new(&started.log_dirs, started.source.control.clone())
+        log_dir_moves: LogDirMoves::new(&started.log_dirs, &published, started.source.control.clone())
             .map_err(StartError::Threads)?,
         control: started.source.control,
         quorum: started.quorum,

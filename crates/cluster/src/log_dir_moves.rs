@@ -9,11 +9,12 @@ use std::collections::BTreeMap;
 use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use arc_swap::ArcSwap;
 use host::Pool;
 use partitions::hosting::{FinishedFutureLog, LogDirMove};
 use partitions::log_dirs::LogDirs;
-use partitions::partition::Partition;
-use record::Uuid;
+use partitions::view::View;
+use record::{PartitionIndex, Uuid};
 use storage::{FutureLog, LogDir};
 use wire::ErrorCode;
 
@@ -30,12 +31,24 @@ pub struct LogDirMoves(Arc<SharedLogDirMoves>);
 
 struct SharedLogDirMoves {
     dirs: Arc<LogDirs>,
+    published: Arc<ArcSwap<View>>,
     control: MetadataControlHandle,
     /// The pool with the one thread that copies logs. `None` when there is only one log directory, and once the node is
     /// stopping.
     pool: Mutex<Option<Pool>>,
-    /// The unfinished moves of partitions, by topic id and partition index.
-    moves: Mutex<BTreeMap<(Uuid, i32), Arc<LogDirMove>>>,
+    moves: Mutex<UnfinishedMoves>,
+}
+
+/// The unfinished moves of partitions, by topic id and partition index. A move stays here until its result is
+/// published.
+type UnfinishedMoves = BTreeMap<(Uuid, PartitionIndex), UnfinishedMove>;
+
+struct UnfinishedMove {
+    log_dir_move: Arc<LogDirMove>,
+    /// `true` once the thread `hosting` has the copy. A client can't cancel the move any more.
+    is_replacing: bool,
+    /// The log directory that a client has asked for while the log was being replaced.
+    next_target: Option<usize>,
 }
 
 impl LogDirMoves {
@@ -44,74 +57,78 @@ impl LogDirMoves {
     ///
     /// # Errors
     /// The operating system refuses another thread.
-    pub fn new(dirs: &Arc<LogDirs>, control: MetadataControlHandle) -> io::Result<LogDirMoves> {
+    pub fn new(
+        dirs: &Arc<LogDirs>,
+        published: &Arc<ArcSwap<View>>,
+        control: MetadataControlHandle,
+    ) -> io::Result<LogDirMoves> {
         let pool = (dirs.all().len() > 1).then(|| Pool::new("move", 1)).transpose()?;
-        let (dirs, pool) = (Arc::clone(dirs), Mutex::new(pool));
-        Ok(LogDirMoves(Arc::new(SharedLogDirMoves { dirs, control, pool, moves: Mutex::default() })))
+        let (dirs, published, pool) = (Arc::clone(dirs), Arc::clone(published), Mutex::new(pool));
+        Ok(LogDirMoves(Arc::new(SharedLogDirMoves { dirs, published, control, pool, moves: Mutex::default() })))
     }
 
-    /// Starts to move `partition`, a partition of `topic`, to the log directory with the index `target`. Cancels a move
-    /// of the partition to another directory. Returns the error code for the client: NONE, or KAFKA_STORAGE_ERROR when
-    /// too many moves are waiting or the node is stopping.
-    pub fn start(&self, topic: &str, topic_id: Uuid, partition: &Arc<Partition>, target: usize) -> ErrorCode {
-        let key = (topic_id, partition.index().0);
-        // Held to the end, so that a move which finishes at once finds its entry to remove.
+    /// Starts to move the partition `index` of a topic to the log directory with the index `target`. Cancels a move of
+    /// the partition to another directory, or follows that move if it is replacing the log already. Returns the error
+    /// code for the client: NONE, or KAFKA_STORAGE_ERROR when too many moves are waiting or the node is stopping.
+    pub fn start(&self, topic_id: Uuid, index: PartitionIndex, target: usize) -> ErrorCode {
+        let key = (topic_id, index);
+        // Held to the end, so that the copying thread finds the entry of the move.
         let mut moves = self.0.lock();
-        if let Some(earlier) = moves.get(&key) {
-            if earlier.target == target {
+        if let Some(earlier) = moves.get_mut(&key) {
+            if earlier.is_replacing {
+                earlier.next_target = Some(target);
                 return ErrorCode::NONE;
             }
-            earlier.cancel();
+            if earlier.log_dir_move.target == target && earlier.log_dir_move.is_wanted() {
+                return ErrorCode::NONE;
+            }
+            earlier.log_dir_move.cancel();
             moves.remove(&key);
         }
         // After the cancellation: to name the present directory is how a client cancels a move.
-        if self.0.dirs.index_of(partition.dir()) == target {
-            return ErrorCode::NONE;
-        }
-        let requested = Arc::new(LogDirMove::new(topic, topic_id, partition, target));
-        let (this, task) = (self.clone(), Arc::clone(&requested));
+        let Some(requested) = self.0.add(&mut moves, key, target) else { return ErrorCode::NONE };
+        let this = self.clone();
         let pool = self.0.lock_pool();
-        let begun = pool.as_ref().map(|pool| pool.try_run(Box::new(move || this.run(&task))));
+        let begun = pool.as_ref().map(|pool| pool.try_run(Box::new(move || this.run(requested))));
         match begun {
-            Some(Ok(())) => {
-                moves.insert(key, requested);
-                ErrorCode::NONE
+            Some(Ok(())) => ErrorCode::NONE,
+            Some(Err(_)) | None => {
+                moves.remove(&key);
+                ErrorCode::KAFKA_STORAGE_ERROR
             }
-            Some(Err(_)) | None => ErrorCode::KAFKA_STORAGE_ERROR,
         }
     }
 
     /// Returns the unfinished moves of partitions to the log directory `dir`.
     pub fn moving_to(&self, dir: &Arc<LogDir>) -> Vec<Arc<LogDirMove>> {
         let target = self.0.dirs.index_of(dir);
-        self.0.lock().values().filter(|one| one.target == target).cloned().collect()
+        self.0.lock().values().map(|one| &one.log_dir_move).filter(|one| one.target == target).cloned().collect()
     }
 
     /// Cancels all moves of partitions and ends the copying thread. Must be called before the logs are closed.
     pub fn stop(&self) {
-        self.0.lock().values().for_each(|one| one.cancel());
+        std::mem::take(&mut *self.0.lock()).values().for_each(|one| one.log_dir_move.cancel());
         // Dropped outside the locks: the thread needs that of the moves to end.
         let pool = self.0.lock_pool().take();
         drop(pool);
     }
 
-    fn run(&self, log_dir_move: &Arc<LogDirMove>) {
-        if let Err(error) = self.copy(log_dir_move)
-            && log_dir_move.is_wanted()
-        {
-            let to = self.0.dirs.all()[log_dir_move.target].path().display();
-            tracing::error!(
-                log = log_dir_move.log_name,
-                %to,
-                %error,
-                "the partition cannot be moved to another log directory; it stays where it is"
-            );
-        }
-        let mut moves = self.0.lock();
-        let key = (log_dir_move.topic_id, log_dir_move.partition.index().0);
-        // A newer move of the partition may have taken the entry.
-        if moves.get(&key).is_some_and(|current| Arc::ptr_eq(current, log_dir_move)) {
-            moves.remove(&key);
+    /// Carries out the move `first`, and the moves of its partition that follow it.
+    fn run(&self, first: Arc<LogDirMove>) {
+        let mut next = Some(first);
+        while let Some(log_dir_move) = next {
+            if let Err(error) = self.copy(&log_dir_move)
+                && log_dir_move.is_wanted()
+            {
+                let to = self.0.dirs.all()[log_dir_move.target].path().display();
+                tracing::error!(
+                    log = log_dir_move.log_name,
+                    %to,
+                    %error,
+                    "the partition cannot be moved to another log directory; it stays where it is"
+                );
+            }
+            next = self.0.finish(&log_dir_move);
         }
     }
 
@@ -120,7 +137,12 @@ impl LogDirMoves {
     fn copy(&self, log_dir_move: &Arc<LogDirMove>) -> io::Result<()> {
         while log_dir_move.is_wanted() {
             if let Some(finished) = self.copy_once(log_dir_move)? {
-                self.0.control.replace_log(finished);
+                let is_current =
+                    entry_of(&mut self.0.lock(), log_dir_move).map(|entry| entry.is_replacing = true).is_some();
+                match is_current {
+                    true => self.0.control.replace_log(finished),
+                    false => finished.copy.abandon(),
+                }
                 break;
             }
         }
@@ -160,11 +182,41 @@ impl LogDirMoves {
 }
 
 impl SharedLogDirMoves {
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<(Uuid, i32), Arc<LogDirMove>>> {
+    /// Adds the move of a partition that has none to `moves`, and returns the move. Returns `None` if the partition is
+    /// in the log directory `target` already, or is no longer open.
+    fn add(&self, moves: &mut UnfinishedMoves, key: (Uuid, PartitionIndex), target: usize) -> Option<Arc<LogDirMove>> {
+        // Loaded under the lock of the moves. The view of a request may be older than the end of the last move.
+        let view = self.published.load();
+        let topic = view.topic_by_id(key.0)?;
+        let partition = topic.open_partition(key.1).filter(|open| self.dirs.index_of(open.dir()) != target)?;
+        let added = Arc::new(LogDirMove::new(&topic.name, topic.id, partition, target));
+        moves.insert(key, UnfinishedMove { log_dir_move: Arc::clone(&added), is_replacing: false, next_target: None });
+        Some(added)
+    }
+
+    /// Removes a move that has ended. Returns the move that a client has asked for while the log was being replaced.
+    fn finish(&self, ended: &Arc<LogDirMove>) -> Option<Arc<LogDirMove>> {
+        let mut moves = self.lock();
+        let next_target = entry_of(&mut moves, ended)?.next_target;
+        moves.remove(&key_of(ended));
+        self.add(&mut moves, key_of(ended), next_target?)
+    }
+
+    fn lock(&self) -> MutexGuard<'_, UnfinishedMoves> {
         self.moves.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn lock_pool(&self) -> MutexGuard<'_, Option<Pool>> {
         self.pool.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+/// Returns the entry of `log_dir_move` in `moves`; `None` if the move was cancelled.
+fn entry_of<'m>(moves: &'m mut UnfinishedMoves, log_dir_move: &Arc<LogDirMove>) -> Option<&'m mut UnfinishedMove> {
+    // A newer move of the partition may have taken the entry.
+    moves.get_mut(&key_of(log_dir_move)).filter(|entry| Arc::ptr_eq(&entry.log_dir_move, log_dir_move))
+}
+
+fn key_of(log_dir_move: &LogDirMove) -> (Uuid, PartitionIndex) {
+    (log_dir_move.topic_id, log_dir_move.partition.index())
 }

@@ -100,6 +100,11 @@ pub fn alter(connection: &mut Connection, dir: &Path, topic: &str, partition: i3
     error_name(response.results[0].partitions[0].error_code)
 }
 
+/// Returns the number of moves between log directories that `broker` has logged as finished.
+pub fn finished_moves(broker: &Broker) -> usize {
+    broker.stderr().matches("the partition was moved to another log directory").count()
+}
+
 #[test]
 fn partitions_are_spread_and_keep_their_directory_after_restarts() {
     let mut broker = two(&[]);

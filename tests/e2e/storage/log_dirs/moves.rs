@@ -11,7 +11,7 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::StrBytes;
 
-use super::{alter, batch_of, filled, other, partitions_in, two};
+use super::{alter, batch_of, filled, finished_moves, other, partitions_in, two};
 use crate::batch::{self, Identity, Record};
 use crate::calls::commit_request;
 use crate::groups::find_coordinator;
@@ -104,6 +104,30 @@ fn a_partition_moves_under_load_without_losing_records() {
         Ok(i64::from(sent) - 1),
         "the broker must recognize the producer's last batch"
     );
+}
+
+#[test]
+fn a_move_that_is_requested_while_the_log_is_replaced_follows() {
+    let broker = Broker::with_dirs(&["second", "third"], &[]);
+    let mut connection = Connection::open(&broker);
+    let topic = unique("twice");
+    connection.create_topic(&topic, 1);
+    let [second, third] = ["second", "third"].map(|name| broker.home().join(name));
+    let mut produced = 0;
+    // Back to the directory that the log is leaving, and on to a third one.
+    for (round, last) in [(1, broker.data_dir()), (2, third)] {
+        assert_eq!(alter(&mut connection, &second, &topic, 0), "None");
+        // The first refused record shows that the old log is closed. A pause between the records would miss that.
+        let deadline = Instant::now() + PATIENCE;
+        while partitions_in(&second, &topic).is_empty() && connection.produce(&topic, 0, batch_of("job")).is_ok() {
+            assert!(Instant::now() < deadline, "the first move has not ended");
+            produced += 1;
+        }
+        assert_eq!(alter(&mut connection, &last, &topic, 0), "None");
+        assert_eventually!(finished_moves(&broker) == 2 * round, "a move is missing:\n{}", broker.stderr());
+        await_move(&mut connection, &topic, 0, &last);
+    }
+    assert_eq!(values(&mut connection, &topic, 0).len(), produced);
 }
 
 #[test]

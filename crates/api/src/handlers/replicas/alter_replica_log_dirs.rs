@@ -61,7 +61,7 @@ fn begin_move(call: &Call<'_>, path: &str, topic: &str, index: i32) -> ErrorCode
             if !is_there && (partition.dir().failed() || dirs.may_be_older()) {
                 return ErrorCode::KAFKA_STORAGE_ERROR;
             }
-            call.node.cluster.log_dir_moves.start(topic, id, partition, target)
+            call.node.cluster.log_dir_moves.start(id, partition.index(), target)
         }
         // As in Apache Kafka: no partition can ever have this name.
         Err(_) if check_topic_name(topic).is_err() => ErrorCode::INVALID_TOPIC_EXCEPTION,
