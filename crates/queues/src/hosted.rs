@@ -107,7 +107,16 @@ impl HostedSharePartition {
 
     /// Releases the records that `member` holds.
     pub fn release_all(self: &Arc<Self>, member: &str) {
-        self.change_records(|records| records.release_all(member, self.context.clock.monotonic()));
+        let now = self.context.clock.monotonic();
+        self.update(|state| {
+            if let Some(records) = &mut state.records {
+                records.release_all(member, now);
+            }
+            if let Some(kept) = &mut state.kept_locks {
+                kept.locks.release_all(member, now);
+            }
+            self.call_fetcher(state);
+        });
     }
 
     /// Applies the settings that the group has in `image`.

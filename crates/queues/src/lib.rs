@@ -102,7 +102,7 @@ impl Queues {
     /// that this node no longer leads. The thread `hosting` calls it after the partitions have their new leaders.
     pub fn published(&self, view: &View) {
         match Queues::are_enabled(view.image()) {
-            true => self.partitions.follow(view.image()),
+            true => self.partitions.follow(view),
             false => self.stop(),
         }
     }

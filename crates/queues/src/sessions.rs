@@ -119,7 +119,7 @@ impl Sessions {
     fn close_and_release(&self, session: &Session) {
         session.close();
         // All of the group: the member may hold records of partitions that its session has forgotten.
-        self.partitions.of_group(&session.group).iter().for_each(|hosted| hosted.release_all(&session.member));
+        self.partitions.release_all(&session.group, &session.member);
     }
 }
 

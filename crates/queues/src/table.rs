@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use coordinator::share_state::SharePartitionKey;
 use foldhash::HashMap;
-use metadata::Image;
 use partitions::partition::Partition;
+use partitions::view::View;
 use record::{PartitionIndex, TopicId};
 use tokio::sync::Semaphore;
 use wire::{ErrorCode, KafkaError};
@@ -60,8 +60,11 @@ impl SharePartitionTable {
         lock(&self.by_group).get(group)?.get(&id).cloned()
     }
 
-    pub fn of_group(&self, group: &str) -> Vec<Arc<HostedSharePartition>> {
-        lock(&self.by_group).get(group).into_iter().flat_map(HashMap::values).cloned().collect()
+    /// Releases the records that `member` holds in all share partitions of `group`.
+    pub fn release_all(&self, group: &str, member: &str) {
+        // Under the lock of the table, so that no successor takes over the member's locks meanwhile.
+        let by_group = lock(&self.by_group);
+        by_group.get(group).into_iter().flat_map(HashMap::values).for_each(|hosted| hosted.release_all(member));
     }
 
     pub fn all(&self) -> Vec<Arc<HostedSharePartition>> {
@@ -123,11 +126,20 @@ impl SharePartitionTable {
         if is_entered { Ok(hosted) } else { Err(ErrorCode::NOT_LEADER_OR_FOLLOWER.into()) }
     }
 
-    /// Applies the settings of groups in `image`, and removes the share partitions that this node no longer leads.
-    pub fn follow(&self, image: &Image) {
+    /// Applies the settings of groups in `view`, and removes the share partitions that this node no longer leads. Loads
+    /// those again that have locks and whose logs have moved: a member may acknowledge before anybody fetches.
+    pub fn follow(&self, view: &View) {
         for hosted in self.all() {
-            hosted.follow(image);
+            hosted.follow(view.image());
             self.remove_if_obsolete(&hosted);
+            if hosted.is_closed()
+                && !hosted.is_obsolete()
+                && let Some(topic) = view.topic_by_id(hosted.key.topic)
+                && let Ok(partition) = topic.partition(hosted.key.partition)
+            {
+                // After a failure the next fetch loads the share partition.
+                let _ = self.load(&hosted.key.group, &topic.name, partition);
+            }
         }
     }
 

@@ -3,6 +3,7 @@
 
 mod worker;
 
+use std::path::PathBuf;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use kafka_protocol::messages::create_topics_request::{CreatableReplicaAssignment, CreatableTopic};
@@ -270,21 +271,57 @@ fn new_records_at_the_offsets_of_lost_ones_are_delivered() {
     }
 }
 
+/// Returns the log directory that has the log of `jobs`, and the other one.
+fn log_dirs_of(broker: &Broker, jobs: &Jobs) -> [PathBuf; 2] {
+    let mut dirs = [broker.data_dir(), broker.home().join("other")];
+    dirs.sort_by_key(|dir| !dir.join(format!("{}-0", jobs.topic)).exists());
+    dirs
+}
+
+/// Accepts offsets 0 and 1. Repeats the request as long as the share partition moves or loads.
+fn accept_after_move(holding: &mut Worker) -> ErrorCode {
+    let is_final = |error: &ErrorCode| *error != ErrorCode::NOT_LEADER_OR_FOLLOWER;
+    testkit::wait_for("the share partition", || Some(holding.acknowledge(&[(0, 1, ACCEPT)])).filter(is_final))
+}
+
 #[test]
-fn locks_last_through_a_move_between_log_directories() {
+fn a_worker_acknowledges_after_a_move_between_log_directories_without_a_fetch() {
+    let broker = Broker::with_dirs(&["other"], &ONE_SHARD);
+    let jobs = Jobs::create(&broker);
+    jobs.produce(&broker, &[2]);
+    let mut holding = jobs.worker(&broker);
+    assert_eq!(holding.await_records(), [(0, 1, 1)]);
+    let [_, target] = log_dirs_of(&broker, &jobs);
+    assert_eq!(log_dirs::alter(&mut Connection::open(&broker), &target, &jobs.topic, 0), "None");
+    assert_eventually!(log_dirs::finished_moves(&broker) == 1, "the log has not moved");
+    assert_eq!(accept_after_move(&mut holding), ErrorCode::NONE);
+}
+
+#[test]
+fn locks_last_through_fetches_during_two_moves_between_log_directories() {
     let broker = Broker::with_dirs(&["other"], &ONE_SHARD);
     let jobs = Jobs::create(&broker);
     jobs.produce(&broker, &[2, 1]);
-    let mut holding = jobs.worker(&broker);
+    let [mut holding, mut leaving, mut other] = [(); 3].map(|()| jobs.worker(&broker));
     assert_eq!(holding.fetch_with(&[], strictly(2)).succeeded(), [(0, 1, 1)]);
-    let dirs = [broker.home().join("other"), broker.data_dir()];
-    let target = dirs.iter().find(|dir| !dir.join(format!("{}-0", jobs.topic)).exists()).unwrap();
-    assert_eq!(log_dirs::alter(&mut Connection::open(&broker), target, &jobs.topic, 0), "None");
-    assert_eventually!(broker.stderr().contains("moved to another log directory"), "the log has not moved");
-    let mut other = jobs.worker(&broker);
-    let got = testkit::wait_for("records", || Some(other.fetch_with(&[], |_| ()).ranges).filter(|got| !got.is_empty()));
-    assert_eq!(got, [(2, 2, 1)]);
-    assert_eq!(holding.acknowledge(&[(0, 1, ACCEPT)]), ErrorCode::NONE);
+    assert_eq!((leaving.fetch(&[]), other.fetch(&[])), (vec![(2, 2, 1)], vec![]));
+    let ([origin, target], mut admin) = (log_dirs_of(&broker, &jobs), Connection::open(&broker));
+
+    // This fetch fails as soon as the old log is closed, so the next requests come while the copy replaces the log.
+    other.send_fetch(&[], |request| request.max_wait_ms = FOR_EVER);
+    assert_eq!(log_dirs::alter(&mut admin, &target, &jobs.topic, 0), "None");
+    assert_eq!(other.receive().partition_error, ErrorCode::NOT_LEADER_OR_FOLLOWER);
+    assert_eq!(other.fetch_with(&[], |_| ()).ranges, []);
+    leaving.close(&[]);
+    assert_eq!(log_dirs::alter(&mut admin, &origin, &jobs.topic, 0), "None");
+
+    let mut got = Vec::new();
+    testkit::wait_until("both moves, and the released record", || {
+        got.extend(other.fetch_with(&[], |_| ()).ranges.into_iter().map(|(first, last, _)| (first, last)));
+        log_dirs::finished_moves(&broker) == 2 && !got.is_empty()
+    });
+    assert_eq!(accept_after_move(&mut holding), ErrorCode::NONE);
+    assert_eq!((got, jobs.worker(&broker).fetch(&[])), (vec![(2, 2)], vec![]));
 }
 
 #[test]

@@ -91,6 +91,8 @@ impl HostedSharePartition {
         state.load_permit = None;
         let is_current = state.generation == begun.generation;
         match &read {
+            // Records in a closed share partition would take the locks that it keeps for its successor.
+            _ if state.closed.is_some() => {}
             Ok(read) if is_current => self.take_over(state, &begun, read),
             Ok(_) => {}
             Err(error) => self.read_failed(state, error),

@@ -52,7 +52,12 @@ impl HostedSharePartition {
     ) -> Result<PendingAcknowledgements, KafkaError> {
         self.update(|state| {
             let Some(records) = &mut state.records else {
-                return Err(state.closed.clone().unwrap_or(share::AcknowledgeError::NotHeld.into()));
+                return Err(match (&state.closed, &state.kept_locks) {
+                    (Some(error), _) => error.clone(),
+                    // The member may hold the records again once they are loaded.
+                    (None, Some(_)) => ErrorCode::NOT_LEADER_OR_FOLLOWER.into(),
+                    (None, None) => share::AcknowledgeError::NotHeld.into(),
+                });
             };
             let now = self.context.clock.monotonic();
             records.pass_time(now);

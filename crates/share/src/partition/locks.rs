@@ -14,6 +14,13 @@ impl Locks {
     pub fn end(&self) -> Duration {
         self.0.iter().filter_map(Run::deadline).map(|(until, _)| until).max().unwrap_or_default()
     }
+
+    /// Lets the locks of `member` expire, because its share session has ended at `now`, on the monotonic clock.
+    pub fn release_all(&mut self, member: &str, now: Duration) {
+        for run in self.0.iter_mut().filter(|run| run.is_held_by(member)) {
+            run.state = RunState::Acquired { member: member.into(), until: now };
+        }
+    }
 }
 
 impl SharePartition {

@@ -48,6 +48,26 @@ fn acknowledgements_succeed_or_fail_together() {
 }
 
 #[test]
+fn locks_pass_to_a_share_partition_that_is_loaded_anew() {
+    let mut queue = TestQueue::new(defaults(), &[2, 2, 2, 2]);
+    for member in ["accepts", "holds", "leaves"] {
+        queue.fetch(member, 2);
+    }
+    let mut locks = queue.records.locks();
+    queue.acknowledge("accepts", &[(1, 1, &[ACCEPT])]).unwrap();
+    queue.store_all();
+    locks.release_all("leaves", queue.now);
+    assert_eq!(locks.end(), Duration::from_secs(30));
+    queue.reload();
+    queue.records.restore_locks(locks);
+    queue.pass(Duration::from_secs(29));
+    assert_eq!(queue.fetch("other", 8), [(4, 5, 2), (6, 7, 1)]);
+    queue.acknowledge("holds", &[(2, 2, &[ACCEPT])]).unwrap();
+    queue.pass(Duration::from_secs(1));
+    assert_eq!(queue.fetch("other", 8), [(0, 0, 2), (3, 3, 2)]);
+}
+
+#[test]
 fn a_lock_ends_unless_it_is_renewed() {
     let mut queue = TestQueue::new(defaults(), &[4]);
     queue.fetch("a", 4);
