@@ -8,7 +8,8 @@ use client::{
     AnyGroup, Client, ConfigResource, ErrorCode, GroupError, Offset, PartitionIndex, ProducerConfig, ProducerRecord,
     ShareConfig, ShareConsumer, ShareRecord, TopicPartition, TransactionConfig,
 };
-use tokio::task::yield_now;
+use tokio::runtime::Handle;
+use tokio::task::spawn_blocking;
 use tokio::time::{Instant, timeout};
 
 use super::{block_on, connect, number, topic};
@@ -16,6 +17,7 @@ use crate::cluster::{cluster_of, until};
 use crate::harness::{Broker, PATIENCE, unique};
 
 /// A topic, and a share group that begins at its first record.
+#[derive(Clone)]
 struct Queue {
     client: Client,
     topic: String,
@@ -70,25 +72,30 @@ impl Queue {
 
     /// Lets `member` fetch until the group has no lag. It must get no further record.
     async fn until_finished(&self, member: &mut ShareConsumer) {
-        eventually("the queue has no lag", async || {
-            assert_eq!(member.poll(Duration::from_millis(10)).await.unwrap(), []);
-            self.has_no_lag().await
+        patiently("the queue has no lag", async {
+            while !self.has_no_lag().await {
+                assert_eq!(member.poll(Duration::from_millis(10)).await.unwrap(), []);
+            }
         })
         .await;
+        assert_eq!(member.poll(Duration::from_millis(10)).await.unwrap(), []);
+    }
+
+    /// Waits until the group has no member. Another thread pauses, because the members need the runtime to leave.
+    async fn until_empty(&self) {
+        let (queue, runtime) = (self.clone(), Handle::current());
+        let is_empty = move || runtime.block_on(queue.members()) == 0;
+        spawn_blocking(|| testkit::wait_until("the members have left", is_empty)).await.unwrap();
     }
 }
 
-/// Waits for a condition without blocking the runtime, on which the members send their requests.
-async fn eventually(what: &str, mut condition: impl AsyncFnMut() -> bool) {
-    let deadline = Instant::now() + PATIENCE;
-    while !condition().await {
-        assert!(Instant::now() < deadline, "gave up waiting until {what}");
-        yield_now().await;
-    }
+/// Returns the result of `work`. Panics after [`PATIENCE`], with `what` in the message.
+async fn patiently<T>(what: &str, work: impl Future<Output = T>) -> T {
+    timeout(PATIENCE, work).await.unwrap_or_else(|_| panic!("waited {PATIENCE:?} in vain: {what}"))
 }
 
 async fn next(member: &mut ShareConsumer) -> ShareRecord {
-    timeout(PATIENCE, member.next()).await.expect("no record has come").unwrap()
+    patiently("a record", member.next()).await.unwrap()
 }
 
 /// Returns the value of a record and its delivery count.
@@ -160,11 +167,12 @@ fn a_renewed_record_stays_with_its_member_while_another_one_expires() {
         let held = slow.poll(PATIENCE).await.unwrap();
         assert_eq!((held.len(), held[0].lock_duration), (2, Duration::from_secs(3)));
         let mut taken = Vec::new();
-        eventually("the other lock expires", async || {
-            slow.acknowledge(&held[0], Renew);
-            assert_eq!(commit(&mut slow).await, [None]);
-            taken = other.poll(Duration::from_millis(200)).await.unwrap();
-            !taken.is_empty()
+        patiently("the other lock expires", async {
+            while taken.is_empty() {
+                slow.acknowledge(&held[0], Renew);
+                assert_eq!(commit(&mut slow).await, [None]);
+                taken = other.poll(Duration::from_millis(200)).await.unwrap();
+            }
         })
         .await;
         assert_eq!(taken.iter().map(seen).collect::<Vec<_>>(), [(1, 2)]);
@@ -188,12 +196,13 @@ fn transaction_markers_leave_no_lag_and_cancelled_calls_lose_no_record() {
             transaction.commit().await.unwrap();
         }
         let (mut member, mut got) = (queue.member(1), Vec::new());
-        eventually("calls that never wait get all records", async || {
-            for record in member.poll(Duration::ZERO).await.unwrap() {
-                member.acknowledge(&record, Accept);
-                got.push(seen(&record));
+        patiently("calls that never wait get all records", async {
+            while got.len() < 3 {
+                for record in member.poll(Duration::ZERO).await.unwrap() {
+                    member.acknowledge(&record, Accept);
+                    got.push(seen(&record));
+                }
             }
-            got.len() == 3
         })
         .await;
         assert_eq!(got, [(0, 1), (1, 1), (2, 1)]);
@@ -237,7 +246,7 @@ fn a_member_whose_caller_is_away_leaves_and_joins_again() {
             assert_eq!(seen(&record), (value, 1));
             member.acknowledge(&record, Accept);
             if value == 0 {
-                eventually("the member has left", async || queue.members().await == 0).await;
+                queue.until_empty().await;
             }
         }
     });
@@ -275,18 +284,19 @@ fn a_member_follows_leaders_and_coordinators_through_a_restart_of_each_node() {
             let node = &mut nodes[round as usize];
             node.stop();
             node.start_again_there();
-            eventually("all records are accepted", async || {
-                for record in held.drain(..) {
-                    assert!(!confirmed.contains(&seen(&record).0), "{record:?} came after its acceptance");
-                    member.acknowledge(&record, Accept);
-                    // An acknowledgement that gets an error may have been stored or not.
-                    delivered.insert(seen(&record).0);
-                    if commit(&mut member).await == [None] {
-                        confirmed.insert(seen(&record).0);
+            patiently("all records are accepted", async {
+                while !held.is_empty() || delivered.len() as u32 != (round + 1) * 6 || !queue.has_no_lag().await {
+                    for record in held.drain(..) {
+                        assert!(!confirmed.contains(&seen(&record).0), "{record:?} came after its acceptance");
+                        member.acknowledge(&record, Accept);
+                        // An acknowledgement that gets an error may have been stored or not.
+                        delivered.insert(seen(&record).0);
+                        if commit(&mut member).await == [None] {
+                            confirmed.insert(seen(&record).0);
+                        }
                     }
+                    held = member.poll(Duration::from_millis(100)).await.unwrap();
                 }
-                held = member.poll(Duration::from_millis(100)).await.unwrap();
-                held.is_empty() && delivered.len() as u32 == (round + 1) * 6 && queue.has_no_lag().await
             })
             .await;
         }
