@@ -1,7 +1,10 @@
 //! A topic gets more replicas, a few partitions at a time.
 
 use super::*;
+use crate::ConfigResource;
 use crate::decide::leadership::partition_change::{TargetPartitionState, partitions};
+use crate::features::founding_records;
+use crate::records::ConfigRecord;
 use crate::testing::{DEFAULTS, add_described, after, brokers};
 
 /// Ends all reassignments of topic `t`, as if the new replicas had caught up.
@@ -40,4 +43,17 @@ fn a_topic_gets_more_replicas_as_brokers_join() {
     let partitions = &image.topic("t").unwrap().partitions;
     assert!(partitions.iter().all(|partition| partition.isr.len() == 3 && partition.leader == Some(BrokerId(0))));
     assert_eq!(raise_to(&image, 1).records, [], "a topic never loses replicas by this");
+}
+
+#[test]
+fn partitions_that_only_a_drained_broker_could_take_do_not_hold_up_others() {
+    // Below level 30 only the config tells of a drained broker.
+    let mut records = founding_records(&[("metadata.version", 29)]);
+    records.push(ConfigRecord::new(&ConfigResource::Broker(BrokerId(2)), "cordoned.log.dirs", Some("*".into())).into());
+    let mut image = after(&brokers(&[0, 1, 2], &[]), records);
+    add_described(&mut image, &["on 0,1 isr 0,1 leader 0", "on 0 isr 0 leader 0"]);
+    let raise = RaiseReplication { topic: "t".into(), factor: 3, moves_max: 1 };
+    let image = after(&image, decide(&image, &DEFAULTS, &raise).records);
+    let replicas = image.topic("t").unwrap().partitions.iter().map(|partition| partition.replicas.to_vec());
+    assert_eq!(replicas.collect::<Vec<_>>(), [[BrokerId(0), BrokerId(1)]; 2]);
 }
