@@ -1,9 +1,9 @@
 //! Shows the state of a node to operators: health checks, and metrics for Prometheus.
 
 mod balancer_metrics;
-mod group_label;
 pub mod http_endpoints;
 mod lag_metrics;
+mod long_ids;
 mod metrics_page;
 mod queue_metrics;
 mod quorum_metrics;

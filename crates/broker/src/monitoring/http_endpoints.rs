@@ -57,7 +57,7 @@ pub struct MonitoredServices {
     pub published: Arc<ArcSwap<View>>,
     /// The connections to the other nodes, which tell whether the controllers accept this node's heartbeats.
     pub peers: Peers,
-    /// The way to the node's controller, whose balancer has metrics.
+    /// The handle of the node's controller, whose balancer has metrics.
     pub control: Option<MetadataControlHandle>,
     /// The statistics of the event loops, which serve the connections.
     pub loops: LoopObservers,

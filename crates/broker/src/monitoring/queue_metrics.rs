@@ -4,7 +4,7 @@ use metrics::prometheus_text::MetricType::{Counter, Gauge};
 use metrics::prometheus_text::{MetricType, PrometheusText};
 use queues::{Queues, SharePartitionReport};
 
-use super::group_label::GroupLabel;
+use super::long_ids::LongIdBudget;
 
 /// The figures of a node's share sessions and share partitions at one scrape.
 #[derive(Default)]
@@ -39,6 +39,9 @@ const VALUES: [PartitionValue; 7] = [
     }),
 ];
 
+/// The most series of one share partition: the values above, the age, and four types of acknowledgements.
+const SERIES_PER_PARTITION: usize = VALUES.len() + 1 + 4;
+
 impl QueueFigures {
     /// Collects the figures. It may wait a moment for share coordinators.
     pub async fn of(queues: &Queues) -> QueueFigures {
@@ -49,18 +52,20 @@ impl QueueFigures {
 /// Adds the metrics of share sessions and share partitions to `text`.
 pub fn write(text: &mut PrometheusText, figures: &QueueFigures) {
     text.single("ottla_share_sessions", Gauge, "Number of open share sessions.", figures.sessions);
+    let shown = within_budget(&figures.partitions);
+    let help = "Number of share partitions whose metrics are left out because of a long group id.";
+    text.single("ottla_share_omitted_partitions", Gauge, help, figures.partitions.len() - shown.len());
     for (name, kind, help, value) in VALUES {
         text.metric(name, kind, help);
-        figures.partitions.iter().for_each(|one| text.series(&labels(&GroupLabel(&one.key.group), one), value(one)));
+        shown.iter().for_each(|one| text.series(&labels(one), value(one)));
     }
     text.metric("ottla_share_oldest_record_age_seconds", Gauge, "Age of the first record that waits or is held.");
-    for one in &figures.partitions {
-        one.oldest_age.inspect(|age| text.series(&labels(&GroupLabel(&one.key.group), one), age.as_secs_f64()));
+    for one in &shown {
+        one.oldest_age.inspect(|age| text.series(&labels(one), age.as_secs_f64()));
     }
     text.metric("ottla_share_acknowledgements_total", Counter, "Records that members have acknowledged, by type.");
-    for one in &figures.partitions {
-        let group = GroupLabel(&one.key.group);
-        let (totals, [group, topic, partition]) = (&one.totals, labels(&group, one));
+    for one in shown {
+        let (totals, [group, topic, partition]) = (&one.totals, labels(one));
         let types = [
             ("accept", totals.accepted),
             ("release", totals.released),
@@ -71,6 +76,16 @@ pub fn write(text: &mut PrometheusText, figures: &QueueFigures) {
     }
 }
 
-fn labels<'l>(group: &'l GroupLabel<'_>, one: &'l SharePartitionReport) -> [(&'l str, &'l dyn std::fmt::Display); 3] {
-    [("group", group), ("topic", &one.topic), ("partition", &one.key.partition)]
+/// Returns the share partitions of the groups whose ids fit into a scrape, shorter ids first. A group has all its
+/// partitions or none, because autoscalers add them up. `partitions` must be sorted by group.
+fn within_budget(partitions: &[SharePartitionReport]) -> Vec<&SharePartitionReport> {
+    let mut groups: Vec<_> = partitions.chunk_by(|one, next| one.key.group == next.key.group).collect();
+    groups.sort_by_key(|group| group[0].key.group.len());
+    let mut budget = LongIdBudget::default();
+    groups.retain(|group| budget.admits(&group[0].key.group, group.len() * SERIES_PER_PARTITION));
+    groups.into_iter().flatten().collect()
+}
+
+fn labels(one: &SharePartitionReport) -> [(&str, &dyn std::fmt::Display); 3] {
+    [("group", &one.key.group), ("topic", &one.topic), ("partition", &one.key.partition)]
 }

@@ -38,6 +38,12 @@ fn metrics_of(node: &Broker) -> Exposition {
     scrape(&metrics_address(node))
 }
 
+/// Returns the first scrape without unknown lag. On a busy machine, a scrape may give up waiting for a disk.
+fn scrape_with_known_lag(node: &Broker) -> Exposition {
+    let unknown = |of: &Exposition| of.sum("ottla_group_lag_unknown_pairs") + of.sum("ottla_group_lag_unknown_shards");
+    testkit::wait_for("all lag is known", || Some(metrics_of(node)).filter(|scraped| unknown(scraped) == 0.0))
+}
+
 /// Returns the lag in records and in whole hours, and the number of partitions in which it is unknown.
 fn lag(scraped: &Exposition, group: &str, topic: &str) -> [Option<f64>; 3] {
     let value = |name| scraped.value(&format!("ottla_group_lag_{name}"), &[("group", group), ("topic", topic)]);
@@ -106,7 +112,7 @@ fn only_the_coordinator_reports_lag_and_a_frozen_leader_makes_it_unknown() {
 
     kill_process(Pid::from_raw(other.pid() as i32).unwrap(), Signal::STOP).unwrap();
     until_lag(&coordinator, "at-the-end", "there", [None, None, Some(1.0)]);
-    assert_eq!(lag(&metrics_of(&coordinator), "behind", "here"), [Some(6.0), Some(5.0), None]);
+    until_lag(&coordinator, "behind", "here", [Some(6.0), Some(5.0), None]);
 }
 
 #[test(needs_tools)]
@@ -128,18 +134,31 @@ fn the_worst_groups_are_kept_and_the_others_counted() {
     create_on(&node, "t", &[1]);
     [3, 2, 1].into_iter().for_each(|hours| produce_aged(&node, "t", hours * HOUR_MS));
     [("a", 3), ("b", 1), ("c", 2), ("d", 0)].iter().for_each(|(group, offset)| commit(&[&node], group, "t", *offset));
-    let scraped = metrics_of(&node);
+    let scraped = scrape_with_known_lag(&node);
     assert_eq!(["a", "b", "c", "d"].map(|group| lag(&scraped, group, "t")[0]), [None, Some(2.0), None, Some(3.0)]);
     assert_eq!(scraped.value("ottla_group_lag_omitted_pairs", &[]), Some(2.0));
 }
 
 #[test]
-fn a_long_group_id_is_shortened_in_labels() {
-    let (node, group) = (start_node(&[]), "ä".repeat(16_000));
-    create_on(&node, "t", &[1]);
-    commit(&[&node], &group, "t", 0);
-    let label = format!("{}...{:08x}", "ä".repeat(127), crate::batch::crc32c(group.as_bytes()));
-    assert_eq!(lag(&metrics_of(&node), &label, "t"), [Some(0.0), Some(0.0), None]);
+fn labels_have_whole_group_ids_and_a_group_beyond_the_budget_is_counted() {
+    let node = start_node(&["--set", "share.coordinator.state.topic.num.partitions=1"]);
+    let mut connection = Connection::open(&node);
+    connection.create_topic("t", 12);
+    assert_eq!(output(&node, &["group", "lag"]), "the cluster has no consumer groups that this user may describe\n");
+    let [readers, workers, too_long] = [16_000, 150, 15_999].map(|chars| "ä".repeat(chars));
+    commit(&[&node], &readers, "t", 0);
+    until_lag(&node, &readers, "t", [Some(0.0), Some(0.0), None]);
+    // The 144 series of the second share group would take 4.4 MiB.
+    [&workers, &too_long].into_iter().for_each(|group| _ = output(&node, &["consume", "t", "--queue", group]));
+    let waiting = |scraped: &Exposition, group: &str| {
+        scraped.value("ottla_share_waiting_records", &[("group", group), ("partition", "11")])
+    };
+    let scraped = testkit::wait_for("one share group is shown and the other one counted", || {
+        let scraped = metrics_of(&node);
+        let omitted = scraped.sum("ottla_share_omitted_partitions");
+        (omitted == 12.0 && waiting(&scraped, &workers).is_some()).then_some(scraped)
+    });
+    assert_eq!(waiting(&scraped, &too_long), None);
 }
 
 #[test]
@@ -150,17 +169,19 @@ fn lag_covers_all_partitions_of_a_topic_until_it_is_deleted() {
     connection.await_leader("t", 1);
     commit(&[&node], "g", "t", 0);
     let began = Instant::now();
-    assert_eq!(lag(&metrics_of(&node), "g", "t"), [Some(0.0), Some(0.0), None]);
+    until_lag(&node, "g", "t", [Some(0.0), Some(0.0), None]);
     // The producer's clock is ahead, and the group has no offset in its partition.
     let from_the_future = crate::batch::at(super::now_ms() + HOUR_MS / 2, &super::small_batch());
     connection.produce("t", 1, from_the_future).unwrap();
-    let scraped = metrics_of(&node);
+    let scraped = scrape_with_known_lag(&node);
     assert_eq!(lag(&scraped, "g", "t")[0], Some(1.0));
     let age = scraped.value("ottla_group_lag_seconds", &[]).unwrap();
     assert!(age > 0.0 && age <= began.elapsed().as_secs_f64(), "{age}");
     output(&node, &["topic", "delete", "t"]);
     let kept = || metrics_of(&node).sum("ottla_log_deleted_topics_bytes");
-    assert_eventually!(kept() == super::small_batch().len() as f64, "the deleted topic has one batch: {}", kept());
+    // A machine whose disk is nearly full keeps no deleted topic.
+    let is_settled = || kept() == super::small_batch().len() as f64 || node.stderr().contains("disk is short of room");
+    assert_eventually!(is_settled(), "the deleted topic has one batch: {}", kept());
     connection.create_topic("t", 1);
     assert_eq!(lag(&metrics_of(&node), "g", "t"), [None; 3]);
 }

@@ -1,4 +1,4 @@
-//! Reports what a measurement of clients doesn't know: brokers without a description, and what their responses lack.
+//! Reports the gaps in a measurement of clients: brokers that gave no description, and entries that others left out.
 
 use client::{ClientActivity, NodeCoverage, UnknownClients};
 use serde_json::{Value, json};

@@ -18,7 +18,7 @@ use crate::output::{OutputFormat, table};
 /// The default length of the observation for a trend. It includes two commits of a client with Kafka's defaults.
 const TREND_WINDOW: Duration = Duration::from_secs(12);
 
-/// Show the unread records of groups by partition, whether they become more, and when a group will have caught up
+/// Show the unread records of groups by partition, whether the lag grows, and when a group will have caught up
 #[derive(Debug, clap::Args)]
 #[command(after_help = "\
 Examples:
@@ -48,6 +48,9 @@ pub async fn run(args: &GroupLagArgs, admin: &Admin, output: OutputFormat) -> Re
         };
         let listed = admin.list_groups(&[], &[]).await?;
         names.extend(listed.into_iter().filter(is_consumer).map(|group| group.group_id));
+        if names.is_empty() && !output.json {
+            return Ok(output.line("the cluster has no consumer groups that this user may describe", &Value::Null)?);
+        }
     }
     let borrowed: Vec<&str> = names.iter().map(String::as_str).collect();
     let (mut groups, mut failed) = (Vec::new(), Vec::new());
