@@ -9,6 +9,8 @@
 //! 3. `leaders` finds the first unread record for each offset below an end. [`first_record`] searches a log of this
 //!    node, and `fetched_records` fetches from brokers that lack Ottla's request for that.
 //! 4. `partition_lag` computes the lag in each partition, and `report` adds it up by group and topic.
+//!
+//! The measurement shares its thread with the health checks, so the loops over all groups yield regularly.
 
 mod commits;
 mod end_history;
@@ -22,7 +24,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use net::BlockingPool;
+use net::{BlockingPool, YieldPace};
 use record::{PartitionIndex, Timestamp, TopicId};
 use tokio::sync::Mutex;
 
@@ -54,7 +56,7 @@ pub struct LagMeter {
     state: Mutex<MeterState>,
 }
 
-/// The knowledge that one measurement leaves for the next.
+/// The results of earlier measurements that the next one uses.
 #[derive(Default)]
 struct MeterState {
     topics: ObservedTopics,
@@ -95,7 +97,7 @@ impl LagMeter {
         let (commits, unread_shards) = commits::of_all_shards(&self.groups).await;
         let observation = self.observe_bounds(&commits, &mut state.topics).await;
         self.find_first_records(&commits, &mut state.topics).await;
-        let lags = report::sums(&commits, &state.topics, observation);
+        let lags = report::sums(&commits, &state.topics, observation).await;
         let report = Arc::new(LagReport::of_worst(lags, self.series_max, unread_shards));
         state.latest = Some((clock.monotonic(), Arc::clone(&report)));
         report
@@ -116,7 +118,9 @@ impl LagMeter {
         let (starts, ends) =
             tokio::join!(self.leaders.earliest(ids.clone(), BOUNDS_TIMEOUT), self.leaders.latest(ids, BOUNDS_TIMEOUT));
         let observation = Observation { asked_at, answered_at: clock.monotonic(), wall: Timestamp(clock.now_ms()) };
+        let mut pace = YieldPace::default();
         for (id, partitions) in topics {
+            pace.after(partitions.len()).await;
             for (index, partition) in (0..).zip(partitions) {
                 let (start, end) = (starts[&(*id, index)].ok(), ends[&(*id, index)].ok());
                 partition.observe(start.zip(end).map(|(start, end)| start..end), observation);
@@ -125,15 +129,16 @@ impl LagMeter {
         observation
     }
 
-    /// Stores in `topics` the first unread record of each group in each partition, as far as the leaders return it.
+    /// Stores in `topics` the first unread record of each group in each partition, if the leader responds in time.
     async fn find_first_records(&self, commits: &[TopicCommits], topics: &mut ObservedTopics) {
         let mut searches = Vec::new();
         let mut need = |topic: TopicId, index: usize, partition: &mut ObservedPartition, committed| {
             let search = |from| Search { topic, partition: PartitionIndex(index as i32), from };
             searches.extend(partition.needs_search(committed).map(search));
         };
-        let mut partly_committed = Vec::new();
+        let (mut partly_committed, mut pace) = (Vec::new(), YieldPace::default());
         for of in commits {
+            pace.after(of.offsets.len()).await;
             let Some(partitions) = topics.get_mut(&of.topic.id) else { continue };
             for &(index, offset) in &of.offsets {
                 need(of.topic.id, index, &mut partitions[index], Some(offset));
@@ -147,6 +152,7 @@ impl LagMeter {
             partitions.enumerate().for_each(|(index, partition)| need(id, index, partition, None));
         }
         for (search, record) in self.finder.find(searches, SEARCH_TIMEOUT).await {
+            pace.after(1).await;
             if let Some(partitions) = topics.get_mut(&search.topic) {
                 partitions[search.partition.0 as usize].found(search.from, record);
             }

@@ -57,6 +57,7 @@ mod service;
 mod socket;
 mod timer;
 pub mod wake;
+mod yield_pace;
 
 pub use admission::connection_limits::{ConnectionLimits, ListenerLimits};
 pub use blocking_pool::{BLOCKING_CALLS_MAX, BlockingPool, BlockingWorkFailed};
@@ -74,6 +75,7 @@ pub use server::loop_observer::{EventLoopObserver, LoopObservers};
 pub use service::{ConnectedClient, ConnectionEnd, DeferredResponse, PendingResponse, RequestHandlingResult, Service};
 pub use socket::tls_error::HandshakeFailure;
 pub use timer::Timer;
+pub use yield_pace::YieldPace;
 
 #[cfg(test)]
 mod tests;

@@ -70,7 +70,8 @@ fn next_part(shard: &Shard, after: Option<&str>) -> Vec<StoredCommits> {
     part
 }
 
-/// Leaves out the offsets of deleted topics, also if a new topic has the same name. Old records have no topic id.
+/// Returns the offsets that belong to an existing topic, and not to a deleted one with the same name. An offset without
+/// a topic id, as old records have it, counts for the existing topic.
 fn in_existing_topic(stored: StoredCommits, image: &Image) -> Option<TopicCommits> {
     let topic = image.topic(&stored.topic)?;
     let valid = |(index, offset, id): (i32, Offset, TopicId)| {

@@ -1,4 +1,4 @@
-//! The ends that earlier measurements saw in a partition. They tell when a record arrived, whatever its timestamp says.
+//! The high watermarks that earlier measurements saw in a partition. They limit the time at which a record arrived.
 //!
 //! A producer chooses the timestamps of its records. Its clock may be wrong, and a replay of old events has old
 //! timestamps. But a record arrived after the last measurement that didn't see it, and before the first one that did.
@@ -17,7 +17,7 @@ const NEW_RECORD_AGE_MAX: Duration = Duration::from_secs(120);
 pub(super) struct Observation {
     /// The monotonic time before the requests.
     pub asked_at: Duration,
-    /// The monotonic time after the responses. Ages are those at this time.
+    /// The monotonic time after the responses. The ages of records are measured at this time.
     pub answered_at: Duration,
     /// The wall clock after the responses.
     pub wall: Timestamp,
@@ -49,7 +49,7 @@ impl EndHistory {
             return;
         }
         if self.0.len() == ENDS_MAX {
-            // The end whose neighbours have the most similar ages tells least.
+            // Removing the end whose neighbours have the most similar ages loses the least precision.
             let age = |index: usize| now.answered_at.saturating_sub(self.0[index].reached_by).as_secs_f64() + 1.0;
             let ratio = |index: &usize| age(index - 1) / age(index + 1);
             let least = (1..ENDS_MAX - 1).min_by(|one, other| ratio(one).total_cmp(&ratio(other)));
@@ -59,7 +59,7 @@ impl EndHistory {
     }
 
     /// Returns the age of the record at `offset`: the time since its timestamp, within the limits that the observed
-    /// ends prove. Returns `None` if neither the timestamp nor the ends tell anything.
+    /// ends prove. Returns `None` if the timestamp is unusable and the ends give no estimate.
     pub fn age(&self, offset: Offset, timestamp: Timestamp, now: Observation) -> Option<Duration> {
         let since = |time: Duration| now.answered_at.saturating_sub(time);
         let above = self.0.partition_point(|observed| observed.end <= offset);

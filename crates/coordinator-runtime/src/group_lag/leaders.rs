@@ -1,4 +1,4 @@
-//! Has the leaders of partitions search for first records: this node directly, other brokers by a request.
+//! Asks the leaders of partitions to search for first records: this node directly, other brokers by a request.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -22,7 +22,7 @@ use crate::groups::GroupCoordinators;
 /// The searches that have succeeded, with their results.
 type Found = Vec<(Search, FirstRecord)>;
 
-/// The way to the logs of all leaders.
+/// Sends each search to the leader of its partition.
 #[derive(Clone)]
 pub(super) struct FirstRecordFinder {
     pub groups: Arc<GroupCoordinators>,

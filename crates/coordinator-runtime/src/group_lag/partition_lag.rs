@@ -63,7 +63,7 @@ impl ObservedPartition {
         self.first_records.insert(from, Some(record));
     }
 
-    /// Returns the lag of a group with this committed offset. Without one, all records are lag.
+    /// Returns the lag of a group with this committed offset. Without a committed offset, all records are lag.
     pub fn lag(&self, committed: Option<Offset>, now: Observation) -> PartitionLag {
         let Some(unread) = self.unread(committed) else { return PartitionLag::default() };
         let record = self.first_records.get(&unread.start).copied().flatten();

@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use net::YieldPace;
 use record::TopicId;
 
 use super::commits::TopicCommits;
@@ -41,14 +42,19 @@ pub struct TopicLag {
 }
 
 impl LagReport {
-    /// Keeps the `series_max` pairs with the oldest unread records, or else with the most. Unknown lag is worse than
-    /// none. Names decide between equals, so that the same series appear in each scrape.
+    /// Keeps the `series_max` worst pairs. Pairs rank by the age of their unread records, then by the number of these
+    /// records, then by their unknown partitions. Names decide between equals, so that each scrape has the same series.
     pub(super) fn of_worst(mut lags: Vec<TopicLag>, series_max: usize, unread_shards: usize) -> LagReport {
         let unknown = lags.iter().filter(|lag| lag.unknown_partitions > 0).count();
         let rank = |lag: &TopicLag| Reverse((lag.known_age, lag.known_records, lag.unknown_partitions));
-        lags.sort_unstable_by(|a, b| (rank(a), &a.group, &a.topic).cmp(&(rank(b), &b.group, &b.topic)));
+        let order = |a: &TopicLag, b: &TopicLag| (rank(a), &a.group, &a.topic).cmp(&(rank(b), &b.group, &b.topic));
         let omitted = lags.len().saturating_sub(series_max);
-        lags.truncate(series_max);
+        // Only the kept pairs are sorted, because a sort can't yield to the health checks.
+        if omitted > 0 {
+            lags.select_nth_unstable_by(series_max, order);
+            lags.truncate(series_max);
+        }
+        lags.sort_unstable_by(order);
         LagReport { worst: lags, omitted, unknown, unread_shards }
     }
 }
@@ -84,28 +90,38 @@ impl TopicLag {
 }
 
 /// Returns the lag for each element of `commits`. `topics` has the partitions of all their topics.
-pub(super) fn sums(
+pub(super) async fn sums(
     commits: &[TopicCommits],
     topics: &HashMap<TopicId, Vec<ObservedPartition>>,
     now: Observation,
 ) -> Vec<TopicLag> {
+    let (mut sums, mut pace) = (Vec::with_capacity(commits.len()), YieldPace::default());
     // Computed once for each topic, because many groups may each have committed in few of its partitions.
-    let without_commit = |partitions: &[ObservedPartition]| partitions.iter().map(|one| one.lag(None, now)).collect();
-    let uncommitted: HashMap<TopicId, Vec<PartitionLag>> =
-        topics.iter().map(|(id, partitions)| (*id, without_commit(partitions))).collect();
-    let sum = |of: &TopicCommits| {
+    let mut without_commit = HashMap::<TopicId, Vec<PartitionLag>>::new();
+    for of in commits {
         let (partitions, mut offsets) = (&topics[&of.topic.id], of.offsets.iter().peekable());
-        let lags = uncommitted[&of.topic.id].iter().enumerate().map(|(index, all_records)| {
+        let uncommitted = without_commit
+            .entry(of.topic.id)
+            .or_insert_with(|| partitions.iter().map(|partition| partition.lag(None, now)).collect());
+        let lags = uncommitted.iter().enumerate().map(|(index, all_records)| {
             let committed = offsets.next_if(|(partition, _)| *partition == index);
             committed.map_or(*all_records, |(_, offset)| partitions[index].lag(Some(*offset), now))
         });
-        TopicLag::of(&of.group, &of.topic.name, lags)
-    };
-    commits.iter().map(sum).collect()
+        sums.push(TopicLag::of(&of.group, &of.topic.name, lags));
+        pace.after(partitions.len()).await;
+    }
+    sums
 }
 
 #[cfg(test)]
 mod tests {
+    use std::pin::pin;
+    use std::task::{Context, Poll, Waker};
+
+    use metadata::Topic;
+    use record::Offset;
+
+    use super::super::end_history::tests::at;
     use super::*;
 
     fn lag(group: &str, partitions: &[(Option<i64>, Option<u64>)]) -> TopicLag {
@@ -120,6 +136,29 @@ mod tests {
         assert_eq!(values(lag("g", &[(Some(3), Some(9)), (Some(4), Some(2))])), (Some(7), Some(9), 0));
         assert_eq!(values(lag("g", &[(Some(3), Some(9)), (Some(4), None)])), (Some(7), None, 1));
         assert_eq!(values(lag("g", &[(Some(0), Some(0)), (None, None)])), (None, None, 1));
+    }
+
+    #[test]
+    fn other_tasks_run_between_the_sums_of_a_large_topic() {
+        let (name, id) = ("topic".into(), TopicId::ZERO);
+        let topic = Arc::new(Topic { name, id, partitions: Vec::new(), configs: Arc::default(), origin: None });
+        let mut partitions: Vec<_> = (0..1000).map(|_| ObservedPartition::default()).collect();
+        partitions.iter_mut().for_each(|partition| partition.observe(Some(Offset(0)..Offset(10)), at(0)));
+        let topics = HashMap::from([(id, partitions)]);
+        let commits = [1, 2, 3].map(|offset| TopicCommits {
+            group: "group".into(),
+            topic: Arc::clone(&topic),
+            offsets: vec![(7, Offset(offset))],
+        });
+        let (mut summing, mut yields) = (pin!(sums(&commits, &topics, at(0))), 0);
+        let lags = loop {
+            match summing.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
+                Poll::Ready(lags) => break lags,
+                Poll::Pending => yields += 1,
+            }
+        };
+        assert_eq!(yields, commits.len());
+        assert_eq!(lags.iter().map(TopicLag::records).collect::<Vec<_>>(), [9999, 9998, 9997].map(Some));
     }
 
     #[test]

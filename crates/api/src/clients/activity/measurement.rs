@@ -7,8 +7,8 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use access::{Authorizer, Client, Operation, Resource};
+use net::YieldPace;
 use record::Timestamp;
-use tokio::task::yield_now;
 use wire::messages::describe_clients::{ConnectionCounts, TopicCounts};
 
 use super::filter::ConnectionFilter;
@@ -17,8 +17,6 @@ use super::registry::ConnectionRegistry;
 
 /// The most topics in the description of one connection.
 pub(super) const DESCRIBED_TOPICS_MAX: usize = 100;
-/// The number of connections and topics that a measurement reads before the other tasks of its event loop run.
-const READS_IN_A_ROW_MAX: usize = 500;
 
 /// A window that has begun, with the counters of the connections that were open then.
 pub struct Window {
@@ -28,7 +26,8 @@ pub struct Window {
     /// The id of the first connection that began in the window.
     first_new_id: u64,
     closed_count: u64,
-    /// The open connections by their ids. Holding their records keeps those that end in the window.
+    /// The connections that were open at the start, by id. The window holds their records, so a connection that ends
+    /// meanwhile is measured even if the registry forgets it.
     baselines: BTreeMap<u64, Baseline>,
 }
 
@@ -95,10 +94,10 @@ impl Window {
     /// Begins a window: reads the counters of all open connections.
     pub async fn begin(registry: Arc<ConnectionRegistry>) -> Window {
         let (began, began_monotonic, snapshot) = (registry.now(), registry.clock().monotonic(), registry.snapshot());
-        let (mut baselines, mut pace) = (BTreeMap::new(), Pace::default());
+        let (mut baselines, mut pace) = (BTreeMap::new(), YieldPace::default());
         for record in snapshot.open {
             let baseline = Baseline::of(record, began);
-            pace.after(baseline.topics.len()).await;
+            pace.after(1 + baseline.topics.len()).await;
             baselines.insert(baseline.record.id, baseline);
         }
         let (first_new_id, closed_count) = (snapshot.next_id, snapshot.closed_count);
@@ -111,10 +110,10 @@ impl Window {
         let length = self.registry.clock().monotonic().saturating_sub(self.began_monotonic);
         let later = snapshot.open.iter().chain(&snapshot.closed).filter(|one| !self.baselines.contains_key(&one.id));
         let mut forgotten = snapshot.closed_count - self.closed_count;
-        let (mut connections, mut sums, mut pace) = (Vec::new(), BTreeMap::new(), Pace::default());
+        let (mut connections, mut sums, mut pace) = (Vec::new(), BTreeMap::new(), YieldPace::default());
         for record in self.baselines.values().map(|baseline| &baseline.record).chain(later) {
             let details = record.details().clone();
-            pace.after(details.topics.len()).await;
+            pace.after(1 + details.topics.len()).await;
             if let Some(end) = details.end() {
                 let is_silent = record.is_silent(&details);
                 let is_in_window = self.has_seen_open(record);
@@ -195,22 +194,8 @@ impl MeasuredConnection {
     }
 }
 
-/// The number of connections and topics that a measurement has read since the other tasks of its event loop last ran.
-#[derive(Default)]
-struct Pace(usize);
-
-impl Pace {
-    /// Counts one connection with this number of topics, and lets the other tasks run if it is time.
-    async fn after(&mut self, topics: usize) {
-        self.0 += 1 + topics;
-        if self.0 >= READS_IN_A_ROW_MAX {
-            self.0 = 0;
-            yield_now().await;
-        }
-    }
-}
-
-/// Returns whether a node has opened the connection. Every client can claim that, so it must also have a node's right.
+/// Returns whether a node has opened the connection. Any client can send a node's client id or requests, so the client
+/// must also have ClusterAction on the cluster.
 fn is_node(record: &ConnectionRecord, details: &ConnectionDetails, authorizer: Option<&Authorizer>) -> bool {
     // A node that doesn't know its id yet has no number in its client id.
     let has_node_id = cluster::peers::is_client_id(&details.client_id) || &*details.client_id == "ottla-node";
