@@ -121,7 +121,7 @@ enum ConnectionEndReason {
 }
 
 impl ConnectionEndReason {
-    /// Returns the end as the service learns it; `None` if the connection goes on in another lane.
+    /// Returns the description of the end for the service; `None` if the connection goes on in another lane.
     fn for_service(&self) -> Option<ConnectionEnd<'_>> {
         let reason: &dyn fmt::Display = match self {
             ConnectionEndReason::BadFrame(bad) => bad,
@@ -607,7 +607,7 @@ impl<'r, S: Service> Connection<'r, S> {
         let _ = Box::pin(tokio::time::timeout(LINGER, gone)).await;
     }
 
-    /// Has `write` write the response to a parked request to the outbox.
+    /// Calls `write`, which writes the response to a parked request to the outbox.
     fn write_deferred(&mut self, write: Box<dyn FnOnce(&mut Outbox)>) {
         let buffers = &self.registration.context.buffers;
         let outbox = self.outbox.get_or_insert_with(|| buffers.take_outbox());
@@ -674,10 +674,14 @@ impl<'r, S: Service> Connection<'r, S> {
     }
 }
 
-/// Gives the service the facts about the responses that were just written to `outbox`, and removes them there.
+/// Gives the service the notes about the responses that were just written to `outbox`, and clears the notes.
 fn hand_over_notes<S: Service>(service: &S, session: &mut S::Session, outbox: &mut Outbox) {
-    service.responses_written(session, outbox.notes());
-    outbox.notes().clear();
+    let notes = outbox.notes();
+    // A turn that parks its request, or has only requests with `acks=0`, writes no response.
+    if !notes.is_empty() {
+        service.responses_written(session, notes);
+        notes.clear();
+    }
 }
 
 /// Waits for the disk read of the next bytes to send, if there is one. Meanwhile the peer has no deadline.

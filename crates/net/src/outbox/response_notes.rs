@@ -66,6 +66,12 @@ impl ResponseNotes {
         self.pause
     }
 
+    /// Returns whether a request has failed.
+    #[inline]
+    pub fn has_errors(&self) -> bool {
+        self.errors > 0
+    }
+
     /// Returns the number of requests that have failed, and the latest error; `None` without errors.
     #[inline]
     pub fn errors(&self) -> Option<(u64, &NotedError)> {
@@ -81,6 +87,12 @@ impl ResponseNotes {
 
     pub(crate) fn add_pause(&mut self, pause: Duration) {
         self.pause += pause;
+    }
+
+    /// Returns whether nothing is noted. Topics are noted only together with the bytes of their response.
+    #[inline]
+    pub(crate) fn is_empty(&self) -> bool {
+        self.bytes == 0 && self.errors == 0 && self.pause.is_zero()
     }
 
     /// Removes all facts. Keeps a bounded amount of memory.

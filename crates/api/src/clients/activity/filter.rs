@@ -8,8 +8,8 @@ use wire::{ApiKey, ErrorCode, KafkaError};
 
 use super::record::{ConnectionDetails, ConnectionRecord, TopicRecord, kept_name};
 
-/// The filters of a DescribeClients request, whose fields describe them. The default matches all connections of
-/// clients that are open in the window.
+/// A copy of the filters in a [`DescribeClientsRequest`]. The default matches all connections of clients that are open
+/// in the window.
 #[derive(Default)]
 pub struct ConnectionFilter {
     pub(super) closed_within_ms: i64,

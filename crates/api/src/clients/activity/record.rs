@@ -10,7 +10,7 @@ use record::Timestamp;
 use wire::messages::describe_clients::{ConnectionCounts, TopicCounts};
 use wire::{ApiKey, ErrorCode, MESSAGE_BYTES_MAX};
 
-/// The longest name that a record keeps of a client's choice, in bytes. The names of topics are shorter.
+/// The number of bytes that a record keeps of a name that a client has chosen. The names of topics are shorter.
 const NAME_BYTES_MAX: usize = 255;
 
 /// The counters and the details of one connection. The record outlives the connection.
@@ -49,7 +49,7 @@ pub struct ConnectionDetails {
     pub topics: Vec<Arc<TopicRecord>>,
     /// `true` if the client has used topics for which `topics` had no room.
     pub has_more_topics: bool,
-    /// Boxed, because most open connections have none.
+    /// The errors, the pauses and the end. They are boxed, because most open connections have none.
     incidents: Option<Box<Incidents>>,
 }
 
@@ -147,7 +147,7 @@ impl ConnectionRecord {
         self.last_request.load()
     }
 
-    /// Returns the traffic of the connection up to `now`. `details` are those of this record.
+    /// Returns the traffic of the connection up to `now`. `details` must belong to this record.
     pub(super) fn counts(&self, details: &ConnectionDetails, now: Timestamp) -> ConnectionCounts {
         let throttled_ms = |incidents: &Incidents| {
             let until = incidents.end.as_ref().map_or(now, |end| end.time);
@@ -169,7 +169,7 @@ impl ConnectionRecord {
 }
 
 impl ConnectionDetails {
-    /// Returns the errors, the pauses and the end of the connection; `None` if there was none of them.
+    /// Returns the errors, the pauses and the end of the connection; `None` for an open one without errors and pauses.
     pub fn incidents(&self) -> Option<&Incidents> {
         self.incidents.as_deref()
     }

@@ -7,17 +7,22 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use access::Principal;
 use host::Clock;
 use record::Timestamp;
+use tokio::sync::Semaphore;
 
 use super::record::ConnectionRecord;
 
 /// The number of closed connections of one kind that a node remembers.
 pub(super) const CLOSED_MAX: usize = 256;
-/// The number of topics in the closed connections of one kind from which on the oldest ones are forgotten.
+/// The most topics in the closed connections of one kind. With more topics, the oldest connections are forgotten.
 const CLOSED_TOPICS_MAX: usize = 50_000;
+/// The most topics that all open connections together count beyond the first 100 of each. One takes about 150 bytes.
+pub(super) const SHARED_TOPICS_MAX: usize = 200_000;
 
 /// The records of the connections of one node.
 pub struct ConnectionRegistry {
     clock: Clock,
+    /// One permit for each further topic that an open connection may count.
+    pub(super) shared_topics: Arc<Semaphore>,
     state: Mutex<RegistryState>,
 }
 
@@ -26,13 +31,13 @@ struct RegistryState {
     next_id: u64,
     open: BTreeMap<u64, Arc<ConnectionRecord>>,
     /// The closed connections that have used topics. Each kind has a ring of its own, so that a client which retries a
-    /// wrong password doesn't push the writers out.
+    /// wrong password doesn't displace the writers.
     closed_with_topics: ClosedConnections,
     closed_with_errors: ClosedConnections,
-    /// The connections that have failed before a request. At an encrypted listener, each check of the port does.
+    /// The connections that have failed before a request. Each check of an encrypted port is one.
     closed_without_requests: ClosedConnections,
     closed_others: ClosedConnections,
-    /// The number of connections that the rings have taken.
+    /// The number of connections that were ever added to a ring.
     closed_count: u64,
 }
 
@@ -56,7 +61,11 @@ pub(super) struct RegistrySnapshot {
 impl ConnectionRegistry {
     /// Creates a registry without connections, whose records have the times of `clock`.
     pub fn new(clock: Clock) -> ConnectionRegistry {
-        ConnectionRegistry { clock, state: Mutex::default() }
+        ConnectionRegistry {
+            clock,
+            shared_topics: Arc::new(Semaphore::new(SHARED_TOPICS_MAX)),
+            state: Mutex::default(),
+        }
     }
 
     pub(super) fn clock(&self) -> &Clock {

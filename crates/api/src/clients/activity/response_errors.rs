@@ -1,4 +1,4 @@
-//! Finds the error of a response that counts for its connection.
+//! Selects the error code of a response that is shown as the last error of the connection.
 
 use net::ResponseNotes;
 use wire::messages::alter_client_quotas::AlterClientQuotasResponse;

@@ -13,9 +13,9 @@ use wire::{ApiKey, ErrorCode, RequestHeader};
 
 use super::filter::ConnectionFilter;
 use super::measurement::{DESCRIBED_TOPICS_MAX, Measurement, Window};
-use super::registry::{CLOSED_MAX, ConnectionRegistry};
+use super::registry::{CLOSED_MAX, ConnectionRegistry, SHARED_TOPICS_MAX};
 use super::response_errors;
-use super::tracker::{ConnectionTracker, TOPICS_MAX, UNUSED_TOPIC_MS, WrittenBatches};
+use super::tracker::{ConnectionTracker, OWN_TOPICS, TOPICS_MAX, UNUSED_TOPIC_MS, WrittenBatches};
 
 /// A registry with a simulated clock.
 struct Scene {
@@ -168,6 +168,20 @@ fn a_connection_keeps_bounded_names_and_topics_and_makes_room_for_new_ones() {
     scene.time.advance(Duration::from_millis(UNUSED_TOPIC_MS.unsigned_abs()));
     scene.request(&tracker, "");
     assert_eq!(scene.measure(&late, || write(&tracker, "late", 1)).topics.len(), 1);
+}
+
+#[test]
+fn connections_with_many_topics_share_the_limit_of_the_node() {
+    let scene = Scene::new();
+    scene.registry.shared_topics.forget_permits(SHARED_TOPICS_MAX - 5);
+    let counted_topics = |tracker: &ConnectionTracker| {
+        let write_all = || (0..OWN_TOPICS + 9).for_each(|number| write(tracker, &number.to_string(), 1));
+        scene.measure(&DescribeClientsRequest::default(), write_all).topics.len()
+    };
+    let [first, second] = ["first", "second"].map(|id| scene.connect(id));
+    assert_eq!([counted_topics(&first), counted_topics(&second)], [OWN_TOPICS + 5, OWN_TOPICS]);
+    drop(first);
+    assert_eq!(counted_topics(&second), OWN_TOPICS + 5);
 }
 
 #[test]

@@ -9,6 +9,7 @@ use std::time::Duration;
 use access::Principal;
 use net::{ConnectionEnd, NotedError, ResponseNotes};
 use record::Timestamp;
+use tokio::sync::OwnedSemaphorePermit;
 use wire::{ApiKey, Reader, RequestHeader, Text};
 
 use super::record::{ConnectionRecord, RecordedEnd, RecordedError, TopicRecord, kept_message, kept_name};
@@ -16,6 +17,8 @@ use super::registry::ConnectionRegistry;
 
 /// The most topics whose traffic one connection counts.
 pub(super) const TOPICS_MAX: usize = 10_000;
+/// The number of topics that each connection may count. Each further topic needs a permit of the registry.
+pub(super) const OWN_TOPICS: usize = 100;
 /// The time after which a connection without room for further topics forgets an unused one, in milliseconds.
 pub(super) const UNUSED_TOPIC_MS: i64 = 60_000;
 /// The most groups in the record of one connection.
@@ -24,19 +27,21 @@ const GROUPS_MAX: usize = 16;
 /// The writer of one connection's record. Dropping the tracker marks the connection as closed.
 pub struct ConnectionTracker {
     record: Arc<ConnectionRecord>,
-    /// `None` for a request that another node has forwarded: that node has the client's connection.
+    /// The registry that lists the record; `None` for a forwarded request, whose connection another node has.
     registry: Option<Arc<ConnectionRegistry>>,
     known: RefCell<KnownDetails>,
 }
 
-/// Copies of the record's details, with which a request is compared without the record's lock.
+/// Copies of some details of the record, so that counting a request doesn't need the record's lock.
 #[derive(Default)]
 struct KnownDetails {
     client_id: Arc<str>,
     /// The group of the latest request of a member.
     group: Arc<str>,
     topics: Vec<Arc<TopicRecord>>,
-    /// The time before which no room is made in `topics`, in milliseconds since 1970.
+    /// One permit of the registry for each element of `topics` beyond the first [`OWN_TOPICS`].
+    topic_permits: Vec<OwnedSemaphorePermit>,
+    /// The earliest time at which unused topics are removed from `topics` again, in milliseconds since 1970.
     next_cleanup_ms: i64,
 }
 
@@ -184,14 +189,8 @@ impl ConnectionTracker {
     /// Adds the record of a topic and returns its index; `None` if there is no room.
     #[cold]
     fn add_topic(&self, known: &mut KnownDetails, name: &str) -> Option<usize> {
-        let now = self.record.last_request();
-        if known.topics.len() == TOPICS_MAX && now.0 >= known.next_cleanup_ms {
-            known.next_cleanup_ms = now.0 + UNUSED_TOPIC_MS;
-            known.topics.retain(|topic| now.0 - topic.last_use().0 < UNUSED_TOPIC_MS);
-            let mut details = self.record.details();
-            (details.topics, details.has_more_topics) = (known.topics.clone(), true);
-        }
-        if known.topics.len() == TOPICS_MAX {
+        let has_room = self.reserve_topic(known) || (self.forget_unused_topics(known) && self.reserve_topic(known));
+        if !has_room {
             return None;
         }
         let index = known.topics.partition_point(|topic| *topic.name < *name);
@@ -199,6 +198,31 @@ impl ConnectionTracker {
         self.record.details().topics.insert(index, Arc::clone(&topic));
         known.topics.insert(index, topic);
         Some(index)
+    }
+
+    /// Reserves the room for one more topic. Returns `false` if the connection or the node has reached its limit.
+    fn reserve_topic(&self, known: &mut KnownDetails) -> bool {
+        if known.topics.len() < OWN_TOPICS {
+            return true;
+        }
+        let registry = self.registry.as_ref().filter(|_| known.topics.len() < TOPICS_MAX);
+        let permit = registry.and_then(|registry| Arc::clone(&registry.shared_topics).try_acquire_owned().ok());
+        permit.map(|permit| known.topic_permits.push(permit)).is_some()
+    }
+
+    /// Removes the topics that the client hasn't used for a minute. Does nothing and returns `false` if the last
+    /// removal was less than a minute ago.
+    fn forget_unused_topics(&self, known: &mut KnownDetails) -> bool {
+        let now = self.record.last_request();
+        if now.0 < known.next_cleanup_ms {
+            return false;
+        }
+        known.next_cleanup_ms = now.0 + UNUSED_TOPIC_MS;
+        known.topics.retain(|topic| now.0 - topic.last_use().0 < UNUSED_TOPIC_MS);
+        known.topic_permits.truncate(known.topics.len().saturating_sub(OWN_TOPICS));
+        let mut details = self.record.details();
+        (details.topics, details.has_more_topics) = (known.topics.clone(), true);
+        true
     }
 
     #[cold]

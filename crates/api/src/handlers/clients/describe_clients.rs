@@ -19,7 +19,7 @@ use crate::node::Node;
 
 /// The most connections, and the most sums of topics, in one response.
 const ENTRIES_MAX: usize = 10_000;
-/// The size of the described connections from which on a response takes no further one, in bytes.
+/// The most bytes that the descriptions of connections take in one response.
 const CONNECTION_BYTES_MAX: usize = 8 << 20;
 
 /// Measures the traffic for the time that the request asks for, and then responds with the matching connections.
@@ -87,7 +87,7 @@ fn respond(node: &Node, responder: &Responder, measurement: &Measurement, limit:
     responder.respond(outbox, &response);
 }
 
-/// Returns at least the number of bytes that the description of `connection` takes in a response.
+/// Returns an upper bound for the bytes that the description of a connection takes in a response.
 fn size_of_description(MeasuredConnection { details, topics, .. }: &MeasuredConnection) -> usize {
     // The numbers, the lengths of the strings, the address, and a listener with a usual name.
     const FIXED_BYTES: usize = 256;

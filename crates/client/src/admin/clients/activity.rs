@@ -32,7 +32,7 @@ pub struct TopicLoad {
     pub rates: TopicRates,
 }
 
-/// The extent to which a measurement knows one broker.
+/// The report on whether one broker has described all, some or none of its connections.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct NodeCoverage {
@@ -42,8 +42,8 @@ pub struct NodeCoverage {
     pub address: Address,
     /// The reason why nothing is known of the broker's clients; `None` if the broker has described them.
     pub unknown: Option<UnknownClients>,
-    /// The number of connections that are missing: the least busy ones, if the response had no room for all, and those
-    /// that began and ended during the measurement in too large a number.
+    /// The number of missing connections. A full response leaves out the least busy ones, and a broker remembers only a
+    /// limited number of connections that began and ended during the measurement.
     pub missing_connections: u64,
     /// The number of the least busy topics that are missing, because the response had no room for all.
     pub missing_topics: u64,

@@ -10,7 +10,7 @@ use wire::messages::describe_clients::{
 };
 use wire::{ApiKey, ErrorCode};
 
-/// One connection of a client to a broker. Times since an event are those on the broker's clock.
+/// One connection of a client to a broker. All times are measured on the broker's clock.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct ClientConnection {
@@ -157,7 +157,7 @@ pub struct TopicRates {
     pub bytes_read: f64,
 }
 
-/// The time in which one broker has measured.
+/// The span of time in which one broker has measured its connections.
 #[derive(Clone, Copy)]
 pub(super) struct NodeWindow {
     pub node: BrokerId,

@@ -1,4 +1,4 @@
-//! The choice of connections that brokers describe.
+//! The filter that selects the connections which brokers describe.
 
 use std::net::IpAddr;
 use std::time::Duration;
@@ -28,7 +28,7 @@ pub struct ClientFilter {
     pub only_with_errors: bool,
     /// `true` to include the connections between nodes.
     pub include_nodes: bool,
-    /// The time for which a closed connection still matches, as long as its broker remembers it. Connections that end
-    /// during the measurement always do.
+    /// The time for which a closed connection still matches, as long as its broker remembers it. A connection that ends
+    /// during the measurement matches regardless of this time.
     pub closed_within: Duration,
 }

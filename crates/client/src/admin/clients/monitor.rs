@@ -48,7 +48,7 @@ enum BrokerLink {
     },
 }
 
-/// The question to each broker.
+/// The content of the DescribeClients request that each broker gets.
 struct Question {
     filter: ClientFilter,
     window: Duration,

@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep};
 use super::any_type::AnyGroup;
 use crate::{Admin, RequestError, TopicPartition};
 
-/// The shortest pause between two samples. The time of a commit is known only so exactly.
+/// The shortest pause between two samples. The pause limits the precision of a commit's time.
 const PAUSE_MIN: Duration = Duration::from_millis(250);
 /// The largest number of samples of a partition. A long observation has longer pauses.
 const SAMPLES_MAX: u32 = 240;
@@ -52,7 +52,7 @@ struct Sample {
     lag: i64,
 }
 
-/// The samples of each partition of a group. Those in which the lag was unknown are missing.
+/// The samples of each partition of a group. No sample is stored while the lag is unknown.
 type Samples = BTreeMap<TopicPartition, Vec<Sample>>;
 
 impl Admin {
@@ -150,7 +150,7 @@ fn trend<'s>(partitions: impl Iterator<Item = &'s [Sample]>) -> LagTrend {
 }
 
 /// Returns whether the group has committed all records that the partition had in the middle of the observation, or all
-/// that it had just before the last commit. There must be two samples.
+/// records that the partition had just before the last commit. There must be two samples.
 fn keeps_up(samples: &[Sample]) -> bool {
     let last = samples[samples.len() - 1];
     let last_commit = samples.windows(2).rfind(|pair| pair[0].committed != pair[1].committed);
@@ -158,8 +158,8 @@ fn keeps_up(samples: &[Sample]) -> bool {
     last.end - last.lag >= last_commit.map_or(middle.end, |pair| pair[0].end.min(middle.end))
 }
 
-/// Measures the lag from the first commit to the last; without two commits, over all samples, of which there
-/// must be two.
+/// Returns the change of the lag from the first commit to the last. With fewer than two commits, returns the change
+/// from the first sample to the last. There must be two samples.
 fn change_of(samples: &[Sample]) -> LagChange {
     let (first, last) = (samples[0], samples[samples.len() - 1]);
     let commits: Vec<Sample> =

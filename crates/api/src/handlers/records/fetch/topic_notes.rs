@@ -1,4 +1,4 @@
-//! Notes for a consumer's connection which topics a response to its fetch has.
+//! Notes the topics of a Fetch response for the counters of the consumer's connection.
 
 use net::Outbox;
 use partitions::fetch::FetchRequester;
@@ -6,10 +6,13 @@ use wire::messages::fetch::FetchResponse;
 use wire::{Array, Records};
 
 /// Notes the bytes of each topic in `response`, which was just written to `outbox`, and the topic of its first error.
-/// The copies of followers count for no topic.
+/// The bytes that followers fetch are not counted by topic.
 #[inline]
 pub fn add(response: &FetchResponse<'_>, sender: &FetchRequester, outbox: &mut Outbox) {
     let (notes, is_consumer) = (outbox.notes(), matches!(sender, FetchRequester::Consumer { .. }));
+    if !is_consumer && !notes.has_errors() {
+        return;
+    }
     let mut has_error = false;
     for topic in elements(&response.responses) {
         let (mut bytes, mut is_read) = (0, false);

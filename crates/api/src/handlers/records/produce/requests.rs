@@ -145,7 +145,7 @@ impl ProduceCall<'_> {
     /// Returns the first error of a Produce request with `acks=0`, which has no response to report it; `None` for other
     /// requests.
     fn unanswerable_error(&self) -> Option<&KafkaError> {
-        self.first_refusal().map(|(_, error)| error).filter(|_| self.acks == 0)
+        if self.acks == 0 { self.first_refusal().map(|(_, error)| error) } else { None }
     }
 
     /// Returns whether the response to this Produce request has to wait until the records are safe.
@@ -190,14 +190,16 @@ impl ProduceCall<'_> {
         let responses: SmallVec<[TopicProduceResponse<'_>; 1]> = responses.collect();
         let response = ProduceResponse { responses: Array::Slice(&responses), node_endpoints, ..Default::default() };
         self.responder.respond(outbox, &response);
-        self.note_refusal(node, outbox);
+        if outbox.notes().has_errors() {
+            self.note_refusal(node, outbox);
+        }
     }
 
     /// Notes for the connection which topic the first refused batch was for, and why it was refused.
     #[inline]
     fn note_refusal(&self, node: &Node, outbox: &mut Outbox) {
         let Some((topic, error)) = self.first_refusal() else { return };
-        // Otherwise the response has noted the error.
+        // With other values of `acks`, writing the response has noted the error.
         if self.acks == 0 {
             outbox.notes().add_error(ApiKey::PRODUCE, error.code);
         }
