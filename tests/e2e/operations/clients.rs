@@ -85,7 +85,8 @@ fn the_writers_and_readers_of_a_topic_are_named_also_after_they_have_left() {
     assert_eq!((readers.len(), bytes_read("idle"), bytes_read("e2e")), (2, &json!(0), &json!(batch.len())));
 
     let all = clients(&broker, &[]);
-    assert!(all.iter().all(|one| one["state"] == "open") && values(&all, "client_id").contains(&HOSTILE), "{all:?}");
+    let ids = values(&all, "client_id");
+    assert!(ids.contains(&HOSTILE) && !ids.contains(&"writer"), "closed connections need a filter: {all:?}");
     assert!(values(&all, "software_name").contains(&"ottla-rust"), "{all:?}");
     assert_eq!(clients(&broker, &["--ip", "10.0.0.7"]), Vec::<Value>::new());
     let table = String::from_utf8(output_of(ottla(&broker, &["clients", "--writers"]).args(QUICK), b"")).unwrap();
@@ -253,7 +254,10 @@ fn the_clients_of_three_nodes_are_joined_and_a_node_that_is_down_is_unknown() {
     assert_eq!(json!([top["nodes"], topic["topic"], topic["readers"]]), json!([3, "orders", 1]), "{top}");
     assert_eq!(json!([group["group"], group["topics"]]), json!(["billing", ["orders"]]), "{top}");
     assert_eq!(group["bytes_read_per_second"], topic["bytes_read_per_second"], "followers don't count: {top}");
-    assert_eq!(values(top["clients"].as_array().unwrap(), "client_id"), ["billing-1", "ottla-cli", "shop"]);
+    let mut ids = values(top["clients"].as_array().unwrap(), "client_id");
+    // A connection that a node has just opened has no client id yet.
+    ids.retain(|id| !id.is_empty());
+    assert_eq!(ids, ["billing-1", "ottla-cli", "shop"]);
     let members = json_lines(&members.stdout);
     assert!(members.len() == 2 && members[0]["node"] != members[1]["node"], "{members:?}");
     let with_nodes = clients(&nodes[0], &["--include-nodes"]);

@@ -33,17 +33,19 @@ const SINGLE: &str = "ottla-single";
 #[test(needs_root, needs_tools)]
 fn each_alert_fires_after_its_fault_and_each_panel_has_data() {
     require_strace();
-    output_of(program("promtool").args(["check", "rules", "--lint-fatal"]).arg(packaged("alerts.yml")), b"");
     let disk = LoopFilesystem::mount(256 << 20).unwrap_or_else(|reason| testkit::cannot_run(reason));
     // A node keeps its address for metrics when it restarts.
     let addresses: Vec<String> = (0..5).map(|_| unused_address()).collect();
+    let jobs = [(CLUSTER, &addresses[..3]), (DISKS, &addresses[3..4]), (SINGLE, &addresses[4..])];
+    // Before the nodes, which start while Prometheus waits for its first scrape.
+    let prometheus = Prometheus::start(&jobs.map(|(job, targets)| (job, targets.to_vec())));
+    output_of(program("promtool").args(["check", "rules", "--lint-fatal"]).arg(packaged("alerts.yml")), b"");
     let options =
         |index: usize| ["--metrics", &addresses[index], "--set", "ottla.balance=off"].map(str::to_owned).to_vec();
     let mut nodes = Nodes::start_at(3, |id| (BrokerPlacement::default(), options(id as usize - 1)));
     let mut with_disks = start_with_disks(&disk, &addresses[3]);
     let mut single = Broker::own(&["--metrics", &addresses[4], "--set", "ottla.metrics.lag.max.series=1"]);
-    let jobs = [(CLUSTER, &addresses[..3]), (DISKS, &addresses[3..4]), (SINGLE, &addresses[4..])];
-    let prometheus = Prometheus::start(&jobs.map(|(job, targets)| (job, targets.to_vec())));
+    prometheus.await_targets(addresses.len());
     thread::scope(|scope| {
         scope.spawn(|| {
             consumers_fall_behind(&prometheus, &nodes);
@@ -70,6 +72,7 @@ fn all_of(nodes: &Nodes) -> Vec<&Broker> {
 fn consumers_fall_behind(prometheus: &Prometheus, nodes: &Nodes) {
     prometheus.assert_fired_by(CLUSTER, &["OttlaGroupLagHigh", "OttlaQueueBehind"], || {
         create_on(nodes.node(1), "jobs", &[1, 2, 3]);
+        nodes.until_in_sync("jobs");
         (0..3).for_each(|_| produce_aged(nodes.node(1), "jobs", HOUR_MS));
         commit(&all_of(nodes), "readers", "jobs", 0);
         nodes.ottla(&["config", "alter", "--group", "workers", "--set", "share.auto.offset.reset=earliest"], "");
@@ -98,6 +101,7 @@ fn assert_panels_have_data(prometheus: &Prometheus, nodes: &Nodes) {
 /// Node 2 fails and misses a record, which node 3 has when it fails too. The operator goes on without that record.
 fn nodes_fail(prometheus: &Prometheus, nodes: &mut Nodes) {
     create_on(nodes.node(3), "pair", &[3, 2]);
+    nodes.until_in_sync("pair");
     nodes.ottla(&["topic", "alter", "pair", "--set", "min.insync.replicas=1"], "");
     nodes.ottla(&["topic", "alter", "jobs", "--set", "min.insync.replicas=3"], "");
     create_on(nodes.node(2), "alone", &[2]);
@@ -114,6 +118,9 @@ fn nodes_fail(prometheus: &Prometheus, nodes: &mut Nodes) {
     nodes.ottla(&["produce", "pair"], "only on node 3\n");
     prometheus.assert_fired_by(CLUSTER, &["OttlaNoQuorum", "OttlaNodeNotReady"], || nodes.node_mut(3).kill());
     prometheus.assert_fired_by(CLUSTER, &["OttlaPartitionsWithoutLeader"], || nodes.node_mut(2).start_again_there());
+    // The election needs node 3 fenced and node 2 unfenced. The alert above may fire before that.
+    nodes.until("pair", "no node leads", |partitions| partitions[0].leader == -1);
+    nodes.until("alone", "node 2 leads", |partitions| partitions[0].leader == 2);
     prometheus.assert_fired_by(CLUSTER, &["OttlaUncleanElection", "OttlaRecordsQuarantined"], || {
         nodes.ottla(&["cluster", "elect", "--topic", "pair"], "");
         nodes.node_mut(3).start_again_there();
@@ -150,18 +157,19 @@ fn disks_fail(prometheus: &Prometheus, node: &mut Broker, disk: &LoopFilesystem)
         let segment = File::options().write(true).open(dir(partition).join("00000000000000000000.log")).unwrap();
         segment.write_all_at(b"damage", 1000).unwrap();
     });
-    let slow = prometheus.assert_fired_by(DISKS, &["OttlaSlowDisk"], || {
+    // The first log directory is on the machine's own disk, which may be slow or nearly full without a fault.
+    let data = disk.mount_point().join("data");
+    let on_disk = ("dir", data.to_str().unwrap());
+    let slow = prometheus.assert_fired_at(on_disk, &["OttlaSlowDisk"], || {
         let tracer = Tracer::attach_with(node, &["-e", "trace=pwritev", "-e", "inject=pwritev:delay_enter=100ms"]);
         testkit::wait_until("the disk has been slow for a while", || {
             Connection::open(node).produce("t", partition, small_batch()).unwrap();
-            !prometheus
-                .query(&format!("ALERTS{{alertstate='firing',alertname='OttlaSlowDisk',job='{DISKS}'}}"))
-                .is_empty()
+            prometheus.firing(on_disk, "OttlaSlowDisk").is_some()
         });
         tracer
     });
     drop(slow.finish());
-    prometheus.assert_fired_by(DISKS, &["OttlaDiskAlmostFull", "OttlaDiskFull"], || {
+    prometheus.assert_fired_at(on_disk, &["OttlaDiskAlmostFull", "OttlaDiskFull"], || {
         let (ballast, mut end) = (File::create(disk.mount_point().join("ballast")).unwrap(), 0);
         while fallocate(&ballast, FallocateFlags::empty(), end, 1 << 20).is_ok() {
             end += 1 << 20;

@@ -44,7 +44,7 @@ fn repository() -> PathBuf {
 }
 
 impl Prometheus {
-    /// Starts a Prometheus that scrapes each job's addresses every second, and waits until it has reached them all.
+    /// Starts a Prometheus that scrapes each job's addresses every second. It takes five seconds or more to begin.
     pub fn start(jobs: &[(&str, Vec<String>)]) -> Prometheus {
         let (home, address) = (tempfile::tempdir().unwrap(), unused_address());
         let rules = fs::read_to_string(packaged("alerts.yml")).unwrap();
@@ -52,7 +52,7 @@ impl Prometheus {
         let job =
             |(name, targets): &(&str, Vec<String>)| json!({"job_name": name, "static_configs": [{"targets": targets}]});
         let config = json!({
-            "global": {"scrape_interval": "1s", "evaluation_interval": "500ms"},
+            "global": {"scrape_interval": "1s", "evaluation_interval": "250ms"},
             "rule_files": ["alerts.yml"],
             "scrape_configs": jobs.iter().map(job).collect::<Vec<_>>(),
         });
@@ -63,13 +63,14 @@ impl Prometheus {
             .stderr(File::create(home.path().join("stderr")).unwrap())
             .spawn()
             .unwrap();
-        let prometheus = Prometheus { process, address, home, fired: Mutex::default() };
-        let is_ready = || TcpStream::connect(&prometheus.address).is_ok() && prometheus.get("/-/ready").0 == 200;
+        Prometheus { process, address, home, fired: Mutex::default() }
+    }
+
+    /// Waits until Prometheus has scraped `targets` nodes twice, so that it has evaluated the rules for all of them.
+    pub fn await_targets(&self, targets: usize) {
+        let is_ready = || TcpStream::connect(&self.address).is_ok() && self.get("/-/ready").0 == 200;
         testkit::wait_until("Prometheus is ready", is_ready);
-        let targets = jobs.iter().map(|(_, targets)| targets.len()).sum::<usize>();
-        // After several scrapes of each node, the rules have been evaluated for the healthy nodes.
-        testkit::wait_until("all nodes are scraped", || prometheus.query("sum_over_time(up[1m]) > 2").len() == targets);
-        prometheus
+        testkit::wait_until("all nodes are scraped", || self.query("sum_over_time(up[1m]) > 1").len() == targets);
     }
 
     /// Returns the series that `expression` has now, each with its labels as `metric` and its `value`.
@@ -81,12 +82,19 @@ impl Prometheus {
     /// Checks that `alerts` are silent for the nodes of `job`, and that all fire after `fault`. Returns its result.
     #[track_caller]
     pub fn assert_fired_by<T>(&self, job: &str, alerts: &[&str], fault: impl FnOnce() -> T) -> T {
+        self.assert_fired_at(("job", job), alerts, fault)
+    }
+
+    /// Checks that no alert with a name in `alerts` and with `label` fires, and that each fires after `fault`. Returns
+    /// the result of `fault`.
+    #[track_caller]
+    pub fn assert_fired_at<T>(&self, label: (&str, &str), alerts: &[&str], fault: impl FnOnce() -> T) -> T {
         for alert in alerts {
-            assert_eventually!(self.firing(job, alert).is_none(), "{alert} fires without a fault");
+            assert_eventually!(self.firing(label, alert).is_none(), "{alert} fires without a fault");
         }
         let result = fault();
         for alert in alerts {
-            let annotations = testkit::wait_for(&format!("{alert} fires"), || self.firing(job, alert));
+            let annotations = testkit::wait_for(&format!("{alert} fires"), || self.firing(label, alert));
             for text in ["summary", "description"].map(|name| annotations[name].as_str().unwrap_or_default()) {
                 // Prometheus writes the errors of templates into the text. A missing label leaves a gap.
                 let is_whole = !text.is_empty() && !["<", "  ", " ."].iter().any(|sign| text.contains(sign));
@@ -105,10 +113,10 @@ impl Prometheus {
         names.filter(|name| !self.fired.lock().unwrap().contains(name)).collect()
     }
 
-    /// Returns the annotations of an alert if it fires for a node of `job`.
-    fn firing(&self, job: &str, name: &str) -> Option<Value> {
+    /// Returns the annotations of an alert if it fires with `value` in its `label`.
+    pub fn firing(&self, (label, value): (&str, &str), name: &str) -> Option<Value> {
         let is_it = |alert: &&Value| {
-            alert["state"] == "firing" && alert["labels"]["alertname"] == name && alert["labels"]["job"] == job
+            alert["state"] == "firing" && alert["labels"]["alertname"] == name && alert["labels"][label] == value
         };
         self.data("/api/v1/alerts")["alerts"].as_array().unwrap().iter().find(is_it).map(|it| it["annotations"].clone())
     }
@@ -137,10 +145,10 @@ impl Drop for Prometheus {
     }
 }
 
-/// Returns a line of the rules with a short `for` or a short range. The thresholds stay as they are.
+/// Returns a line of the rules with a `for` of zero or a short range. The thresholds stay as they are.
 fn shortened(line: &str) -> String {
     if let Some((indent, _)) = line.split_once("for: ").filter(|(indent, _)| indent.trim().is_empty()) {
-        return format!("{indent}for: 500ms\n");
+        return format!("{indent}for: 0s\n");
     }
     let shortened_range =
         |part: &str| part.split_once(']').map_or(part.to_owned(), |(_, rest)| format!("{RANGE}]{rest}"));
