@@ -6,7 +6,7 @@ mod examples;
 mod faults;
 mod groups;
 mod producer;
-mod proxy;
+pub mod proxy;
 mod share;
 mod transactions;
 

@@ -33,7 +33,7 @@ pub use warning::CopyWarning;
 /// The result of a run of a backup.
 #[derive(Debug)]
 pub struct CopyReport {
-    /// The content of the backup now.
+    /// The content of the backup after the run.
     pub manifest: Manifest,
     /// The topics that the run has read.
     pub topics: Vec<CopiedTopic>,
@@ -59,7 +59,8 @@ pub struct CopiedTopic {
 /// Adds what is new in the cluster to the backup in `path`, or begins a backup there.
 ///
 /// # Errors
-/// The backup is as before, unless the disk failed while the manifest was replaced.
+/// The directory or the cluster can't be used. The backup is then unchanged, unless the disk failed while the manifest
+/// was replaced.
 pub async fn copy(
     admin: &Admin,
     disk: &Disk,
@@ -67,7 +68,7 @@ pub async fn copy(
     options: &CopyOptions,
     progress: &Progress,
 ) -> Result<CopyReport, BackupError> {
-    // The lock comes before the ends are read: beside those of a later run, they would look like a truncation.
+    // Locks before the end offsets are read. If another run finished in between, they would look like a truncation.
     let opened = match BackupDir::open(disk, path, false) {
         Err(BackupError::NoBackup(_)) => None,
         opened => Some(opened?),
@@ -99,7 +100,7 @@ pub async fn copy(
     Ok(report)
 }
 
-/// Returns the place in `manifest` of the copy that a run continues for `topic`; `None` for a new topic.
+/// Returns the index in `manifest.topics` of the copy that a run continues for `topic`; `None` for a new topic.
 fn continued(manifest: &Manifest, topic: &SourceTopic) -> Option<usize> {
     manifest.topics.iter().position(|copy| copy.id == topic.id && copy.state != CopyState::Replaced)
 }
@@ -124,7 +125,7 @@ fn partition_jobs(run: &Arc<RunContext>, topic: &SourceTopic, earlier: Option<&T
 }
 
 /// Returns the report with the new manifest. `manifest` has the earlier copies, and the number and time of this run.
-/// `results` are those of all partitions of the topics in `source`, in order.
+/// `results` has one entry for each partition of the topics in `source`, in order.
 fn merge(
     mut manifest: Manifest,
     source: Source,
@@ -152,8 +153,8 @@ fn merge(
     report
 }
 
-/// Puts the new copy of `topic` in the place of its earlier one, or beside it if that has records which the new one
-/// lacks for another reason than compaction.
+/// Replaces the earlier copy of `topic` in the manifest by the new copy. After a truncation, or with `anew`, the
+/// earlier copy stays in the state [`CopyState::Replaced`].
 fn add_topic(report: &mut CopyReport, topic: SourceTopic, partitions: Vec<CopiedPartition>, anew: bool) {
     let CopyReport { manifest, topics, warnings, .. } = report;
     let earlier = continued(manifest, &topic).map(|index| manifest.topics.swap_remove(index));

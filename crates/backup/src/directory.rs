@@ -13,9 +13,9 @@ use crate::manifest::{DataFile, Manifest, TopicCopy};
 const MANIFEST: &str = "manifest.json";
 const TOPICS: &str = "topics";
 const EXTENSION: &str = ".batches";
-/// The names that a directory may have before its first manifest.
+/// The names of the entries that a directory may contain and still count as empty.
 const HARMLESS: [&str; 3] = [".lock", "manifest.json.tmp", "lost+found"];
-/// The largest size of a manifest in bytes, which is that of several million data files.
+/// The largest size of a manifest in bytes, which is enough for several million data files.
 const MANIFEST_BYTES_MAX: u64 = 1 << 30;
 
 /// The directory of a backup, locked against other processes. Only its owner can read the files that it creates.
@@ -106,7 +106,7 @@ impl BackupDir {
         write().map_err(BackupError::at(&path))
     }
 
-    /// Returns the content of a data file, if it is what the manifest describes.
+    /// Returns the content of a data file. Fails if the content doesn't match `file`, its description in the manifest.
     pub fn read_file(
         &self,
         topic: TopicId,
@@ -122,7 +122,7 @@ impl BackupDir {
         Ok(bytes)
     }
 
-    /// Checks that all data files of `topic` exist with their sizes. Reads none.
+    /// Checks that all data files of `topic` exist and have the right sizes, without reading them.
     pub fn check_sizes(&self, topic: &TopicCopy) -> Result<(), BackupError> {
         topic
             .files()
@@ -162,12 +162,12 @@ impl BackupDir {
         self.disk.write_private(&path, &bytes).map_err(BackupError::at(&path))
     }
 
-    /// Removes the data files that `manifest`, the one in the directory, doesn't name. Leaves all other files alone.
+    /// Removes the data files that `manifest` doesn't name, and no other files. `manifest` must be the stored manifest.
     pub fn remove_unused_files(&self, manifest: &Manifest) -> Result<(), BackupError> {
         let of_topics = manifest.topics.iter().flat_map(|topic| topic.files().map(|file| (topic.id, file)));
         let used: HashSet<PathBuf> = of_topics.map(|(id, (index, file))| self.file_path(id, index, file)).collect();
         let remove = || {
-            // An earlier process may have died before its manifest was durable. The one before needs other files.
+            // If a process died before its manifest was durable, a power failure could bring back an older manifest.
             self.disk.sync_dir(&self.path)?;
             if !self.subdirectories(&self.path)?.iter().any(|name| name == TOPICS) {
                 return Ok(());

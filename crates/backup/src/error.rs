@@ -66,7 +66,7 @@ pub enum BackupError {
     /// The backup has no topic with this name.
     #[error("the backup has no topic `{0}`")]
     NotInBackup(String),
-    /// The brokers are too old to tell a topic from an earlier one with its name.
+    /// The topic with this name has no id, because the brokers don't support topic ids (KIP-516).
     #[error("topic `{0}` has no id; a backup needs brokers with topic ids (KIP-516)")]
     NoTopicId(String),
     /// The partition had no leader at the start of the run.
@@ -78,10 +78,10 @@ pub enum BackupError {
     /// Several copies would be restored to the topic with this name.
     #[error("several copies would be restored to topic `{0}`")]
     SameTarget(String),
-    /// The group with this id can't take offsets now.
+    /// The group with this id can't take offsets, because it has members or is of another type.
     #[error("group `{0}` has members, or is of another type; stop its members, or pass `--without offsets`")]
     GroupInUse(String),
-    /// The log of this partition changed in another way than by growing while it was copied or restored.
+    /// The log of this partition was truncated or replaced while it was copied or restored.
     #[error("{0} was truncated or replaced meanwhile")]
     LogChanged(TopicPartition),
 }

@@ -40,7 +40,7 @@ pub fn verify(disk: &Disk, path: &Path, progress: &Progress) -> Result<Verificat
     Ok(Verification { manifest, damaged })
 }
 
-/// The removal of data from a backup, which has changed nothing before [`Pruning::execute`].
+/// A planned removal of data from a backup. Nothing changes before [`Pruning::execute`].
 #[derive(Debug)]
 pub struct Pruning {
     dir: BackupDir,
@@ -76,7 +76,7 @@ impl Pruning {
         Ok(Pruning { dir, pruned, losses, freed_bytes })
     }
 
-    /// Removes the data. A crash leaves the backup with all of it or without it. Blocks.
+    /// Removes the data. After a crash, the backup has either all of the data or none. Blocks.
     ///
     /// # Errors
     /// The manifest can't be written, or a file can't be removed.

@@ -1,4 +1,4 @@
-//! The manifest: everything that a backup contains except for the batches, and the list of the files that have those.
+//! The manifest: everything that a backup contains except for the batches, and the list of the data files.
 //!
 //! The manifest has no paths. The names of data files follow from topic ids and numbers, so no manifest leads to a file
 //! outside of its directory.
@@ -20,7 +20,7 @@ pub struct Manifest {
     pub run: u32,
     /// The time at which the latest run began.
     pub time: Timestamp,
-    /// The copies of topics, sorted by name, and those of one name from the oldest to the newest.
+    /// The copies of topics, sorted by name and then from the oldest to the newest.
     pub topics: Vec<TopicCopy>,
     /// The state of the cluster that belongs to no topic.
     pub cluster: ClusterState,
@@ -37,13 +37,13 @@ pub struct TopicCopy {
     pub state: CopyState,
     /// The latest run that copied a partition from its start. Later runs have only added records.
     pub first_run: u32,
-    /// The start of the latest run that read the topic. The copy has all records that were stable then.
+    /// The start time of the latest run that read the topic. The copy has all records that were stable then.
     pub time: Timestamp,
     /// The number of replicas of each partition.
     pub replication_factor: i16,
     /// The configs that were set for the topic.
     pub configs: BTreeMap<String, String>,
-    /// The configs that decide when records are removed, as far as the topic had them from the brokers' defaults.
+    /// The configs for retention and compaction that the topic inherited from the brokers' defaults.
     pub defaults: BTreeMap<String, String>,
     /// The partitions, in the order of their numbers.
     pub partitions: Vec<PartitionCopy>,
@@ -77,7 +77,7 @@ pub struct PartitionCopy {
     pub files: Vec<DataFile>,
 }
 
-/// The facts that tell a batch from another one at the same offsets.
+/// The header fields that distinguish a batch from another batch at the same offsets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LastBatch {
     /// The first offset of the batch.
@@ -101,7 +101,7 @@ pub struct DataFile {
     pub start: Offset,
     /// The offset after the last batch.
     pub end: Offset,
-    /// The size of the file.
+    /// The size of the file in bytes.
     pub bytes: u32,
     /// The number of records in the file.
     pub records: u32,
@@ -171,12 +171,12 @@ impl Manifest {
 }
 
 impl TopicCopy {
-    /// Returns the text that tells this copy from others of the same topic name, such as `orders@3`.
+    /// Returns the label that distinguishes this copy from other copies with the same topic name, such as `orders@3`.
     pub fn label(&self) -> String {
         format!("{}@{}", self.name, self.first_run)
     }
 
-    /// Returns the value that the topic had for a config that decides when records are removed.
+    /// Returns the value that the topic had for `key`, a config for retention or compaction.
     pub fn config(&self, key: &str) -> Option<&str> {
         self.configs.get(key).or_else(|| self.defaults.get(key)).map(String::as_str)
     }
@@ -232,8 +232,8 @@ impl DataFile {
     /// The largest size of a data file in bytes. It bounds the memory that a manifest can ask for.
     pub(crate) const BYTES_MAX: u32 = 1 << 30;
 
-    /// Returns the description of a file with the content `bytes`; `None` unless these are whole batches of the sort
-    /// that a backup stores, in ascending order.
+    /// Returns the description of a file with the content `bytes`; `None` unless the content is whole batches
+    /// in ascending order, without control batches.
     pub(crate) fn describe(run: u32, bytes: &[u8]) -> Option<DataFile> {
         let (mut batches, mut file) = (record::batches(bytes), None::<DataFile>);
         let len = u32::try_from(bytes.len()).ok().filter(|len| *len <= DataFile::BYTES_MAX)?;

@@ -8,7 +8,7 @@ use std::sync::atomic::Ordering::Relaxed;
 #[derive(Clone, Debug, Default)]
 pub struct Progress(Arc<Counters>);
 
-/// The unit of `total` and `done` is that in which a job knows its size in advance: offsets or bytes.
+/// The counters of a job. `total` and `done` count offsets in a backup, and bytes in a verification or a restore.
 #[derive(Debug, Default)]
 struct Counters {
     total: AtomicU64,
@@ -17,7 +17,7 @@ struct Counters {
 }
 
 impl Progress {
-    /// Returns the part of the records that is done, between 0 and 1. It is an estimate while a backup is made.
+    /// Returns the fraction of the job that is done, between 0 and 1. For a backup, the fraction is an estimate.
     pub fn fraction(&self) -> f64 {
         (self.0.done.load(Relaxed) as f64 / self.0.total.load(Relaxed).max(1) as f64).min(1.0)
     }

@@ -36,7 +36,7 @@ pub struct Restore {
 /// The changes that a restore makes to a cluster.
 #[derive(Debug, Default)]
 pub struct RestorePlan {
-    /// The start of the backup's latest run.
+    /// The start time of the backup's latest run.
     pub time: Timestamp,
     /// The topics that are restored, with the offsets of their groups.
     pub topics: Vec<PlannedTopic>,
@@ -44,7 +44,7 @@ pub struct RestorePlan {
     pub existing: Vec<String>,
     /// The labels of the copies that are left out because their topics had been deleted.
     pub deleted: Vec<String>,
-    /// The settings, quotas, users and ACLs of the backup, each with what happens to it.
+    /// The settings, quotas, users and ACLs of the backup, each with the effect of the restore.
     pub items: Vec<PlannedItem>,
 }
 

@@ -39,7 +39,7 @@ where
     Ok(results.into_iter().map(|(_, result)| result).collect())
 }
 
-/// Returns the result of a task that nobody has aborted, and passes its panic on.
+/// Returns the result of a task, or resumes its panic. The task must not have been aborted.
 pub fn joined<T>(ended: Result<T, JoinError>) -> T {
     ended.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()))
 }

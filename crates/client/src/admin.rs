@@ -25,6 +25,7 @@ mod topic_configs;
 mod transactions;
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use record::{BrokerId, LeaderEpoch, Offset, PartitionIndex, Timestamp};
 use tokio::time::Instant;
@@ -73,6 +74,10 @@ pub use transactions::{OpenTransaction, TransactionDescription, TransactionListi
 use crate::boxed_future::BoxedFuture;
 use crate::topic_partition::{no_leader, no_such_partition};
 use crate::{CallError, Client, Cluster, Isolation, Outcomes, Refusal, RequestError, Topic, TopicPartition};
+
+/// The time after which a lookup of offsets checks whether it waits for an unfinished restore. An election is usually
+/// over by then, and all brokers know of a restore that has just finished.
+const RESTORE_CHECK_AFTER: Duration = Duration::from_secs(1);
 
 /// A client for administration requests: about topics, groups, configs, ACLs, records and the cluster. Clones are
 /// cheap.
@@ -240,7 +245,7 @@ impl Admin {
     }
 
     /// Looks up one offset for each entry of `wanted`. A partition may occur more than once. Waits for partitions whose
-    /// leader moves or is being elected.
+    /// leader moves or is being elected, but not for a topic that is known to have an unfinished restore.
     ///
     /// # Errors
     /// A broker did not respond, or a topic or partition does not exist.
@@ -270,7 +275,8 @@ impl Admin {
         isolation: Isolation,
     ) -> BoxedFuture<'a, Result<Outcomes<TopicPartition, OffsetFound>, RequestError>> {
         Box::pin(async move {
-            let deadline = Instant::now() + self.client.config().request_timeout;
+            let (began, mut has_read_configs) = (Instant::now(), false);
+            let deadline = began + self.client.config().request_timeout;
             let mut found: Vec<Option<Result<OffsetFound, Refusal>>> = wanted.iter().map(|_| None).collect();
             loop {
                 let missing: Vec<usize> = (0..wanted.len()).filter(|&index| found[index].is_none()).collect();
@@ -284,10 +290,14 @@ impl Admin {
                         Err(error) => return Err(error.into()),
                     }
                 }
+                if !has_read_configs && began.elapsed() >= RESTORE_CHECK_AFTER {
+                    has_read_configs = self.explain_unfinished_restores(wanted, &mut found).await;
+                }
                 let in_time = Instant::now() < deadline;
-                let passes = |outcome: &Result<OffsetFound, Refusal>| {
-                    in_time && outcome.as_ref().is_err_and(|refusal| refusal.code.is_retriable())
-                };
+                let is_temporary =
+                    |refusal: &Refusal| refusal.code.is_retriable() && !backup::is_unfinished_restore(refusal);
+                let passes =
+                    |outcome: &Result<OffsetFound, Refusal>| in_time && outcome.as_ref().is_err_and(is_temporary);
                 // Temporary errors are removed, so that the next round repeats their lookups.
                 found.iter_mut().for_each(|outcome| *outcome = outcome.take().filter(|outcome| !passes(outcome)));
                 if found.iter().all(Option::is_some) || !in_time {

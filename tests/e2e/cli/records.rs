@@ -11,7 +11,8 @@ use crate::tools::{output_of, run};
 /// Creates a topic, and produces the records of `json` to the partitions that they name.
 fn topic_with(broker: &Broker, partitions: &str, json: &[u8]) -> String {
     let topic = unique("records");
-    output(broker, &["topic", "create", &topic, "--partitions", partitions]);
+    // Retention would delete the records with old timestamps.
+    output(broker, &["topic", "create", &topic, "--partitions", partitions, "--config", "retention.ms=-1"]);
     output_of(&mut ottla(broker, &["produce", &topic, "--input", "json", "--keep-partitions"]), json);
     topic
 }

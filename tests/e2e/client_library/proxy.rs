@@ -1,5 +1,5 @@
 //! A proxy between client and broker for tests of the client library. It recognizes requests and responses, and breaks
-//! connections at random Produce requests, which a seed determines. It can also refuse requests to end a transaction.
+//! connections at random Produce requests, which a seed determines. It can also disturb the requests of one other API.
 
 use std::io::{self, Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};
@@ -29,6 +29,8 @@ pub enum Fault {
     /// The proxy responds to a request to end a transaction with this error code, and doesn't pass it on. No other
     /// request may be under way.
     Refused(ErrorCode),
+    /// The proxy overwrites an error code in the response with `code`. The code begins `from_end` bytes before the end.
+    ErrorCodeAt { from_end: usize, code: ErrorCode },
 }
 
 const RANDOM: [Fault; 3] = [Fault::Lost, Fault::Unanswered, Fault::Late];
@@ -43,13 +45,15 @@ pub struct Faults {
     always: Option<Fault>,
     /// The faults that the proxy has caused so far.
     pub done: Vec<Fault>,
+    /// The API keys of all requests so far, in the order of their arrival.
+    pub seen: Vec<i16>,
 }
 
 impl Faults {
     /// Returns a random choice of Produce requests, at which the proxy causes at most `count` faults. `seed` determines
     /// the choice, and each request is chosen with a probability of 1 in `one_in`.
     pub fn seeded(seed: u64, one_in: u64, count: u32) -> Faults {
-        Faults { api: PRODUCE, seed, one_in, left: count, always: None, done: Vec::new() }
+        Faults { api: PRODUCE, seed, one_in, left: count, always: None, done: Vec::new(), seen: Vec::new() }
     }
 
     /// Returns a choice that causes `fault` at every Produce request.
@@ -59,15 +63,21 @@ impl Faults {
 
     /// Returns a choice that refuses the first `count` requests to end a transaction with the error `code`.
     pub fn refused(code: ErrorCode, count: u32) -> Faults {
-        Faults { api: END_TXN, always: Some(Fault::Refused(code)), ..Faults::seeded(0, 1, count) }
+        Faults::first(count, END_TXN, Fault::Refused(code))
     }
 
     /// Returns a choice that closes the connection at the first request of the API with the key `api`.
     pub fn lost_once(api: i16) -> Faults {
-        Faults { api, always: Some(Fault::Lost), ..Faults::seeded(0, 1, 1) }
+        Faults::first(1, api, Fault::Lost)
+    }
+
+    /// Returns a choice that causes `fault` at the first `count` requests of the API with the key `api`.
+    pub fn first(count: u32, api: i16, fault: Fault) -> Faults {
+        Faults { api, always: Some(fault), ..Faults::seeded(0, 1, count) }
     }
 
     fn next(&mut self, api: [u8; 2]) -> Option<Fault> {
+        self.seen.push(i16::from_be_bytes(api));
         if api != self.api.to_be_bytes() || self.left == 0 || !self.random().is_multiple_of(self.one_in) {
             return None;
         }
@@ -205,10 +215,14 @@ fn refusal(request: &[u8], code: ErrorCode) -> Vec<u8> {
 
 fn answers(mut broker: &TcpStream, mut client: &TcpStream, awaited: mpsc::Receiver<Option<Fault>>) -> io::Result<()> {
     for fault in awaited {
-        let frame = frame(&mut broker)?;
+        let mut frame = frame(&mut broker)?;
         match fault {
             Some(Fault::Unanswered) => return Ok(()),
             Some(Fault::Silent) => continue,
+            Some(Fault::ErrorCodeAt { from_end, code }) => {
+                let at = frame.len() - from_end;
+                frame[at..at + 2].copy_from_slice(&code.0.to_be_bytes());
+            }
             _ => {}
         }
         client.write_all(&frame)?;

@@ -3,6 +3,7 @@
 mod kills;
 mod later_runs;
 mod refusals;
+mod request_faults;
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;

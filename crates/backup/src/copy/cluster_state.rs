@@ -11,7 +11,7 @@ use crate::error::BackupError;
 use crate::manifest::{ClusterState, Setting};
 use crate::part::Part;
 
-/// Returns the state of the cluster. Parts that are left out, or that the brokers don't have, are those of `earlier`.
+/// Returns the state of the cluster. A part that is left out, or that the brokers don't support, comes from `earlier`.
 pub async fn read_cluster_state(
     admin: &Admin,
     earlier: &ClusterState,
@@ -61,7 +61,8 @@ async fn all_settings(admin: &Admin, earlier: &[Setting]) -> Result<Vec<Setting>
     Ok(settings)
 }
 
-/// Returns the credentials of all users. A cluster without users needs neither ClusterAction nor Ottla for that.
+/// Returns the credentials of all users. Requests the export, which needs Ottla and ClusterAction, only if the
+/// cluster has users.
 async fn users(admin: &Admin) -> Result<Vec<ScramCredential>, RequestError> {
     if admin.list_scram_users().await?.is_empty() { Ok(Vec::new()) } else { admin.export_scram_credentials().await }
 }

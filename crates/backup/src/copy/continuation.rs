@@ -4,7 +4,7 @@ use record::{BatchHeader, Timestamp};
 
 use crate::manifest::{DataFile, LastBatch, has_policy};
 
-/// The bytes by which the additions to a compacted partition may exceed its first copy.
+/// The number of bytes by which the additions of later runs may exceed the first copy of a compacted partition.
 const GROWTH_BYTES_MAX: u64 = 64 << 20;
 
 /// The reason why a partition is copied anew.
@@ -22,14 +22,14 @@ pub fn tombstone_retention_ms<'c>(config: impl Fn(&str) -> Option<&'c str>) -> O
     has_policy(config("cleanup.policy"), "compact").then_some(retention_ms.unwrap_or(0))
 }
 
-/// Returns whether a gap that is met at `now` may have had the tombstone of a record in the copy. No such tombstone was
-/// compacted before `complete_at`, and a tombstone stays for `retention_ms` after its first compaction (KIP-534).
+/// Returns whether a compaction may have removed, by `now`, the tombstone of a record in a copy that was complete at
+/// `complete_at`. A tombstone stays for `retention_ms` after its first compaction (KIP-534).
 pub fn may_lack_tombstones(complete_at: Timestamp, now: Timestamp, retention_ms: i64) -> bool {
     // A clock that went back says nothing about the time in between.
     !(0..retention_ms).contains(&now.0.saturating_sub(complete_at.0))
 }
 
-/// Returns whether later runs have added so much to the copy of a compacted partition that a new one is worth its cost.
+/// Returns whether later runs have added so much to the copy of a compacted partition that a new copy is worth making.
 pub fn has_outgrown(files: &[DataFile]) -> bool {
     let first_run = files.first().map(|file| file.run);
     let bytes = |is_first: bool| -> u64 {
@@ -38,8 +38,8 @@ pub fn has_outgrown(files: &[DataFile]) -> bool {
     bytes(false) > bytes(true) + GROWTH_BYTES_MAX
 }
 
-/// Returns whether the cluster's log is still the one in which `last` was read. `found` is the batch that it has at
-/// these offsets now; `None` if it has none.
+/// Returns whether the cluster's log is still the one in which `last` was read. `found` is the batch that the log
+/// now has at the offsets of `last`; `None` if there is none.
 pub fn is_same_log(last: LastBatch, found: Option<BatchHeader>, is_compacted: bool) -> bool {
     let Some(header) = found else { return is_compacted };
     let found = LastBatch::of(&header);

@@ -16,7 +16,7 @@ const FILE_BYTES: usize = 32 << 20;
 /// runs would otherwise leave countless small files.
 const SMALL_FILE_BYTES: u32 = 1 << 20;
 
-/// A file that is on disk, and the buffer that had its content.
+/// The result of writing a data file: its description, and the emptied buffer for reuse.
 type WriteResult = Result<(DataFile, Vec<u8>), BackupError>;
 
 /// The writer of one partition's data files in one run.
@@ -24,7 +24,7 @@ pub struct FileWriter {
     dir: Arc<BackupDir>,
     partition: IdentifiedPartition,
     run: u32,
-    /// The files of earlier runs, and those of this run that are on disk.
+    /// The data files of the partition that are on disk, from earlier runs and from this run.
     files: Vec<DataFile>,
     filling: Vec<u8>,
     /// The write that is under way, which returns its buffer for reuse.
@@ -32,12 +32,12 @@ pub struct FileWriter {
 }
 
 impl FileWriter {
-    /// Returns a writer that adds files to `files`, those of earlier runs.
+    /// Returns a writer that adds to `files`, the data files of earlier runs.
     pub fn new(dir: Arc<BackupDir>, partition: IdentifiedPartition, run: u32, files: Vec<DataFile>) -> FileWriter {
         FileWriter { dir, partition, run, files, filling: Vec::new(), writing: None }
     }
 
-    /// Adds a whole batch whose offsets follow those of all earlier ones.
+    /// Adds a whole batch whose offsets are above the offsets of all earlier batches.
     pub async fn add(&mut self, batch: &[u8]) -> Result<(), BackupError> {
         if self.filling.is_empty()
             && self.writing.is_none()
@@ -58,7 +58,7 @@ impl FileWriter {
         Ok(self.files)
     }
 
-    /// Gives up the batches that are not written yet. Returns when nothing writes to the directory any more.
+    /// Discards the batches that are not written yet. Returns when nothing writes to the directory any more.
     pub async fn abandon(mut self) -> Result<(), BackupError> {
         self.end_write().await.map(drop)
     }

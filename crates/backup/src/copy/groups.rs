@@ -5,22 +5,23 @@
 
 use std::collections::HashMap;
 
-use client::{Admin, BrokerId, ErrorCode, GroupListing, Refusal, RequestError, Topic, TopicPartition};
+use client::{Admin, BrokerId, CommittedOffset, ErrorCode, GroupListing, Refusal, RequestError, Topic, TopicPartition};
 use record::LeaderEpoch;
 
 use crate::manifest::GroupOffset;
 
 /// The topic whose leaders coordinate the groups.
 pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
-/// The topic whose leaders have the start offsets of share groups.
+/// The topic whose leaders store the start offsets of share groups.
 const SHARE_STATE_TOPIC: &str = "__share_group_state";
-/// The number of times that the offsets are read while coordinators move.
+/// The maximum number of times that the offsets are read while coordinators move.
 const ATTEMPTS: usize = 3;
 
-/// The offsets of groups by the name of the topic.
-pub type OffsetsByTopic = HashMap<String, Vec<GroupOffset>>;
+/// The offsets of groups by the name of the topic. A topic has an error if one of its offsets can't be read.
+pub type OffsetsByTopic = HashMap<String, Result<Vec<GroupOffset>, Refusal>>;
 
-/// Returns the offsets of all groups. Fails if a coordinator is missing, as far as the user may describe its topic.
+/// Returns the offsets of all groups. Fails if a partition of the coordinators' internal topics has no leader, which
+/// only a user who may describe these topics can see.
 pub async fn read_offsets(admin: &Admin) -> Result<OffsetsByTopic, RequestError> {
     for _ in 0..ATTEMPTS {
         let before = coordinator_epochs(admin).await?;
@@ -33,7 +34,7 @@ pub async fn read_offsets(admin: &Admin) -> Result<OffsetsByTopic, RequestError>
     Err(unavailable("their coordinators keep moving".to_owned()))
 }
 
-/// Returns the leader epochs of the coordinators' partitions. Fails if one of these has no leader.
+/// Returns the leader epochs of the coordinators' partitions. Fails if one of the partitions has no leader.
 async fn coordinator_epochs(admin: &Admin) -> Result<Vec<LeaderEpoch>, RequestError> {
     let described = admin.describe_topics(&[OFFSETS_TOPIC, SHARE_STATE_TOPIC]).await?;
     let mut epochs = Vec::new();
@@ -57,18 +58,25 @@ async fn offsets_of(admin: &Admin, groups: &[GroupListing]) -> Result<OffsetsByT
     let mut by_topic = OffsetsByTopic::new();
     for listed in groups {
         let is_share = listed.group_type.eq_ignore_ascii_case("share");
-        let mut add = |TopicPartition { topic, partition }, offset, metadata| {
-            let group = listed.group_id.clone();
-            by_topic.entry(topic).or_default().push(GroupOffset { group, is_share, partition, offset, metadata });
+        let mut add = |TopicPartition { topic, partition }, found: Result<CommittedOffset, Refusal>| match (
+            by_topic.entry(topic).or_insert(Ok(Vec::new())),
+            found,
+        ) {
+            (Ok(of_topic), Ok(CommittedOffset { offset, metadata, .. })) => {
+                of_topic.push(GroupOffset { group: listed.group_id.clone(), is_share, partition, offset, metadata });
+            }
+            (of_topic, Err(refusal)) => *of_topic = Err(refusal),
+            (Err(_), Ok(_)) => {}
         };
         if is_share {
-            for lag in admin.share_group_lag(&listed.group_id).await? {
-                lag.start.into_iter().for_each(|start| add(lag.partition.clone(), start, String::new()));
+            for (partition, start) in admin.share_group_offsets(&listed.group_id).await? {
+                if let Some(start) = start.transpose() {
+                    add(partition, start.map(CommittedOffset::from));
+                }
             }
         } else {
             for (partition, committed) in admin.last_committed_offsets(&listed.group_id).await? {
-                let committed = committed?;
-                add(partition, committed.offset, committed.metadata);
+                add(partition, committed);
             }
         }
     }

@@ -9,7 +9,7 @@ pub struct CopyOptions {
     pub topics: Vec<String>,
     /// The parts to leave as they are in the backup.
     pub without: Vec<Part>,
-    /// `true` to copy the topics from their start. Their earlier copies stay in the backup as replaced ones.
+    /// `true` to copy the topics from their start. The earlier copies stay in the backup, in the state `replaced`.
     pub anew: bool,
 }
 

@@ -15,10 +15,10 @@ use crate::error::BackupError;
 use crate::manifest::{LastBatch, PartitionCopy};
 use crate::progress::Progress;
 
-/// The most bytes that one fetch asks for.
+/// The maximum number of bytes that one fetch requests.
 const FETCH_BYTES: i32 = 4 << 20;
 
-/// The parts that all partitions of one run share.
+/// The state that the jobs of all partitions share during one run.
 pub struct RunContext {
     pub admin: Admin,
     pub dir: Arc<BackupDir>,
@@ -34,9 +34,9 @@ pub struct PartitionJob {
     pub partition: IdentifiedPartition,
     /// The log start offset and the last stable offset at the start of the run.
     pub bounds: Range<Offset>,
-    /// The copy to continue, with the start of the run that last read the partition.
+    /// The copy to continue, with the start time of the run that last read the partition.
     pub earlier: Option<(PartitionCopy, Timestamp)>,
-    /// The time for which tombstones stay; `None` if the topic is not compacted.
+    /// The topic's `delete.retention.ms`; `None` if the topic is not compacted.
     pub tombstone_retention_ms: Option<i64>,
 }
 
@@ -54,7 +54,7 @@ pub struct CopiedPartition {
 }
 
 impl PartitionJob {
-    /// Copies the partition. The inner error concerns only its topic; the outer one, of the disk, ends the run.
+    /// Copies the partition. The inner error fails only the topic. The outer error is an I/O error, and ends the run.
     pub async fn run(
         mut self,
         mut transfer: BatchTransfer,
@@ -81,7 +81,7 @@ impl PartitionJob {
         Ok(CopiedPartition { restart, ..copied.map_err(|_| BackupError::LogChanged(self.partition.name.clone()))? })
     }
 
-    /// Returns the reason why `earlier` can't be continued, as far as that is known before new records are fetched.
+    /// Returns the reason why `earlier` can't be continued, if one is known before new records are fetched.
     async fn check(
         &self,
         earlier: &PartitionCopy,
@@ -103,7 +103,7 @@ impl PartitionJob {
         Ok(earlier.may_lack_tombstones.then_some(Restart::Compacted))
     }
 
-    /// Adds the batches up to the end of the bounds to `copy`, or returns the reason why it must begin anew.
+    /// Adds the batches up to the end of the bounds to `copy`, or returns the reason why the copy must begin anew.
     /// `complete_at` is the time of the run that made `copy`; `None` for a new copy.
     async fn extend(
         &self,
@@ -166,7 +166,7 @@ impl PartitionJob {
         }
     }
 
-    /// Notes that the log in the cluster begins at `start`.
+    /// Raises the log start offset of the copy to `start`, and warns of records that were deleted before their copy.
     fn raise_start(&self, copied: &mut CopiedPartition, start: Offset) {
         let copy = &mut copied.copy;
         if start > copy.end {

@@ -23,7 +23,7 @@ use crate::part::Part;
 /// The configs that decide when records are removed. A restore keeps their values where its cluster has other defaults.
 const REMOVAL_CONFIGS: [&str; 5] =
     ["cleanup.policy", "delete.retention.ms", "min.compaction.lag.ms", "retention.bytes", "retention.ms"];
-/// The configs that name brokers of the cluster while replicas move.
+/// The configs that name the throttled replicas during a reassignment. They don't fit another cluster.
 const THROTTLED_REPLICAS: [&str; 2] =
     ["follower.replication.throttled.replicas", "leader.replication.throttled.replicas"];
 
@@ -75,8 +75,13 @@ impl Source {
             match SourceTopic::read(admin, &topic).await {
                 Ok(None) => source.warnings.push(CopyWarning::Unfinished(topic.name)),
                 Ok(Some(read)) => {
-                    let offsets = offsets.as_mut().map(|all| all.remove(&topic.name).unwrap_or_default());
-                    source.topics.push(SourceTopic { offsets, ..read });
+                    match offsets.as_mut().map(|all| all.remove(&topic.name).unwrap_or(Ok(Vec::new()))).transpose() {
+                        Ok(offsets) => source.topics.push(SourceTopic { offsets, ..read }),
+                        // A new copy without the offset would replace the earlier one, which may have it.
+                        Err(refusal) => {
+                            source.failures.push((topic.name, BackupError::of_part(Part::Offsets)(refusal.into())));
+                        }
+                    }
                 }
                 Err(RequestError::Refused(refusal)) => {
                     has_waited_for_leader |= refusal.code == ErrorCode::LEADER_NOT_AVAILABLE;
@@ -92,7 +97,8 @@ impl Source {
         Ok(source)
     }
 
-    /// Tells topics that the user may not describe from deleted ones. The list of all topics lacks both.
+    /// Reports the copied topics that the user may no longer describe as failures. The list of all topics lacks them,
+    /// so they would otherwise count as deleted.
     async fn note_hidden_topics(
         &mut self,
         admin: &Admin,
@@ -125,7 +131,7 @@ impl SourceTopic {
         self.configs.get(key).or_else(|| self.defaults.get(key)).map(String::as_str)
     }
 
-    /// Reads the configs and the ends of `topic`; `None` if its restore is unfinished.
+    /// Reads the configs of `topic` and the offset ranges of its partitions; `None` if its restore is unfinished.
     async fn read(admin: &Admin, topic: &Topic) -> Result<Option<SourceTopic>, RequestError> {
         let (mut configs, mut defaults) = (BTreeMap::new(), BTreeMap::new());
         for config in admin.describe_configs(&ConfigResource::Topic(topic.name.clone())).await? {
@@ -153,7 +159,7 @@ impl SourceTopic {
     }
 }
 
-/// Returns those of `all` topics that the run copies.
+/// Returns the topics in `all` that the run copies.
 fn select(mut all: Vec<Topic>, earlier: &Manifest, options: &CopyOptions) -> Result<Vec<Topic>, BackupError> {
     all.retain(|topic| !topic.is_internal && !topic.partitions.is_empty());
     // A topic that was deleted after an earlier run must not stop the backups of the others.

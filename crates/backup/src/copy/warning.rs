@@ -37,7 +37,7 @@ pub enum CopyWarning {
     /// The user may not describe all topics, so the cluster may have topics and groups that the run has not seen.
     #[error("the backup may lack topics and groups, because its user may not describe all topics")]
     LimitedRights,
-    /// The brokers don't give out the credentials of users.
+    /// The brokers don't support the export of SCRAM credentials.
     #[error("the users are left out: {0}")]
     NoUsers(RequestError),
 }

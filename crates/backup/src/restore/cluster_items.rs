@@ -1,4 +1,4 @@
-//! Restores what belongs to no topic: settings, quotas, users and ACLs. A restore removes none that the cluster has.
+//! Restores what belongs to no topic: settings, quotas, users and ACLs. A restore never removes any of them.
 
 use std::collections::{BTreeMap, HashSet};
 use std::fmt;
@@ -14,7 +14,7 @@ use crate::part::Part;
 /// The largest number of ACLs that a controller creates at once.
 const ACLS_PER_REQUEST: usize = 10_000;
 
-/// One thing in a backup that belongs to no topic.
+/// An item of a backup that belongs to no topic.
 #[derive(Debug)]
 pub enum ClusterItem {
     /// A config of all brokers or of a group.
@@ -34,9 +34,9 @@ pub enum ItemAction {
     Add,
     /// The cluster has the item with the same value.
     Unchanged,
-    /// The cluster has the item with another value, and keeps that. Credentials always count as different.
+    /// The cluster has the item with another value, and keeps its value. Credentials always count as different.
     Keep,
-    /// The cluster has the item with another value, and gets that of the backup.
+    /// The cluster has the item with another value, and gets the backup's value.
     Overwrite,
 }
 

@@ -5,14 +5,14 @@ use crate::part::Part;
 /// The choices for a restore. The default restores everything that the cluster had at the latest run.
 #[derive(Clone, Debug, Default)]
 pub struct RestoreOptions {
-    /// The copies to restore, as `NAME` or `NAME@RUN`; all current ones if empty. With names, the restore leaves out
+    /// The copies to restore, as `NAME` or `NAME@RUN`; all current copies if empty. With names, the restore leaves out
     /// the settings, quotas, users and ACLs.
     pub topics: Vec<String>,
     /// The name of the restored topic if there is only one; `None` for its old name.
     pub new_name: Option<String>,
     /// The parts to leave out.
     pub without: Vec<Part>,
-    /// The number of replicas; `None` for that of the copied topic, but at most one on each broker.
+    /// The replication factor; `None` for the factor of the copied topic, limited to the number of brokers.
     pub replication_factor: Option<i16>,
     /// The configs that all restored topics get in place of their own; `None` for the default of the cluster.
     pub configs: Vec<(String, Option<String>)>,

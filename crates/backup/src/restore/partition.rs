@@ -32,7 +32,7 @@ pub struct PartitionRestore {
 }
 
 impl PartitionRestore {
-    /// Brings the partition to the start and the end of its copy, wherever an earlier attempt has stopped.
+    /// Restores the records and the log start offset of the partition. Continues where an earlier attempt has stopped.
     pub async fn run(self, mut transfer: BatchTransfer) -> Result<((), BatchTransfer), BackupError> {
         let mut end = transfer.restore(&self.target, Offset(-1), &[], false).await?;
         let restored = &self.copy.files[..self.copy.files.len() - self.copy.files_from(end).len()];
@@ -55,8 +55,8 @@ impl PartitionRestore {
         Err(BackupError::LogChanged(self.target.name))
     }
 
-    /// Appends all batches that follow `end`, the end of the log, and returns the new end. The inner error is the end
-    /// of a log that has not got what was sent.
+    /// Appends all batches that follow `end`, the end of the log, and returns the new end. If the log ends at an
+    /// unexpected offset, as after a change of the leader, the inner error has that offset.
     async fn append_files(
         &self,
         mut end: Offset,
@@ -80,7 +80,7 @@ impl PartitionRestore {
         Ok(Ok(end))
     }
 
-    /// Brings the log from `end` to the end of the copy, and has the leader sync it. Returns the end of the log.
+    /// Extends the log from `end` to the end of the copy, and makes the leader sync it. Returns the log end offset.
     async fn append_end(&self, end: Offset, transfer: &mut BatchTransfer) -> Result<Offset, BackupError> {
         // The last offsets may be those of markers or of deleted records. New records must not get them again.
         let placeholder = (end < self.copy.end).then(|| record::placeholder_batch(self.copy.end + -1));

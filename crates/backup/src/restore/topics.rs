@@ -106,7 +106,7 @@ async fn present_configs(admin: &Admin, topic: &Topic) -> Result<BTreeMap<String
 }
 
 /// Returns the value of the config that marks an unfinished topic. Two restores with the same value append the same
-/// batches, as far as the earlier one had them, so one can continue the other.
+/// batches at the same offsets, so the later restore can continue the earlier one.
 fn restore_id(copy: &TopicCopy, options: &RestoreOptions) -> String {
     format!("{}@{}{}", copy.id, copy.first_run, if options.with_expired { "+expired" } else { "" })
 }
@@ -126,8 +126,8 @@ fn new_topic(copy: &TopicCopy, options: &RestoreOptions, brokers: i16) -> NewTop
     }
 }
 
-/// Gives `target` the defaults of the copied cluster where it would have other values, those in `configs`. Otherwise
-/// the defaults of this cluster could delete what the old one kept.
+/// Sets the copied cluster's defaults as configs of `target` where they differ from `configs`, the values that `target`
+/// would get. Otherwise the defaults of this cluster could delete records that the copied cluster kept.
 fn keep_defaults(
     target: &mut NewTopic,
     copy: &TopicCopy,
@@ -139,8 +139,8 @@ fn keep_defaults(
     target.configs.extend(differing.map(|(key, value)| (key.clone(), value.clone())));
 }
 
-/// Returns the size of the files that `retention.ms` in `configs` lets expire at `now`.
-/// Only the start of a log expires.
+/// Returns the size of the files that `retention.ms` in `configs` lets expire at `now`. Only the start of a log
+/// expires.
 fn expiring_bytes(copy: &TopicCopy, configs: &BTreeMap<String, String>, now: Timestamp) -> u64 {
     let retention_ms = configs.get("retention.ms").and_then(|value| value.trim().parse::<i64>().ok());
     let deletes = has_policy(configs.get("cleanup.policy").map(String::as_str), "delete");

@@ -2,8 +2,10 @@
 
 mod batch_transfer;
 mod credentials;
+mod unfinished_restores;
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use net::outgoing::ResponseFrame;
 use record::TopicId;
@@ -17,6 +19,7 @@ use wire::{ErrorCode, Message, Request};
 
 pub use batch_transfer::{BatchRange, BatchTransfer, CommittedBatches, FetchedBatches, IdentifiedPartition};
 pub use credentials::ScramCredential;
+pub(super) use unfinished_restores::is_unfinished_restore;
 
 use super::{Admin, NewTopic, creatable};
 use crate::coordinator::CoordinatorClient;
@@ -32,7 +35,7 @@ const CONFIGS_MAX: usize = 10_000;
 
 impl Admin {
     /// Returns all committed offsets of a group. Unlike [`Admin::group_offsets`], it doesn't wait for open transactions
-    /// that commit newer ones.
+    /// that commit newer offsets.
     ///
     /// # Errors
     /// The broker refused or did not respond.
@@ -107,18 +110,20 @@ impl Admin {
         Ok(())
     }
 
-    /// Sends a request that only Ottla 0.11 and later know to any broker. Fails with UNSUPPORTED_VERSION for others.
+    /// Sends a request that only Ottla 0.11 and later know to any broker, which may get the request twice. Fails with
+    /// UNSUPPORTED_VERSION if the broker doesn't know the request.
     async fn call_backup_extension<'q, Q: Request + Message<'q>>(
         &self,
         request: &Q,
         subject: impl FnOnce() -> String,
     ) -> Result<ResponseFrame, RequestError> {
-        // A broker that does not support the request closes the connection, so no other request may share it.
-        let address = self.client.any_connection().await?.address().clone();
-        match self.client.open_connection(&address).await?.call_unlisted(request).await {
-            Err(CallError::Closed { .. }) => {
-                // A broker that has failed closes connections, too, but takes no new one.
-                self.client.open_connection(&address).await?;
+        let mut frame = self.call_own(request, Duration::ZERO).await;
+        // A broker that stops closes connections too, and a backup must not leave out the users for that reason.
+        if matches!(frame, Err(CallError::Closed { .. })) {
+            frame = self.call_own(request, Duration::ZERO).await;
+        }
+        match frame {
+            Err(CallError::Closed { address, .. }) => {
                 let message =
                     Some(format!("the broker at {address} runs Apache Kafka or a version of Ottla before 0.11"));
                 Err(Refusal { subject: subject(), code: ErrorCode::UNSUPPORTED_VERSION, message }.into())

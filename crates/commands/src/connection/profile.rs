@@ -46,7 +46,7 @@ impl Profile {
         Address::parse_list(bootstrap).is_ok_and(|named| named.iter().all(|address| own.contains(address)))
     }
 
-    /// Returns the fields that commands may print, which are all but the passwords.
+    /// Returns the fields that commands may print: all fields except the passwords.
     pub fn public_json(&self) -> Value {
         let path = |path: &Option<PathBuf>| path.as_ref().map(|path| path.display().to_string());
         let login = &self.login;

@@ -88,8 +88,8 @@ async fn run_to_end(mut command: std::process::Command, signals: &mut EndingSign
     Ok(code)
 }
 
-/// Returns whether `signal` is probably that of a key such as Ctrl-C. The terminal sends it to the command too, and
-/// many programs skip their cleanup after a second one.
+/// Returns whether `signal` probably comes from a key such as Ctrl-C. The terminal sends such a signal to the command
+/// too, and many programs skip their cleanup when they get it twice.
 fn is_from_terminal(signal: Signal) -> bool {
     let has_terminal = io::stdin().is_terminal() || io::stdout().is_terminal() || io::stderr().is_terminal();
     [Signal::INT, Signal::QUIT].contains(&signal) && has_terminal && is_in_foreground()

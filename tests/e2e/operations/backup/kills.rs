@@ -86,7 +86,10 @@ fn a_killed_restore_shows_no_topic_or_all_and_continues() {
         }
         for topic in TOPICS {
             assert_eq!(records(&target, topic), records(&source, topic), "request {number}");
-            assert_eq!(committed(&mut connection, "readers", topic)[0], 3, "request {number}");
+            // The command waits for the coordinator, which may still be loading after the restart.
+            let lags = objects(&target, &["group", "lag", "readers"]);
+            let lag = lags.iter().find(|lag| lag["topic"] == topic && lag["partition"] == 0);
+            assert_eq!(lag.unwrap()["committed"], 3, "request {number}");
         }
         if !was_killed {
             break;

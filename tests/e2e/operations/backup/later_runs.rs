@@ -25,7 +25,10 @@ fn a_run_fails_while_groups_have_no_coordinator() {
     let (mut nodes, backup) = (Nodes::start_with(3, &settings), Backup::new());
     let topic = nodes.create("orders", &["--replication-factor", "3"]);
     nodes.ottla(&["group", "reset", "readers", "--topic", &topic, "--to-earliest", "--execute"], "");
-    nodes.node_mut(3).kill();
+    // A node may have none of the partitions. Node 1 is spared, so that no election of a controller is needed.
+    let led =
+        nodes.until("__consumer_offsets", "all partitions have leaders", |all| all.iter().all(|one| one.leader > 0));
+    nodes.node_mut(led.iter().map(|one| one.leader).max().unwrap()).kill();
     nodes.until("__consumer_offsets", "a partition has no leader", |all| all.iter().any(|one| one.leader < 0));
     let (code, error) = failure(nodes.running(), &["backup", &backup.path]);
     assert!(code == 1 && error.contains("has no leader") && error.contains("--without offsets"), "{error}");

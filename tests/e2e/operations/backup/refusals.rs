@@ -39,12 +39,15 @@ fn a_hidden_topic_is_not_taken_for_deleted_and_the_documented_rights_restore_one
 
 #[test]
 fn existing_topics_other_clusters_and_damaged_files_are_refused() {
-    let (source, target, backup) = (broker_with(&[]), broker_with(&[]), Backup::new());
+    let (source, target, backup) = (broker_with(&["log.retention.ms=-1"]), broker_with(&[]), Backup::new());
     let (mut old, mut new) = (Connection::open(&source), Connection::open(&target));
     ["empty", "orders"].into_iter().for_each(|topic| old.create_topic(topic, 1));
     old.produce("orders", 0, batch::at(1_000, &batch::encode(Identity::NONE, &[Record::of("of 1970")]))).unwrap();
     backup.copy(&source, &[]);
-    assert_warns(&backup.restore(&target, &["--dry-run"]), "retention will empty `orders` at once");
+    assert_warns(
+        &backup.restore(&target, &["--dry-run", "--unset", "retention.ms"]),
+        "retention will empty `orders` at once",
+    );
     let (code, error) = failure(&target, &["backup", &backup.path]);
     assert!(code == 1 && error.contains("each cluster needs its own directory"), "{error}");
 
@@ -118,6 +121,12 @@ fn only_a_topic_that_was_created_for_a_restore_takes_batches_at_their_own_offset
         }
     });
     assert_eq!(connection.fetch("unfinished", 0, 0, 1_000).error, "ReplicaNotAvailable");
+    for options in [&[][..], &["--group", "readers"]] {
+        let (code, error) = failure(&broker, &[&["consume", "unfinished"], options].concat());
+        assert!(code == 1 && error.contains("the restore of the topic is unfinished"), "{options:?}: {error}");
+    }
     objects(&broker, &["topic", "alter", "unfinished", "--unset", "ottla.unfinished.restore"]);
+    let stored = connection.fetch("unfinished", 0, 0, 1_000).records;
+    assert_eq!(batch::split(&stored)[0], batch::stamped(&plain, 10, 0), "the batch has the epoch of this leader");
     assert_eq!(values(&broker, "unfinished"), ["restored", "restored"]);
 }

@@ -20,7 +20,7 @@ pub struct BatchTransfer {
     connections: HashMap<BrokerId, Connection>,
 }
 
-/// A partition with the id of its topic, which tells it from that of another topic with the same name.
+/// A partition with the id of its topic. The id distinguishes topics that had the same name at different times.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct IdentifiedPartition {
     /// The name of the partition.
@@ -34,12 +34,12 @@ pub struct IdentifiedPartition {
 pub struct BatchRange {
     /// The offset of the first record.
     pub from: Offset,
-    /// The leader epoch of the record before `from`, by which the leader checks that it still has that record;
+    /// The leader epoch of the record before `from`, with which the leader detects a divergence of its log (KIP-595);
     /// [`LeaderEpoch::NONE`] for no check.
     pub last_epoch: LeaderEpoch,
-    /// The offset from which on batches are left out. It must not be above the last stable offset.
+    /// The exclusive end of the range, at most the last stable offset. Batches that begin there or later are left out.
     pub until: Offset,
-    /// The most bytes to fetch. The first batch comes whole, even if it is larger.
+    /// The maximum number of bytes to fetch. The first batch is returned whole, even if it is larger.
     pub max_bytes: i32,
 }
 
@@ -183,7 +183,7 @@ impl BatchTransfer {
         Ok(self.connections.get(&leader))
     }
 
-    /// Pauses before the retry after a temporary error. Returns other errors, and all from `deadline` on.
+    /// Pauses before the retry after a temporary error. Returns `error` if it is final or `deadline` has passed.
     async fn pause_or_fail(
         &self,
         partition: &IdentifiedPartition,

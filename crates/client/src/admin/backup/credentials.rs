@@ -10,10 +10,10 @@ use wire::messages::import_scram_credentials::{ImportScramCredentialsRequest, Im
 
 use crate::{Admin, Refusal, RequestError};
 
-/// The number of credentials in one request.
+/// The maximum number of credentials in one request.
 const CREDENTIALS_PER_REQUEST: usize = 500;
 
-/// A SCRAM credential as the cluster stores it (RFC 5802). Whoever has one can test guesses of the password.
+/// A SCRAM credential as the cluster stores it (RFC 5802). It allows offline guessing of the password.
 #[derive(Clone, PartialEq, Eq)]
 pub struct ScramCredential {
     /// The name of the user.

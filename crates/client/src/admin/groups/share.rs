@@ -32,6 +32,13 @@ pub struct SharePartitionLag {
     pub lag: Option<i64>,
 }
 
+/// The start offset and the lag that a coordinator reports for one partition of a share group.
+#[derive(Default)]
+struct StoredProgress {
+    start: Option<Offset>,
+    lag: Option<i64>,
+}
+
 impl Admin {
     /// Describes a share group. The number has a bit for each authorized operation, if these are wanted.
     pub(super) async fn describe_share_group(
@@ -68,6 +75,32 @@ impl Admin {
     /// # Errors
     /// A broker refused or did not respond.
     pub async fn share_group_lag(&self, group: &str) -> Result<Vec<SharePartitionLag>, RequestError> {
+        let progress = self.share_group_progress(group).await?;
+        let ends = self.ends(progress.iter().map(|(partition, _)| partition)).await?;
+        let lags = progress.into_iter().map(|(partition, progress)| {
+            let StoredProgress { start, lag } = progress.unwrap_or_default();
+            SharePartitionLag { end: ends.get(&partition).copied(), partition, start, lag }
+        });
+        Ok(lags.collect())
+    }
+
+    /// Returns the start offset of each partition that a share group has read or was assigned, sorted by partition;
+    /// `None` if none is stored yet. A partition whose offset the broker can't read has the reason as its result.
+    ///
+    /// # Errors
+    /// The broker refused or did not respond.
+    pub async fn share_group_offsets(
+        &self,
+        group: &str,
+    ) -> Result<Outcomes<TopicPartition, Option<Offset>>, RequestError> {
+        let progress = self.share_group_progress(group).await?.into_iter();
+        Ok(progress.map(|(partition, progress)| (partition, progress.map(|stored| stored.start))).collect())
+    }
+
+    async fn share_group_progress(
+        &self,
+        group: &str,
+    ) -> Result<Outcomes<TopicPartition, StoredProgress>, RequestError> {
         let coordinator = self.coordinator(group);
         let of_group = DescribeShareGroupOffsetsRequestGroup { group_id: group, topics: None };
         let request = DescribeShareGroupOffsetsRequest { groups: vec![of_group].into() };
@@ -75,22 +108,22 @@ impl Admin {
             let response = frame.read::<DescribeShareGroupOffsetsResponse<'_>>()?;
             let described = response.groups.iter().next().ok_or_else(|| no_answer(&coordinator))?;
             Refusal::check_with(described.error_code, described.error_message, || coordinator.subject())?;
-            let mut lags = Vec::new();
+            let mut outcomes = Vec::new();
             for topic in &described.topics {
-                lags.extend(topic.partitions.iter().map(|found| {
-                    let known = |number: i64| (found.error_code.is_none() && number >= 0).then_some(number);
+                outcomes.extend(topic.partitions.iter().map(|found| {
                     let partition = named(topic.topic_name, found.partition_index);
-                    let (start, lag) = (known(found.start_offset).map(Offset), known(found.lag));
-                    SharePartitionLag { partition, start, end: None, lag }
+                    let subject = || format!("{} in {partition}", coordinator.subject());
+                    let checked = Refusal::check_with(found.error_code, found.error_message, subject);
+                    let known = |number: i64| (number >= 0).then_some(number);
+                    let progress =
+                        StoredProgress { start: known(found.start_offset).map(Offset), lag: known(found.lag) };
+                    (partition, checked.map(|()| progress))
                 }));
             }
-            Ok(lags)
+            outcomes.sort_by(|a, b| a.0.cmp(&b.0));
+            Ok(outcomes)
         };
-        let mut lags = coordinator.ask(i16::MAX, &request, read).await?;
-        lags.sort_by(|a, b| a.partition.cmp(&b.partition));
-        let ends = self.ends(lags.iter().map(|lag| &lag.partition)).await?;
-        lags.iter_mut().for_each(|lag| lag.end = ends.get(&lag.partition).copied());
-        Ok(lags)
+        coordinator.ask(i16::MAX, &request, read).await
     }
 
     /// Sets the start offsets of a share group without members, and creates the group if it does not exist. All records

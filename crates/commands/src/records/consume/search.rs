@@ -57,7 +57,7 @@ impl SearchArgs {
         }))
     }
 
-    /// Returns whether the user allows that a group passes over records that don't match.
+    /// Returns whether the user allows a group to commit the offsets of records that don't match.
     pub fn commits_unmatched(&self) -> bool {
         self.commit_unmatched
     }
@@ -65,7 +65,7 @@ impl SearchArgs {
 
 /// A filter with the counts of the records that it has tested.
 pub struct RecordSearch {
-    /// `None` if all records are printed.
+    /// The conditions of the search; `None` if all records are printed.
     filter: Option<RecordFilter>,
     tested: u64,
     matched: u64,
@@ -98,7 +98,7 @@ impl RecordSearch {
         self.matched
     }
 
-    /// Shows a terminal that the search goes on, if it has printed no record for some seconds.
+    /// Prints the counts so far if stderr is a terminal and no record has matched for some seconds.
     pub fn show_progress(&mut self) {
         let (since, matched_then) = self.last_progress;
         if self.is_filtering() && since.elapsed() >= PROGRESS_AFTER {

@@ -8,7 +8,7 @@ const NOT_UTF_8: u8 = 0xff;
 /// A converter of JSON to UTF-8. The first two bytes decide the encoding: a byte-order mark, or a character of ASCII.
 #[derive(Default)]
 pub struct Utf8Converter {
-    /// `None` before the second byte.
+    /// The encoding of the input; `None` before its second byte.
     encoding: Option<Encoding>,
     /// The bytes of a character that the next chunk completes.
     rest: Vec<u8>,

@@ -15,7 +15,7 @@ pub struct WrittenValue<'t> {
     pub text: &'t str,
 }
 
-/// The fields of an object that nobody has taken yet.
+/// The fields of a JSON object. Reading a field removes it, so that the unknown fields remain.
 pub struct JsonFields<'t>(pub Vec<(String, WrittenValue<'t>)>);
 
 impl<'t> WrittenValue<'t> {
@@ -86,7 +86,7 @@ impl<'t> JsonFields<'t> {
         self.take_as(name, "a string", |written| written.value.as_str().map(str::to_owned))
     }
 
-    /// Refuses a field that nobody has taken, because its name is probably mistyped. `known` describes the others.
+    /// Fails if a field remains, because its name is probably mistyped. The error has `known`, a list of valid fields.
     pub fn refuse_others(&self, known: &str) -> Result<(), InvalidInput> {
         let Some((name, _)) = self.0.first() else { return Ok(()) };
         let name: String = name.chars().take(60).flat_map(char::escape_debug).collect();

@@ -52,7 +52,7 @@ impl JsonSplitter {
     /// Takes the next `chunk` of the input, which may end anywhere. Returns the texts that it completes.
     ///
     /// # Errors
-    /// The text that an earlier chunk has begun is too long.
+    /// An object that began in an earlier chunk is longer than 64 MiB.
     pub fn push(&mut self, chunk: &[u8]) -> Result<Vec<JsonText>, InvalidInput> {
         if self.text.bytes.len() > LEN_MAX {
             return Err(InvalidInput::new(format!("line {} is longer than any record can be", self.text.line)));

@@ -20,10 +20,10 @@ use tokio::time::{Instant, timeout};
 const GRACE: Duration = Duration::from_secs(2);
 /// The longest time for the end of all processes. One that belongs to another user can't be killed.
 const END_MAX: Duration = Duration::from_secs(10);
-/// The longest time between two searches for children. No signal reports that a process has become one.
+/// The longest time between two searches for children. No signal reports the adoption of an orphan.
 const SEARCH_INTERVAL: Duration = Duration::from_millis(50);
 
-/// The children of this process. Only this value reaps them, so an id that it has found names no other process.
+/// The children of this process. Only this value reaps them, so no other process reuses an id before it is signalled.
 pub struct ChildProcesses {
     child_ended: unix::Signal,
     /// The children that the process had before, such as the `tee` of a shell's `> >(tee log)`. They are left alone.

@@ -32,13 +32,13 @@ pub struct Launcher {
 }
 
 impl Launcher {
-    /// Notes the limit of open files, which nodes raise. Programs that use `select` fail with a higher one.
+    /// Saves the limit of open files before the nodes raise it. Programs that use `select` fail with a higher limit.
     pub fn before_nodes_start() -> Launcher {
         Launcher { open_files: getrlimit(Resource::Nofile).current }
     }
 
     /// Returns the command that runs `words`. The main thread must spawn it, because the end of the spawning thread
-    /// sends it SIGTERM.
+    /// sends SIGTERM to the command.
     pub fn command(&self, words: &[OsString]) -> Command {
         let mut command = Command::new("/proc/self/exe");
         command.args(["run", "--log-level=error", &format!("--child-of={}", std::process::id())]);
@@ -48,7 +48,7 @@ impl Launcher {
 }
 
 impl LauncherArgs {
-    /// Replaces this process by the program of `words`, if it is the second `ottla`. Returns `Ok` in the first one.
+    /// Replaces this process by the program of `words` if `--child-of` is set. Otherwise returns `Ok` and does nothing.
     pub fn become_command(&self, words: &[OsString]) -> Result<(), CommandError> {
         let (Some(parent), [program, arguments @ ..]) = (self.child_of, words) else { return Ok(()) };
         set_parent_process_death_signal(Some(Signal::TERM)).map_err(io::Error::from)?;

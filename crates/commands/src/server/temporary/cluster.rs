@@ -20,7 +20,7 @@ use crate::command_error::{CommandError, CommandFailureKind};
 const START_MAX: Duration = Duration::from_secs(120);
 /// The longest wait for the nodes to stop, after which their data is removed anyway.
 const STOP_MAX: Duration = Duration::from_secs(10);
-/// The pause between two questions to a node that doesn't know all nodes and topics yet.
+/// The pause between two requests to a node that doesn't know all nodes and topics yet.
 const PAUSE: Duration = Duration::from_millis(5);
 /// The logger whose level all others inherit.
 const ROOT_LOGGER: &str = "root";
@@ -84,7 +84,7 @@ impl TemporaryCluster {
         plan.seed.produce(&client).await
     }
 
-    /// Starts the nodes with these ids side by side. They join the first node, if that runs already.
+    /// Starts the nodes with these ids side by side. The nodes join the first node if it runs already.
     async fn start_nodes(&mut self, plan: &ClusterPlan, ids: &[usize]) -> Result<(), CommandError> {
         let founder = self.nodes.first().map(address_of);
         for &id in ids.iter().rev() {
@@ -155,7 +155,7 @@ impl TemporaryCluster {
     }
 }
 
-/// Runs `work` on a thread of its own. The end of the process doesn't wait for it, as it does for those of the runtime.
+/// Runs `work` on a new thread. Unlike the blocking threads of the runtime, the thread doesn't delay the exit.
 fn on_thread<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> oneshot::Receiver<T> {
     let (sender, result) = oneshot::channel();
     std::thread::spawn(move || drop(sender.send(work())));

@@ -1,4 +1,4 @@
-//! The directory of a temporary cluster, and the removal of those that killed processes have left.
+//! The directory of a temporary cluster, and the removal of the directories that killed processes have left.
 //!
 //! ```text
 //! ottla-temporary-0123456789abcdef/

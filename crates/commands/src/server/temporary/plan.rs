@@ -8,7 +8,7 @@ use broker::ServeOptions;
 use super::seed::Seed;
 use crate::command_error::CommandError;
 
-/// The settings of a temporary node that differ from those of other nodes, unless the user sets them.
+/// The defaults in which a temporary node differs from an ordinary node. The user's settings override them.
 const DEFAULTS: [(&str, &str); 11] = [
     ("group.initial.rebalance.delay.ms", "0"),
     ("group.streams.initial.rebalance.delay.ms", "0"),
@@ -87,8 +87,8 @@ impl TemporaryArgs {
 }
 
 impl ClusterPlan {
-    /// Returns the options of the node `id` with the data directory `dir`. The node joins the one at `founder`, or
-    /// without one founds the cluster.
+    /// Returns the options of the node `id` with the data directory `dir`. The node joins the node at `founder`.
+    /// With `None`, the node founds the cluster.
     pub fn node_options(&self, id: usize, dir: &Path, founder: Option<SocketAddr>) -> ServeOptions {
         let options = self.options.clone();
         let defaults = DEFAULTS.iter().map(|&(key, value)| (key.to_owned(), value.to_owned()));

@@ -1,4 +1,4 @@
-//! Receiving of all signals with which users end a process, so that a temporary cluster can remove its data first.
+//! Catches the signals with which users end a process, so that a temporary cluster can remove its data first.
 
 use std::io;
 use std::task::Poll;

@@ -47,7 +47,15 @@ impl<'a> DrainWatch<'a> {
             warn(&warning);
             self.has_warned = true;
         }
-        Ok(is_finished(&lags, self.topics, is_quiet))
+        // Silence stands in for an unknown lag, but a share coordinator that is down causes both, too.
+        Ok(is_finished(&lags, self.topics, is_quiet) && !(is_quiet && self.has_unreadable_partition().await?))
+    }
+
+    /// Returns whether the broker reports a temporary error in place of the start offset of a partition.
+    async fn has_unreadable_partition(&self) -> Result<bool, CommandError> {
+        let offsets = self.admin.share_group_offsets(self.queue).await?;
+        let mut of_topics = offsets.iter().filter(|(partition, _)| self.topics.contains(&partition.topic));
+        Ok(of_topics.any(|(_, start)| start.as_ref().is_err_and(|refusal| refusal.code.is_retriable())))
     }
 }
 

@@ -2,6 +2,7 @@
 
 use client::{Admin, AnyGroup, Config, ConfigResource, ErrorCode, OffsetSpec, TopicPartition};
 
+use super::member::warn;
 use crate::command_error::CommandError;
 
 /// The facts that a worker learns about its queue before it joins.
@@ -32,6 +33,9 @@ pub async fn check(admin: &Admin, queue: &str, topics: &[&str]) -> Result<QueueA
             return Err(CommandError::failed(message).with_hint(Some(hint)));
         }
         None => {}
+    }
+    for topic in admin.unfinished_restores(topics).await {
+        warn(&format!("the restore of `{topic}` is unfinished; the queue gets no records of the topic before its end"));
     }
     // A worker needs no right to read configs.
     let configs = admin.describe_configs(&ConfigResource::Group(queue.to_owned())).await.unwrap_or_default();
