@@ -19,6 +19,9 @@
 //! each leader is in memory at a time, two for a moment after partitions have come.
 //!
 //! A partition leaves its task without a message: its leader epoch, or its log, no longer fits.
+//!
+//! A replica that a reassignment adds is copied by other threads, and so over other connections, until its next leader
+//! epoch. Producers wait for the replicas in sync, whose fetches must not wait while old records are read and written.
 
 mod appender;
 mod backoff;
@@ -61,9 +64,19 @@ pub struct ReplicaFetchers(Arc<FetcherThreadPool>);
 
 struct FetcherThreadPool {
     context: Arc<FetcherContext>,
-    /// The threads `followers-N` that were needed so far, by log directory and number; `None` once the node stops. Each
-    /// log directory has its own, so that a slow disk delays no partition of another one.
-    threads: Mutex<Option<HashMap<(PathBuf, usize), FetcherThread>>>,
+    /// The threads that were needed so far; `None` once the node stops.
+    threads: Mutex<Option<HashMap<FetcherThreadKey, FetcherThread>>>,
+}
+
+/// The properties that the partitions of one fetcher thread have in common.
+#[derive(PartialEq, Eq, Hash)]
+struct FetcherThreadKey {
+    /// Each log directory has its own threads, so that a slow disk delays no partition of another one.
+    dir: PathBuf,
+    /// The number of the thread, below `num.replica.fetchers`.
+    number: usize,
+    /// `true` for replicas that a reassignment adds.
+    is_for_new_replicas: bool,
 }
 
 /// A thread that copies a part of the partitions, with a task for each leader.
@@ -95,10 +108,11 @@ impl ReplicaFetchers {
             // The partitions of a topic take turns.
             let (topic, index) = followed.key;
             let spread = usize::from(topic.0[0]).wrapping_add(usize::try_from(index.0).unwrap_or_default());
-            let started_before = threads.len();
-            let thread = match threads.entry((partition.dir().path().to_owned(), spread % per_dir)) {
+            let (dir, is_for_new_replicas) = (partition.dir().path().to_owned(), partition.is_being_added());
+            let (kind, started_before) = (if is_for_new_replicas { "additions" } else { "followers" }, threads.len());
+            let thread = match threads.entry(FetcherThreadKey { dir, number: spread % per_dir, is_for_new_replicas }) {
                 Entry::Occupied(thread) => thread.into_mut(),
-                Entry::Vacant(missing) => match FetcherThread::start(started_before) {
+                Entry::Vacant(missing) => match FetcherThread::start(format!("{kind}-{started_before}")) {
                     Ok(started) => missing.insert(started),
                     Err(error) => {
                         tracing::error!(%error, "cannot start a thread that copies partitions from other brokers");
@@ -124,11 +138,11 @@ impl ReplicaFetchers {
 }
 
 impl FetcherThread {
-    fn start(number: usize) -> io::Result<FetcherThread> {
+    fn start(name: String) -> io::Result<FetcherThread> {
         let runtime = Builder::new_current_thread().enable_all().build()?;
         let handle = runtime.handle().clone();
         let (stop, stopped) = oneshot::channel();
-        let thread = thread::Builder::new().name(format!("followers-{number}")).spawn(move || {
+        let thread = thread::Builder::new().name(name).spawn(move || {
             let _ = runtime.block_on(stopped);
         })?;
         Ok(FetcherThread { runtime: handle, leaders: HashMap::new(), stop, thread })

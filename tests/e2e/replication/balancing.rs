@@ -79,6 +79,12 @@ fn replicas_on(nodes: &Nodes, topic: &str, id: i32) -> usize {
     nodes.partitions(topic).iter().filter(|partition| partition.replicas.contains(&id)).count()
 }
 
+/// Returns whether the process of `node` has a thread whose name begins with `prefix`.
+fn has_thread(node: &Broker, prefix: &str) -> bool {
+    let mut threads = std::fs::read_dir(format!("/proc/{}/task", node.pid())).unwrap().flatten();
+    threads.any(|thread| std::fs::read_to_string(thread.path().join("comm")).is_ok_and(|name| name.starts_with(prefix)))
+}
+
 #[test]
 fn a_plan_is_shown_and_applied_although_the_command_is_killed() {
     let (nodes, topic) = crowded();
@@ -104,6 +110,7 @@ fn a_plan_is_shown_and_applied_although_the_command_is_killed() {
     nodes.ottla(&["produce", &live, "--partitioner", "round-robin"], "a\nb\n");
     nodes.assert_equal_logs(&live);
     assert_eq!(replicas_on(&nodes, &topic, 1), 4, "no move has ended");
+    assert!(has_thread(nodes.node(2), "followers-") && has_thread(nodes.node(2), "additions-"));
 
     set(&nodes, &[&format!("{RATE}=0")]);
     assert_eq!(shown(nodes.node(1), &["cluster", "balance", "--apply"])["applied"]["moves"], 0);

@@ -33,9 +33,9 @@ pub struct CopyPace {
 pub enum PacedFetch {
     /// The replica may fetch as much as any follower.
     Full,
-    /// The replica may fetch a small part. The followers that share the response then wait only briefly for its bytes.
+    /// The replica may fetch a small part, whose sending and writing delay other work only briefly.
     Small,
-    /// The replica must ask again at this time on the monotonic clock.
+    /// The replica must not fetch before this time on the monotonic clock, at which the decision is made again.
     NotBefore(Duration),
 }
 
@@ -65,7 +65,7 @@ impl CopyPace {
         if awaited.is_some() && has_copied { PacedFetch::Small } else { PacedFetch::Full }
     }
 
-    /// Counts the part of `copied` for `limit` that is not made up for by new records at the leader.
+    /// Counts the bytes of `copied` against `limit`, except the share by which the leader's log has grown meanwhile.
     pub fn count(&mut self, copied: CopiedRecords, limit: &Throttle) {
         let before = self.high_watermark.unwrap_or(copied.high_watermark);
         self.high_watermark = Some(before.max(copied.high_watermark));
