@@ -1,6 +1,7 @@
 //! Measures the latency of clients while three nodes with data grow to five and shrink to three.
 
 use std::collections::BTreeMap;
+use std::iter::successors;
 use std::ops::Range;
 use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
@@ -23,15 +24,21 @@ const TOPICS: [(&str, [i32; 3]); 3] = [("moved-1", [1, 2, 3]), ("moved-2", [2, 3
 const PARTITIONS: i32 = 5;
 /// The settings of all nodes. The pace of the moves has its defaults.
 const SETTINGS: [&str; 2] = ["ottla.balance=join", "ottla.balance.disk.percent=100"];
-/// The time for which the latency is measured before nodes join.
-const BEFORE: Duration = Duration::from_secs(10);
+/// The pause of a writer after each acknowledgement. Five nodes and their writers must leave two cores mostly idle, or
+/// the figures show the wait for a core.
+const PACE: Duration = Duration::from_millis(20);
+/// The length of a phase without moves, which is about that of a phase with moves.
+const REST: Duration = Duration::from_secs(15);
 const LOOK_AGAIN: Duration = Duration::from_millis(200);
 
 /// The times at which a phase of the measurement began and ended.
 type Phase = Range<Instant>;
 
-/// Writes `megabytes`, adds two nodes, and drains and removes two others. Returns the latencies of small writes before
-/// and during the moves, and the durations of the moves.
+/// The names of the phases. The third one shows what five nodes cost without moves.
+const PHASES: [&str; 4] = ["before moves", "3 to 5 nodes", "5 nodes without moves", "5 to 3 nodes"];
+
+/// Writes `megabytes`, adds two nodes, and drains and removes two others. Returns the latencies of small writes in each
+/// phase, and the durations of the phases.
 pub fn measure(setup: &Setup, megabytes: u64) -> Result<Figures> {
     let mut nodes = Nodes::start(setup, None, &SETTINGS)?;
     for (topic, replicas) in TOPICS {
@@ -45,10 +52,12 @@ pub fn measure(setup: &Setup, megabytes: u64) -> Result<Figures> {
     ensure!(Command::new("sync").status()?.success(), "sync failed");
     let (addresses, is_over, (sender, writes)) = (nodes.addresses(), AtomicBool::new(false), channel());
     let mut joined = Vec::new();
-    let [before, growing, shrinking] = scope(|scope| {
+    let phases = scope(|scope| {
         for (topic, partition) in TOPICS.iter().flat_map(|(topic, _)| (0..PARTITIONS).map(move |one| (*topic, one))) {
             let (sender, addresses, is_over) = (sender.clone(), &addresses, &is_over);
-            scope.spawn(move || write(addresses, topic, partition, is_over, &sender));
+            scope.spawn(move || write(addresses, topic, partition, PACE, is_over, &sender));
+            // Writers that begin together would keep waiting for each other.
+            sleep(PACE / (TOPICS.len() as u32 * PARTITIONS.unsigned_abs()));
         }
         let phases = grow_and_shrink(setup, &mut nodes, &mut joined);
         is_over.store(true, Relaxed);
@@ -56,10 +65,9 @@ pub fn measure(setup: &Setup, megabytes: u64) -> Result<Figures> {
     })?;
     let writes: Vec<AcknowledgedWrite> = writes.try_iter().collect();
     let (mut figures, mut p99_before) = (Figures::new(), None);
-    for (name, phase) in [("before moves", before), ("3 to 5 nodes", growing), ("5 to 3 nodes", shrinking)] {
+    for (name, phase) in PHASES.into_iter().zip(phases) {
         let during = writes.iter().filter(|write| phase.contains(&write.begun));
-        let times =
-            percentiles(&format!("acks=all, {name}"), during.map(|write| write.took.as_nanos() as u64).collect());
+        let times = percentiles(&format!("acks=all, {name}"), during.flat_map(latencies_ns).collect());
         let p99 = times.iter().find(|(name, ..)| name.ends_with("p99")).context("too few writes for a p99")?.2;
         figures.extend(times);
         match p99_before {
@@ -75,11 +83,18 @@ pub fn measure(setup: &Setup, megabytes: u64) -> Result<Figures> {
     Ok(figures)
 }
 
-/// Returns the phases without moves, with the moves to two nodes that go to `joined`, and with the drains.
-fn grow_and_shrink(setup: &Setup, nodes: &mut Nodes, joined: &mut Vec<Broker>) -> Result<[Phase; 3]> {
-    let (first, begun) = (nodes.addresses().remove(0), Instant::now());
-    sleep(BEFORE);
-    let before = begun..Instant::now();
+/// Returns the latency of `write` in nanoseconds, and the latencies of the writes that were due while it waited.
+/// Without those, a partition that stalls for a second would count only once.
+fn latencies_ns(write: &AcknowledgedWrite) -> impl Iterator<Item = u64> {
+    successors(Some(write.took), |took| took.checked_sub(PACE)).map(|took| took.as_nanos() as u64)
+}
+
+/// Adds two nodes to `joined`, and removes two of `nodes`. Returns the times of the [`PHASES`].
+fn grow_and_shrink(setup: &Setup, nodes: &mut Nodes, joined: &mut Vec<Broker>) -> Result<[Phase; 4]> {
+    let first = nodes.addresses().remove(0);
+    // The nodes get the same Metadata requests as during the moves.
+    let rest = |begun: Instant| until(&first, |_, _| begun.elapsed() >= REST).map(|end| begun..end);
+    let before = rest(Instant::now())?;
     let settings = SETTINGS.iter().flat_map(|setting| ["--set", setting]);
     let options: Vec<&str> = settings.chain(["--join", &first]).collect();
     for _ in 0..2 {
@@ -88,16 +103,17 @@ fn grow_and_shrink(setup: &Setup, nodes: &mut Nodes, joined: &mut Vec<Broker>) -
     // The time until the balancer begins would dilute the percentiles.
     let begun = until(&first, |replicas, _| replicas.len() > 3)?;
     let growing = begun..until(&first, |replicas, leaders| is_even(replicas, 5) && is_even(leaders, 5))?;
+    let grown = rest(growing.end)?;
     for id in ["2", "3"] {
         ottla(setup, &first, &["cluster", "drain", id])?;
     }
-    let shrinking = growing.end..until(&first, |replicas, leaders| is_even(replicas, 3) && is_even(leaders, 3))?;
+    let shrinking = grown.end..until(&first, |replicas, leaders| is_even(replicas, 3) && is_even(leaders, 3))?;
     for id in [2, 3] {
         ottla(setup, &first, &["cluster", "wait", &id.to_string()])?;
         nodes.node_mut(id).stop()?;
         ottla(setup, &first, &["cluster", "remove", &id.to_string()])?;
     }
-    Ok([before, growing, shrinking])
+    Ok([before, growing, grown, shrinking])
 }
 
 /// The number of replicas, or of leaders, of each node that has some.

@@ -10,7 +10,7 @@ use anyhow::{Context as _, Result, ensure};
 use rustix::process::{Pid, Signal, kill_process};
 
 use super::nodes::{COUNT, Nodes, leader_of, partitions};
-use super::outages::{RETRY, attempt, write};
+use super::outages::{PACE, RETRY, attempt, write};
 use super::results::Figures;
 use crate::load::record_values::{batch, random};
 use crate::protocol_client::raw::Connection;
@@ -87,7 +87,7 @@ fn outage(nodes: &mut Nodes, fault: Fault, id: i32) -> Result<Duration> {
     let outage = scope(|scope| {
         for (topic, _) in TOPICS {
             let (all, is_over, sender) = (&all, &is_over, sender.clone());
-            scope.spawn(move || write(all, topic, 0, is_over, &sender));
+            scope.spawn(move || write(all, topic, 0, PACE, is_over, &sender));
         }
         sleep(CALM);
         let begin = Instant::now();

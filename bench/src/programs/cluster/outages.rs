@@ -18,7 +18,7 @@ use crate::servers::broker_process::{Broker, PATIENCE};
 /// The number of partitions that each node leads. Each has a writer of its own.
 const PARTITIONS: i32 = 10;
 /// The time between two writes to a partition.
-const PACE: Duration = Duration::from_millis(5);
+pub const PACE: Duration = Duration::from_millis(5);
 /// The time after which a writer tries again. Clients wait for 100 ms by default, which would hide the difference of
 /// servers.
 pub const RETRY: Duration = Duration::from_millis(5);
@@ -90,7 +90,7 @@ fn during(nodes: &mut Nodes, fault: Fault, id: i32, topic: &str) -> Result<Vec<A
     scope(|scope| {
         for partition in 0..PARTITIONS {
             let (sender, addresses, is_over) = (sender.clone(), &addresses, &is_over);
-            scope.spawn(move || write(addresses, topic, partition, is_over, &sender));
+            scope.spawn(move || write(addresses, topic, partition, PACE, is_over, &sender));
         }
         let outcome = (|| {
             collect(&writes, Instant::now())?;
@@ -116,11 +116,13 @@ fn collect(writes: &Receiver<AcknowledgedWrite>, since: Instant) -> Result<Vec<A
     Ok(seen)
 }
 
-/// Writes records to one partition until `is_over`, one after the other, and repeats those that fail.
+/// Writes records to one partition until `is_over`, and repeats those that fail. Pauses for `pace` after each
+/// acknowledgement.
 pub fn write(
     addresses: &[String],
     topic: &str,
     partition: i32,
+    pace: Duration,
     is_over: &AtomicBool,
     writes: &Sender<AcknowledgedWrite>,
 ) {
@@ -138,7 +140,7 @@ pub fn write(
         }
         // The receiver may have seen enough.
         let _ = writes.send(AcknowledgedWrite { partition, begun, took: begun.elapsed(), errors });
-        sleep(PACE);
+        sleep(pace);
     }
 }
 
