@@ -12,6 +12,10 @@ use super::violation::Violation;
 
 /// The topic that only a drain may move.
 pub(crate) const EXCLUDED_TOPIC: &str = "d.compacted";
+/// The node whose disk reaches the limit for moves with [`SMALL_DISK_REPLICAS`] replicas. No other node reports a disk.
+pub(crate) const SMALL_DISK_NODE: BrokerId = BrokerId(77);
+/// The number of replicas that [`SMALL_DISK_NODE`] may have, together with those that are being added.
+pub(crate) const SMALL_DISK_REPLICAS: usize = 2;
 /// The number of replicas that a node may get at a time.
 const MOVES_PER_NODE: usize = 2;
 
@@ -22,6 +26,9 @@ pub(crate) fn check(before: &Image, image: &Image) -> Result<(), Violation> {
     let is_explained = |id: &&BrokerId| before.broker(**id).is_none() || marks.draining.contains(*id);
     if let Some(id) = marks.due.difference(&BalancerMarks::read(before).due).find(|id| !is_explained(id)) {
         return Err(Violation(format!("node {id} has made a balance due, although it is neither new nor drained")));
+    }
+    if replicas_on(image, SMALL_DISK_NODE) > SMALL_DISK_REPLICAS {
+        return Err(Violation(format!("moves fill the disk of node {SMALL_DISK_NODE} beyond the limit")));
     }
     let mut targets = Vec::new();
     for topic in image.topics().iter() {
@@ -48,6 +55,12 @@ pub(crate) fn check(before: &Image, image: &Image) -> Result<(), Violation> {
         }
     }
     Ok(())
+}
+
+/// Returns the number of replicas that `broker` has or is getting.
+pub(crate) fn replicas_on(image: &Image, broker: BrokerId) -> usize {
+    let partitions = image.topics().iter().flat_map(|topic| &topic.partitions);
+    partitions.filter(|partition| partition.replicas.contains(&broker)).count()
 }
 
 fn factor(partition: &Partition) -> usize {

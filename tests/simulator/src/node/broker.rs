@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use broker::simulated::FollowerFetchResponse;
 use controller::{ControllerResponse, Heartbeat, LogSize, RequestError, SizeReport};
-use metadata::balance::marks;
+use metadata::balance::{DiskSpace, marks};
 use metadata::decide::{AssignReplicasToDirs, DirAssignment, RecoverPartitions, RegisterBroker};
 use metadata::{Image, MetadataOp, Refusal, Reply, reserved_directory_ids};
 use observer::{
@@ -19,6 +19,7 @@ use super::hosted_logs::HostedLogs;
 use super::process_exit::ProcessExit;
 use super::replication::Replication;
 use super::request_ids::RequestIds;
+use crate::invariants::balancer_moves::{SMALL_DISK_NODE, SMALL_DISK_REPLICAS, replicas_on};
 use crate::invariants::metadata_history::MetadataHistory;
 use crate::network::packet::{MachineId, NewRecord, Outbox, Packet, Request};
 use crate::protocol_rules;
@@ -31,6 +32,8 @@ const REPORT_INTERVAL: Duration = Duration::from_millis(300);
 
 /// The number of bytes that each log seems to have in addition, so that the balancer moves only a few at a time.
 const PADDING_BYTES: u64 = 1 << 20;
+/// The size of the disk of [`SMALL_DISK_NODE`] in bytes. One replica more than it may have would fill 80 % of it.
+const SMALL_DISK_BYTES: u64 = (SMALL_DISK_REPLICAS as u64 + 1) * PADDING_BYTES * 100 / 80;
 
 /// A simulated broker: its registration, its lifecycle, its copy of the metadata and its logs.
 pub(crate) struct SimBroker {
@@ -231,13 +234,11 @@ impl SimBroker {
             (key, LogSize { bytes: reader.size_bytes() + PADDING_BYTES, end: reader.end().offset })
         });
         let (broker, epoch, metadata_offset) = (self.id(), self.lifecycle.epoch()?, self.image.end().offset);
-        Some(controller::Request::Sizes(SizeReport {
-            broker,
-            epoch,
-            metadata_offset,
-            disk: None,
-            logs: logs.collect(),
-        }))
+        let disk = (broker == SMALL_DISK_NODE).then(|| DiskSpace {
+            total_bytes: SMALL_DISK_BYTES,
+            usable_bytes: SMALL_DISK_BYTES.saturating_sub(replicas_on(&self.image, broker) as u64 * PADDING_BYTES),
+        });
+        Some(controller::Request::Sizes(SizeReport { broker, epoch, metadata_offset, disk, logs: logs.collect() }))
     }
 
     fn registration(&self, registration: Registration) -> controller::Request {

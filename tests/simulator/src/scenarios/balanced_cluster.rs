@@ -1,5 +1,6 @@
 //! One simulation of a cluster that balances itself: it grows from three nodes to five, is restarted, and shrinks
-//! again. Random faults strike meanwhile, or the source, the target or the controller of a move dies.
+//! again. Random faults strike meanwhile, or the source, the target or the controller of a move dies. With every third
+//! seed, the fourth node has a disk that is too small for its share.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,7 +12,7 @@ use metadata::{Broker, Image, MetadataOp, Partition, Topic};
 use record::{BrokerId, PartitionIndex};
 
 use crate::client::creation;
-use crate::invariants::balancer_moves::EXCLUDED_TOPIC;
+use crate::invariants::balancer_moves::{EXCLUDED_TOPIC, SMALL_DISK_NODE, replicas_on};
 use crate::invariants::violation::Violation;
 use crate::network::packet::MachineId;
 use crate::node::machine::{NodeSettings, empty_disk};
@@ -38,7 +39,8 @@ fn run(world: &mut World, seed: u64) -> Result<(), Violation> {
     let has_racks = world.rng.below(2) == 0;
     let add = |world: &mut World, nth: u64| {
         let (join, rack) = (world.nodes(), has_racks.then_some(nth % 3));
-        world.add(empty_disk(), NodeSettings { join, rack, balances: true, ..NodeSettings::default() })
+        let id = (nth == 3 && seed % 3 == 2).then_some(SMALL_DISK_NODE);
+        world.add(empty_disk(), NodeSettings { join, id, rack, balances: true, ..NodeSettings::default() })
     };
     for nth in 0..3 {
         let node = add(world, nth);
@@ -107,9 +109,14 @@ fn running_move(image: &Image) -> Option<MarkedMove> {
 /// Waits until the balancer has ended, and checks that a second plan is empty.
 fn check_balance(world: &mut World) -> Result<(), Violation> {
     world.until(|world| world.healthy())?;
-    world.until(|world| match BalancerMarks::read(newest(world)) {
-        marks if marks.due.is_empty() && marks.moves.is_empty() && marks.report_interval.is_none() => Ok(()),
-        marks => Err(format!("the balancer has not ended: {marks:?}")),
+    world.until(|world| {
+        let marks = BalancerMarks::read(newest(world));
+        // Reports go on only while a node waits for room.
+        let is_quiet = marks.report_interval.is_none() || marks.full.contains(&SMALL_DISK_NODE);
+        match marks.due.is_empty() && marks.moves.is_empty() && is_quiet {
+            true => Ok(()),
+            false => Err(format!("the balancer has not ended: {marks:?}")),
+        }
     })?;
     world.heal()?;
     let image = newest(world);
@@ -120,11 +127,15 @@ fn check_balance(world: &mut World) -> Result<(), Violation> {
     }
 }
 
-/// Returns the layout of a healthy cluster.
+/// Returns the layout of a healthy cluster, in which a node without room gets no replicas.
 fn layout(image: &Image) -> ClusterLayout {
-    let draining = BalancerMarks::read(image).draining;
+    let BalancerMarks { draining, full, .. } = BalancerMarks::read(image);
     let node = |broker: &Arc<Broker>| {
-        let state = if draining.contains(&broker.id) { NodeState::Draining } else { NodeState::Available };
+        let state = match broker.id {
+            id if draining.contains(&id) => NodeState::Draining,
+            id if full.contains(&id) => NodeState::Unavailable,
+            _ => NodeState::Available,
+        };
         NodeLayout { id: broker.id, rack: broker.rack.clone(), state, disk: None }
     };
     let partition = |(index, known): (PartitionIndex, &Partition)| PartitionLayout {
@@ -169,7 +180,7 @@ fn drain_and_remove(world: &mut World, node: MachineId, fault: u64) -> Result<()
         let is_marked = BalancerMarks::read(newest(world)).draining.contains(&id);
         (!is_marked).then_some(Request::Balancer(BalancerCommand::Drain(id)))
     })?;
-    let is_held = |world: &World| partitions(newest(world)).any(|(.., partition)| partition.replicas.contains(&id));
+    let is_held = |world: &World| replicas_on(newest(world), id) > 0;
     if is_held(world) {
         disturb(world, fault)?;
     }
