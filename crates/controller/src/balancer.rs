@@ -117,7 +117,7 @@ impl Balancer {
         now >= self.next_look
     }
 
-    /// Takes the report of a broker. One that nobody wants any more is dropped, because it would grow old unnoticed.
+    /// Stores the report of a broker. Drops the report if no reports are requested, because no newer one would follow.
     pub(crate) fn take_report(&mut self, image: &Image, report: SizeReport) {
         if metadata::balance::marks::report_interval(image).is_some() {
             self.reports.put(report);
@@ -168,7 +168,7 @@ impl Balancer {
         let mut present = self.circumstances(image, settings, marks, now);
         // A plan in the same batch as a cancellation would count the cancelled moves as finished.
         let is_new = self.reviewed.as_ref() != Some(&present) || now >= self.next_review;
-        if stalled.is_empty() && (is_new || self.outlook.is_brief(&present.marks)) {
+        if stalled.is_empty() && (is_new || self.outlook.needs_review(&present.marks)) {
             self.next_review = now + present.settings.interval;
             (self.outlook, records) = self.review(image, suspects, &mut present, now);
         }
@@ -185,7 +185,7 @@ impl Balancer {
         records
     }
 
-    /// Returns the numbers of the latest look.
+    /// Returns the state and the numbers of the balancer after the latest [`Balancer::look`].
     pub(crate) fn summary(&self) -> BalancerSummary {
         self.summary
     }
@@ -252,8 +252,8 @@ impl Balancer {
         Circumstances { settings, marks, draining, hold, end }
     }
 
-    /// Plans if nothing forbids that, and returns the records that begin the next moves. Updates the marks in
-    /// `present`.
+    /// Makes a plan unless the balancer has no task or must wait. Returns the outlook, and the records that begin the
+    /// next moves. Updates the marks in `present`.
     fn review(
         &mut self,
         image: &Image,
@@ -336,7 +336,8 @@ fn bytes(moves: &[Move]) -> u64 {
     moves.iter().filter_map(|planned| planned.bytes).fold(0, u64::saturating_add)
 }
 
-/// Returns the hold for a partition that lacks a replica in sync, except one that is being added.
+/// Returns the hold for the first partition without a leader or with a replica out of sync. Replicas that are being
+/// added don't count.
 fn under_replicated(image: &Image) -> Option<Hold> {
     let is_whole = |partition: &Partition| {
         let is_fine = |id: &BrokerId| partition.isr.contains(id) || partition.adding_replicas().contains(id);

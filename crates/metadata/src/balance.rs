@@ -32,10 +32,16 @@ mod placement;
 mod replica_goals;
 pub mod settings;
 
+use std::time::Duration;
+
 pub use layout::{ClusterLayout, DiskSpace, NodeLayout, NodeState, PartitionLayout, PlanOptions, TopicLayout};
 pub use moves::{Move, MoveReason, Obstacle, Plan};
 
 use placement::Placement;
+
+/// The time after a move in which the old replica may still take space: the default of `file.delete.delay.ms`, and a
+/// margin for the removal. A plan within this time would move more replicas off a full disk than needed.
+pub const DELETION_TIME: Duration = Duration::from_secs(65);
 
 /// Returns the moves that reach the goals for `cluster`. Running reassignments count as finished. Equal arguments give
 /// equal plans. The time grows with the number of replicas times the number of nodes.

@@ -1,6 +1,16 @@
-//! Tests a leader whose disk is full.
+//! Tests of nodes whose disks are full.
+
+use std::fs::File;
+use std::io::{BufRead, BufReader};
+use std::process::Stdio;
+
+use rustix::fs::{FallocateFlags, fallocate, statvfs};
 
 use super::Nodes;
+use super::disks::Disks;
+use crate::cli::ottla;
+use crate::cluster::{ended, until};
+use crate::harness::{Broker, BrokerPlacement};
 use crate::request_cost::strace::{Tracer, require_strace};
 
 /// The producer doesn't notice more than a change of the leader. The old leader comes back when its disk has room.
@@ -22,4 +32,44 @@ fn another_replica_leads_while_the_disk_of_the_leader_is_full() {
     assert_eq!(nodes.ottla(&["consume", &topic, "--max", "3"], ""), "before\nmeanwhile\nafter\n");
     nodes.until_in_sync(&topic);
     nodes.assert_equal_logs(&topic);
+}
+
+#[test(needs_root)]
+fn the_overview_warns_of_the_full_disk_of_a_single_node() {
+    let disks = Disks::mount().unwrap_or_else(|reason| testkit::cannot_run(reason));
+    let log_dirs = vec![disks.path(0).join("data"), disks.path(1).join("data")];
+    let node = Broker::own_at(BrokerPlacement { log_dirs: log_dirs.clone(), network: None }, &[]);
+    let (code, said) = ended(&node, &["cluster", "--check"]);
+    assert_eq!(code, Some(0), "{said}");
+    let _ballast = disks.fill(1);
+    let (code, said) = ended(&node, &["cluster", "--check"]);
+    assert!(code == Some(1) && said.contains("warning: the disk of node 1 is full"), "{said}");
+    let named: Vec<bool> = log_dirs.iter().map(|dir| said.contains(dir.to_str().unwrap())).collect();
+    assert_eq!(named, [false, true], "{said}");
+}
+
+/// Each partition has more than 1 MiB, so one moves at a time. Its files stay on the old node for a minute.
+#[test(needs_root)]
+fn the_relief_of_a_disk_waits_for_the_deletion_of_moved_replicas() {
+    let disks = Disks::mount().unwrap_or_else(|reason| testkit::cannot_run(reason));
+    let place = |id: i32| BrokerPlacement { log_dirs: vec![disks.path(id as usize - 1).join("data")], network: None };
+    let nodes =
+        Nodes::start_at(2, |id| (place(id), ["--set", "ottla.balance.moves.per.node=1"].map(Into::into).into()));
+    until(nodes.node(1), &["cluster"], |cluster| cluster["brokers"][1]["state"] == "running");
+    let topic = nodes.create("even", &["--partitions", "4", "--replication-factor", "1"]);
+    let lines = format!("{}\n", "x".repeat(9_999)).repeat(480);
+    nodes.ottla(&["produce", &topic, "--partitioner", "round-robin"], &lines);
+    let space = statvfs(disks.path(0)).unwrap();
+    let ballast = File::create(disks.path(0).join("ballast")).unwrap();
+    fallocate(ballast, FallocateFlags::empty(), 0, space.f_bavail * space.f_frsize - (40 << 20)).unwrap();
+    until(nodes.node(1), &["cluster", "balance"], |plan| plan["moves"][1]["reason"] == "disk");
+
+    let mut apply = ottla(nodes.node(1), &["cluster", "balance", "--apply"]);
+    let mut apply = apply.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
+    let mut said = BufReader::new(apply.stderr.take().unwrap()).lines().map_while(Result::ok);
+    let waits = said.any(|line| line == "waiting: the files of moved replicas are being deleted");
+    apply.kill().unwrap();
+    apply.wait().unwrap();
+    let left = nodes.partitions(&topic).iter().filter(|partition| partition.replicas == [1]).count();
+    assert_eq!((waits, left), (true, 1));
 }

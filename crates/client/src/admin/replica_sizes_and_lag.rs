@@ -1,9 +1,8 @@
-//! Sizes of replicas, and the progress of followers.
+//! Sizes of replicas and disks, and the progress of followers.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use metadata::balance::DiskSpace;
 use record::{BrokerId, PartitionIndex, Timestamp};
 use wire::messages::describe_log_dirs::{
     DescribableLogDirTopic, DescribeLogDirsPartition, DescribeLogDirsRequest, DescribeLogDirsResponse, FollowerProgress,
@@ -52,8 +51,22 @@ pub struct Follower {
 #[derive(Debug, Default)]
 pub(super) struct BrokerLogs {
     pub(super) replicas: Vec<(TopicPartition, Replica)>,
-    /// The volumes of the log directories that take new partitions, as far as the broker tells their sizes.
-    pub(super) disks: Vec<DiskSpace>,
+    /// The working log directories whose sizes the broker reports.
+    pub(super) dirs: Vec<LogDirSpace>,
+}
+
+/// The size and the free space of the volume on which a log directory lies.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct LogDirSpace {
+    /// The path of the log directory on its broker.
+    pub path: String,
+    /// The size of the volume in bytes.
+    pub total_bytes: u64,
+    /// The free space of the volume in bytes.
+    pub usable_bytes: u64,
+    /// `true` if the log directory gets no new partitions (KIP-1066).
+    pub is_cordoned: bool,
 }
 
 impl Admin {
@@ -71,6 +84,14 @@ impl Admin {
             }
         }
         described
+    }
+
+    /// Returns the free space of each working log directory of `broker`. Brokers older than KIP-827 report none.
+    ///
+    /// # Errors
+    /// The broker refused or did not respond.
+    pub async fn describe_log_dirs(&self, broker: BrokerId) -> Result<Vec<LogDirSpace>, RequestError> {
+        Ok(self.logs_of_broker(broker, Some(&[])).await?.dirs)
     }
 
     /// Returns the replicas that `broker` has of these partitions, or of all partitions with `None`, and its disks.
@@ -96,10 +117,9 @@ impl Admin {
         let frame = self.client.broker_connection(broker).await?.call(&request).await?;
         let response = frame.read::<DescribeLogDirsResponse<'_>>()?;
         Refusal::check(response.error_code, || format!("the logs of broker {broker}"))?;
-        let open = response.results.iter().filter(|dir| dir.error_code.is_none() && !dir.is_cordoned);
-        let disks = open.filter_map(|dir| {
+        let dirs = response.results.iter().filter(|dir| dir.error_code.is_none()).filter_map(|dir| {
             let (total_bytes, usable_bytes) = (dir.total_bytes.try_into().ok()?, dir.usable_bytes.try_into().ok()?);
-            Some(DiskSpace { total_bytes, usable_bytes })
+            Some(LogDirSpace { path: dir.log_dir.to_owned(), total_bytes, usable_bytes, is_cordoned: dir.is_cordoned })
         });
         let mut replicas = Vec::new();
         for topic in response.results.iter().flat_map(|dir| dir.topics.to_vec()) {
@@ -108,7 +128,7 @@ impl Admin {
                 replicas.push((TopicPartition { topic: topic.name.to_owned(), partition }, Replica::from_wire(&found)));
             }
         }
-        Ok(BrokerLogs { replicas, disks: disks.collect() })
+        Ok(BrokerLogs { replicas, dirs: dirs.collect() })
     }
 }
 

@@ -7,6 +7,7 @@ mod drain;
 mod elect;
 mod feature_levels;
 mod features;
+mod full_disks;
 mod node_statuses;
 mod node_summary;
 mod overview;

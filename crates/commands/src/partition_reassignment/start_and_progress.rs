@@ -219,7 +219,9 @@ fn hindrance(progress: &BalanceProgress) -> Option<String> {
     let halted = progress.balancer.as_ref().filter(|balancer| ["paused", "stuck"].contains(&balancer.state.as_str()));
     let halted = halted.map(|balancer| format!("the balancer is {}: {}", balancer.state, balancer.reason));
     let down = || progress.down.first().map(|id| format!("node {id} is down"));
-    halted.or_else(down).or_else(|| (!progress.out_of_sync.is_empty()).then(|| "replicas are out of sync".to_owned()))
+    let out_of_sync = || (!progress.out_of_sync.is_empty()).then(|| "replicas are out of sync".to_owned());
+    let deletion = || progress.awaits_deletion.then(|| "the files of moved replicas are being deleted".to_owned());
+    halted.or_else(down).or_else(out_of_sync).or_else(deletion)
 }
 
 /// Returns `error` unless it may pass, and the cluster has `answered` not long ago.

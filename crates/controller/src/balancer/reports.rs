@@ -46,7 +46,7 @@ impl SizeReports {
         self.latest.insert(report.broker, report);
     }
 
-    /// Takes note that a move has ended in `image`. A plan from earlier reports would miss its effect on the disks.
+    /// Marks all reports from before `image` as outdated, because a move has ended and has changed the disks.
     pub(super) fn outdate(&mut self, image: &Image) {
         self.current_from = image.end().offset;
         self.latest.retain(|id, _| image.broker(*id).is_some());

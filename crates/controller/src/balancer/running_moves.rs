@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use metadata::balance::marks::{BalancerMarks, MarkedMove};
 use metadata::balance::settings::BalanceSettings;
-use metadata::balance::{Move, MoveReason};
+use metadata::balance::{DELETION_TIME, Move, MoveReason};
 use metadata::decide::{
     ElectLeaders, ElectionType, PartitionToElect, ReassignReplicas, Reassignment, TopicReplicationDefaults,
 };
@@ -58,7 +58,7 @@ impl RunningMoves {
                 self.fail(key, failure, settings, now);
             }
             if reason == MoveReason::Disk {
-                self.deletes_until = now + settings.interval;
+                self.deletes_until = now + DELETION_TIME;
             }
         }
         self.progress.retain(|key, _| marks.moves.contains_key(key));
@@ -74,7 +74,7 @@ impl RunningMoves {
         marks: &mut BalancerMarks,
         now: Duration,
     ) -> Vec<(PartitionKey, MarkedMove)> {
-        // A broker copies its new replicas one after the other, so a move that waits for another one has not stalled.
+        // The moves to a broker share one rate, so a move has not stalled while another one makes progress.
         let mut shrunk_at: BTreeMap<BrokerId, Duration> = BTreeMap::new();
         for (&key, marked) in &marks.moves {
             let progress = self.progress.entry(key).or_insert(Progress { least_lag: i64::MAX, shrunk_at: now });
@@ -108,7 +108,7 @@ impl RunningMoves {
         ended.filter(|(_, rest)| rest.failure.is_some()).count() > 0
     }
 
-    /// Returns whether a partition must not move. If the plan `is_urgent`, only one whose move has failed rests.
+    /// Returns whether a partition must not move. If `is_urgent`, a partition rests only after a failed move.
     pub(super) fn is_resting(&self, key: PartitionKey, is_urgent: bool) -> bool {
         self.rests.get(&key).is_some_and(|rest| !is_urgent || rest.failure.is_some())
     }

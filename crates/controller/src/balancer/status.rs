@@ -112,14 +112,14 @@ pub(super) enum Hold {
 }
 
 impl Outlook {
-    /// Returns whether the balancer is about to begin moves.
+    /// Returns whether moves run, or only wait for a report.
     pub(super) fn is_busy(&self) -> bool {
         matches!(self, Outlook::AwaitsReport(_) | Outlook::Moving { .. })
     }
 
-    /// Returns whether the next look must review again, because no mark will show when it is time: reports are missing,
-    /// or only leaders have changed.
-    pub(super) fn is_brief(&self, marks: &BalancerMarks) -> bool {
+    /// Returns whether the balancer must plan again although the marks are unchanged: reports were missing, or the
+    /// latest plan has only changed leaders.
+    pub(super) fn needs_review(&self, marks: &BalancerMarks) -> bool {
         matches!(self, Outlook::AwaitsReport(_)) || (self.is_busy() && marks.moves.is_empty())
     }
 

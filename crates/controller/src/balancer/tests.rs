@@ -22,13 +22,15 @@ struct Fixture {
     copies: bool,
     /// The share of each disk that is in use, in percent.
     used: u64,
+    /// The percentage points by which the disk of node 1 is fuller than the others.
+    ballast: u64,
 }
 
 impl Fixture {
     /// Returns a new cluster of the nodes 1 and 2, which both have all six partitions of a topic. Node 1 leads them.
     fn new() -> Fixture {
         let (image, balancer) = (Image::new(Uuid([1; 16])), Balancer::default());
-        let mut fixture = Fixture { image, balancer, now: Duration::ZERO, copies: true, used: 10 };
+        let mut fixture = Fixture { image, balancer, now: Duration::ZERO, copies: true, used: 10, ballast: 0 };
         fixture.apply(vec![marks::founding_record()]);
         (1..=2).for_each(|id| fixture.register(id, false));
         let (replicas, leader) = (vec![BrokerId(1), BrokerId(2)], BrokerId(1));
@@ -109,11 +111,12 @@ impl Fixture {
             let log = |(index, of): (PartitionIndex, &Partition)| {
                 ((TOPIC, index), LogSize { bytes: GIB, end: Offset(if of.isr.contains(&broker.id) { 100 } else { 0 }) })
             };
+            let used = self.used + if broker.id == BrokerId(1) { self.ballast } else { 0 };
             let report = SizeReport {
                 broker: broker.id,
                 epoch: broker.epoch,
                 metadata_offset: self.image.end().offset,
-                disk: Some(DiskSpace { total_bytes: 100 * GIB, usable_bytes: (100 - self.used) * GIB }),
+                disk: Some(DiskSpace { total_bytes: 100 * GIB, usable_bytes: (100 - used) * GIB }),
                 logs: self.image.topic("t").unwrap().partitions().map(log).collect(),
             };
             self.balancer.take_report(&self.image, report);
@@ -203,6 +206,21 @@ fn a_full_node_gets_its_share_when_it_has_room() {
     fixture.run(75);
     assert_eq!(fixture.counts(), [(4, 2); 3]);
     assert_eq!(BalancerMarks::read(&fixture.image), BalancerMarks::default());
+}
+
+#[test]
+fn the_relief_of_a_disk_waits_until_the_files_of_moved_replicas_are_deleted() {
+    let mut fixture = Fixture::new();
+    fixture.ballast = 77;
+    fixture.set(settings::INTERVAL, "1000");
+    fixture.register(3, false);
+    // The reports show the disk as full as before, as they do until the files are deleted.
+    fixture.run(73);
+    assert_eq!(fixture.counts()[0].0, 4);
+    assert_eq!(fixture.state(), "paused 0: the files of moved replicas are being deleted");
+    fixture.ballast = 75;
+    fixture.run(20);
+    assert_eq!(fixture.counts(), [(4, 2); 3]);
 }
 
 #[test]

@@ -41,8 +41,9 @@ pub(super) struct Node {
     pub(super) replicas: u32,
     /// The size of the disk in bytes; 0 if unknown.
     total_bytes: u64,
-    /// The bytes in use, with the whole size of all replicas that come.
+    /// The bytes in use, with the whole size of all replicas that move to the node.
     used_bytes: u64,
+    /// The size of the replicas that move away from the node.
     leaving_bytes: u64,
 }
 
@@ -164,8 +165,7 @@ impl<'a> Placement<'a> {
     /// Returns whether a move of the replica of `partition` on `from` to the available node `to` keeps the rules,
     /// serves `reason`, and harms no earlier goal.
     pub(super) fn permits(&self, partition: usize, from: usize, to: usize, reason: MoveReason) -> bool {
-        let percent =
-            if reason == MoveReason::Drain { self.disk_percent.max(DRAIN_PERCENT) } else { self.disk_percent };
+        let percent = if reason == MoveReason::Drain { DRAIN_PERCENT } else { self.disk_percent };
         self.serves(partition, from, to, reason) && self.stays_within(to, self.partitions[partition].bytes(), percent)
     }
 

@@ -240,7 +240,7 @@ fn elections(survey: &ClusterSurvey, layout: &ClusterLayout) -> Vec<TopicPartiti
     elections
 }
 
-/// Returns the time that the broker with the most work needs for its copies. Brokers copy at the same time.
+/// Returns the longest time that one broker needs to copy its new replicas, because all brokers copy in parallel.
 fn duration(survey: &ClusterSurvey, moves: &[Move]) -> Option<Duration> {
     let mut incoming: BTreeMap<BrokerId, u64> = BTreeMap::new();
     for one in moves.iter().filter(|one| one.reason != MoveReason::Leaders) {

@@ -6,7 +6,7 @@
 use std::collections::{HashMap, HashSet};
 use std::time::Duration;
 
-use metadata::balance::{Move, Obstacle};
+use metadata::balance::{DELETION_TIME, Move, MoveReason, Obstacle};
 use record::BrokerId;
 use tokio::time::Instant;
 
@@ -22,7 +22,7 @@ const SHOWN_WITHIN: Duration = Duration::from_secs(10);
 /// The largest number of leaders that change in one step, so that clients don't look for all of them at once.
 const ELECTIONS_MAX: usize = 100;
 
-/// The way of a cluster to a [`BalanceGoal`]. Only [`BalanceRun::step`] advances it.
+/// A series of moves that leads a cluster to a [`BalanceGoal`]. The caller drives it with [`BalanceRun::step`].
 pub struct BalanceRun {
     admin: Admin,
     goal: BalanceGoal,
@@ -30,7 +30,9 @@ pub struct BalanceRun {
     is_delegated: bool,
     /// The moves whose results no survey has shown yet.
     awaited: HashMap<TopicPartition, AwaitedMove>,
-    /// The partitions whose election was requested. One that fails is not repeated.
+    /// The latest time at which a survey showed that a move has ended; `None` before the first end.
+    moved_at: Option<Instant>,
+    /// The partitions whose election was requested. An election that fails is not repeated.
     elected: HashSet<TopicPartition>,
     /// The time of the latest plan; `None` if the next step must plan.
     planned_at: Option<Instant>,
@@ -63,6 +65,8 @@ pub struct BalanceProgress {
     pub down: Vec<BrokerId>,
     /// The partitions whose replicas must be in sync again before further moves begin.
     pub out_of_sync: Vec<TopicPartition>,
+    /// `true` if further moves wait until the files of moved replicas are deleted, because a disk still looks full.
+    pub awaits_deletion: bool,
     /// The reasons why the goal is still missed after all moves.
     pub obstacles: Vec<Obstacle>,
     /// The state of the balancer, if it carries out the drain.
@@ -99,9 +103,8 @@ impl Admin {
                 status => status.map(|_| true)?,
             },
         };
-        let (awaited, elected, progress) = Default::default();
-        let mut run =
-            BalanceRun { admin: self.clone(), goal, is_delegated, awaited, elected, planned_at: None, progress };
+        let (admin, (awaited, moved_at, elected, planned_at, progress)) = (self.clone(), Default::default());
+        let mut run = BalanceRun { admin, goal, is_delegated, awaited, moved_at, elected, planned_at, progress };
         if !is_delegated {
             run.step().await?;
         }
@@ -134,10 +137,11 @@ impl BalanceRun {
         let plan = BalancePlan::new(&survey, &self.goal);
         // A node that is down may return in a moment, and its partitions need the network then.
         let is_held = matches!(self.goal, BalanceGoal::Even { .. }) && !plan.is_complete();
+        let awaits_deletion = awaits_deletion(&plan.next, self.moved_at.map(|at| at.elapsed()));
         let due = match self.goal {
             BalanceGoal::Drain(_) if self.is_delegated => &[][..],
             BalanceGoal::Drain(_) => &plan.moves[..],
-            BalanceGoal::Even { .. } if is_held => &[][..],
+            BalanceGoal::Even { .. } if is_held || awaits_deletion => &[][..],
             BalanceGoal::Even { .. } => &plan.next[..],
         };
         self.begin(due).await?;
@@ -150,6 +154,7 @@ impl BalanceRun {
             planned_bytes: bytes(&plan.moves).saturating_sub(bytes(due)),
             down: if is_held { plan.down } else { Vec::new() },
             out_of_sync: if is_held { plan.out_of_sync } else { Vec::new() },
+            awaits_deletion,
             obstacles: plan.obstacles,
             balancer: plan.balancer.filter(|_| self.is_delegated),
             ..self.progress
@@ -174,7 +179,7 @@ impl BalanceRun {
         Ok(known == running.len() && known == self.awaited.len())
     }
 
-    /// Notes the moves in `survey`. Returns whether it shows the results of all moves that have ended.
+    /// Updates the awaited moves from `survey`. Returns whether the survey shows the results of all ended moves.
     fn settle(&mut self, survey: &ClusterSurvey) -> Result<bool, BalanceError> {
         let seen_at = Instant::now();
         for (partition, running) in &survey.running {
@@ -189,6 +194,7 @@ impl BalanceRun {
             if survey.running.contains_key(partition) {
                 return true;
             }
+            self.moved_at = Some(seen_at);
             // The order is left out, because a balancer may have changed the preferred leader since.
             let is_target = |now: &[BrokerId]| {
                 now.len() == awaited.target.len() && now.iter().all(|id| awaited.target.contains(id))
@@ -235,4 +241,10 @@ impl BalanceRun {
         self.elected.extend(due);
         Ok(true)
     }
+}
+
+/// Returns whether the moves in `next` must wait, because they relieve a disk that may still have the files of moved
+/// replicas. `since_move` is the time since the latest move ended.
+fn awaits_deletion(next: &[Move], since_move: Option<Duration>) -> bool {
+    since_move.is_some_and(|time| time < DELETION_TIME) && next.iter().any(|one| one.reason == MoveReason::Disk)
 }

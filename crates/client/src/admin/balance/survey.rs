@@ -32,7 +32,7 @@ pub(super) struct ClusterSurvey {
     pub(super) balancer: Option<BalancerStatus>,
 }
 
-/// The answers of one running broker. What the broker refuses to tell is missing.
+/// The answers of one running broker. A field is empty if the broker has refused the request for it.
 #[derive(Debug, Default)]
 pub(super) struct BrokerReport {
     /// The values of the broker's configs, by key.
@@ -75,7 +75,7 @@ impl ClusterSurvey {
         self.brokers.iter().find(|(broker, _)| broker.id == id)?.1.as_ref()
     }
 
-    /// Returns the value of a config for the whole cluster, from the first broker that tells one.
+    /// Returns the value of a config for the whole cluster, from the first broker that lists the config.
     pub(super) fn config(&self, key: &str) -> Option<&str> {
         self.brokers.iter().find_map(|(_, report)| report.as_ref()?.configs.get(key)).map(|value| value.trim())
     }
@@ -91,7 +91,7 @@ impl ClusterSurvey {
     pub(super) fn copy_rate(&self, id: BrokerId) -> Option<u64> {
         match self.report(id)?.configs.get("ottla.reassignment.bytes.per.second") {
             Some(rate) => rate.trim().parse().ok().filter(|rate| *rate > 0),
-            // With a balancer, all nodes are of a release that has the limit.
+            // During an upgrade, a node of an earlier release has no limit yet, and is faster than planned.
             None => self.balancer.as_ref().map(|_| DEFAULT_COPY_RATE),
         }
     }
@@ -103,9 +103,11 @@ impl BrokerReport {
         let configs = timeout(ANSWER_WITHIN, admin.describe_configs(&ConfigResource::Broker(id))).await.ok()?;
         let configs = unless_silent(configs)?;
         let logs = unless_silent(admin.logs_of_broker(id, None).await)?;
+        let takers = logs.dirs.iter().filter(|dir| !dir.is_cordoned);
+        let disks = takers.map(|dir| DiskSpace { total_bytes: dir.total_bytes, usable_bytes: dir.usable_bytes });
         Some(BrokerReport {
             configs: configs.into_iter().filter_map(|config| Some((config.key, config.value?))).collect(),
-            disk: DiskSpace::sum(logs.disks),
+            disk: DiskSpace::sum(disks),
             sizes: logs.replicas.into_iter().map(|(partition, replica)| (partition, replica.size_bytes)).collect(),
         })
     }

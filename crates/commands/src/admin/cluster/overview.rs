@@ -5,12 +5,12 @@ use std::time::Duration;
 use client::{Address, BrokerId, Partition, Topic};
 use serde_json::{Value, json};
 
-use super::balancer_state;
 use super::feature_levels::ClusterFeatures;
 use super::node_summary::{NodeState, NodeSummary, working};
 use super::problems::{self, IneffectiveSetting};
 use super::replication_summary::ReplicationSummary;
 use super::status_poll::ClusterStatus;
+use super::{balancer_state, full_disks};
 use crate::command_error::CommandError;
 use crate::output::formatting::plural;
 use crate::output::{OutputFormat, table};
@@ -88,6 +88,7 @@ impl ClusterOverview {
             Some(outage) => vec![outage.to_string()],
             None => {
                 let mut problems = problems::of_nodes(&nodes, controllers.len());
+                problems.extend(full_disks::warnings(&running, admin).await);
                 problems.extend(problems::of_partitions(&nodes, &topics, replication.too_few_in_sync));
                 problems
                     .extend(not_in_force.iter().filter(|setting| setting.is_problem()).map(IneffectiveSetting::text));
