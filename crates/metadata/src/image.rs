@@ -155,8 +155,13 @@ impl Image {
 
     /// Returns whether the controller of `node` takes part in quick failover and in the recovery of partitions.
     pub fn has_self_healing_controller(&self, node: BrokerId) -> bool {
+        self.has_controller_of_level(node, SELF_HEALING)
+    }
+
+    /// Returns whether `node` has a registered controller that announces `level` of [`OTTLA_FEATURE`].
+    pub fn has_controller_of_level(&self, node: BrokerId, level: i16) -> bool {
         let mut features = self.controllers.get(&node).into_iter().flat_map(|controller| &controller.features);
-        features.any(|range| &*range.name == OTTLA_FEATURE && range.contains(SELF_HEALING))
+        features.any(|range| &*range.name == OTTLA_FEATURE && range.contains(level))
     }
 
     /// Returns whether `node` takes part in quick failover and in the recovery of partitions. The registration of its
@@ -177,13 +182,10 @@ impl Image {
 
     /// Returns a registered node that lacks `level` of [`OTTLA_FEATURE`], fenced or not; `None` if all nodes have it.
     pub fn node_below_ottla_level(&self, level: i16) -> Option<BrokerId> {
-        let has_level = |controller: &RegisterControllerRecord| {
-            controller.features.iter().any(|range| &*range.name == OTTLA_FEATURE && range.contains(level))
-        };
         let brokers = self.brokers().filter(|broker| !broker.supports(OTTLA_FEATURE, level)).map(|broker| broker.id);
-        let controllers = self.controllers().filter(|controller| !has_level(controller));
+        let controllers = self.controllers.keys().copied().filter(|id| !self.has_controller_of_level(*id, level));
         // The registration as a broker is outdated once the node is only a controller.
-        brokers.filter(|id| !self.is_only_controller(*id)).chain(controllers.map(|one| one.controller_id)).next()
+        brokers.filter(|id| !self.is_only_controller(*id)).chain(controllers).next()
     }
 
     /// Returns the deleted topics that are kept for an undelete. Images share them as long as none changes.

@@ -9,14 +9,14 @@ use crate::features::BALANCE_AND_RESTORE;
 use crate::records::{KeptPartition, KeptTopicRecord};
 use crate::{Image, Partition, Refusal, Topic};
 
-/// The configs that name replicas of one topic while they move. A copy doesn't get them.
+/// The configs that list the throttled replicas of one topic. A copy doesn't get these configs.
 const THROTTLED_REPLICAS: [&str; 2] =
     ["leader.replication.throttled.replicas", "follower.replication.throttled.replicas"];
 
 /// Checks that all nodes of the cluster take part in undelete and fork.
 ///
 /// # Errors
-/// [`Refusal::UnsupportedVersion`], with the first node that doesn't.
+/// [`Refusal::UnsupportedVersion`], which names a node that runs an earlier release or Apache Kafka.
 pub fn check_support(image: &Image) -> Result<(), Refusal> {
     match image.node_below_ottla_level(BALANCE_AND_RESTORE) {
         None => Ok(()),
@@ -54,8 +54,8 @@ impl CopySource {
 
     fn existing(topic: &Topic) -> CopySource {
         let partition = |partition: &Partition| {
-            let KeptPartition { replicas, in_sync, leader_epoch } = KeptPartition::of(partition);
-            SourcePartition { replicas, in_sync, asked: partition.leader.into_iter().collect(), leader_epoch }
+            let KeptPartition { replicas, in_sync, eligible, leader_epoch } = KeptPartition::of(partition);
+            SourcePartition { replicas, in_sync, eligible, asked: partition.leader.into_iter().collect(), leader_epoch }
         };
         CopySource {
             name: Arc::clone(&topic.name),
@@ -70,6 +70,7 @@ impl CopySource {
         let partition = |partition: &KeptPartition| SourcePartition {
             replicas: registered(&partition.replicas),
             in_sync: registered(&partition.in_sync),
+            eligible: registered(&partition.eligible),
             asked: registered(&partition.in_sync),
             leader_epoch: partition.leader_epoch,
         };
@@ -94,8 +95,9 @@ impl KeptPartition {
         if replicas.iter().any(|id| is_old(id) && is_in_sync(id)) {
             replicas.retain(is_old);
         }
-        let in_sync = replicas.iter().copied().filter(is_in_sync).collect();
-        KeptPartition { replicas, in_sync, leader_epoch: partition.leader_epoch }
+        let in_sync: Vec<BrokerId> = replicas.iter().copied().filter(is_in_sync).collect();
+        let eligible = in_sync.iter().copied().filter(|id| !partition.isr.contains(id)).collect();
+        KeptPartition { replicas, in_sync, eligible, leader_epoch: partition.leader_epoch }
     }
 }
 
@@ -104,9 +106,11 @@ impl KeptPartition {
 pub struct SourcePartition {
     /// The ids of the brokers that get a replica of the copy, the preferred leader first.
     pub replicas: Vec<BrokerId>,
-    /// The ids of the brokers that may be in sync when the copy begins. Another replica may have all records, but
-    /// also some that DeleteRecords has removed since. It learns the log start offset as a follower.
+    /// The ids of the brokers whose replica has every committed record. Only these replicas may be in the first ISR of
+    /// the copy; the others join it as followers.
     pub in_sync: Vec<BrokerId>,
+    /// The ids among `in_sync` that are not in the ISR. These replicas may have missed a DeleteRecords request.
+    pub eligible: Vec<BrokerId>,
     /// The ids of the brokers whose logs decide what is copied: the leader, or the replicas that were in sync when the
     /// topic was deleted.
     pub asked: Vec<BrokerId>,
@@ -116,15 +120,27 @@ pub struct SourcePartition {
 
 impl SourcePartition {
     /// Chooses the log to copy from the `logs` that brokers have described: the one that an election would prefer.
+    /// The copy begins at the highest log start offset of these logs. `silent` are the brokers that were asked and did
+    /// not respond.
     ///
     /// # Errors
-    /// No log is known to have all committed records.
-    pub fn choose_cut(&self, logs: &[(BrokerId, SourceLog)]) -> Result<ChosenCut, IncompletePartition> {
+    /// No log is known to have all committed records, or only a silent broker may know the log start offset.
+    pub fn choose_cut(
+        &self,
+        logs: &[(BrokerId, SourceLog)],
+        silent: &[BrokerId],
+    ) -> Result<ChosenCut, IncompletePartition> {
         if self.asked.is_empty() {
             return Err(IncompletePartition::NoReplicaInSync);
         }
         let in_sync = logs.iter().filter(|(broker, _)| self.asked.contains(broker)).map(|(_, log)| log);
         let best = in_sync.clone().max_by_key(|log| (log.last_epoch, log.end)).ok_or(IncompletePartition::NoLog)?;
+        let was_in_isr = |broker: &BrokerId| self.asked.contains(broker) && !self.eligible.contains(broker);
+        // A broker that has responded without a log will never tell more, so only a silent one is worth waiting for.
+        if let Some(broker) = silent.first().filter(|_| !logs.iter().any(|(broker, _)| was_in_isr(broker))) {
+            return Err(IncompletePartition::UnknownStart(*broker));
+        }
+        let start = in_sync.clone().map(|log| log.start).fold(best.start, Offset::max).min(best.end);
         // The log of a fork ends below its own high watermark on purpose.
         let others = in_sync.filter(|log| !std::ptr::eq(*log, best));
         if let Some(committed) = others.map(|log| log.high_watermark).max().filter(|committed| *committed > best.end) {
@@ -133,7 +149,7 @@ impl SourcePartition {
         // Above all epochs of the source, so that a replica with other records notices that its log differs.
         let marker_epoch = LeaderEpoch(self.leader_epoch.max(best.last_epoch).0.saturating_add(1));
         let transactions = best.transactions.clone();
-        let cut = LogCut { end: best.end, last_epoch: best.last_epoch, marker_epoch, transactions };
+        let cut = LogCut { start, end: best.end, last_epoch: best.last_epoch, marker_epoch, transactions };
         Ok(ChosenCut { cut, log: best.clone() })
     }
 }
@@ -147,6 +163,12 @@ pub enum IncompletePartition {
     /// No replica that was in sync has described a log.
     #[error("no replica that was in sync offers its log")]
     NoLog,
+    /// Only replicas outside of the ISR have described a log, and the broker with this id has not responded.
+    #[error(
+        "the replicas that offer a log were not in the ISR, and may have records that were deleted since; start \
+         broker {0}, or remove it from the cluster"
+    )]
+    UnknownStart(BrokerId),
     /// The best log ends below the high watermark that another replica knows.
     #[error("its records end at offset {end}, but were committed up to offset {committed}")]
     LostRecords {
@@ -187,16 +209,18 @@ pub struct CutTransaction {
     pub is_committed: bool,
 }
 
-/// The place at which the replicas cut their logs for a copy, and the markers that they append.
+/// The offsets at which the replicas cut their logs for a copy, and the markers that the replicas append.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LogCut {
+    /// The log start offset of the copy. A replica that has missed a DeleteRecords request leaves earlier records out.
+    pub start: Offset,
     /// The offset after the last batch that is copied.
     pub end: Offset,
     /// The leader epoch of the record before `end`; -1 if there is none.
     pub last_epoch: LeaderEpoch,
-    /// The leader epoch of the markers. The first leader of the copy has the next one.
+    /// The leader epoch of the markers. The first leader of the copy has the next epoch.
     pub marker_epoch: LeaderEpoch,
-    /// The transactions that get a marker, one offset each from `end` on.
+    /// The transactions that get a marker. The markers take one offset each, from `end` on.
     pub transactions: Vec<CutTransaction>,
 }
 
@@ -207,19 +231,19 @@ impl LogCut {
     }
 }
 
-/// The cut of a partition, with the log that it was taken from.
+/// The cut of a partition, with the log that has decided the end of the cut.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ChosenCut {
-    /// The place at which all replicas cut their logs.
+    /// The offsets at which all replicas cut their logs.
     pub cut: LogCut,
-    /// The log that has decided the cut.
+    /// The description of the longest log of the latest leader epoch.
     pub log: SourceLog,
 }
 
 /// The state of a log that a replica has prepared for a copy.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum StagedLog {
-    /// The log has all records below the cut, and the markers. A replica that was in sync stays so.
+    /// The log has all records below the cut, and the markers. A replica that was in sync joins the first ISR.
     Complete,
     /// The log is shorter or differs. The replica gets the rest from the leader.
     Partial,

@@ -3,12 +3,13 @@
 //! The source is a topic that exists, or a deleted one whose logs are kept. The logs are staged before the controller
 //! creates the copy, so that whatever can fail does so before anything has changed (ADR 27).
 
+use std::collections::HashSet;
 use std::sync::Arc;
 
 use host::Clock;
 use metadata::topic_copy::{CutTransaction, LogCut, SourceLog, StagedLog};
 use record::{Offset, PartitionIndex, ProducerEpoch, Timestamp, TopicId, TransactionResult};
-use storage::{LogPrefix, LogSource, ReadError, ReadMode, StageError, StagedContent, StagingTarget};
+use storage::{LogPrefix, LogSource, LogSummary, ReadError, ReadMode, StageError, StagedContent, StagingTarget};
 use wire::{ErrorCode, KafkaError};
 
 use crate::error_codes::{append_failure, read_failure, stage_failure};
@@ -18,7 +19,7 @@ use crate::view::View;
 
 /// The largest number of threads that stage the logs of one request. They mostly wait for syncs.
 const STAGING_THREADS_MAX: usize = 8;
-/// The number of times that a log is staged if its source is truncated or moved each time.
+/// The largest number of attempts to stage a log whose source is truncated or moved meanwhile.
 const ATTEMPTS: usize = 3;
 
 /// The logs of one broker as the sources of forks and undeletes. All methods block on the disk.
@@ -34,17 +35,17 @@ impl TopicCopies {
         TopicCopies { dirs, clock }
     }
 
-    /// Seals the active segments of all replicas of the topic `source` on this broker. A copy that ends soon behind
-    /// this moment then shares nearly all bytes. A segment that can't be sealed is copied instead.
+    /// Seals the active segments of all replicas of the topic `source` on this broker. A fork whose end is chosen soon
+    /// afterwards shares nearly all bytes. A segment that can't be sealed is copied instead.
     pub fn seal(&self, view: &View, source: TopicId) {
         for partition in view.topic_by_id(source).into_iter().flat_map(|topic| topic.open_partitions()) {
             let _ = partition.seal(Timestamp(self.clock.now_ms()));
         }
     }
 
-    /// Describes the records that a copy can take from a partition of `source`. Those of a topic that exists end at the
-    /// last stable offset, and those of a deleted topic at the log end offset. With `until` they end before the first
-    /// batch that has a later timestamp.
+    /// Describes the records that a copy can take from a partition of `source`. The records end at the last stable
+    /// offset if the topic exists, and at the log end offset if it is deleted. With `until` the records end before the
+    /// first batch that has a later timestamp.
     ///
     /// # Errors
     /// This broker doesn't lead the partition or keeps no log of it, or the log has lost records.
@@ -55,7 +56,7 @@ impl TopicCopies {
         index: PartitionIndex,
         until: Option<Timestamp>,
     ) -> Result<SourceLog, KafkaError> {
-        // Before the log is taken, which then reaches this offset.
+        // The offset is read before the log is taken, so that the log has all records below it.
         let stable = match view.topic_by_id(source) {
             Some(topic) => topic.partition(index)?.latest_offset(ReadUpperBound::LastStable)?,
             None => Offset(i64::MAX),
@@ -69,7 +70,14 @@ impl TopicCopies {
         if summary.is_damaged {
             return Err(stage_failure(&StageError::Damaged));
         }
-        describe(&log, stable, until).map_err(|error| KafkaError::new(read_failure(&error), error.to_string()))
+        describe(&log, &summary, stable, until)
+            .map_err(|error| KafkaError::new(read_failure(&error), error.to_string()))
+    }
+
+    /// Returns the partitions of the deleted `topics` whose logs this broker keeps, each with the id of its topic.
+    /// Leaves out logs that are about to be removed because their disk is short of room, and unreadable ones.
+    pub fn kept_partitions(&self, topics: &[TopicId]) -> HashSet<(TopicId, PartitionIndex)> {
+        self.dirs.working().flat_map(|(_, dir)| dir.kept_partitions(topics).unwrap_or_default()).collect()
     }
 
     /// Builds the logs of the new topic `target` from this broker's logs of `source`, durably. Returns the results in
@@ -145,24 +153,29 @@ impl TopicCopies {
 }
 
 /// Describes the records of `log` below `upper`, and before the first one whose timestamp is later than `until`.
-fn describe(log: &LogSource, upper: Offset, until: Option<Timestamp>) -> Result<SourceLog, ReadError> {
-    let (reader, summary) = (log.reader(), log.summary());
+fn describe(
+    log: &LogSource,
+    summary: &LogSummary,
+    upper: Offset,
+    until: Option<Timestamp>,
+) -> Result<SourceLog, ReadError> {
+    let reader = log.reader();
     let later = match until.and_then(|until| until.0.checked_add(1)) {
         Some(later) => reader.offset_for_timestamp(Timestamp(later), upper.min(summary.end))?,
         None => None,
     };
-    let LogPrefix { end, last_epoch, transactions } = log.prefix(later.map_or(upper, |(offset, _)| offset))?;
+    let LogPrefix { start, end, last_epoch, transactions } = log.prefix(later.map_or(upper, |(offset, _)| offset))?;
     let transactions = transactions.into_iter().map(|cut| CutTransaction {
         producer_id: cut.producer_id,
         producer_epoch: cut.producer_epoch.0,
         is_committed: cut.result == TransactionResult::Commit,
     });
     Ok(SourceLog {
-        start: summary.start.min(end),
+        start,
         end,
         last_epoch,
         high_watermark: summary.high_watermark,
-        bytes: if end > summary.start { reader.bytes_before(reader.position_of(end, ReadMode::MayBlock)?) } else { 0 },
+        bytes: if end > start { reader.bytes_before(reader.position_of(end, ReadMode::MayBlock)?) } else { 0 },
         newest: reader.max_timestamp(end)?.map_or(Timestamp::NONE, |(_, timestamp)| timestamp),
         transactions: transactions.collect(),
     })
@@ -174,5 +187,5 @@ fn prefix_of(cut: &LogCut) -> LogPrefix {
         producer_epoch: ProducerEpoch(cut.producer_epoch),
         result: if cut.is_committed { TransactionResult::Commit } else { TransactionResult::Abort },
     });
-    LogPrefix { end: cut.end, last_epoch: cut.last_epoch, transactions: transactions.collect() }
+    LogPrefix { start: cut.start, end: cut.end, last_epoch: cut.last_epoch, transactions: transactions.collect() }
 }

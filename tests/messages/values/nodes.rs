@@ -92,19 +92,23 @@ structs! {
     commit_topic_copy::CommitTopicCopyResponse<'static> { throttle_time_ms, error_code, error_message }
     copy_topic::CopyTopicRequest<'static> { source_id, is_undelete, name, until_timestamp, configs, validate_only }
     copy_topic::CopyConfig<'static> { name, value }
-    copy_topic::CopyTopicResponse<'static> { throttle_time_ms, error_code, error_message, topic_id, partitions }
+    copy_topic::CopyTopicResponse<'static> {
+        throttle_time_ms, error_code, error_message, topic_id, is_being_restored, partitions,
+    }
     copy_topic::CopiedPartition<'static> {
         log_start_offset, log_end_offset, bytes, is_past_retention, aborted_transactions, replicas,
     }
     discard_deleted_topic::DiscardDeletedTopicRequest { topic_id }
     discard_deleted_topic::DiscardDeletedTopicResponse<'static> { throttle_time_ms, error_code, error_message }
-    list_deleted_topics::ListDeletedTopicsRequest<'static> { name }
+    list_deleted_topics::ListDeletedTopicsRequest<'static> { name, logs_of_topics }
     list_deleted_topics::ListDeletedTopicsResponse<'static> { throttle_time_ms, error_code, error_message, topics }
     list_deleted_topics::ListedDeletedTopic<'static> {
-        name, topic_id, partitions, deleted_timestamp, expiry_timestamp,
+        name, topic_id, partitions, deleted_timestamp, expiry_timestamp, kept_partitions, missing_partitions,
     }
     stage_replicas::StageReplicasRequest<'static> { step, source_id, is_undelete, target_id, timestamp, partitions }
-    stage_replicas::PartitionCut<'static> { partition_index, end_offset, last_epoch, marker_epoch, transactions }
+    stage_replicas::PartitionCut<'static> {
+        partition_index, start_offset, end_offset, last_epoch, marker_epoch, transactions,
+    }
     stage_replicas::TransactionAtCut { producer_id, producer_epoch, is_committed }
     stage_replicas::StageReplicasResponse<'static> { throttle_time_ms, error_code, broker_epoch, partitions }
     stage_replicas::ReplicaStepResult<'static> {

@@ -1,10 +1,13 @@
 //! Deletes topics, and lists and discards the deleted topics that an Ottla cluster keeps for an undelete.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use net::outgoing::ResponseFrame;
-use record::{Timestamp, TopicId};
+use record::{PartitionIndex, Timestamp, TopicId};
+use tokio::task::JoinSet;
+use tokio::time::timeout;
 use wire::messages::delete_topics::{
     DeletableTopicResult, DeleteTopicState, DeleteTopicsRequest, DeleteTopicsResponse,
 };
@@ -13,7 +16,10 @@ use wire::messages::list_deleted_topics::{ListDeletedTopicsRequest, ListDeletedT
 use wire::{ErrorCode, Message, Request};
 
 use super::{Admin, outcome};
-use crate::{CallError, Outcomes, Refusal, RequestError};
+use crate::{Address, CallError, Outcomes, Refusal, RequestError};
+
+/// The longest time for which a broker's report of its kept logs is awaited.
+const REPORT_WITHIN: Duration = Duration::from_secs(5);
 
 /// A deleted topic that the cluster keeps for an undelete.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -32,8 +38,8 @@ pub struct DeletedTopic {
 }
 
 impl Admin {
-    /// Deletes topics like [`Admin::delete_topics`], and returns the id that each one had; zero if the broker is too
-    /// old to tell it.
+    /// Deletes topics like [`Admin::delete_topics`], and returns the id that each one had; zero if the broker is
+    /// older than topic ids (KIP-516).
     ///
     /// # Errors
     /// The broker did not respond. Some of the topics may have been deleted.
@@ -58,10 +64,11 @@ impl Admin {
     /// then by the time of the deletion, the latest first.
     ///
     /// # Errors
-    /// The broker did not respond. UNSUPPORTED_VERSION if a node of the cluster keeps no deleted topics.
+    /// The broker did not respond. UNSUPPORTED_VERSION if a node of the cluster is too old for an undelete, unless
+    /// topics from before that node registered are still kept.
     pub async fn list_deleted_topics(&self, name: Option<&str>) -> Result<Vec<DeletedTopic>, RequestError> {
         let subject = || "deleted topics".to_owned();
-        let request = ListDeletedTopicsRequest { name };
+        let request = ListDeletedTopicsRequest { name, ..Default::default() };
         let mut frame = self.call_own(&request, Duration::ZERO).await;
         // A broker that stops closes connections too, and the caller must not conclude that nothing is kept.
         if matches!(frame, Err(CallError::Closed { .. })) {
@@ -90,6 +97,49 @@ impl Admin {
         let mut topics: Vec<_> = response.topics.iter().map(listed).collect();
         topics.sort_by(|a, b| (&a.name, Reverse(a.deleted)).cmp(&(&b.name, Reverse(b.deleted))));
         Ok(topics)
+    }
+
+    /// Returns the partitions of the deleted `topics` that can't be undeleted, each with the id of its topic. A broker
+    /// has reported that it lacks the log of such a partition, usually because its disk is short of room, and no other
+    /// running broker offers one. Brokers that don't respond within five seconds are left out.
+    ///
+    /// # Errors
+    /// No broker told which brokers the cluster has.
+    pub async fn find_incomplete_partitions(
+        &self,
+        topics: &[TopicId],
+    ) -> Result<BTreeSet<(TopicId, PartitionIndex)>, RequestError> {
+        if topics.is_empty() {
+            return Ok(BTreeSet::new());
+        }
+        let (ids, mut tasks) = (topics.iter().copied().collect::<BTreeSet<_>>(), JoinSet::new());
+        for broker in self.describe_cluster().await?.brokers {
+            let (admin, ids) = (self.clone(), ids.clone());
+            tasks.spawn(async move { timeout(REPORT_WITHIN, admin.report_of_logs(&broker.address, &ids)).await.ok()? });
+        }
+        let (mut kept, mut missing): (BTreeSet<(TopicId, PartitionIndex)>, BTreeSet<_>) = Default::default();
+        for frame in tasks.join_all().await.into_iter().flatten() {
+            for topic in frame.read::<ListDeletedTopicsResponse<'_>>()?.topics.iter() {
+                let of_topic = |index| (topic.topic_id, PartitionIndex(index));
+                kept.extend(topic.kept_partitions.iter().map(of_topic));
+                missing.extend(topic.missing_partitions.iter().map(of_topic));
+            }
+        }
+        Ok(&missing - &kept)
+    }
+
+    /// Returns the response in which the broker at `address` reports its logs of the deleted topics `ids`; `None` after
+    /// a failure. Repeats the request until the broker knows of all these deletions, so the caller sets a time limit.
+    async fn report_of_logs(&self, address: &Address, ids: &BTreeSet<TopicId>) -> Option<ResponseFrame> {
+        let request = ListDeletedTopicsRequest { name: None, logs_of_topics: ids.iter().copied().collect() };
+        let connection = self.client.open_connection(address).await.ok()?;
+        loop {
+            let frame = connection.call_unlisted(&request).await.ok()?;
+            if frame.read::<ListDeletedTopicsResponse<'_>>().ok()?.topics.len() == ids.len() {
+                return Some(frame);
+            }
+            self.client.back_off().await;
+        }
     }
 
     /// Makes the deletion of the topic that had this id final: the brokers remove its records and the offsets of its

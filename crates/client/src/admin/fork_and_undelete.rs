@@ -10,7 +10,7 @@ use wire::messages::copy_topic::{self, CopyConfig, CopyTopicRequest, CopyTopicRe
 use super::{Admin, DeletedTopic, OffsetSpec};
 use crate::{CallError, Refusal, RequestError, TopicPartition};
 
-/// The time for which a broker may let the replicas copy segments.
+/// The time beyond the request timeout for which a response is awaited, because replicas may have to copy segments.
 const STAGING_TIME: Duration = Duration::from_secs(6 * 60);
 
 /// The number of times that a copy is requested from a broker that doesn't know the source yet.
@@ -41,6 +41,8 @@ impl TopicCopy {
 pub struct CopiedTopic {
     /// The id of the new topic; `None` after a dry run.
     pub id: Option<TopicId>,
+    /// `true` if the topic is an unfinished restore from a backup. Such a topic serves no producers or consumers.
+    pub is_being_restored: bool,
     /// The partitions of the new topic, sorted by number.
     pub partitions: Vec<CopiedPartition>,
 }
@@ -78,11 +80,12 @@ impl Admin {
     }
 
     /// Creates an independent topic with the configs of `source`, and with its records below the last stable offset.
-    /// With `until`, each partition ends before its first batch that has a later timestamp. Waits like
-    /// [`Admin::undelete_topic`].
+    /// With `until`, each partition ends before its first batch that has a later timestamp. Waits until the
+    /// partitions have leaders, at most for the request timeout.
     ///
     /// # Errors
-    /// Fails for the same reasons as [`Admin::undelete_topic`], and with UNSUPPORTED_VERSION if a node can't fork.
+    /// The broker refused, with REPLICA_NOT_AVAILABLE if a partition has no leader, and with UNSUPPORTED_VERSION if a
+    /// node can't fork. If the broker did not respond, or with NOT_CONTROLLER, the topic may have been created.
     pub async fn fork_topic(
         &self,
         source: &str,
@@ -114,7 +117,7 @@ impl Admin {
             }
             self.client.back_off().await;
         };
-        if !request.validate_only {
+        if !request.validate_only && !copied.is_being_restored {
             self.wait_for_leaders(request.name, &copied).await;
         }
         Ok(copied)
@@ -134,7 +137,8 @@ impl Admin {
             replicas: partition.replicas.iter().map(BrokerId).collect(),
         };
         let partitions = (0..).zip(response.partitions.iter()).map(partition).collect();
-        Ok(CopiedTopic { id: Some(response.topic_id).filter(|id| *id != TopicId::ZERO), partitions })
+        let id = Some(response.topic_id).filter(|id| *id != TopicId::ZERO);
+        Ok(CopiedTopic { id, is_being_restored: response.is_being_restored, partitions })
     }
 
     /// Waits until the leaders serve the new topic. The topic exists in any case, so a failure is no error.

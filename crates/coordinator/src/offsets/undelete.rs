@@ -24,7 +24,7 @@ const GRACE_MS: i64 = 10 * 60 * 1000;
 /// The longest wait for the expiry of a deleted topic, in milliseconds. The wall clock may jump meanwhile.
 const WAIT_MS_MAX: i64 = 60 * 60 * 1000;
 
-/// The fates of the deleted topics in one image of the cluster metadata.
+/// A lookup of whether deleted topics are kept, undeleted or gone in one image of the cluster metadata.
 pub(super) struct DeletedTopicFates<'i> {
     image: &'i Image,
     /// The undeleted topics by the ids of their sources. The search of all topics is made only when it is needed.
@@ -76,7 +76,7 @@ impl Shard {
         }
     }
 
-    /// Takes up the work for deleted topics that the previous coordinator of the shard has left.
+    /// Resumes the keeping and restoring of offsets that the previous coordinator of the shard has not finished.
     pub(crate) fn loaded_kept_offsets(&mut self, step: &CoordinatorStep<'_>) {
         let fates = DeletedTopicFates::new(step.image);
         let is_missed = |id| id != TopicId::ZERO && fates.needs_offsets(id);
@@ -175,8 +175,8 @@ impl Shard {
         }
     }
 
-    /// Returns whether offsets of `group` are on their way to an undeleted topic: to one of `partitions`, or to any
-    /// topic if that is `None`.
+    /// Returns whether offsets of `group` must still be restored to an undeleted topic: to the topic of one of
+    /// `partitions`, or to any topic if `partitions` is `None`.
     pub(super) fn is_restoring(&self, image: &Image, group: &str, partitions: Option<&[(&str, i32)]>) -> bool {
         // Each restoration has one of these timers, and nearly all shards have neither.
         if [GroupTimer::KeptOffsets, GroupTimer::DeletedTopics].iter().all(|timer| self.timers.due(timer).is_none()) {

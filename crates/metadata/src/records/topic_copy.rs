@@ -43,13 +43,15 @@ pub struct KeptConfig {
 pub struct KeptPartition {
     /// The ids of the brokers that had a replica, the preferred leader first.
     pub replicas: Vec<BrokerId>,
-    /// The ids of the brokers whose replica had every committed record.
+    /// The ids of the brokers whose replica had every committed record: those in the ISR and those in the ELR.
     pub in_sync: Vec<BrokerId>,
+    /// The ids among `in_sync` that were not in the ISR. These replicas may have missed a DeleteRecords request.
+    pub eligible: Vec<BrokerId>,
     /// The last leader epoch of the partition.
     pub leader_epoch: LeaderEpoch,
 }
 
-/// The end of keeping a deleted topic.
+/// The record that makes the deletion of a kept topic final.
 #[derive(Debug, Clone, PartialEq, Eq, Message)]
 pub struct DiscardKeptTopicRecord {
     /// The id that the topic had.
@@ -81,6 +83,6 @@ impl TopicOriginRecord {
 pub struct PartitionOrigin {
     /// The log end offset with which the partition began.
     pub end: Offset,
-    /// The ids of the brokers that had staged the whole log, and so were the first in-sync replicas.
+    /// The ids of the brokers that had staged the whole log. Their replicas were the first ISR.
     pub holders: Vec<BrokerId>,
 }

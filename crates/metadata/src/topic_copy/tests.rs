@@ -15,10 +15,15 @@ fn log(last_epoch: i32, end: i64, high_watermark: i64) -> SourceLog {
     }
 }
 
+/// Returns a deleted partition on three brokers. Brokers 0 and 1 had all committed records.
+fn deleted_partition(eligible: &[i32]) -> SourcePartition {
+    let (replicas, in_sync, eligible) = (ids(&[0, 1, 2]), ids(&[0, 1]), ids(eligible));
+    SourcePartition { replicas, asked: in_sync.clone(), in_sync, eligible, leader_epoch: LeaderEpoch(4) }
+}
+
 #[test]
 fn the_longest_log_of_the_latest_epoch_is_copied() {
-    let (replicas, in_sync) = (ids(&[0, 1, 2]), ids(&[0, 1]));
-    let partition = SourcePartition { replicas, asked: in_sync.clone(), in_sync, leader_epoch: LeaderEpoch(4) };
+    let partition = deleted_partition(&[]);
     let lost = IncompletePartition::LostRecords { end: Offset(7), committed: Offset(8) };
     let table = [
         (vec![(0, log(3, 9, 8)), (1, log(3, 10, 8))], Ok(10)),
@@ -32,8 +37,29 @@ fn the_longest_log_of_the_latest_epoch_is_copied() {
     ];
     for (logs, expected) in table {
         let logs: Vec<_> = logs.into_iter().map(|(broker, log)| (BrokerId(broker), log)).collect();
-        let chosen = partition.choose_cut(&logs).map(|chosen| (chosen.cut.end.0, chosen.cut.marker_epoch.0));
+        let chosen = partition.choose_cut(&logs, &[]).map(|chosen| (chosen.cut.end.0, chosen.cut.marker_epoch.0));
         assert_eq!(chosen, expected.map(|end| (end, 5)), "{logs:?}");
+    }
+}
+
+#[test]
+fn a_replica_that_has_missed_a_deletion_of_records_does_not_decide_the_start() {
+    let unknown = |broker| Err(IncompletePartition::UnknownStart(BrokerId(broker)));
+    // The brokers in the ELR, the log start offsets that brokers describe, the silent brokers, and the copy's start.
+    let table = [
+        (vec![1], vec![(0, 7), (1, 0)], vec![], Ok(7)),
+        (vec![0], vec![(0, 0), (1, 7)], vec![], Ok(7)),
+        (vec![1], vec![(0, 7)], vec![1], Ok(7)),
+        (vec![1], vec![(1, 0)], vec![0], unknown(0)),
+        (vec![0, 1], vec![(0, 0)], vec![1], unknown(1)),
+        // Broker 0 has responded that its log is gone.
+        (vec![1], vec![(1, 0)], vec![], Ok(0)),
+    ];
+    for (eligible, starts, silent, expected) in table {
+        let described = |(broker, start)| (BrokerId(broker), SourceLog { start: Offset(start), ..log(3, 10, 10) });
+        let logs: Vec<_> = starts.into_iter().map(described).collect();
+        let chosen = deleted_partition(&eligible).choose_cut(&logs, &ids(&silent));
+        assert_eq!(chosen.map(|chosen| chosen.cut.start.0), expected, "{eligible:?} {logs:?} {silent:?}");
     }
 }
 
@@ -50,5 +76,6 @@ fn a_copy_has_the_replicas_from_before_a_reassignment() {
         add_described(&mut image, &[text]);
         let kept = KeptPartition::of(&image.topic_by_id(uuid(50)).unwrap().partitions[0]);
         assert_eq!((kept.replicas, kept.in_sync), (ids(replicas), ids(in_sync)), "{text}");
+        assert_eq!(kept.eligible, ids(if text.contains("isr -") { in_sync } else { &[] }), "{text}");
     }
 }

@@ -32,8 +32,9 @@ impl<'i> KeptTopics<'i> {
         self.record(id).is_some()
     }
 
-    /// Keeps `logs` of the log directory `dir`, each with the id of its topic, which the caller deletes next. Returns
-    /// the paths that the kept logs get. Logs an error for the others, which the caller removes.
+    /// Notes durably that `logs` of the log directory `dir` are kept; each comes with the id of its topic. The caller
+    /// deletes the logs next. Returns the paths that the kept logs get by the deletion. A log that can't be kept is
+    /// reported as an error, and the caller removes it.
     pub fn keep(&self, dir: &LogDir, logs: Vec<(Uuid, io::Result<KeptLog>)>) -> HashSet<PathBuf> {
         let report = |error: &io::Error| {
             tracing::error!(dir = %dir.path().display(), %error,
@@ -51,8 +52,8 @@ impl<'i> KeptTopics<'i> {
     }
 
     /// Takes over the kept and the staged logs in `contents`, which a start has found in `dir` after `stop`. Deletes
-    /// the logs in `deleted`, whose topics were deleted meanwhile, and keeps those that are listed. Returns the
-    /// leftovers that are neither kept nor staged.
+    /// the logs in `deleted`, whose topics were deleted meanwhile, and keeps them if the metadata lists their topics.
+    /// Returns the leftovers that are neither kept nor staged.
     pub fn resume(
         &self,
         (dir, stop): (&LogDir, LastShutdown),

@@ -7,8 +7,8 @@ use record::{BrokerId, Offset, PartitionIndex};
 
 use crate::log_dirs::{LogDirs, LogLocation, LogsFoundAtStartup, log_name};
 
-/// Gives the logs that are staged in `dirs` for topics in `image` their names, if `broker` needs them. They are then
-/// opened like all others. Returns the directories that are left over, which the caller removes.
+/// Renames the logs that are staged in `dirs` for topics in `image`, if `broker` has a replica without a log. The logs
+/// are then opened like any other log. Returns the directories that are left over, which the caller removes.
 pub fn place_staged_logs(dirs: &LogDirs, image: &Image, broker: BrokerId) -> Vec<PathBuf> {
     let mut left_over = Vec::new();
     for (_, dir) in dirs.working() {

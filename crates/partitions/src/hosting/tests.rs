@@ -315,7 +315,8 @@ const COPY: Uuid = Uuid([8; 16]);
 /// Returns cluster metadata in which the topic `t` is deleted and kept. The brokers `in_sync` had its one partition.
 fn deleted(in_sync: &[i32]) -> Image {
     let in_sync: Vec<BrokerId> = in_sync.iter().copied().map(BrokerId).collect();
-    let partitions = vec![KeptPartition { replicas: in_sync.clone(), in_sync, leader_epoch: LeaderEpoch(0) }];
+    let (replicas, eligible) = (in_sync.clone(), Vec::new());
+    let partitions = vec![KeptPartition { replicas, in_sync, eligible, leader_epoch: LeaderEpoch(0) }];
     let (name, configs) = ("t".into(), Vec::new());
     let kept = KeptTopicRecord { topic_id: TOPIC, name, deleted_ms: 0, expires_ms: 1000, configs, partitions };
     Image::restore(Uuid::ZERO, LogEnd::START, &[topic(&[]).swap_remove(0), kept.into()]).unwrap()
@@ -364,7 +365,7 @@ fn kept_end(hosting: &HostedLogs, view: &View) -> Result<Offset, ErrorCode> {
 
 fn stage_undelete(hosting: &HostedLogs, view: &View) {
     let (last_epoch, marker_epoch) = (LeaderEpoch(0), LeaderEpoch(1));
-    let cut = LogCut { end: Offset(1), last_epoch, marker_epoch, transactions: Vec::new() };
+    let cut = LogCut { start: Offset(0), end: Offset(1), last_epoch, marker_epoch, transactions: Vec::new() };
     copies(hosting).stage(view, TOPIC, COPY, &[(PartitionIndex(0), cut)], Timestamp(0)).remove(0).unwrap();
 }
 

@@ -1,4 +1,4 @@
-//! Gives a fork what it needs of the partition that it copies.
+//! Seals the log of a partition for a fork, and returns it as the source of the fork.
 
 use record::Timestamp;
 use storage::LogSource;
@@ -12,7 +12,7 @@ impl Partition {
         Ok(self.log.with(|log| log.seal(now))??)
     }
 
-    /// Returns the log as the source of a fork, which reads it without the lock.
+    /// Returns the log as the source of a fork. The fork reads the log without holding its lock.
     pub fn copy_source(&self) -> Result<LogSource, PartitionAppendError> {
         self.log.with(|log| log.source(self.high_watermark().offset))
     }

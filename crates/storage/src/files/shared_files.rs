@@ -11,7 +11,7 @@ use host::{Disk, OpenMode};
 
 use crate::files;
 
-/// Returns whether the file `path` exists and has another name.
+/// Returns whether the file `path` exists and has another hard link.
 pub(crate) fn is_shared(disk: &Disk, path: &Path) -> io::Result<bool> {
     match disk.link_count(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),
@@ -19,8 +19,8 @@ pub(crate) fn is_shared(disk: &Disk, path: &Path) -> io::Result<bool> {
     }
 }
 
-/// Replaces the file `path` by a copy, durably, if the file has another name. Returns whether it had. After a crash
-/// `path` has the same content either way.
+/// Replaces the file `path` by a copy, durably, if the file has another hard link. Returns whether it made a copy.
+/// A crash never changes the content of `path`.
 pub(crate) fn unshare(disk: &Disk, path: &Path) -> io::Result<bool> {
     if !is_shared(disk, path)? {
         return Ok(false);

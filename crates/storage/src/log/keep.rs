@@ -14,7 +14,7 @@ use crate::log_dir::{KeptLog, LogDir};
 use crate::recovery::{self, OpenError};
 use crate::segment::rename_for_deletion::retired_before;
 
-/// The name of the empty file in a kept log that says that all its segments but the last one are verified and durable.
+/// The name of an empty file in a kept log. If the file exists, all segments but the last are verified and durable.
 const VERIFIED: &str = "verified";
 
 impl Log {

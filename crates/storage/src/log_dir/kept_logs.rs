@@ -30,7 +30,7 @@ enum GiveUpReason {
     DiskIsShort,
 }
 
-/// Keeps the logs of a deleted topic from being removed as long as it exists.
+/// A guard that prevents the removal of the kept logs of one deleted topic.
 #[derive(Debug)]
 pub(crate) struct KeptTopicPin {
     dir: Arc<LogDir>,
@@ -44,7 +44,7 @@ impl LogDir {
         self.kept.bytes.load(Ordering::Relaxed)
     }
 
-    /// Describes the log `name` of the deleted topic `id` for [`LogDir::keep`], by its files and the checkpoints. The
+    /// Describes the log `name` of the deleted topic `id` for [`LogDir::keep`], from its files and the checkpoints. The
     /// log must not be open.
     pub fn describe_to_keep(&self, name: &str, id: Uuid) -> io::Result<KeptLog> {
         self.describe_with_bytes(name, id, files::segment_bytes(&self.disk, &self.path.join(name))?)
@@ -114,14 +114,14 @@ impl LogDir {
         Ok(names)
     }
 
-    /// Ends the time of the kept topics for which `is_wanted` is `false`. The next [`LogDir::give_up_kept`] returns
+    /// Marks the kept topics for which `is_wanted` is `false` as expired. The next [`LogDir::give_up_kept`] returns
     /// their logs. Does no I/O.
     pub fn keep_only(&self, is_wanted: impl Fn(Uuid) -> bool) {
         let mut state = lock(&self.kept.state);
         state.topics.iter_mut().filter(|(id, _)| !is_wanted(**id)).for_each(|(_, topic)| topic.until = UNWANTED);
     }
 
-    /// Gives up the kept topics whose time is over at `now`, and the oldest ones while the disk is short of room.
+    /// Stops keeping the topics that have expired at `now`, and the oldest topics while the disk is short of room.
     /// Returns the directories of their logs, which the caller removes with [`host::Disk::remove_dir_all`].
     pub fn give_up_kept(&self, now: Timestamp) -> io::Result<Vec<PathBuf>> {
         let mut state = lock(&self.kept.state);
@@ -138,7 +138,25 @@ impl LogDir {
         self.give_up(&mut state, &oldest, GiveUpReason::DiskIsShort)
     }
 
-    /// Takes one step to free room at once: removes a file of a log that was given up, or gives up the oldest kept
+    /// Returns the partitions of the deleted `topics` whose logs are kept, each with the id of its topic. Leaves out
+    /// topics that the next [`LogDir::give_up_kept`] gives up because the disk is short of room.
+    pub fn kept_partitions(&self, topics: &[Uuid]) -> io::Result<Vec<(Uuid, PartitionIndex)>> {
+        let state = lock(&self.kept.state);
+        // The room that earlier removals free is known only when they are done.
+        let is_removing = state.given_up.iter().any(|path| self.disk.exists(path).unwrap_or(false));
+        let shortage = if is_removing { 0 } else { self.room.shortage(&self.disk, &self.path)? };
+        let leaving: HashSet<Uuid> = state.oldest(shortage).into_iter().collect();
+        let staying: Vec<_> = topics.iter().filter(|id| state.is_wanted(**id) && !leaving.contains(*id)).collect();
+        drop(state);
+        let mut partitions = Vec::new();
+        for id in staying {
+            let logs = KeptTopic::read(&self.disk, &self.path, *id)?.into_iter().flat_map(|topic| topic.logs);
+            partitions.extend(logs.filter_map(|log| Some((*id, log.partition()?.1))));
+        }
+        Ok(partitions)
+    }
+
+    /// Takes one step to free room at once: removes a file of a log that is no longer kept, or stops keeping the oldest
     /// topic. Returns `false` if nothing is left, or after an error.
     pub(super) fn remove_some_kept(&self) -> bool {
         let mut state = lock(&self.kept.state);
@@ -192,7 +210,7 @@ impl LogDir {
     ) -> io::Result<Option<(KeptLog, KeptTopicPin)>> {
         let pin = {
             let mut state = lock(&self.kept.state);
-            if state.topics.get(&topic).is_none_or(|kept| kept.until == UNWANTED) {
+            if !state.is_wanted(topic) {
                 return Ok(None);
             }
             state.pinned.push(topic);
@@ -202,7 +220,7 @@ impl LogDir {
         Ok(logs.find(|log| log.partition().is_some_and(|(_, of)| of == index)).map(|log| (log, pin)))
     }
 
-    /// Locks out other threads that open a kept log.
+    /// Takes the lock that lets only one thread at a time open a kept log.
     pub(crate) fn lock_kept_opening(&self) -> MutexGuard<'_, ()> {
         lock(&self.kept.opening)
     }

@@ -34,10 +34,10 @@ pub struct StagedLog {
     pub topic_id: Uuid,
     /// The partition of the new topic.
     pub index: PartitionIndex,
-    /// The time on the monotonic clock since which the log waits.
+    /// The time on the monotonic clock at which the log was staged, or was found by a startup.
     pub since: Duration,
     /// The directory that holds the log. The caller removes it with [`host::Disk::remove_dir_all`] when the log is
-    /// given up or has got its name.
+    /// no longer needed or has been renamed.
     pub holder: PathBuf,
     pub(crate) start: Offset,
     pub(crate) high_watermark: Offset,
@@ -104,17 +104,17 @@ impl LogDir {
         Ok(true)
     }
 
-    /// Returns the staged logs for which `is_taken` is `true`, which no longer wait. The caller gives them their names
-    /// with [`LogDir::place_staged`], or gives them up. Does no I/O.
+    /// Removes the staged logs for which `is_taken` is `true` from the list of waiting logs, and returns them. The
+    /// caller renames them with [`LogDir::place_staged`], or deletes them. Does no I/O.
     pub fn take_staged(&self, is_taken: impl Fn(&StagedLog) -> bool) -> Vec<StagedLog> {
         lock(&self.staged).extract_if(.., |log| is_taken(log)).collect()
     }
 
-    /// Gives staged logs their names, `<topic>-<partition>`, durably. They can then be opened like all others. No
-    /// directory may have one of the names.
+    /// Renames staged logs to `<topic>-<partition>`, durably. The logs can then be opened like any other log. No
+    /// directory may have one of the new names.
     ///
     /// # Errors
-    /// The logs that have not got their names wait again.
+    /// After an I/O error, the logs that were not renamed return to the list of waiting logs.
     pub fn place_staged(&self, logs: Vec<(StagedLog, String)>) -> io::Result<()> {
         self.rename_staged(&logs).inspect_err(|_| {
             let is_waiting = |log: &StagedLog| self.disk.exists(&log.path()).unwrap_or(true);

@@ -17,13 +17,15 @@ use crate::reader::aborted_transactions::producers_up_to;
 use crate::segment::Segment;
 use crate::segment::header_replay::replay;
 
-/// The records of a partition that a new topic gets. All replicas build the same log from it.
+/// The records of a partition that a new topic gets. All replicas build the same log from one prefix.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogPrefix {
+    /// The lowest log start offset of the new log. A replica may still have earlier records that others have deleted.
+    pub start: Offset,
     /// The offset after the last record that the new log gets. The markers of `transactions` follow from here on.
     pub end: Offset,
-    /// The leader epoch of the last record; -1 if there are no records. Two logs with the same
-    /// epoch at one offset have the same records up to there (KIP-101).
+    /// The leader epoch of the last record; -1 if there are no records. Two logs with the same epoch at one offset have
+    /// the same records up to that offset (KIP-101).
     pub last_epoch: LeaderEpoch,
     /// The transactions that are open at `end`, ordered by producer id.
     pub transactions: Vec<CutTransaction>,
@@ -45,20 +47,21 @@ impl LogSource {
     /// one outside of the log becomes the log start offset or the log end offset.
     pub fn prefix(&self, end: Offset) -> Result<LogPrefix, ReadError> {
         let end = self.batch_start(end)?;
-        if end <= self.reader.log_start_offset() {
-            return Ok(LogPrefix { end, last_epoch: LeaderEpoch::NONE, transactions: Vec::new() });
+        let start = self.reader.log_start_offset().min(end);
+        if start == end {
+            return Ok(LogPrefix { start, end, last_epoch: LeaderEpoch::NONE, transactions: Vec::new() });
         }
-        Ok(LogPrefix { end, last_epoch: self.epochs.at(end + -1), transactions: self.cut_transactions(end)? })
+        Ok(LogPrefix { start, end, last_epoch: self.epochs.at(end + -1), transactions: self.cut_transactions(end)? })
     }
 
-    /// Returns the first offset of the batch that holds `offset`, but none outside of the log.
+    /// Returns the first offset of the batch that holds `offset`, limited to the range of the log's offsets.
     pub(super) fn batch_start(&self, offset: Offset) -> Result<Offset, ReadError> {
         let start = self.reader.log_start_offset();
         Ok(self.reader.position_of(offset.min(self.end).max(start), ReadMode::MayBlock)?.offset.max(start))
     }
 
-    /// Returns whether the log has those records of `prefix` that it has not deleted. Another replica may have chosen
-    /// the prefix.
+    /// Returns whether the log has all records of `prefix`, apart from records below its log start offset. Another
+    /// replica may have chosen the prefix.
     pub(super) fn has(&self, prefix: &LogPrefix) -> bool {
         prefix.last_epoch == LeaderEpoch::NONE
             || prefix.end <= self.reader.log_start_offset()

@@ -20,25 +20,21 @@ pub struct LogSource {
     /// The end of the log when this value was made. `epochs` covers the records below it.
     pub(super) end: Offset,
     pub(super) epochs: LeaderEpochs,
-    /// The number of truncations of the log when this value was made. After another one the epochs may be wrong.
+    /// The number of truncations of the log when this value was made. A later truncation outdates `epochs`.
     pub(super) truncations: u64,
     pub(super) high_watermark: Offset,
     pub(super) config: Arc<LogConfig>,
     pub(super) kept: Option<(KeptLog, KeptTopicPin)>,
 }
 
-/// The records that one replica has of a live or deleted partition.
+/// The state of one replica's log of a live or deleted partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogSummary {
-    /// The log start offset.
-    pub start: Offset,
     /// The log end offset.
     pub end: Offset,
     /// The offset below which the replica knew the records to be committed.
     pub high_watermark: Offset,
-    /// The size of the segments in bytes, without their indexes.
-    pub bytes: u64,
-    /// `true` if records between `start` and `end` are known to be damaged or missing.
+    /// `true` if records from the log start offset up to `end` are known to be damaged or missing.
     pub is_damaged: bool,
     /// `true` if a kept log ends earlier than it did when its topic was deleted, or may do so.
     pub has_lost_end: bool,
@@ -69,13 +65,11 @@ impl LogDir {
 }
 
 impl LogSource {
-    /// Returns the offsets and the size of the log.
+    /// Returns the end of the log, its high watermark, and whether the log has lost records.
     pub fn summary(&self) -> LogSummary {
         LogSummary {
-            start: self.reader.log_start_offset(),
             end: self.end,
             high_watermark: self.high_watermark,
-            bytes: self.reader.size_bytes(),
             is_damaged: self.is_damaged_below(self.end),
             has_lost_end: self.has_lost_end(),
         }

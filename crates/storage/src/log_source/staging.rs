@@ -36,7 +36,7 @@ pub struct StagingTarget {
     pub topic_id: Uuid,
     /// The partition of the new topic.
     pub index: PartitionIndex,
-    /// The leader epoch of the markers. It is not below those of the records, and below those of the new partition.
+    /// The leader epoch of the markers. No record has a higher epoch, and each leader of the new partition has one.
     pub marker_epoch: LeaderEpoch,
     /// The timestamp of the markers.
     pub marker_time: Timestamp,
@@ -47,8 +47,8 @@ pub struct StagingTarget {
 pub enum StagedContent {
     /// The log has all records of the prefix, and the markers.
     Complete,
-    /// The source ends earlier than the prefix, or its last records differ. The log has what the source has below the
-    /// end of the prefix, and no markers. It must follow a complete replica before it counts as in sync.
+    /// The source ends earlier than the prefix, or its last records differ. The log has the source's records below the
+    /// end of the prefix, and no markers. The replica must follow a complete one before it counts as in sync.
     Partial,
 }
 
@@ -89,8 +89,9 @@ struct LogStaging<'s> {
 
 impl LogSource {
     /// Builds the log for `target` with the records of `prefix`, durably, in the log directory of the source. The log
-    /// then waits for its topic ([`crate::LogDir::take_staged`]) from `now` on, a time on the monotonic clock. It
-    /// begins at the present log start offset of the source. An error leaves nothing behind.
+    /// then waits for its topic ([`crate::LogDir::take_staged`]) from `now` on, a time on the monotonic clock. A
+    /// complete log begins at the start of `prefix` or at the log start offset of the source, whichever is higher. An
+    /// error leaves nothing behind.
     pub fn stage(&self, target: StagingTarget, prefix: &LogPrefix, now: Duration) -> Result<StagedContent, StageError> {
         self.dir.check()?;
         if self.is_damaged_below(prefix.end) {
@@ -113,8 +114,8 @@ impl LogSource {
             StagedContent::Partial => (cut, self.high_watermark),
         };
         log.high_watermark = log.high_watermark.min(log.end);
-        // This replica may still have records that the other one has deleted.
-        log.start = if prefix.last_epoch == LeaderEpoch::NONE { cut } else { Offset(0) };
+        // A partial log may have to be truncated below that start, and learns the start as a follower.
+        log.start = if content == StagedContent::Complete { prefix.start } else { Offset(0) };
         let holder = log.holder.clone();
         let staging = LogStaging { source: self, log, cut, copies: Vec::new(), unsynced: Vec::new() };
         // If the removal fails too, the next start tries again.
@@ -148,7 +149,7 @@ impl LogStaging<'_> {
         Ok(dir.finish_staged(self.log)?)
     }
 
-    /// Gives the log those files of the source that need no long copy, and sets its log start offset.
+    /// Links the sealed segments of the source, copies its small files, and sets the log start offset of the new log.
     fn link_files(&mut self) -> Result<(), StageError> {
         let (source, cut) = (self.source, self.cut);
         // Retention, truncation and the deletion of the log rename files under this lock.
@@ -185,8 +186,7 @@ impl LogStaging<'_> {
         Ok(())
     }
 
-    /// Takes the first `len` bytes of `segment`: by a link if that is all of a sealed segment, otherwise by a later
-    /// copy.
+    /// Gives the log the first `len` bytes of `segment`. Links a whole sealed segment, and adds any other to `copies`.
     fn take_segment(&mut self, segment: &Arc<Segment>, len: u32) -> io::Result<()> {
         let (disk, base) = (self.source.dir.disk(), segment.base_offset);
         let (from, to) = (segment.files().dir(), self.log.path());

@@ -161,7 +161,7 @@ fn producers_of_the_source_begin_anew_also_on_a_replica_that_has_copied_the_fork
 fn a_replica_that_is_behind_or_has_diverged_stages_a_partial_log() {
     for (end, last_epoch, staged_end) in [(30, EPOCH, 24), (20, LeaderEpoch(3), 20)] {
         let log = filled(&SimDisk::new(), 12);
-        let prefix = LogPrefix { end: Offset(end), last_epoch, transactions: Vec::new() };
+        let prefix = LogPrefix { start: Offset(0), end: Offset(end), last_epoch, transactions: Vec::new() };
         assert_eq!(stage(&log.source(Offset(6)), &prefix).unwrap(), StagedContent::Partial);
         place(log.dir());
         let copy = Log::open(log.dir(), FORK, small(), LastShutdown::ProcessCrash).unwrap();
@@ -171,11 +171,24 @@ fn a_replica_that_is_behind_or_has_diverged_stages_a_partial_log() {
 }
 
 #[test]
+fn a_replica_leaves_out_the_records_that_another_one_has_deleted() {
+    for (start, first_batch) in [(12, 6), (24, 12)] {
+        let log = filled(&SimDisk::new(), 12);
+        let prefix = LogPrefix { start: Offset(start), end: Offset(24), last_epoch: EPOCH, transactions: Vec::new() };
+        assert_eq!(stage(&log.source(Offset(24)), &prefix).unwrap(), StagedContent::Complete);
+        place(log.dir());
+        let copy = Log::open(log.dir(), FORK, small(), LastShutdown::ProcessCrash).unwrap();
+        assert_eq!((copy.reader().log_start_offset(), copy.reader().end().offset), (Offset(start), Offset(24)));
+        assert_eq!(all(&copy), all(&log)[first_batch..]);
+    }
+}
+
+#[test]
 fn a_refused_fork_leaves_nothing() {
     let sim = SimDisk::new();
     let mut log = filled(&sim, 12);
     let (source, before) = (log.source(Offset(24)), log.dir().contents().unwrap());
-    let within_batch = LogPrefix { end: Offset(7), last_epoch: EPOCH, transactions: Vec::new() };
+    let within_batch = LogPrefix { start: Offset(0), end: Offset(7), last_epoch: EPOCH, transactions: Vec::new() };
     assert!(matches!(stage(&source, &within_batch), Err(StageError::Mismatch)));
     let prefix = source.prefix(Offset(8)).unwrap();
     sim.inject(DiskFault::next(DiskOperationKind::Write, InjectedDiskFailure::NoSpace));

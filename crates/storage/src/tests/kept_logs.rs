@@ -116,11 +116,13 @@ fn kept_logs_go_early_when_the_disk_is_short_or_nobody_wants_them() {
         keep(log, TOPIC_ID, 0);
         sim.set_capacity(50 << 20);
         assert!(dir.give_up_kept(NOW).unwrap().is_empty());
+        assert_eq!(dir.kept_partitions(&[TOPIC_ID]).unwrap(), [(TOPIC_ID, PartitionIndex(3))]);
         if is_short {
             sim.set_capacity(48 << 20)
         } else {
             dir.keep_only(|_| false)
         }
+        assert!(dir.kept_partitions(&[TOPIC_ID]).unwrap().is_empty(), "the log is about to be removed");
         assert_eq!(dir.give_up_kept(NOW).unwrap(), dir.deleted_logs().unwrap());
         assert!(open_kept(&dir, TOPIC_ID).is_none());
     }

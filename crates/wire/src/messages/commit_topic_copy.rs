@@ -1,5 +1,5 @@
 //! CommitTopicCopy: has the active controller create a topic whose logs the replicas have staged. The API is an
-//! extension of Ottla. ApiVersions does not list it, and a broker sends it only to a controller that announces it.
+//! extension of Ottla. ApiVersions does not list it, and a broker sends it only if all nodes support it.
 
 use record::Uuid;
 
@@ -28,7 +28,7 @@ pub struct CommitTopicCopyRequest<'a> {
 /// One partition of the new topic.
 #[derive(Clone, Debug, PartialEq, Message)]
 pub struct CommittedCopyPartition<'a> {
-    /// The place at which the replicas have cut their logs.
+    /// The offsets at which the replicas have cut their logs.
     pub cut: PartitionCut<'a>,
     /// The ids of the brokers that get a replica, the preferred leader first.
     pub replicas: Array<'a, i32>,

@@ -20,7 +20,7 @@ pub struct CopyTopicRequest<'a> {
     pub until_timestamp: i64,
     /// The configs in which the new topic differs from the source.
     pub configs: Array<'a, CopyConfig<'a>>,
-    /// `true` if the broker only returns what it would do.
+    /// `true` if the broker only describes the new topic, and creates nothing.
     pub validate_only: bool,
 }
 
@@ -46,6 +46,8 @@ pub struct CopyTopicResponse<'a> {
     pub error_message: Option<&'a str>,
     /// The id of the new topic; zero if none was created.
     pub topic_id: Uuid,
+    /// `true` if the new topic is an unfinished restore from a backup, which serves no producers or consumers.
+    pub is_being_restored: bool,
     /// The partitions of the new topic, sorted by partition number; empty after an error.
     pub partitions: Array<'a, CopiedPartition<'a>>,
 }

@@ -11,6 +11,9 @@ use crate::{Array, ErrorCode, Message};
 pub struct ListDeletedTopicsRequest<'a> {
     /// The name that the topics had; null for all names.
     pub name: Option<&'a str>,
+    /// The ids of the deleted topics whose logs the broker reports; empty for a list without logs. With ids, the broker
+    /// ignores `name` and lists those of these topics that its own metadata has, also expired ones.
+    pub logs_of_topics: Array<'a, Uuid>,
 }
 
 /// The deleted topics that the cluster keeps and the client may describe.
@@ -41,4 +44,9 @@ pub struct ListedDeletedTopic<'a> {
     pub deleted_timestamp: i64,
     /// The time from which the topic is no longer kept, in milliseconds since 1970.
     pub expiry_timestamp: i64,
+    /// The partitions that were in sync on this broker and whose logs it keeps; empty in a list without logs.
+    pub kept_partitions: Array<'a, i32>,
+    /// The partitions that were in sync on this broker and whose logs are gone, or are about to be removed because the
+    /// disk is short of room; empty in a list without logs.
+    pub missing_partitions: Array<'a, i32>,
 }

@@ -1,5 +1,5 @@
 //! StageReplicas: has a broker describe or link its logs of a topic, for an undelete or a fork. The API is an extension
-//! of Ottla. ApiVersions does not list it, and a broker sends it only to brokers that announce it.
+//! of Ottla. ApiVersions does not list it, and a broker sends it only if all nodes support it.
 
 use record::Uuid;
 
@@ -19,7 +19,7 @@ pub struct StageReplicasRequest<'a> {
     pub target_id: Uuid,
     /// For [`INSPECT`] the latest timestamp to take, or -1 for all records; for [`STAGE`] the timestamp of markers.
     pub timestamp: i64,
-    /// The partitions of the step. Only [`STAGE`] reads more than their numbers.
+    /// The partitions of the step. All steps but [`STAGE`] use only the indexes of the partitions.
     pub partitions: Array<'a, PartitionCut<'a>>,
 }
 
@@ -32,11 +32,13 @@ pub const UNSTAGE: i8 = 2;
 /// The step that rolls the logs of the source, so that a cut at their end needs no copy of a large segment.
 pub const SEAL: i8 = 3;
 
-/// The place at which the log of one partition is cut.
+/// The offsets at which the log of one partition is cut.
 #[derive(Clone, Debug, PartialEq, Message)]
 pub struct PartitionCut<'a> {
     /// The index of the partition in its topic.
     pub partition_index: i32,
+    /// The log start offset of the copy.
+    pub start_offset: i64,
     /// The offset after the last batch that is copied.
     pub end_offset: i64,
     /// The leader epoch of the record before `end_offset`; -1 if there is none.

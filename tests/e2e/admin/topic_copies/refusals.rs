@@ -58,10 +58,26 @@ fn invalid_copies_copies_beyond_the_quota_and_those_beside_an_old_node_are_refus
     assert_says(&broker, &["fork", "t", "second"], 1, "THROTTLING_QUOTA_EXCEEDED");
     quota(&["set", "--user", "*", "controller_mutation_rate=1000000"]);
 
+    topic(&broker, &["create", "kept"]);
+    topic(&broker, &["delete", "kept"]);
     lower_features(&broker);
     register_old_broker(&broker);
     assert_says(&broker, &["fork", "t", "copy"], 1, "node 7 runs an earlier release");
     assert!(topic(&broker, &["delete", "t"])[0]["kept_until"].is_null());
     assert_says(&broker, &["undelete", "t"], 1, "node 7 runs an earlier release");
     topic(&broker, &["delete", "first", "--now"]);
+    // A topic that was kept before the old node came can't be undeleted, but its records can be removed.
+    assert_says(&broker, &["undelete", "kept"], 1, "node 7 runs an earlier release");
+    assert_says(&broker, &["delete", "kept", "--now"], 0, "discarded topic `kept`");
+    assert_eventually!(kept_logs(&broker, "kept").is_empty(), "the log of `kept` is still there");
+}
+
+#[test]
+fn an_unfinished_restore_is_not_forked_and_is_undeleted_with_a_warning() {
+    let broker = Broker::own(&[]);
+    topic(&broker, &["create", "t", "--config", "ottla.unfinished.restore=x"]);
+    assert_says(&broker, &["fork", "t", "copy"], 1, "The restore of the source from a backup is unfinished");
+    topic(&broker, &["delete", "t"]);
+    assert_says(&broker, &["undelete", "t"], 0, "warning: `t` will be an unfinished restore");
+    assert_eq!(topic(&broker, &["describe", "t"])[0]["unfinished_restore"], true);
 }

@@ -1,6 +1,7 @@
 //! Tests that a deleted topic is gone for clients, comes back whole, and is removed when it is no longer wanted.
 
 use super::*;
+use crate::request_cost::strace::{Tracer, require_strace};
 use crate::transactions::writer::Writer;
 
 #[test]
@@ -14,6 +15,7 @@ fn a_topic_comes_back_with_its_records_configs_and_offsets_after_a_restart() {
     assert_says(&broker, &["delete", "t"], 0, "`ottla topic undelete t` brings it back until");
     assert_eq!(committed(&broker, "t"), -1);
     let listed = topic(&broker, &["list", "--deleted"]).remove(0);
+    assert_eq!(listed["incomplete_partitions"], serde_json::json!([]));
     assert_eq!(listed["kept_until"].as_i64().unwrap() - listed["deleted_at"].as_i64().unwrap(), 86_400_000);
 
     broker.kill();
@@ -64,6 +66,21 @@ fn nothing_is_kept_with_the_option_now_or_after_the_delay() {
     assert_says(&broker, &["delete", "kept", "--now"], 0, "an earlier topic `kept` is still kept");
     assert_eventually!(kept_logs(&broker, "kept").len() == 1, "only the earlier log of `kept` must stay");
     assert_says(&broker, &["delete", "now", "--now"], 4, "`now`");
+}
+
+#[test(needs_tools)]
+fn no_undelete_is_promised_if_the_disk_has_no_room_to_keep_the_topic() {
+    require_strace();
+    let broker = Broker::own(&[]);
+    topic(&broker, &["create", "t", "--partitions", "2"]);
+    let id: client::TopicId = topic(&broker, &["describe", "t"])[0]["id"].as_str().unwrap().parse().unwrap();
+    let note = broker.data_dir().join(format!(".ottla-kept-{:032x}.tmp", u128::from_be_bytes(id.0)));
+    let tracer =
+        Tracer::attach_with(&broker, &["-P", note.to_str().unwrap(), "-e", "inject=?open,openat:error=ENOSPC"]);
+    assert_says(&broker, &["delete", "t"], 0, "it can't be undeleted: no running broker keeps the records of 2");
+    drop(tracer.finish());
+    assert_eq!(topic(&broker, &["list", "--deleted"])[0]["incomplete_partitions"], serde_json::json!([0, 1]));
+    assert_says(&broker, &["undelete", "t"], 1, "partition 0 is incomplete");
 }
 
 #[test]

@@ -152,11 +152,14 @@ fn stage_partition(
     let brokers: Vec<_> = partition.replicas.iter().filter_map(reached).collect();
     let inspected =
         brokers.iter().filter_map(|(id, logs, view)| Some((*id, logs.inspect(view, source, index, None).ok()?)));
-    let chosen = partition.choose_cut(&inspected.collect::<Vec<_>>());
+    let is_silent = |id: &BrokerId| brokers.iter().all(|(reached, ..)| reached != id);
+    let silent: Vec<_> = partition.asked.iter().copied().filter(is_silent).collect();
+    let chosen = partition.choose_cut(&inspected.collect::<Vec<_>>(), &silent);
     let cut = chosen.map_err(|error| CopyFailure::Refused(format!("partition {index}: {error}")))?.cut;
     let holders = brokers.iter().filter_map(|(id, logs, view)| {
         let staged = logs.stage(view, source, target, &[(index, cut.clone())], Timestamp(0)).pop()?;
-        matches!(staged, Ok(StagedLog::Complete)).then_some((*id, image.broker(*id)?.epoch))
+        let is_holder = matches!(staged, Ok(StagedLog::Complete)) && partition.in_sync.contains(id);
+        is_holder.then_some((*id, image.broker(*id)?.epoch))
     });
     let holders = holders.collect();
     Ok(StagedPartition { cut, replicas: partition.replicas.clone(), holders })

@@ -29,10 +29,10 @@ use replicas::ReplicaBrokers;
 /// The longest time for staging the logs. Brokers remove a staged log after twice this time unless its topic exists.
 const STAGING_TIME_MAX: Duration = Duration::from_secs(5 * 60);
 
-/// The largest number of configs in a request, which is more than a topic has keys.
+/// The largest number of configs in a request. A topic has fewer config keys than this.
 const CONFIGS_MAX: usize = 100;
 
-/// A copy that the client may make.
+/// A request for a copy that has passed the authorization and the validation.
 struct CheckedCopy {
     /// The request to the controller, without partitions.
     intent: CopyTopic,
@@ -100,7 +100,7 @@ fn check(call: &Call<'_>, request: &CopyTopicRequest<'_>) -> Result<CheckedCopy,
     Ok(CheckedCopy { intent, source, until, validate_only: request.validate_only })
 }
 
-/// Carries out the copy, or only its first step. Returns the cut of each partition.
+/// Carries out the copy, or with `validate_only` only inspects the logs. Returns the cut of each partition.
 async fn run(node: &Arc<Node>, copy: &CheckedCopy) -> Result<Vec<ChosenCut>, KafkaError> {
     let CheckedCopy { intent, source, until, validate_only } = copy;
     let ids = CopyIds { source: intent.source_id, is_undelete: intent.is_undelete, target: intent.id };
@@ -138,15 +138,16 @@ fn response(node: &Node, copy: &CheckedCopy, cuts: &[ChosenCut]) -> CopyTopicRes
     let now_ms = node.clock.now_ms();
     let partitions =
         copy.source.partitions.iter().zip(cuts).map(|(partition, ChosenCut { cut, log })| CopiedPartition {
-            log_start_offset: log.start.0,
+            log_start_offset: cut.start.0,
             log_end_offset: cut.end_after_markers().0,
             bytes: i64::try_from(log.bytes).unwrap_or(i64::MAX),
-            is_past_retention: log.start < log.end && is_past_retention(&config, log.newest, now_ms),
+            is_past_retention: cut.start < cut.end && is_past_retention(&config, log.newest, now_ms),
             aborted_transactions: cut.transactions.iter().filter(|one| !one.is_committed).count() as i32,
             replicas: partition.replicas.iter().map(|broker| broker.0).collect(),
         });
     CopyTopicResponse {
         topic_id: if copy.validate_only { Uuid::ZERO } else { copy.intent.id },
+        is_being_restored: config.is_being_restored,
         partitions: partitions.collect(),
         error_message: None,
         ..Default::default()

@@ -1,20 +1,27 @@
-//! DiscardDeletedTopic (key 20009), version 0: ends the keeping of a deleted topic. Only Ottla has this API.
+//! DiscardDeletedTopic (key 20009), version 0: makes the deletion of a kept topic final. Only Ottla has this API.
 
 use std::sync::Arc;
 
 use access::Operation;
 use metadata::MetadataOp;
+use metadata::features::BALANCE_AND_RESTORE;
+use metadata::topic_copy::check_support;
 use net::Outbox;
+use partitions::error_codes::refusal_error;
 use security::audit::AuditedChange;
 use wire::messages::discard_deleted_topic::{DiscardDeletedTopicRequest, DiscardDeletedTopicResponse};
 use wire::{ErrorCode, KafkaError};
 
-use super::kept_topics_forwarding::forward_or_refuse;
+use super::kept_topics_forwarding::forward_to_active;
 use crate::call::{Call, HandlerResult, Responder};
 
 /// Responds when the topic can no longer be undeleted. The brokers then remove its logs and its groups' offsets.
 pub fn handle(call: &Call<'_>, request: DiscardDeletedTopicRequest, outbox: &mut Outbox) -> HandlerResult {
-    if let Some(result) = forward_or_refuse(call, &request, outbox, respond) {
+    if let Err(error) = check_controller(call, &request) {
+        respond(&call.responder(), &error, outbox);
+        return HandlerResult::Done;
+    }
+    if let Some(result) = forward_to_active(call, &request, respond) {
         return result;
     }
     let (responder, node, authorization) = (call.responder(), Arc::clone(call.node), call.authorization());
@@ -38,6 +45,27 @@ pub fn handle(call: &Call<'_>, request: DiscardDeletedTopicRequest, outbox: &mut
         };
         move |outbox: &mut Outbox| respond(&responder, &result, outbox)
     })
+}
+
+/// Checks that the active controller can discard the topic. A topic that was kept before a node of an earlier release
+/// registered can still be discarded, because that node skips the record and keeps no logs.
+fn check_controller(call: &Call<'_>, request: &DiscardDeletedTopicRequest) -> Result<(), KafkaError> {
+    let image = call.view.image();
+    let Err(refusal) = check_support(image) else { return Ok(()) };
+    if image.deleted_topics().by_id(request.topic_id).is_none() {
+        return Err(refusal_error(&refusal));
+    }
+    let quorum = call.node.cluster.quorum.borrow();
+    match quorum.status.leader {
+        Some(node) if !quorum.is_active && !image.has_controller_of_level(node, BALANCE_AND_RESTORE) => {
+            let reason = format!(
+                "the active controller, node {node}, runs an earlier release and can't discard the topic; upgrade that \
+                 node, or stop it so that another controller takes over"
+            );
+            Err(KafkaError::new(ErrorCode::UNSUPPORTED_VERSION, reason))
+        }
+        _ => Ok(()),
+    }
 }
 
 /// Returns the name of the deleted topic if the client may delete a topic of that name.

@@ -1,34 +1,95 @@
 //! ListDeletedTopics (key 20013), version 0: returns the deleted topics that can be undeleted. Only Ottla has this API.
+//!
+//! The active controller knows which topics are kept. Only each broker knows whether it still has their logs.
+
+use std::collections::HashSet;
+use std::sync::Arc;
 
 use access::{Operation, Resource};
-use net::Outbox;
-use wire::KafkaError;
+use metadata::records::{KeptPartition, KeptTopicRecord};
+use metadata::topic_copy::check_support;
+use net::{DeferredResponse, Outbox};
+use partitions::error_codes::refusal_error;
+use partitions::topic_copies::TopicCopies;
+use record::{BrokerId, PartitionIndex, TopicId};
 use wire::messages::list_deleted_topics::{ListDeletedTopicsRequest, ListDeletedTopicsResponse, ListedDeletedTopic};
+use wire::{Array, KafkaError};
 
-use super::kept_topics_forwarding::forward_or_refuse;
+use super::kept_topics_forwarding::forward_to_active;
 use crate::call::{Call, HandlerResult, Responder};
 
-/// Responds with the deleted topics that have not expired and that the client may describe.
+/// Responds with the deleted topics that have not expired and that the client may describe, or with this broker's logs
+/// of the requested topics.
 pub fn handle(call: &Call<'_>, request: ListDeletedTopicsRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
-    if let Some(result) = forward_or_refuse(call, &request, outbox, refuse) {
+    if !request.logs_of_topics.is_empty() {
+        return report_logs(call, &request.logs_of_topics.iter().collect());
+    }
+    let support = check_support(call.view.image());
+    if support.is_ok()
+        && let Some(result) = forward_to_active(call, &request, refuse)
+    {
         return result;
     }
-    let (authorization, now_ms) = (call.authorization(), call.node.clock.now_ms());
-    let kept = call.view.image().deleted_topics().iter().filter(|kept| {
-        request.name.is_none_or(|name| *name == *kept.name)
-            && !kept.is_expired(now_ms)
-            && authorization.may(Operation::Describe, Resource::topic(&kept.name))
-    });
-    let topics = kept.map(|kept| ListedDeletedTopic {
+    let now_ms = call.node.clock.now_ms();
+    let topics = visible(call, |kept| request.name.is_none_or(|name| *name == *kept.name) && !kept.is_expired(now_ms));
+    match support {
+        // Topics that were kept before an older node registered are still listed, so that they can be discarded.
+        Err(refusal) if topics.is_empty() => refuse(&call.responder(), &refusal_error(&refusal), outbox),
+        _ => respond(&call.responder(), topics.iter().map(|kept| listed(kept)).collect(), outbox),
+    }
+    HandlerResult::Done
+}
+
+/// Responds with the partitions whose logs this broker keeps and lacks. A pool thread reads one file for each topic.
+fn report_logs(call: &Call<'_>, ids: &HashSet<TopicId>) -> HandlerResult {
+    let topics = visible(call, |kept| ids.contains(&kept.topic_id));
+    let ids: Vec<TopicId> = topics.iter().map(|kept| kept.topic_id).collect();
+    let copies = TopicCopies::new(Arc::clone(&call.node.partitions.log_dirs), call.node.clock.clone());
+    let logs = call.node.pools.blocking_work.run(move || copies.kept_partitions(&ids));
+    let (responder, broker) = (call.responder(), call.node.config.node_id);
+    HandlerResult::Later(Box::pin(async move {
+        match logs.await {
+            Ok(logs) => DeferredResponse::write(move |outbox| {
+                respond(&responder, topics.iter().map(|kept| listed_with_logs(kept, broker, &logs)).collect(), outbox);
+            }),
+            Err(unfinished) => unfinished.close(),
+        }
+    }))
+}
+
+/// Returns the deleted topics for which `is_wanted` is `true` and that the client may describe.
+fn visible(call: &Call<'_>, is_wanted: impl Fn(&KeptTopicRecord) -> bool) -> Vec<Arc<KeptTopicRecord>> {
+    let authorization = call.authorization();
+    let wanted = call.view.image().deleted_topics().iter().filter(|kept| is_wanted(kept));
+    wanted.filter(|kept| authorization.may(Operation::Describe, Resource::topic(&kept.name))).cloned().collect()
+}
+
+fn listed(kept: &KeptTopicRecord) -> ListedDeletedTopic<'_> {
+    ListedDeletedTopic {
         name: &kept.name,
         topic_id: kept.topic_id,
         partitions: i32::try_from(kept.partitions.len()).unwrap_or(i32::MAX),
         deleted_timestamp: kept.deleted_ms,
         expiry_timestamp: kept.expires_ms,
-    });
-    let response = ListDeletedTopicsResponse { topics: topics.collect(), error_message: None, ..Default::default() };
-    call.respond(outbox, &response);
-    HandlerResult::Done
+        ..Default::default()
+    }
+}
+
+/// Returns the entry of a deleted topic with the partitions that were in sync on `broker`, which keeps `logs`.
+fn listed_with_logs<'k>(
+    kept: &'k KeptTopicRecord,
+    broker: BrokerId,
+    logs: &HashSet<(TopicId, PartitionIndex)>,
+) -> ListedDeletedTopic<'k> {
+    let if_in_sync = |(index, one): (i32, &KeptPartition)| one.in_sync.contains(&broker).then_some(index);
+    let in_sync = (0..).zip(&kept.partitions).filter_map(if_in_sync);
+    let (with_log, without): (Vec<i32>, Vec<i32>) =
+        in_sync.partition(|index| logs.contains(&(kept.topic_id, PartitionIndex(*index))));
+    ListedDeletedTopic { kept_partitions: with_log.into(), missing_partitions: without.into(), ..listed(kept) }
+}
+
+fn respond<'a>(responder: &Responder, topics: Array<'a, ListedDeletedTopic<'a>>, outbox: &mut Outbox) {
+    responder.respond(outbox, &ListDeletedTopicsResponse { topics, error_message: None, ..Default::default() });
 }
 
 fn refuse(responder: &Responder, error: &KafkaError, outbox: &mut Outbox) {

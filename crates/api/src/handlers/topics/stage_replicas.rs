@@ -22,9 +22,9 @@ use crate::node::Node;
 /// The largest number of partitions in one request.
 pub const PARTITIONS_MAX: usize = 256;
 
-/// The longest time for which a step waits until this broker's metadata have the source as the sender knows it.
+/// The longest time for which a step waits until this broker's metadata has the creation or the deletion of the source.
 const METADATA_WAIT: Duration = Duration::from_secs(2);
-/// The time between two looks at the metadata during [`METADATA_WAIT`].
+/// The time between two checks of the metadata during [`METADATA_WAIT`].
 const METADATA_POLL: Duration = Duration::from_millis(10);
 
 /// The topics of one undelete or fork.
@@ -45,7 +45,7 @@ pub enum ReplicaStep {
     Seal,
     /// Describes the logs of these partitions, up to a time or to their ends.
     Inspect(Vec<PartitionIndex>, Option<Timestamp>),
-    /// Prepares the logs of these partitions for the new topic, with markers of this time.
+    /// Prepares the logs of these partitions for the new topic, with markers that have this timestamp.
     Stage(Vec<(PartitionIndex, LogCut)>, Timestamp),
     /// Removes the prepared logs.
     Unstage,
@@ -62,7 +62,7 @@ pub struct ReplicaStepResults {
     pub staged: Vec<Result<StagedLog, KafkaError>>,
 }
 
-/// Responds when the step is done. Staged logs are on disk by then.
+/// Responds when the step is done. Staged logs are durable before the response.
 pub fn handle(call: &Call<'_>, request: StageReplicasRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
     let ids = CopyIds { source: request.source_id, is_undelete: request.is_undelete, target: request.target_id };
     let (step, responder, node) = (ReplicaStep::of(&request), call.responder(), Arc::clone(call.node));
@@ -223,6 +223,7 @@ fn log_from_wire(result: &ReplicaStepResult<'_>) -> SourceLog {
 pub fn cut_to_wire(index: PartitionIndex, cut: &LogCut) -> PartitionCut<'static> {
     PartitionCut {
         partition_index: index.0,
+        start_offset: cut.start.0,
         end_offset: cut.end.0,
         last_epoch: cut.last_epoch.0,
         marker_epoch: cut.marker_epoch.0,
@@ -233,6 +234,7 @@ pub fn cut_to_wire(index: PartitionIndex, cut: &LogCut) -> PartitionCut<'static>
 /// Returns the cut that a request contains.
 pub fn cut_from_wire(cut: &PartitionCut<'_>) -> LogCut {
     LogCut {
+        start: Offset(cut.start_offset),
         end: Offset(cut.end_offset),
         last_epoch: LeaderEpoch(cut.last_epoch),
         marker_epoch: LeaderEpoch(cut.marker_epoch),

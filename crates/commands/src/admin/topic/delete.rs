@@ -1,14 +1,19 @@
 //! `ottla topic delete`: deletes topics, and `ottla topic list --deleted`: lists those that can be undeleted.
 
+use std::collections::BTreeSet;
 use std::io::{self, Write};
 
-use client::{Admin, DeletedTopic, ErrorCode, Operation, Refusal, TopicId};
+use client::{Admin, DeletedTopic, ErrorCode, Operation, PartitionIndex, Refusal, TopicId};
 use serde_json::json;
 
 use crate::command_error::CommandError;
 use crate::input::confirmation::confirm;
 use crate::output::formatting::{plural, time};
 use crate::output::{OutputFormat, table};
+
+/// The hint for a missing topic if the broker that was asked can't list deleted topics.
+const OLD_NODE_HINT: &str = "a node of an earlier release knows no deleted topics; if the cluster still keeps this \
+                             one, name a node with Ottla 0.11 or later in --bootstrap";
 
 /// Delete topics with all their records
 #[derive(Debug, clap::Args)]
@@ -18,8 +23,8 @@ Examples:
   ottla topic delete greetings orders --yes
   ottla topic delete personal-data --now
 
-An Ottla cluster keeps a deleted topic for a day, or for file.delete.delay.ms if that is set. \
-Until then `ottla topic undelete` brings it back.")]
+An Ottla cluster keeps a deleted topic for a day, or for file.delete.delay.ms if that is set, \
+unless a disk gets short. Until then `ottla topic undelete` brings it back.")]
 pub struct TopicDeleteArgs {
     /// Topics to delete
     #[arg(required = true)]
@@ -38,7 +43,8 @@ pub async fn run(args: &TopicDeleteArgs, admin: &Admin, output: OutputFormat) ->
     let (mut unauthorized, mut deleted_before) = (Vec::new(), Vec::new());
     // The cluster decides on each topic by itself, but one wrong name must not cost the other topics.
     if names.len() > 1 || args.now {
-        let kept = if args.now { kept_topics(admin).await? } else { Vec::new() };
+        let listed = if args.now { kept_topics(admin).await? } else { Some(Vec::new()) };
+        let kept = listed.as_deref().unwrap_or_default();
         let mut failures = Vec::new();
         for (name, topic) in admin.describe_topics(&names).await? {
             let is_missing = |refusal: &Refusal| refusal.code == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
@@ -46,6 +52,9 @@ pub async fn run(args: &TopicDeleteArgs, admin: &Admin, output: OutputFormat) ->
                 Err(refusal) if is_missing(&refusal) && kept.iter().any(|kept| kept.name == name) => {
                     deleted_before.extend(kept.iter().filter(|kept| kept.name == name).cloned());
                     names.retain(|other| *other != name);
+                }
+                Err(refusal) if is_missing(&refusal) && listed.is_none() => {
+                    failures.push(CommandError::from(refusal).with_hint(Some(OLD_NODE_HINT)));
                 }
                 topic => failures.extend(topic.err().map(CommandError::from)),
             }
@@ -80,10 +89,10 @@ async fn delete_all(
     output: OutputFormat,
 ) -> Result<(), CommandError> {
     let outcomes = admin.delete_and_identify_topics(names).await?;
-    let kept = match outcomes.iter().any(|(_, outcome)| outcome.is_ok()) {
-        true => kept_topics(admin).await,
-        false => Ok(Vec::new()),
-    };
+    let ids: BTreeSet<TopicId> = outcomes.iter().filter_map(|(_, outcome)| outcome.as_ref().ok().copied()).collect();
+    let kept = if ids.is_empty() { Ok(Vec::new()) } else { kept_topics(admin).await.map(Option::unwrap_or_default) };
+    let promised = kept.iter().flatten().filter(|kept| !args.now && ids.contains(&kept.id));
+    let incomplete = IncompletePartitions::find(admin, promised.map(|kept| kept.id).collect()).await;
     let mut failed = Vec::new();
     for (name, outcome) in outcomes {
         let id = match outcome {
@@ -106,9 +115,9 @@ async fn delete_all(
                 Err(error) => failed.push(CommandError::failed(format!("{deleted}, but it may be kept: {error}"))),
             },
             Ok(Some(kept)) => {
-                let text =
-                    format!("{deleted}; `ottla topic undelete {name}` brings it back until {}", time(kept.expires));
-                output.line(&text, &result(&name, id, Some(kept)))?;
+                let (incomplete, mut result) = (incomplete.of(id), result(&name, id, Some(kept)));
+                result["incomplete_partitions"] = json!(incomplete);
+                output.line(&format!("{deleted}; {}", prospect(kept, incomplete.len())), &result)?;
             }
             Err(error) => {
                 let text = format!("{deleted}; whether it can be undeleted is unknown: {error}");
@@ -119,28 +128,57 @@ async fn delete_all(
     CommandError::of_all(failed)
 }
 
+/// Returns the sentence that says whether a kept topic with `incomplete` partitions can be undeleted.
+fn prospect(kept: &DeletedTopic, incomplete: usize) -> String {
+    let (name, until) = (&kept.name, time(kept.expires));
+    match incomplete {
+        0 => format!("`ottla topic undelete {name}` brings it back until {until}, unless a disk gets short"),
+        count => format!(
+            "it can't be undeleted: no running broker keeps the records of {}, probably because a disk is short of \
+             room",
+            plural(count as u64, "partition")
+        ),
+    }
+}
+
+/// The partitions of deleted topics whose logs the brokers don't keep, each with the id of its topic.
+struct IncompletePartitions(BTreeSet<(TopicId, PartitionIndex)>);
+
+impl IncompletePartitions {
+    /// Asks the brokers for their logs of the deleted topics `ids`. After a failure no partition counts as incomplete.
+    async fn find(admin: &Admin, ids: Vec<TopicId>) -> IncompletePartitions {
+        IncompletePartitions(admin.find_incomplete_partitions(&ids).await.unwrap_or_default())
+    }
+
+    /// Returns the numbers of the incomplete partitions of the topic `id`.
+    fn of(&self, id: TopicId) -> Vec<i32> {
+        self.0.range((id, PartitionIndex(0))..=(id, PartitionIndex(i32::MAX))).map(|(_, index)| index.0).collect()
+    }
+}
+
 fn result(name: &str, id: TopicId, kept: Option<&DeletedTopic>) -> serde_json::Value {
     json!({"name": name, "id": id.to_string(), "deleted": true, "kept_until": kept.map(|kept| kept.expires.0)})
 }
 
-/// Returns the deleted topics that the cluster keeps; none in a cluster that can't keep any.
-async fn kept_topics(admin: &Admin) -> Result<Vec<DeletedTopic>, CommandError> {
+/// Returns the deleted topics that the cluster keeps; `None` if a node runs an earlier release or Apache Kafka.
+async fn kept_topics(admin: &Admin) -> Result<Option<Vec<DeletedTopic>>, CommandError> {
     match admin.list_deleted_topics(None).await {
-        Err(error) if error.code() == Some(ErrorCode::UNSUPPORTED_VERSION) => Ok(Vec::new()),
-        kept => Ok(kept?),
+        Err(error) if error.code() == Some(ErrorCode::UNSUPPORTED_VERSION) => Ok(None),
+        kept => Ok(Some(kept?)),
     }
 }
 
-/// Prints the deleted topics that can be undeleted, with their expiry.
+/// Prints the deleted topics that the cluster keeps, with their expiry and the partitions whose logs are gone.
 pub async fn list(admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
     let topics = admin.list_deleted_topics(None).await?;
+    let incomplete = IncompletePartitions::find(admin, topics.iter().map(|topic| topic.id).collect()).await;
     if output.json {
         for DeletedTopic { name, id, partitions, deleted, expires, .. } in &topics {
-            let id = id.to_string();
             let topic = json!({
                 "name": name,
-                "id": id,
+                "id": id.to_string(),
                 "partitions": partitions,
+                "incomplete_partitions": incomplete.of(*id),
                 "deleted_at": deleted.0,
                 "kept_until": expires.0,
             });
@@ -148,10 +186,11 @@ pub async fn list(admin: &Admin, output: OutputFormat) -> Result<(), CommandErro
         }
         return Ok(());
     }
-    let mut table = table(&["NAME", "PARTITIONS", "DELETED", "KEPT UNTIL", "ID"], &[1]);
+    let mut table = table(&["NAME", "PARTITIONS", "INCOMPLETE", "DELETED", "KEPT UNTIL", "ID"], &[1, 2]);
     for topic in topics {
         let (partitions, id) = (topic.partitions.to_string(), topic.id.to_string());
-        table.add_row([topic.name, partitions, time(topic.deleted), time(topic.expires), id]);
+        let incomplete = incomplete.of(topic.id).len().to_string();
+        table.add_row([topic.name, partitions, incomplete, time(topic.deleted), time(topic.expires), id]);
     }
     Ok(output.table(&table)?)
 }

@@ -69,7 +69,7 @@ struct CopyOptions {
     yes: bool,
 }
 
-/// The topic whose records the new one gets.
+/// The topic from which an undelete or a fork takes its records.
 enum CopySource<'a> {
     Deleted(&'a DeletedTopic),
     Existing { name: &'a str, until: Option<Timestamp> },
@@ -142,6 +142,10 @@ async fn run(
             plural(preview.partitions.len() as u64, "partition")
         )?;
     }
+    if preview.is_being_restored {
+        let advice = "it serves no clients until `ottla restore` has finished it";
+        writeln!(io::stderr(), "warning: `{name}` will be an unfinished restore from a backup; {advice}")?;
+    }
     if options.dry_run {
         if !output.json {
             output.table(&partitions_table(&preview))?;
@@ -201,6 +205,7 @@ fn report(source: &CopySource<'_>, name: &str, copied: &CopiedTopic, output: Out
         "source": source,
         "id": copied.id.map(|id| id.to_string()),
         "dry_run": copied.id.is_none(),
+        "unfinished_restore": copied.is_being_restored,
         "partitions": copied.partitions.iter().map(partition_json).collect::<Vec<_>>(),
     });
     Ok(output.line(&format!("{verb} topic `{source}`{renamed} with {}{aborted}", contents(copied)), &result)?)

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use record::{BrokerId, LeaderEpoch, PartitionIndex, TopicId, Uuid};
+use wire::messages::restore_batches::UNFINISHED_RESTORE;
 
 use super::create_topics::{ConfigCheck, TakenNames};
 use crate::decide::decision::ControllerDecision;
@@ -37,7 +38,7 @@ pub struct CopyTopic {
 /// A partition whose log some replicas have staged.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StagedPartition {
-    /// The place at which the replicas have cut their logs.
+    /// The offsets at which the replicas have cut their logs.
     pub cut: LogCut,
     /// The ids of the brokers that get a replica, the preferred leader first.
     pub replicas: Vec<BrokerId>,
@@ -51,12 +52,16 @@ impl CopyTopic {
     /// still be kept.
     ///
     /// # Errors
-    /// A node lacks the feature, the source is missing, or the name or the configs are invalid.
+    /// A node lacks the feature, the source is missing, the source of a fork is being restored from a backup, or the
+    /// name or the configs are invalid.
     pub fn check(&self, image: &Image, now_ms: i64) -> Result<CopySource, Refusal> {
         check_support(image)?;
         let source = CopySource::find(image, self.source_id, now_ms);
         let source = source.filter(|source| source.is_deleted == self.is_undelete);
         let mut source = source.ok_or(Refusal::UnknownTopicId(self.source_id))?;
+        if !self.is_undelete && source.configs.contains_key(UNFINISHED_RESTORE) {
+            return Err(Refusal::InvalidRequest("The restore of the source from a backup is unfinished.".into()));
+        }
         TakenNames::of(image).check(&self.name)?;
         // Without a change the source's configs are taken as they are, also those that this release doesn't know.
         if !self.config_overrides.is_empty() {

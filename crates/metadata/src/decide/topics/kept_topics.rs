@@ -10,8 +10,8 @@ use crate::records::{DiscardKeptTopicRecord, KeptConfig, KeptPartition, KeptTopi
 use crate::topic_copy::check_support;
 use crate::{Image, Record, Topic};
 
-/// The largest amount of memory that the deleted topics take in the image, by the estimate of [`memory`]. It suffices
-/// for about 14,000 topics with one partition, or for 40,000 partitions.
+/// The largest amount of memory that the deleted topics take in the image, by the estimate of [`memory`]. The limit
+/// suffices for about 14,000 topics with one partition, or for 40,000 partitions.
 const KEPT_BYTES_MAX: usize = 4 << 20;
 
 /// The time of a deletion, and the time for which its topics are kept.

@@ -15,7 +15,7 @@ use wire::{ErrorCode, KafkaError};
 use crate::handlers::topics::stage_replicas::{self, CopyIds, PARTITIONS_MAX, ReplicaStep, ReplicaStepResults};
 use crate::node::Node;
 
-/// The size of the logs from which a request to stage them takes no further partition. Each log may have a segment to
+/// The total size of logs at which a request to stage logs takes no further partition. Each log may have a segment to
 /// copy, and the response must come within the time-out.
 const STAGED_BYTES_PER_REQUEST: u64 = 1 << 30;
 
@@ -30,14 +30,16 @@ pub struct ReplicaBrokers {
     ids: CopyIds,
 }
 
-/// The answers for one partition: those that brokers gave, and the reasons why others gave none.
+/// The results of one step for one partition, from all brokers that were asked.
 struct PartitionAnswers<T> {
     given: Vec<(BrokerId, T)>,
     failures: Vec<(BrokerId, KafkaError)>,
+    /// The brokers among `failures` that have not carried out the step, for example because they are down.
+    silent: Vec<BrokerId>,
 }
 
 impl ReplicaBrokers {
-    /// Prepares the calls of one copy. Connections open with their first request.
+    /// Prepares the calls of one copy. A connection is opened for its first request.
     pub fn new(node: &Arc<Node>, ids: CopyIds) -> ReplicaBrokers {
         let connections = Arc::new(node.coordinators.background.new_connections());
         ReplicaBrokers { node: Arc::clone(node), connections, ids }
@@ -61,7 +63,7 @@ impl ReplicaBrokers {
         let results = self.run(asked.iter().map(|(broker, indexes)| (*broker, steps(indexes))).collect()).await;
         let answers = by_partition(source, &asked, results, |results| results.inspected);
         all_complete(source.partitions.iter().zip(answers).map(|(partition, answers)| {
-            partition.choose_cut(&answers.given).map_err(|reason| answers.explain(&reason.to_string()))
+            partition.choose_cut(&answers.given, &answers.silent).map_err(|reason| answers.explain(&reason.to_string()))
         }))
     }
 
@@ -136,7 +138,7 @@ fn no_response() -> KafkaError {
     KafkaError::new(ErrorCode::NETWORK_EXCEPTION, "the broker did not respond")
 }
 
-/// Returns for each broker the partitions of `source` among whose `brokers` it is.
+/// Groups the partitions of `source` by broker. `brokers` returns the brokers of one partition.
 fn by_broker(
     source: &CopySource,
     brokers: fn(&SourcePartition) -> &Vec<BrokerId>,
@@ -162,22 +164,27 @@ fn stage_steps(indexes: &[PartitionIndex], cuts: &[ChosenCut], time: Timestamp) 
     steps
 }
 
-/// Sorts the `results` of brokers by the partitions that they were `asked` for. `answers` takes those of one step.
+/// Groups the `results` of brokers by partition. `asked` has the partitions of each broker in the order of its results,
+/// and `answers` extracts the results of one step.
 fn by_partition<T>(
     source: &CopySource,
     asked: &BTreeMap<BrokerId, Vec<PartitionIndex>>,
     results: Vec<BrokerResults>,
     answers: fn(ReplicaStepResults) -> Vec<Result<T, KafkaError>>,
 ) -> Vec<PartitionAnswers<T>> {
-    let none = |_| PartitionAnswers { given: Vec::new(), failures: Vec::new() };
+    let none = |_| PartitionAnswers { given: Vec::new(), failures: Vec::new(), silent: Vec::new() };
     let mut partitions: Vec<_> = source.partitions.iter().map(none).collect();
     for BrokerResults { broker, done, failure } in results {
         let mut answers = done.into_iter().flat_map(answers);
         for index in &asked[&broker] {
             let partition = &mut partitions[index.0 as usize];
-            match answers.next().unwrap_or_else(|| Err(failure.clone().unwrap_or_else(no_response))) {
-                Ok(answer) => partition.given.push((broker, answer)),
-                Err(error) => partition.failures.push((broker, error)),
+            match answers.next() {
+                Some(Ok(answer)) => partition.given.push((broker, answer)),
+                Some(Err(error)) => partition.failures.push((broker, error)),
+                None => {
+                    partition.failures.push((broker, failure.clone().unwrap_or_else(no_response)));
+                    partition.silent.push(broker);
+                }
             }
         }
     }

@@ -28,7 +28,8 @@ fn after_deletion() -> Image {
 
 fn fork(holders: &[(i32, i64)]) -> CopyTopic {
     let transactions = vec![CutTransaction { producer_id: ProducerId(1), producer_epoch: 0, is_committed: false }];
-    let cut = LogCut { end: Offset(10), last_epoch: LeaderEpoch(3), marker_epoch: LeaderEpoch(5), transactions };
+    let (last_epoch, marker_epoch) = (LeaderEpoch(3), LeaderEpoch(5));
+    let cut = LogCut { start: Offset(0), end: Offset(10), last_epoch, marker_epoch, transactions };
     let holders = holders.iter().map(|(id, epoch)| (BrokerId(*id), *epoch)).collect();
     CopyTopic {
         source_id: uuid(50),
