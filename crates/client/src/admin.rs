@@ -65,7 +65,7 @@ pub use nodes::RegisteredBroker;
 pub use quorum::{Quorum, QuorumReplica};
 pub use quotas::{QuotaOwner, Quotas};
 pub use reassignments::Reassignment;
-pub use replica_sizes_and_lag::{Follower, LogCompaction, Replica};
+pub use replica_sizes_and_lag::{Follower, LogCompaction, LogDirSpace, Replica};
 pub use scram_users::{ScramCredentialInfo, ScramUser};
 pub use stop_safety::StopBlocker;
 pub use topic_configs::{ConfigSource, TopicConfig};

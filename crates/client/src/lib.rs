@@ -60,10 +60,11 @@ pub use admin::Features;
 pub use admin::{
     AccessDecision, AccessQuestion, Admin, AnyGroup, CachedLog, Config, ConfigOrigin, ConfigResource, ConfigSource,
     CreatedTopic, DeleteBefore, Follower, GroupDescription, GroupHappening, GroupListing, GroupMember, LagTrend,
-    LogCompaction, LogDescription, LogReads, MemberToRemove, NewTopic, NodeDescription, NodeStatus, OffsetFound,
-    OffsetSpec, OpenTransaction, OverriddenSetting, PartitionLag, Quorum, QuorumReplica, QuotaOwner, Quotas,
-    Reassignment, RegisteredBroker, Replica, ScramCredentialInfo, ScramUser, SharePartitionLag, StreamsApplication,
-    StreamsMember, StreamsTask, Subtopology, TopicConfig, TransactionDescription, TransactionListing, UnreadRecords,
+    LogCompaction, LogDescription, LogDirSpace, LogReads, MemberToRemove, NewTopic, NodeDescription, NodeStatus,
+    OffsetFound, OffsetSpec, OpenTransaction, OverriddenSetting, PartitionLag, Quorum, QuorumReplica, QuotaOwner,
+    Quotas, Reassignment, RegisteredBroker, Replica, ScramCredentialInfo, ScramUser, SharePartitionLag,
+    StreamsApplication, StreamsMember, StreamsTask, Subtopology, TopicConfig, TransactionDescription,
+    TransactionListing, UnreadRecords,
 };
 pub use admin::{
     BalanceError, BalanceGoal, BalanceObstacle, BalancePlan, BalanceProgress, BalanceRun, BalancerAction, BalancerMove,
