@@ -131,6 +131,7 @@ fn lag_is_reported_in_a_partition_that_apache_kafka_leads() {
 #[test]
 fn the_worst_groups_are_kept_and_the_others_counted() {
     let node = start_node(&["--set", "ottla.metrics.lag.max.series=2"]);
+    assert_eq!(output(&node, &["group", "lag"]), "the cluster has no consumer groups that this user may describe\n");
     create_on(&node, "t", &[1]);
     [3, 2, 1].into_iter().for_each(|hours| produce_aged(&node, "t", hours * HOUR_MS));
     [("a", 3), ("b", 1), ("c", 2), ("d", 0)].iter().for_each(|(group, offset)| commit(&[&node], group, "t", *offset));
@@ -142,9 +143,7 @@ fn the_worst_groups_are_kept_and_the_others_counted() {
 #[test]
 fn labels_have_whole_group_ids_and_a_group_beyond_the_budget_is_counted() {
     let node = start_node(&["--set", "share.coordinator.state.topic.num.partitions=1"]);
-    let mut connection = Connection::open(&node);
-    connection.create_topic("t", 12);
-    assert_eq!(output(&node, &["group", "lag"]), "the cluster has no consumer groups that this user may describe\n");
+    Connection::open(&node).create_topic("t", 12);
     let [readers, workers, too_long] = [16_000, 150, 15_999].map(|chars| "ä".repeat(chars));
     commit(&[&node], &readers, "t", 0);
     until_lag(&node, &readers, "t", [Some(0.0), Some(0.0), None]);
