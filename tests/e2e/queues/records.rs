@@ -229,13 +229,16 @@ fn aborted_and_deleted_records_are_passed_over() {
 
 #[test]
 fn deleted_records_free_a_worker_that_waits_at_the_limit_of_locks() {
-    let (broker, http) = start(&["group.share.partition.max.record.locks=100"]);
+    // The locks outlast the test's patience, because their end would wake the worker too.
+    let (broker, http) = start(&[
+        "group.share.partition.max.record.locks=100",
+        "group.share.max.record.lock.duration.ms=600000",
+        "group.share.record.lock.duration.ms=600000",
+    ]);
     let jobs = Jobs::create(&broker);
     jobs.produce(&broker, &[100, 5]);
     let (mut holding, mut waiting) = (jobs.worker(&broker), jobs.worker(&broker));
     assert_eq!((holding.fetch(&[]), waiting.fetch(&[])), (vec![(0, 99, 1)], vec![]));
-    jobs.set(&broker, &[("share.record.lock.duration.ms", "60000")]);
-    assert_eq!(holding.acknowledge(&[(0, 99, RENEW)]), ErrorCode::NONE);
     waiting.send_fetch(&[], |request| request.max_wait_ms = FOR_EVER);
     await_parked(&http, 1);
     Connection::open(&broker).delete_records(2, &jobs.topic, 0, 100).unwrap();
