@@ -168,6 +168,27 @@ fn a_restored_cluster_equals_the_original_for_a_read_committed_consumer_and_its_
     assert_eq!(values(&target, "orders").last().unwrap(), "new");
 }
 
+/// A group with an offset below the log start offset is reset, and by default skips all records.
+#[test]
+fn retention_keeps_the_start_of_a_restored_log_that_begins_with_an_aborted_transaction() {
+    let (broker, backup) = (broker_with(&["log.retention.ms=-1"]), Backup::new());
+    let mut connection = Connection::open(&broker);
+    connection.create_topic("orders", 3);
+    let mut writer = Writer::start(&broker, "writer", 60_000);
+    for partition in [0, 1] {
+        writer.write("orders", partition, &[Record::of("aborted")]);
+    }
+    writer.abort();
+    write(&broker, "orders", 0, &["unread"]);
+    connection.await_leader("orders", 2);
+    connection.produce("orders", 2, batch::at(1_000, &batch::encode(Identity::NONE, &[Record::of("old")]))).unwrap();
+    backup.copy(&broker, &[]);
+    backup.restore(&broker, &["--topic", "orders", "--to", "copy", "--config", "retention.ms=3600000"]);
+    assert_eventually!(connection.earliest_offset("copy", 2) == Ok(1), "retention has not run");
+    assert_eq!([0, 1].map(|partition| connection.earliest_offset("copy", partition)), [Ok(0), Ok(0)]);
+    assert_eq!(values(&broker, "copy"), ["unread"]);
+}
+
 /// Starts a broker that demands a login and has ACLs. Its first user is `admin`, with the password in `password_file`.
 fn secure_broker(password_file: &str) -> Broker {
     let settings =

@@ -3,6 +3,7 @@
 //! The log in the cluster is the only record of the progress. Each request names the offset at which the log must end,
 //! so a repeated request appends nothing twice, and records that a leader has lost are sent again.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use client::{Admin, BatchTransfer, DeleteBefore, IdentifiedPartition};
@@ -70,7 +71,7 @@ impl PartitionRestore {
             // The next file is read while this one is sent.
             reading = files.next().map(|file| self.begin_read(*file));
             for (batches, expected) in requests(&bytes, from) {
-                end = transfer.restore(&self.target, end, batches, false).await?;
+                end = transfer.restore(&self.target, end, &self.with_start(end, batches), false).await?;
                 if end != expected {
                     return Ok(Err(end));
                 }
@@ -84,7 +85,19 @@ impl PartitionRestore {
     async fn append_end(&self, end: Offset, transfer: &mut BatchTransfer) -> Result<Offset, BackupError> {
         // The last offsets may be those of markers or of deleted records. New records must not get them again.
         let placeholder = (end < self.copy.end).then(|| record::placeholder_batch(self.copy.end + -1));
-        Ok(transfer.restore(&self.target, end, placeholder.as_slice().as_flattened(), true).await?)
+        let batches = self.with_start(end, placeholder.as_slice().as_flattened());
+        Ok(transfer.restore(&self.target, end, &batches, true).await?)
+    }
+
+    /// Returns `batches` for a log that ends at `end`, after a placeholder if the log would otherwise start with a gap.
+    /// Retention raises the log start offset over such a gap, and a group with an offset in the gap would be reset.
+    fn with_start<'b>(&self, end: Offset, batches: &'b [u8]) -> Cow<'b, [u8]> {
+        let start = self.copy.start;
+        if end <= start && Batch::parse(batches).is_ok_and(|first| first.header().base_offset > start) {
+            Cow::Owned([&record::placeholder_batch(start)[..], batches].concat())
+        } else {
+            Cow::Borrowed(batches)
+        }
     }
 
     /// Begins to read a data file. The result has its batches without producers and transactions.

@@ -126,7 +126,7 @@ fn only_a_topic_that_was_created_for_a_restore_takes_batches_at_their_own_offset
         assert!(code == 1 && error.contains("the restore of the topic is unfinished"), "{options:?}: {error}");
     }
     objects(&broker, &["topic", "alter", "unfinished", "--unset", "ottla.unfinished.restore"]);
-    let stored = connection.fetch("unfinished", 0, 0, 1_000).records;
+    let stored = connection.fetch("unfinished", 0, 10, 1_000).records;
     assert_eq!(batch::split(&stored)[0], batch::stamped(&plain, 10, 0), "the batch has the epoch of this leader");
     assert_eq!(values(&broker, "unfinished"), ["restored", "restored"]);
 }
