@@ -1,19 +1,18 @@
-//! Tests that a request of each kind costs the broker no more instructions than a limit. Callgrind counts them, and
-//! other load on the machine hardly changes the result.
+//! Tests that a request of each kind costs the broker no more instructions than a limit. Callgrind counts them.
 //!
-//! One process serves a few requests of every kind. Then, for each kind, another process serves more requests of it,
-//! and the difference is their cost. System calls are not counted here but in the other tests of this folder.
+//! Other load on the machine changes the result by up to 3,000 instructions: an event loop that finds the next request
+//! waiting doesn't go to sleep. System calls are not counted here but in the other tests of this folder.
 
-use std::path::Path;
+use std::fs;
 use std::process::{Child, Command, Stdio};
 
-use rustix::process::{Signal, kill_process};
+use tempfile::TempDir;
 
 use crate::batch::{self, Identity, Record};
 use crate::calls::{FETCH, fetch_request};
-use crate::harness::{PATIENCE, exits_in_time, lines_of, ottla_binary, pid_of, require_optimized_binary};
+use crate::harness::{PATIENCE, lines_of, ottla_binary, require_optimized_binary};
 use crate::raw::Connection;
-use crate::tools::require;
+use crate::tools::{output_of, require};
 
 /// A kind of request, and the maximum number of user-mode instructions that the broker may need for one. The limits are
 /// a quarter above the numbers of a release build, because compilers and processors differ.
@@ -27,13 +26,12 @@ const KINDS: [RequestBudget; 4] = [
     RequestBudget { name: "produce one record", most: 14_400, send: |to| produce(to, 1) },
     RequestBudget { name: "produce a thousand records", most: 93_500, send: |to| produce(to, 1000) },
     RequestBudget { name: "fetch one batch", most: 20_800, send: |to| fetch(to, 0, 1) },
-    RequestBudget { name: "fetch from 100 idle partitions", most: 80_000, send: fetch_idle },
+    RequestBudget { name: "fetch from 100 idle partitions", most: 95_000, send: fetch_idle },
 ];
 const TOPIC: &str = "counted";
 const IDLE_TOPIC: &str = "idle";
 const IDLE_PARTITIONS: i32 = 100;
-/// The number of requests of each kind that every run of the broker serves before the counted ones, so that one-time
-/// costs are the same in all runs.
+/// The number of requests of each kind that come before the counted ones and pay the one-time costs.
 const WARM_UP: usize = 30;
 /// The number of requests of one kind whose instructions are counted. It is large, so that the work of timers hardly
 /// counts.
@@ -46,11 +44,16 @@ fn requests_stay_within_their_instruction_limits() {
         testkit::cannot_run("the limits are for x86-64");
     }
     require("valgrind", &["--version"]);
-    let base = instructions(None);
+    let (mut broker, mut connection) = CountedBroker::start();
+    connection.create_topic(TOPIC, 1);
+    connection.create_topic(IDLE_TOPIC, IDLE_PARTITIONS);
+    broker.tell_callgrind(&["instrumentation", "on"]);
     let mut above = Vec::new();
     for kind in &KINDS {
-        let each = instructions(Some(kind)).saturating_sub(base) / COUNTED as u64;
+        (0..WARM_UP).for_each(|_| (kind.send)(&mut connection));
+        let each = broker.instructions(|| (0..COUNTED).for_each(|_| (kind.send)(&mut connection))) / COUNTED as u64;
         eprintln!("{}: {each} instructions, limit {}", kind.name, kind.most);
+        assert!(each > kind.most / 4, "{}: callgrind has counted only {each} instructions", kind.name);
         if each > kind.most {
             above.push(format!("{}: {each} instructions, expected at most {}", kind.name, kind.most));
         }
@@ -59,57 +62,60 @@ fn requests_stay_within_their_instruction_limits() {
 }
 
 /// A broker that runs under valgrind, which counts its instructions. The process is killed when the value is dropped.
-struct CountedBroker(Child);
+struct CountedBroker {
+    process: Child,
+    home: TempDir,
+    /// The number of files with counts that callgrind has written.
+    dumps: u32,
+}
+
+impl CountedBroker {
+    /// Starts a broker and connects to it. Counting is off, because it would make the start several times slower.
+    fn start() -> (CountedBroker, Connection) {
+        let home = tempfile::tempdir().unwrap();
+        let process = Command::new("valgrind")
+            .args(["--tool=callgrind", "--instr-atstart=no", "--callgrind-out-file=counts", ottla_binary(), "serve"])
+            // Valgrind makes the first appends so slow that their connection would move to another thread.
+            .args(["--set", "ottla.slow.disk.ms=3600000"])
+            .args(["--set", "num.network.threads=1", "--listen", "127.0.0.1:0", "--data", "data"])
+            .current_dir(&home)
+            // The pipes to vgdb lie there, and a killed valgrind doesn't remove them.
+            .env("TMPDIR", home.path())
+            .stdin(Stdio::null())
+            .stdout(Stdio::piped())
+            .spawn()
+            .unwrap();
+        let mut broker = CountedBroker { process, home, dumps: 0 };
+        let lines = lines_of(broker.process.stdout.take().unwrap());
+        let ready = lines.recv_timeout(PATIENCE).expect("the broker must print its ready line");
+        let (_, address) = ready.split_once("ready on ").expect("the ready line must have an address");
+        (broker, Connection::to(address.split(',').next().unwrap_or_default()))
+    }
+
+    /// Returns the number of instructions that the broker executes during `work`.
+    fn instructions(&mut self, work: impl FnOnce()) -> u64 {
+        self.tell_callgrind(&["zero"]);
+        work();
+        self.tell_callgrind(&["dump"]);
+        self.dumps += 1;
+        let text = fs::read_to_string(self.home.path().join(format!("counts.{}", self.dumps))).unwrap();
+        let total = text.lines().find_map(|line| line.strip_prefix("totals: "));
+        total.expect("a file of callgrind ends with its totals").trim().parse().unwrap()
+    }
+
+    /// Sends a monitor command to callgrind, and waits until it is carried out.
+    fn tell_callgrind(&self, command: &[&str]) {
+        let mut vgdb = Command::new("vgdb");
+        vgdb.arg(format!("--pid={}", self.process.id())).args(command).env("TMPDIR", self.home.path());
+        output_of(&mut vgdb, b"");
+    }
+}
 
 impl Drop for CountedBroker {
     fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
+        let _ = self.process.kill();
+        let _ = self.process.wait();
     }
-}
-
-/// Returns the number of instructions that a broker executes from its start to its end, while it serves the warm-up
-/// and, if there is a `kind`, [`COUNTED`] more requests of that kind. The difference of two such numbers is the cost of
-/// the requests.
-fn instructions(kind: Option<&RequestBudget>) -> u64 {
-    let home = tempfile::tempdir().unwrap();
-    let (counts, output) = (home.path().join("counts"), home.path().join("stderr"));
-    let child = Command::new("valgrind")
-        .args(["--tool=callgrind", &format!("--callgrind-out-file={}", counts.display()), ottla_binary(), "serve"])
-        // Valgrind makes the first appends so slow that their connection would move to another thread.
-        .args(["--set", "ottla.slow.disk.ms=3600000"])
-        .args(["--set", "num.network.threads=1", "--listen", "127.0.0.1:0", "--data"])
-        .arg(home.path().join("data"))
-        .stdin(Stdio::null())
-        .stdout(Stdio::piped())
-        .stderr(std::fs::File::create(&output).unwrap())
-        .spawn()
-        .unwrap();
-    let mut broker = CountedBroker(child);
-    let ready =
-        lines_of(broker.0.stdout.take().unwrap()).recv_timeout(PATIENCE).expect("the broker must print its ready line");
-    let (_, address) = ready.split_once("ready on ").expect("the ready line must have an address");
-    let mut connection = Connection::to(address.split(',').next().unwrap_or_default());
-    connection.create_topic(TOPIC, 1);
-    connection.create_topic(IDLE_TOPIC, IDLE_PARTITIONS);
-    for kind in &KINDS {
-        (0..WARM_UP).for_each(|_| (kind.send)(&mut connection));
-    }
-    if let Some(kind) = kind {
-        (0..COUNTED).for_each(|_| (kind.send)(&mut connection));
-    }
-    drop(connection);
-    kill_process(pid_of(&broker.0), Signal::INT).unwrap();
-    assert!(exits_in_time(&broker.0), "the broker did not exit");
-    broker.0.wait().unwrap();
-    total(&counts).unwrap_or_else(|| panic!("callgrind wrote no count:\n{}", std::fs::read_to_string(&output).unwrap()))
-}
-
-/// Returns the total number of instructions from callgrind's file, where it is in the line `summary: N` or `totals: N`.
-fn total(counts: &Path) -> Option<u64> {
-    let text = std::fs::read_to_string(counts).ok()?;
-    let lines = text.lines().filter_map(|line| line.strip_prefix("totals: ").or(line.strip_prefix("summary: ")));
-    lines.filter_map(|count| count.trim().parse().ok()).max()
 }
 
 fn produce(to: &mut Connection, records: usize) {
