@@ -55,6 +55,9 @@ fn nodes_of_both_kinds_go_and_come_back() {
     let listed = run(&mut ottla(&ours, &["clients", "--interval", "100ms"]), b"");
     let (known, unknown) = (String::from_utf8_lossy(&listed.stdout), String::from_utf8_lossy(&listed.stderr));
     assert!(known.contains("ottla-cli") && unknown.contains("node 10 are unknown: it runs Apache Kafka"), "{listed:?}");
+    let refused = run(&mut ottla(&ours, &["topic", "fork", &topic, "copy"]), b"");
+    let reason = String::from_utf8_lossy(&refused.stderr);
+    assert!(!refused.status.success() && reason.contains("need Ottla 0.11 or later on all nodes"), "{refused:?}");
 
     kafka.kill();
     until(&ours, &["cluster"], |cluster| is_down(cluster, KAFKA));
