@@ -1,7 +1,7 @@
 //! Tests of everything that operators of a broker use: packages, the start of the broker, metrics, health checks, log
 //! levels and `ottla doctor`.
 
-mod backup;
+pub mod backup;
 mod clients;
 mod container;
 mod deployments;

@@ -8,6 +8,7 @@ use super::kafka_controllers::{join, joining};
 use super::kafka_node::{KafkaNode, ask};
 use super::{TOPICS, eventually, lines_in, produce};
 use crate::harness::{Broker, ottla_binary, unused_address};
+use crate::operations::backup::assert_backs_up_apache_kafka;
 use crate::operations::http::{address_in, scrape};
 use crate::tools::{output_of, run};
 
@@ -78,6 +79,7 @@ fn users_acls_and_quotas_of_apache_kafka_hold_while_its_node_is_replaced() {
     ask(&kafkas, ACLS, &["--add", "--allow-principal", "User:alice", "--operation", "Write", "--topic", "allowed"]);
     secured.assert_enforces();
     produce(&kafkas, "kafkas", 0..100);
+    assert_backs_up_apache_kafka(&kafkas, "kafkas");
 
     kafka.stop();
     output_of(

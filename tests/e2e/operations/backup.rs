@@ -189,6 +189,17 @@ fn retention_keeps_the_start_of_a_restored_log_that_begins_with_an_aborted_trans
     assert_eq!(values(&broker, "copy"), ["unread"]);
 }
 
+/// Checks that a backup of Apache Kafka's broker `kafka`, which has users, leaves them out, and that only a cluster of
+/// Ottla restores `topic` from the backup.
+pub fn assert_backs_up_apache_kafka(kafka: &Broker, topic: &str) {
+    let (target, backup) = (broker_with(&[]), Backup::new());
+    assert_warns(&backup.copy(kafka, &["--topic", topic]), "the users are left out");
+    let (code, error) = backup.refused_restore(kafka, &["--topic", topic, "--to", "copy"]);
+    assert!(code == 1 && error.contains("runs Apache Kafka"), "{error}");
+    backup.restore(&target, &["--topic", topic]);
+    assert_eq!(records(&target, topic), records(kafka, topic));
+}
+
 /// Starts a broker that demands a login and has ACLs. Its first user is `admin`, with the password in `password_file`.
 fn secure_broker(password_file: &str) -> Broker {
     let settings =
