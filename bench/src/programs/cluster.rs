@@ -79,7 +79,7 @@ pub struct Options {
     #[arg(long, default_value_t = 10)]
     pub missed_gb: u64,
     /// The size in MB of the records that the cluster has in `balance`. The disk needs five times as much.
-    #[arg(long, default_value_t = 1200)]
+    #[arg(long, default_value_t = 3000)]
     pub stored_mb: u64,
     /// Reduces the records of `costs` to a tenth, for a quick look at the figures.
     #[arg(long)]

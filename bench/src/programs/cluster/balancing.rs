@@ -22,12 +22,14 @@ use crate::servers::broker_process::{Broker, PATIENCE, Setup};
 const TOPICS: [(&str, [i32; 3]); 3] = [("moved-1", [1, 2, 3]), ("moved-2", [2, 3, 1]), ("moved-3", [3, 1, 2])];
 /// The number of partitions of each topic. Each has a writer of its own.
 const PARTITIONS: i32 = 5;
-/// The settings of all nodes. The pace of the moves has its defaults.
-const SETTINGS: [&str; 2] = ["ottla.balance=join", "ottla.balance.disk.percent=100"];
+/// The settings of all nodes. The pace of the moves has its defaults, and so has the delay with which the files of a
+/// moved replica are removed. The moves take longer than that delay, so removals are a part of the measurement.
+const SETTINGS: [&str; 3] =
+    ["ottla.balance=join", "ottla.balance.disk.percent=100", "log.segment.delete.delay.ms=60000"];
 /// The pause of a writer after each acknowledgement. Five nodes and their writers must leave two cores mostly idle, or
 /// the figures show the wait for a core.
 const PACE: Duration = Duration::from_millis(20);
-/// The length of a phase without moves, which is about that of a phase with moves.
+/// The length of a phase without moves.
 const REST: Duration = Duration::from_secs(15);
 const LOOK_AGAIN: Duration = Duration::from_millis(200);
 

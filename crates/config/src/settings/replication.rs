@@ -103,7 +103,7 @@ impl Default for ReplicationConfig {
 impl Default for ThrottledRates {
     fn default() -> ThrottledRates {
         let no_limit = i64::MAX.unsigned_abs();
-        ThrottledRates { leader: no_limit, follower: no_limit, reassignment: 50 << 20 }
+        ThrottledRates { leader: no_limit, follower: no_limit, reassignment: 32 << 20 }
     }
 }
 

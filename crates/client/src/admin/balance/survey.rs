@@ -12,7 +12,7 @@ use super::balancer::BalancerStatus;
 use crate::{Admin, Broker, ConfigResource, ErrorCode, Reassignment, RequestError, Topic, TopicPartition};
 
 /// The default of `ottla.reassignment.bytes.per.second`. Brokers list that config only if somebody has set it.
-pub const DEFAULT_COPY_RATE: u64 = 50 << 20;
+pub const DEFAULT_COPY_RATE: u64 = 32 << 20;
 
 /// The time after which a broker that doesn't list its configs counts as down.
 const ANSWER_WITHIN: Duration = Duration::from_secs(5);

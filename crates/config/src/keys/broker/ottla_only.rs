@@ -100,7 +100,7 @@ pub const KEYS: &[ConfigKey<Config>] = &[
              many. It applies only to a producer that sends ahead and lingers at least twice as long. 0 turns this off.",
         ),
     long(REASSIGNMENT_RATE)
-        .default("52428800")
+        .default("33554432")
         .at_least(0)
         .scope(ConfigUpdateMode::ClusterWide)
         .internal()
