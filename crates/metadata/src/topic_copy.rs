@@ -54,8 +54,9 @@ impl CopySource {
 
     fn existing(topic: &Topic) -> CopySource {
         let partition = |partition: &Partition| {
-            let KeptPartition { replicas, in_sync, eligible, leader_epoch } = KeptPartition::of(partition);
-            SourcePartition { replicas, in_sync, eligible, asked: partition.leader.into_iter().collect(), leader_epoch }
+            let KeptPartition { replicas, in_sync, eligible, leader, leader_epoch } = KeptPartition::of(partition);
+            let asked = partition.leader.into_iter().collect();
+            SourcePartition { replicas, in_sync, eligible, asked, leader, leader_epoch }
         };
         CopySource {
             name: Arc::clone(&topic.name),
@@ -72,6 +73,7 @@ impl CopySource {
             in_sync: registered(&partition.in_sync),
             eligible: registered(&partition.eligible),
             asked: registered(&partition.in_sync),
+            leader: partition.leader,
             leader_epoch: partition.leader_epoch,
         };
         CopySource {
@@ -97,7 +99,8 @@ impl KeptPartition {
         }
         let in_sync: Vec<BrokerId> = replicas.iter().copied().filter(is_in_sync).collect();
         let eligible = in_sync.iter().copied().filter(|id| !partition.isr.contains(id)).collect();
-        KeptPartition { replicas, in_sync, eligible, leader_epoch: partition.leader_epoch }
+        let leader = partition.leader.unwrap_or(BrokerId::NONE);
+        KeptPartition { replicas, in_sync, eligible, leader, leader_epoch: partition.leader_epoch }
     }
 }
 
@@ -114,14 +117,16 @@ pub struct SourcePartition {
     /// The ids of the brokers whose logs decide what is copied: the leader, or the replicas that were in sync when the
     /// topic was deleted.
     pub asked: Vec<BrokerId>,
+    /// The id of the latest leader; -1 if the partition has none, or had none when it was deleted.
+    pub leader: BrokerId,
     /// The latest leader epoch of the partition.
     pub leader_epoch: LeaderEpoch,
 }
 
 impl SourcePartition {
     /// Chooses the log to copy from the `logs` that brokers have described: the one that an election would prefer.
-    /// The copy begins at the highest log start offset of these logs. `silent` are the brokers that were asked and did
-    /// not respond.
+    /// The copy begins at the leader's log start offset, or without the leader's log at the highest one. `silent` are
+    /// the brokers that were asked and did not respond.
     ///
     /// # Errors
     /// No log is known to have all committed records, or only a silent broker may know the log start offset.
@@ -140,7 +145,10 @@ impl SourcePartition {
         if let Some(broker) = silent.first().filter(|_| !logs.iter().any(|(broker, _)| was_in_isr(broker))) {
             return Err(IncompletePartition::UnknownStart(*broker));
         }
-        let start = in_sync.clone().map(|log| log.start).fold(best.start, Offset::max).min(best.end);
+        let highest_start = in_sync.clone().map(|log| log.start).fold(best.start, Offset::max);
+        // A follower's own retention may have removed records that the leader still served.
+        let of_leader = logs.iter().find(|(broker, _)| *broker == self.leader);
+        let start = of_leader.map_or(highest_start, |(_, log)| log.start).min(best.end);
         // The log of a fork ends below its own high watermark on purpose.
         let others = in_sync.filter(|log| !std::ptr::eq(*log, best));
         if let Some(committed) = others.map(|log| log.high_watermark).max().filter(|committed| *committed > best.end) {

@@ -47,6 +47,8 @@ pub struct KeptPartition {
     pub in_sync: Vec<BrokerId>,
     /// The ids among `in_sync` that were not in the ISR. These replicas may have missed a DeleteRecords request.
     pub eligible: Vec<BrokerId>,
+    /// The id of the last leader, whose log start offset consumers saw; -1 if the partition had no leader.
+    pub leader: BrokerId,
     /// The last leader epoch of the partition.
     pub leader_epoch: LeaderEpoch,
 }

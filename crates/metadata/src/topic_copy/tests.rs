@@ -18,7 +18,8 @@ fn log(last_epoch: i32, end: i64, high_watermark: i64) -> SourceLog {
 /// Returns a deleted partition on three brokers. Brokers 0 and 1 had all committed records.
 fn deleted_partition(eligible: &[i32]) -> SourcePartition {
     let (replicas, in_sync, eligible) = (ids(&[0, 1, 2]), ids(&[0, 1]), ids(eligible));
-    SourcePartition { replicas, asked: in_sync.clone(), in_sync, eligible, leader_epoch: LeaderEpoch(4) }
+    let (leader, leader_epoch) = (BrokerId::NONE, LeaderEpoch(4));
+    SourcePartition { replicas, asked: in_sync.clone(), in_sync, eligible, leader, leader_epoch }
 }
 
 #[test]
@@ -64,6 +65,15 @@ fn a_replica_that_has_missed_a_deletion_of_records_does_not_decide_the_start() {
 }
 
 #[test]
+fn the_retention_of_a_follower_removes_no_records_that_the_leader_served() {
+    let logs = [(BrokerId(0), log(3, 10, 10)), (BrokerId(1), SourceLog { start: Offset(7), ..log(3, 10, 10) })];
+    for (leader, start) in [(0, 0), (1, 7), (-1, 7)] {
+        let partition = SourcePartition { leader: BrokerId(leader), ..deleted_partition(&[]) };
+        assert_eq!(partition.choose_cut(&logs, &[]).unwrap().cut.start, Offset(start), "leader {leader}");
+    }
+}
+
+#[test]
 fn a_copy_has_the_replicas_from_before_a_reassignment() {
     let table: [(&str, &[i32], &[i32]); 4] = [
         ("on 0,1,2 isr 0,2 leader 0 adding 2 removing 1", &[0, 1], &[0]),
@@ -76,6 +86,7 @@ fn a_copy_has_the_replicas_from_before_a_reassignment() {
         add_described(&mut image, &[text]);
         let kept = KeptPartition::of(&image.topic_by_id(uuid(50)).unwrap().partitions[0]);
         assert_eq!((kept.replicas, kept.in_sync), (ids(replicas), ids(in_sync)), "{text}");
+        assert_eq!(kept.leader, if text.contains("leader -") { BrokerId::NONE } else { BrokerId(in_sync[0]) });
         assert_eq!(kept.eligible, ids(if text.contains("isr -") { in_sync } else { &[] }), "{text}");
     }
 }

@@ -315,8 +315,8 @@ const COPY: Uuid = Uuid([8; 16]);
 /// Returns cluster metadata in which the topic `t` is deleted and kept. The brokers `in_sync` had its one partition.
 fn deleted(in_sync: &[i32]) -> Image {
     let in_sync: Vec<BrokerId> = in_sync.iter().copied().map(BrokerId).collect();
-    let (replicas, eligible) = (in_sync.clone(), Vec::new());
-    let partitions = vec![KeptPartition { replicas, in_sync, eligible, leader_epoch: LeaderEpoch(0) }];
+    let (replicas, eligible, leader) = (in_sync.clone(), Vec::new(), BrokerId::NONE);
+    let partitions = vec![KeptPartition { replicas, in_sync, eligible, leader, leader_epoch: LeaderEpoch(0) }];
     let (name, configs) = ("t".into(), Vec::new());
     let kept = KeptTopicRecord { topic_id: TOPIC, name, deleted_ms: 0, expires_ms: 1000, configs, partitions };
     Image::restore(Uuid::ZERO, LogEnd::START, &[topic(&[]).swap_remove(0), kept.into()]).unwrap()
