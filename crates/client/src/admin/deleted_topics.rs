@@ -99,9 +99,9 @@ impl Admin {
         Ok(topics)
     }
 
-    /// Returns the partitions of the deleted `topics` that can't be undeleted, each with the id of its topic. A broker
-    /// has reported that it lacks the log of such a partition, usually because its disk is short of room, and no other
-    /// running broker offers one. Brokers that don't respond within five seconds are left out.
+    /// Returns the partitions of the deleted `topics` whose logs no broker offers, each with the id of its topic. The
+    /// usual causes are a disk that is short of room, and a broker that is down. A broker that doesn't respond within
+    /// five seconds is left out, although it may still have the logs. The result is empty if no broker responds.
     ///
     /// # Errors
     /// No broker told which brokers the cluster has.

@@ -46,7 +46,7 @@ pub struct ListedDeletedTopic<'a> {
     pub expiry_timestamp: i64,
     /// The partitions that were in sync on this broker and whose logs it keeps; empty in a list without logs.
     pub kept_partitions: Array<'a, i32>,
-    /// The partitions that were in sync on this broker and whose logs are gone, or are about to be removed because the
-    /// disk is short of room; empty in a list without logs.
+    /// The partitions that were not in sync on this broker, or whose logs are gone or are about to be removed because
+    /// the disk is short of room; empty in a list without logs.
     pub missing_partitions: Array<'a, i32>,
 }

@@ -74,3 +74,14 @@ fn replicas_that_miss_a_deletion_a_fork_or_an_undelete_get_the_same_records() {
     let offsets = || read_committed::offsets(&mut coordinator(&nodes, 0, "g").1, "g", &name, 3);
     assert_eventually!(offsets() == Some(vec![1, 1, 1]), "the group has the offsets {:?}", offsets());
 }
+
+#[test]
+fn a_partition_is_incomplete_while_its_only_broker_is_down() {
+    let mut nodes = Nodes::start(3);
+    let name = nodes.create("t", &["--partitions", "1", "--replication-factor", "1"]);
+    let away = nodes.partitions(&name)[0].replicas[0];
+    assert_says(nodes.node(away), &["delete", &name], 0, "brings it back until");
+    nodes.node_mut(away).kill();
+    let listed = || attempt(nodes.running(), &["list", "--deleted", "--json"]).1;
+    assert_eventually!(listed().contains(r#""incomplete_partitions":[0]"#), "the list is {}", listed());
+}

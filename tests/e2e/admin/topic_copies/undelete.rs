@@ -77,7 +77,7 @@ fn no_undelete_is_promised_if_the_disk_has_no_room_to_keep_the_topic() {
     let note = broker.data_dir().join(format!(".ottla-kept-{:032x}.tmp", u128::from_be_bytes(id.0)));
     let tracer =
         Tracer::attach_with(&broker, &["-P", note.to_str().unwrap(), "-e", "inject=?open,openat:error=ENOSPC"]);
-    assert_says(&broker, &["delete", "t"], 0, "it can't be undeleted: no running broker keeps the records of 2");
+    assert_says(&broker, &["delete", "t"], 0, "can't be undeleted at present: no broker offers the records of 2");
     drop(tracer.finish());
     assert_eq!(topic(&broker, &["list", "--deleted"])[0]["incomplete_partitions"], serde_json::json!([0, 1]));
     assert_says(&broker, &["undelete", "t"], 1, "partition 0 is incomplete");

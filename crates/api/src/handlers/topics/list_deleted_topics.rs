@@ -6,7 +6,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use access::{Operation, Resource};
-use metadata::records::{KeptPartition, KeptTopicRecord};
+use metadata::records::KeptTopicRecord;
 use metadata::topic_copy::check_support;
 use net::{DeferredResponse, Outbox};
 use partitions::error_codes::refusal_error;
@@ -75,16 +75,21 @@ fn listed(kept: &KeptTopicRecord) -> ListedDeletedTopic<'_> {
     }
 }
 
-/// Returns the entry of a deleted topic with the partitions that were in sync on `broker`, which keeps `logs`.
+/// Returns the entry of a deleted topic with the partitions that `broker`, which keeps `logs`, offers and lacks.
 fn listed_with_logs<'k>(
     kept: &'k KeptTopicRecord,
     broker: BrokerId,
     logs: &HashSet<(TopicId, PartitionIndex)>,
 ) -> ListedDeletedTopic<'k> {
-    let if_in_sync = |(index, one): (i32, &KeptPartition)| one.in_sync.contains(&broker).then_some(index);
-    let in_sync = (0..).zip(&kept.partitions).filter_map(if_in_sync);
-    let (with_log, without): (Vec<i32>, Vec<i32>) =
-        in_sync.partition(|index| logs.contains(&(kept.topic_id, PartitionIndex(*index))));
+    let (mut with_log, mut without) = (Vec::<i32>::new(), Vec::<i32>::new());
+    for (index, partition) in (0..).zip(&kept.partitions) {
+        // Partitions of other brokers count as missing too, because those brokers may be down or removed.
+        if partition.in_sync.contains(&broker) && logs.contains(&(kept.topic_id, PartitionIndex(index))) {
+            with_log.push(index);
+        } else {
+            without.push(index);
+        }
+    }
     ListedDeletedTopic { kept_partitions: with_log.into(), missing_partitions: without.into(), ..listed(kept) }
 }
 

@@ -134,8 +134,8 @@ fn prospect(kept: &DeletedTopic, incomplete: usize) -> String {
     match incomplete {
         0 => format!("`ottla topic undelete {name}` brings it back until {until}, unless a disk gets short"),
         count => format!(
-            "it can't be undeleted: no running broker keeps the records of {}, probably because a disk is short of \
-             room",
+            "it can't be undeleted at present: no broker offers the records of {}, because a disk is short of room or \
+             a broker doesn't respond; such a broker may keep them until {until}",
             plural(count as u64, "partition")
         ),
     }
