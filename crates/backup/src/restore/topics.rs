@@ -1,13 +1,13 @@
 //! Plans the topics of a restore: which copies, under which names, and with which replicas and configs.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use client::{Admin, ConfigResource, NewTopic, Topic, UNFINISHED_RESTORE};
-use record::{Timestamp, TopicId};
+use record::{PartitionIndex, Timestamp, TopicId};
 
 use super::options::RestoreOptions;
 use crate::error::BackupError;
-use crate::manifest::{CopyState, Manifest, TopicCopy, has_policy};
+use crate::manifest::{CopyState, GroupOffset, Manifest, TopicCopy, has_policy};
 use crate::part::Part;
 
 /// A topic that a restore creates or continues.
@@ -59,7 +59,24 @@ fn reduced(copy: &TopicCopy, options: &RestoreOptions) -> TopicCopy {
         // A group that reads uncommitted records may be beyond the copy, and would be reset by its own rule.
         of_group.offset = of_group.offset.min(copy.partitions[of_group.partition.0 as usize].end);
     }
+    copy.offsets.extend(missing_share_offsets(&copy));
     copy
+}
+
+/// Returns the start of the log for each partition in which a share group of the topic has no start offset, such as one
+/// that was added while no worker ran. With `share.auto.offset.reset=latest` the group would skip the restored records.
+fn missing_share_offsets(copy: &TopicCopy) -> Vec<GroupOffset> {
+    let of_share_groups = copy.offsets.iter().filter(|offset| offset.is_share);
+    let stored: HashSet<_> = of_share_groups.map(|offset| (&offset.group, offset.partition)).collect();
+    let mut missing = Vec::new();
+    for group in stored.iter().map(|(group, _)| *group).collect::<BTreeSet<_>>() {
+        let partitions = (0..).map(PartitionIndex).zip(&copy.partitions);
+        for (partition, log) in partitions.filter(|(partition, _)| !stored.contains(&(group, *partition))) {
+            let (group, offset, metadata) = (group.clone(), log.start, String::new());
+            missing.push(GroupOffset { group, is_share: true, partition, offset, metadata });
+        }
+    }
+    missing
 }
 
 /// Returns the plans for `copies`, and the names of the topics that are left out because they exist.

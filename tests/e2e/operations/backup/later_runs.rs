@@ -35,6 +35,20 @@ fn a_run_fails_while_groups_have_no_coordinator() {
 }
 
 #[test]
+fn jobs_in_a_partition_without_a_start_offset_are_neither_hidden_nor_skipped() {
+    let (source, target, backup) = (broker_with(&[]), broker_with(&[]), Backup::new());
+    Connection::open(&source).create_topic("jobs", 1);
+    objects(&source, &["consume", "jobs", "--queue", "workers"]);
+    objects(&source, &["topic", "alter", "jobs", "--partitions", "2"]);
+    write(&source, "jobs", 1, &["a", "b"]);
+    let lags = objects(&source, &["group", "lag", "workers"]);
+    assert_eq!(fields(&lags, "share", "lag"), [json!(0), Value::Null]);
+    backup.copy(&source, &[]);
+    backup.restore(&target, &[]);
+    assert_eq!(objects(&target, &["consume", "jobs", "--queue", "workers"]).len(), 2);
+}
+
+#[test]
 fn a_run_adds_what_is_new_and_keeps_what_the_cluster_has_deleted() {
     let (broker, backup) = (broker_with(&[]), Backup::new());
     let mut connection = Connection::open(&broker);

@@ -86,7 +86,7 @@ impl Admin {
             samples.entry(partition).or_default().extend(sample);
         };
         if let AnyGroup::Share(_) = group {
-            for row in self.share_group_lag(&described.group_id).await? {
+            for row in self.share_group_lag_of_whole_topics(&described.group_id).await? {
                 add(row.partition, row.start, row.end, row.lag);
             }
             return Ok(());

@@ -75,7 +75,30 @@ impl Admin {
     /// # Errors
     /// A broker refused or did not respond.
     pub async fn share_group_lag(&self, group: &str) -> Result<Vec<SharePartitionLag>, RequestError> {
-        let progress = self.share_group_progress(group).await?;
+        self.with_ends(self.share_group_progress(group).await?).await
+    }
+
+    /// Returns the same as [`Admin::share_group_lag`], and an unknown lag for the other partitions of those topics. A
+    /// partition that was added while the group had no members may have waiting records, but has no start offset yet.
+    ///
+    /// # Errors
+    /// A broker refused or did not respond.
+    pub async fn share_group_lag_of_whole_topics(&self, group: &str) -> Result<Vec<SharePartitionLag>, RequestError> {
+        let mut progress: BTreeMap<_, _> = self.share_group_progress(group).await?.into_iter().collect();
+        let mut topics: Vec<&str> = progress.keys().map(|partition| partition.topic.as_str()).collect();
+        topics.dedup();
+        for topic in self.describe_topics(&topics).await?.into_iter().filter_map(|(_, topic)| topic.ok()) {
+            for partition in &topic.partitions {
+                progress.entry(named(&topic.name, partition.index.0)).or_insert(Ok(StoredProgress::default()));
+            }
+        }
+        self.with_ends(progress.into_iter().collect()).await
+    }
+
+    async fn with_ends(
+        &self,
+        progress: Outcomes<TopicPartition, StoredProgress>,
+    ) -> Result<Vec<SharePartitionLag>, RequestError> {
         let ends = self.ends(progress.iter().map(|(partition, _)| partition)).await?;
         let lags = progress.into_iter().map(|(partition, progress)| {
             let StoredProgress { start, lag } = progress.unwrap_or_default();

@@ -11,7 +11,7 @@ use crate::output::{OutputFormat, table};
 /// Prints the start offset, the end and the number of unfinished records of each partition of a share group.
 /// Returns whether there are unfinished records.
 pub async fn show(group: &GroupDescription, admin: &Admin, output: OutputFormat) -> Result<bool, CommandError> {
-    let rows = admin.share_group_lag(&group.group_id).await?;
+    let rows = admin.share_group_lag_of_whole_topics(&group.group_id).await?;
     let name = on_one_line(&group.group_id);
     let head = format!("{name} ({}, share group, {})", group.state, total(rows.iter().map(|row| row.lag)));
     output.line(&head, &Value::Null)?;
@@ -34,7 +34,7 @@ pub async fn show(group: &GroupDescription, admin: &Admin, output: OutputFormat)
 
 /// Returns a JSON object for each partition of a share group.
 pub async fn lines(group: &GroupDescription, admin: &Admin) -> Result<Vec<Value>, CommandError> {
-    let rows = admin.share_group_lag(&group.group_id).await?;
+    let rows = admin.share_group_lag_of_whole_topics(&group.group_id).await?;
     Ok(rows.iter().map(|row| line(&group.group_id, row, &readers(group, row))).collect())
 }
 
