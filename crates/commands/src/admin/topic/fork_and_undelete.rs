@@ -3,8 +3,8 @@
 use std::io::{self, IsTerminal, Write};
 
 use client::{
-    Admin, CallError, CopiedPartition, CopiedTopic, DeletedTopic, ErrorCode, RequestError, Timestamp, TopicCopy,
-    TopicId,
+    Admin, CallError, CopiedPartition, CopiedTopic, DeletedTopic, ErrorCode, Refusal, RequestError, Timestamp,
+    TopicCopy, TopicId,
 };
 use serde_json::{Value, json};
 
@@ -80,7 +80,22 @@ pub async fn undelete(args: &TopicUndeleteArgs, admin: &Admin, output: OutputFor
     let mut kept = admin.list_deleted_topics(Some(&args.name)).await?;
     kept.retain(|topic| args.id.is_none_or(|id| id == topic.id));
     let name = args.new_name.as_ref().unwrap_or(&args.name);
-    run(&CopySource::Deleted(only_one(&args.name, &kept)?), name, &args.options, admin, output).await
+    run(&CopySource::Deleted(only_one(&args.name, &kept)?), name, &args.options, admin, output).await?;
+    if may_have_share_groups(admin).await {
+        writeln!(
+            io::stderr(),
+            "warning: share groups begin anew in `{name}`, so by default they skip the records that were waiting; \
+             `ottla group reset` chooses the place before the workers start"
+        )?;
+    }
+    Ok(())
+}
+
+/// Returns `false` if the cluster has never had a share group. Listing the groups would wait for brokers that hang.
+async fn may_have_share_groups(admin: &Admin) -> bool {
+    let is_missing = |refusal: &Refusal| refusal.code == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
+    let described = admin.describe_topics(&["__share_group_state"]).await.unwrap_or_default();
+    !described.iter().any(|(_, topic)| topic.as_ref().is_err_and(is_missing))
 }
 
 /// Forks the topic, or shows what the copy would have.
