@@ -61,9 +61,13 @@ fn cordon(node: &NodeSummary) -> Option<String> {
         if node.offline > 0 {
             return format!("node {id} is cordoned, or all its disks have failed: it gets no new partitions");
         }
+        let next_step = match node.replicas {
+            0 => format!("stop it and run `ottla cluster remove {id}`"),
+            _ => format!("empty it with `ottla cluster drain {id}`"),
+        };
         format!(
-            "node {id} is cordoned, so it gets no new partitions: finish its removal with `ottla cluster drain {id}`, \
-             or end the cordon with `ottla cluster drain {id} --cancel`"
+            "node {id} is cordoned, so it gets no new partitions: {next_step}, or end the cordon with \
+             `ottla cluster drain {id} --cancel`"
         )
     })
 }
@@ -213,6 +217,10 @@ mod tests {
             "node 7 can't open the logs of 2 replicas",
         ];
         assert_begin(&of_nodes(&nodes, 3), &expected);
+        for (replicas, step) in [(3, "empty it"), (0, "stop it and run `ottla cluster remove 1`")] {
+            let drained = NodeSummary { is_cordoned: true, ..NodeSummary::example(1, NodeState::Running, replicas) };
+            assert!(cordon(&drained).unwrap().contains(step));
+        }
         assert_begin(&of_nodes(&nodes[..1], 1), &[]);
         assert_begin(&of_nodes(&nodes[..1], 2), &["the cluster has two controllers"]);
         let absent = NodeSummary { role: Some("controller"), ..NodeSummary::example(2, NodeState::Down, 0) };
