@@ -19,7 +19,6 @@ use wire::{ErrorCode, Message, Request};
 
 pub use batch_transfer::{BatchRange, BatchTransfer, CommittedBatches, FetchedBatches, IdentifiedPartition};
 pub use credentials::ScramCredential;
-pub(super) use unfinished_restores::is_unfinished_restore;
 
 use super::{Admin, NewTopic, creatable};
 use crate::coordinator::CoordinatorClient;

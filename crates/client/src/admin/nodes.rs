@@ -1,10 +1,14 @@
 //! The nodes of a cluster: descriptions of all registered brokers, and the removal of nodes that are gone for good.
 
+mod stop_safety;
+
 use record::{BrokerId, Uuid};
 use wire::ErrorCode;
 use wire::messages::describe_cluster::{DescribeClusterRequest, DescribeClusterResponse};
 use wire::messages::remove_raft_voter::{RemoveRaftVoterRequest, RemoveRaftVoterResponse};
 use wire::messages::unregister_broker::{UnregisterBrokerRequest, UnregisterBrokerResponse};
+
+pub use stop_safety::StopBlocker;
 
 use super::Admin;
 use crate::{Address, Broker, Refusal, RequestError};

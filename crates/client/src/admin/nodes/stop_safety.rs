@@ -7,8 +7,7 @@ use record::BrokerId;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::Admin;
-use crate::{NodeDescription, Partition, Quorum, Reassignment, RequestError, Topic, TopicPartition};
+use crate::{Admin, NodeDescription, Partition, Quorum, Reassignment, RequestError, Topic, TopicPartition};
 
 /// The time after which a node that doesn't describe itself counts as out of service.
 const ANSWER_WITHIN: Duration = Duration::from_secs(3);
