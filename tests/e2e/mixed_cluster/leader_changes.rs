@@ -3,7 +3,8 @@
 
 use kafka_protocol::messages::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
 use kafka_protocol::messages::{AlterPartitionReassignmentsRequest, BrokerId, ElectLeadersRequest};
-use serde_json::json;
+use serde_json::{Value, json};
+use tempfile::NamedTempFile;
 
 use super::kafka_node::{KafkaNode, ask};
 use crate::calls::topic_name;
@@ -58,13 +59,20 @@ pub fn leaderships_go_to_and_fro(nodes: &mut Nodes, (kafka, id): (&mut KafkaNode
 /// Waits until all replicas are in sync, and makes the first replica of each partition its leader. The clients go on.
 fn give_back(nodes: &Nodes, load: &Load) {
     load.until_in_sync(nodes);
-    elect_preferred(nodes, &[load.topic()]);
+    elect_preferred(nodes, &[load.topic(), "__consumer_offsets"]);
     load.await_progress();
 }
 
-/// Makes the first replica of each partition its leader, and waits until that is so for `topics`.
+/// Makes the first replica of each partition of `topics` its leader, and waits until that is so. All replicas of these
+/// topics must be in sync. Other topics are left alone: the tool fails for any partition whose first replica isn't.
 pub fn elect_preferred(nodes: &Nodes, topics: &[&str]) {
-    ask(nodes.running(), ELECTIONS, &["--election-type", "preferred", "--all-topic-partitions"]);
+    let partitions = |topic: &&str| {
+        let named = |partition: &PartitionState| json!({"topic": topic, "partition": partition.index});
+        nodes.partitions(topic).iter().map(named).collect::<Vec<_>>()
+    };
+    let file = json_file(&json!({"partitions": topics.iter().flat_map(partitions).collect::<Vec<_>>()}));
+    let path = file.path().to_str().expect("the path is UTF-8");
+    ask(nodes.running(), ELECTIONS, &["--election-type", "preferred", "--path-to-json-file", path]);
     let is_given_back = |all: &[PartitionState]| all.iter().all(|partition| partition.leader == partition.replicas[0]);
     topics.iter().for_each(|topic| drop(nodes.until(topic, "the preferred replicas lead", is_given_back)));
 }
@@ -80,8 +88,7 @@ pub fn move_replicas(nodes: &Nodes, topics: &[&str], target: impl Fn(&PartitionS
         targets.iter().enumerate().map(partition).collect::<Vec<_>>()
     };
     let partitions: Vec<_> = topics.iter().zip(&targets).flat_map(partitions).collect();
-    let file = tempfile::NamedTempFile::new().unwrap();
-    std::fs::write(file.path(), json!({"version": 1, "partitions": partitions}).to_string()).unwrap();
+    let file = json_file(&json!({"version": 1, "partitions": partitions}));
     let path = file.path().to_str().expect("the path is UTF-8");
     ask(nodes.running(), REASSIGNMENTS, &["--execute", "--reassignment-json-file", path]);
     for (topic, targets) in topics.iter().zip(&targets) {
@@ -91,6 +98,12 @@ pub fn move_replicas(nodes: &Nodes, topics: &[&str], target: impl Fn(&PartitionS
                 .all(|(partition, target)| partition.replicas == *target && partition.isr.len() == target.len())
         });
     }
+}
+
+fn json_file(content: &Value) -> NamedTempFile {
+    let file = NamedTempFile::new().unwrap();
+    std::fs::write(file.path(), content.to_string()).unwrap();
+    file
 }
 
 /// Makes `leader` the preferred replica and the leader of all partitions of `topics`, which have a replica on every
