@@ -13,7 +13,6 @@ mod features;
 mod fork_and_undelete;
 mod groups;
 mod log_sizes;
-mod node_status;
 mod nodes;
 mod offset_lookup;
 mod quorum;
@@ -52,8 +51,7 @@ pub use groups::{
     SharePartitionLag, StreamsApplication, StreamsMember, StreamsTask, Subtopology, UnreadRecords,
 };
 pub use log_sizes::{CachedLog, LogDescription, LogReads};
-pub use node_status::{NodeDescription, NodeStatus, OverriddenSetting};
-pub use nodes::{RegisteredBroker, StopBlocker};
+pub use nodes::{NodeDescription, NodeStatus, OverriddenSetting, RegisteredBroker, StopBlocker};
 pub use offset_lookup::{OffsetFound, OffsetSpec};
 pub use quorum::{Quorum, QuorumReplica};
 pub use quotas::{QuotaOwner, Quotas};

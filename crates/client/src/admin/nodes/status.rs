@@ -5,9 +5,8 @@ use std::time::Duration;
 use record::BrokerId;
 use wire::messages::describe_cluster::{self, DescribeClusterRequest, DescribeClusterResponse};
 
-use super::Admin;
-use super::nodes::{RegisteredBroker, registered};
-use crate::{Address, CallError, Refusal, RequestError};
+use super::registration::{RegisteredBroker, registered};
+use crate::{Address, Admin, CallError, Refusal, RequestError};
 
 /// The cluster as one node knows it.
 #[derive(Clone, Debug, PartialEq, Eq)]
