@@ -36,7 +36,9 @@ fn end_of(segments: &[(i64, PathBuf)], start: i64) -> Option<i64> {
         let bytes = fs::read(path).expect("the segment was listed");
         let mut is_unbroken;
         (end, is_unbroken) = follow(&bytes, end);
-        if let Some(at) = batch_of(&bytes, start).filter(|_| end < start) {
+        if end < start
+            && let Some(at) = batch_of(&bytes, start)
+        {
             (end, is_unbroken) = follow(&bytes[at..], batch::base_offset(&bytes[at..]));
         }
         if !is_unbroken {

@@ -162,21 +162,10 @@ pub fn decode(batch: &[u8]) -> Vec<(i64, Record)> {
     records
 }
 
-/// Returns the CRC-32C of `bytes`, the checksum of Kafka's record batches.
+/// Returns the CRC-32C of `bytes`, the checksum of Kafka's record batches. The broker uses another library.
 pub fn crc32c(bytes: &[u8]) -> u32 {
-    !bytes.iter().fold(!0, |crc, &byte| (crc >> 8) ^ CRC_OF_BYTE[usize::from(crc as u8 ^ byte)])
+    ::crc32c::crc32c(bytes)
 }
-
-const CRC_OF_BYTE: [u32; 256] = {
-    let mut table = [0; 256];
-    let mut at = 0;
-    while at < 256 * 8 {
-        let crc = if at % 8 == 0 { at as u32 / 8 } else { table[at / 8] };
-        table[at / 8] = (crc >> 1) ^ (0x82f6_3b78 & (crc & 1).wrapping_neg());
-        at += 1;
-    }
-    table
-};
 
 /// Appends `value` to `out` as an unsigned varint (7 bits a byte, the lowest first).
 pub fn put_unsigned(out: &mut Vec<u8>, mut value: u64) {
