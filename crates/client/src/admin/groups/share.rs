@@ -78,8 +78,8 @@ impl Admin {
         self.with_ends(self.share_group_progress(group).await?).await
     }
 
-    /// Returns the same as [`Admin::share_group_lag`], and an unknown lag for the other partitions of those topics. A
-    /// partition that was added while the group had no members may have waiting records, but has no start offset yet.
+    /// Returns the lag of a share group in every partition of its topics. The lag is unknown in a partition without a
+    /// start offset, such as one that was added while the group had no members; records may be waiting there.
     ///
     /// # Errors
     /// A broker refused or did not respond.

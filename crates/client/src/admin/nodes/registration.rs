@@ -20,8 +20,8 @@ pub struct RegisteredBroker {
 }
 
 impl Admin {
-    /// Returns all brokers that are registered in the cluster, sorted by id. [`Admin::describe_cluster`] leaves out
-    /// fenced ones.
+    /// Returns all brokers that are registered in the cluster, sorted by id. Unlike [`Admin::describe_cluster`], the
+    /// result includes fenced brokers: registered brokers that send no heartbeats, or that are still starting.
     ///
     /// # Errors
     /// The broker refused or did not respond.
