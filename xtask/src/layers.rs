@@ -21,6 +21,8 @@ const RESTRICTED: &[(&str, &[&str], &str)] = &[
             "net",
             "client",
             "backup",
+            "tooling",
+            "console",
             "security",
             "partitions",
             "coordinator-runtime",
