@@ -1,1 +1,50 @@
-fn main(){}
+//! Tests of the console and of records over HTTP. They start `ottla serve`, and use it by HTTP and with Chromium.
+//!
+//! - [`site`] is a cluster with a console, and [`browser`] a browser that checks each page that it loads.
+//! - Each subject has a tour, which drives its pages and actions. [`tours`] runs all of them in one browser.
+//! - `OTTLA_TOURS=topics,groups` runs only these tours, and `OTTLA_SCREENSHOTS=DIR` saves a picture of each page.
+#![allow(
+    clippy::disallowed_methods,
+    clippy::disallowed_types,
+    clippy::print_stderr,
+    reason = "tests play the part of clients and operators: they use files, sockets and clocks directly"
+)]
+
+#[macro_use]
+extern crate testkit;
+
+#[allow(dead_code, reason = "shared with the end-to-end tests, each of the two uses its part")]
+#[path = "../e2e/support/batch.rs"]
+mod batch;
+#[allow(dead_code, reason = "shared with the end-to-end tests, each of the two uses its part")]
+#[path = "../e2e/support/calls.rs"]
+mod calls;
+#[allow(dead_code, reason = "shared with the end-to-end tests, each of the two uses its part")]
+#[path = "../e2e/support/harness.rs"]
+mod harness;
+#[allow(dead_code, reason = "shared with the end-to-end tests, each of the two uses its part")]
+#[path = "../e2e/support/random.rs"]
+mod random;
+#[allow(dead_code, reason = "shared with the end-to-end tests, each of the two uses its part")]
+#[path = "../e2e/support/raw.rs"]
+mod raw;
+#[allow(dead_code, reason = "shared with the end-to-end tests, each of the two uses its part")]
+#[path = "../e2e/support/share_calls.rs"]
+mod share_calls;
+
+mod access;
+mod browser;
+mod closed;
+mod groups;
+mod layout;
+mod logins;
+mod overview;
+mod records;
+mod rest;
+mod site;
+mod topics;
+mod tours;
+
+fn main() -> std::process::ExitCode {
+    testkit::main()
+}

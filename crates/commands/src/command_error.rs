@@ -6,8 +6,7 @@ use std::process::ExitCode;
 
 use broker::{ClusterError, StartError};
 use client::{CallError, ClientError, ConnectError, ErrorCode, GroupError, PollError, RequestError, SendError};
-
-use crate::output::escape::{KeptControlChars, escaped};
+use tooling::escape::{KeptControlChars, escaped};
 
 /// The hint for a change that only a group without members takes.
 pub const STOP_MEMBERS_HINT: &str = "stop the members of the group first; `ottla group describe` lists them. A member \

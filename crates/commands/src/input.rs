@@ -1,8 +1,6 @@
 //! The input of commands: values of arguments, files, confirmations and signals.
 
 pub mod confirmation;
-pub mod datetime;
-pub mod error;
 pub mod file;
 pub mod key_value;
 pub mod signals;

@@ -13,7 +13,7 @@
 //! | `partition_reassignment/` | the placement, reassignment and lag of replicas, for `topic` and `cluster` |
 //! | `connection/` | the options for addresses, TLS and the login |
 //! | `input/` | values of arguments, files, confirmations and signals |
-//! | `output/` | tables for people, JSON for scripts, and the formats of times and sizes |
+//! | `output` | tables for people, and JSON for scripts |
 //! | `command_error`, `logging` | error messages with their exit codes; log lines on stderr |
 
 mod admin;

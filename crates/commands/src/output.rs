@@ -1,14 +1,10 @@
 //! The results of a command on stdout: lines and tables for people, JSON for scripts.
 
-pub mod escape;
-pub mod formatting;
-
 use std::io::{self, IsTerminal, Write};
 
 use comfy_table::{CellAlignment, ContentArrangement, Table};
 use serde_json::Value;
-
-use escape::{KeptControlChars, escaped, escaped_json};
+use tooling::escape::{KeptControlChars, escaped, escaped_json};
 
 /// The format in which a command writes its results to stdout.
 #[derive(Clone, Copy, Debug)]

@@ -9,10 +9,10 @@ use client::{
     Permission, RequestError, ResourceType,
 };
 use serde_json::{Value, json};
+use tooling::invalid_input::InvalidInput;
 
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
-use crate::input::error::InvalidInput;
 use crate::output::{OutputFormat, table};
 
 const EXAMPLES: &str = "\

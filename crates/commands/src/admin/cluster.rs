@@ -20,10 +20,10 @@ mod wait;
 
 use client::Quorum;
 use serde_json::{Value, json};
+use tooling::formatting::{plural, time};
 
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
-use crate::output::formatting::{plural, time};
 use crate::output::{OutputFormat, table};
 use overview::ClusterOverview;
 use status_poll::{ClusterStatus, QuorumState};

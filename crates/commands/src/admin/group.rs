@@ -13,11 +13,11 @@ mod streams_tasks;
 
 use client::{Admin, AnyGroup, ErrorCode, GroupListing, Operation, Refusal};
 use serde_json::json;
+use tooling::formatting::{or_dash, plural};
 
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
 use crate::input::confirmation::confirm;
-use crate::output::formatting::{or_dash, plural};
 use crate::output::{OutputFormat, table};
 
 const EXAMPLES: &str = "\

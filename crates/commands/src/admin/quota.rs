@@ -2,10 +2,10 @@
 
 use client::{Admin, QuotaOwner, Quotas};
 use serde_json::{Map, Value, json};
+use tooling::invalid_input::InvalidInput;
 
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
-use crate::input::error::InvalidInput;
 use crate::output::{OutputFormat, table};
 
 const EXAMPLES: &str = "\

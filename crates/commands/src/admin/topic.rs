@@ -11,11 +11,11 @@ mod replication_factor;
 
 use client::{Admin, CreatedTopic, ErrorCode, NewTopic, Topic};
 use serde_json::{Value, json};
+use tooling::formatting::plural;
 
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
 use crate::input::key_value::key_value;
-use crate::output::formatting::plural;
 use crate::output::{OutputFormat, table};
 
 const EXAMPLES: &str = "\

@@ -4,11 +4,11 @@ use std::collections::HashMap;
 
 use client::{Admin, OpenTransaction, PartitionIndex, TransactionDescription, TransactionListing};
 use serde_json::json;
+use tooling::formatting::{duration, time};
 
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
 use crate::input::confirmation::confirm;
-use crate::output::formatting::{duration, time};
 use crate::output::{OutputFormat, table};
 
 const EXAMPLES: &str = "\

@@ -6,11 +6,11 @@ use std::path::{Path, PathBuf};
 use backup::{CopyOptions, CopyReport, Manifest, Part, Progress, Pruning, TopicCopy};
 use host::Disk;
 use serde_json::{Value, json};
+use tooling::formatting::{count, plural, size, time};
 
 use super::common::{part_parser, warn, with_progress_bar};
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
-use crate::output::formatting::{count, plural, size, time};
 use crate::output::{OutputFormat, table};
 
 /// Copy topics, group offsets, settings, quotas, users and ACLs into a directory; a later run adds what is new

@@ -8,13 +8,13 @@ use backup::{ItemAction, Part, PlannedItem, PlannedTopic, Progress, Restore, Res
 use client::UNFINISHED_RESTORE;
 use host::Disk;
 use serde_json::json;
+use tooling::formatting::{count, plural, size, time};
 
 use super::common::{part_parser, warn, with_progress_bar};
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
 use crate::input::confirmation::confirm;
 use crate::input::key_value::key_value;
-use crate::output::formatting::{count, plural, size, time};
 use crate::output::{OutputFormat, table};
 
 /// Bring topics, group offsets, settings, quotas, users and ACLs from a backup into a cluster, with the same offsets

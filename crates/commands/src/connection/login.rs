@@ -4,13 +4,13 @@ use std::path::PathBuf;
 
 use broker::InterNodeCredentials;
 use client::{Mechanism, Password, Sasl, ScramHash};
+use tooling::invalid_input::InvalidInput;
 
 use crate::command_error::CommandError;
 use crate::connection::client_properties::ClientProperties;
 use crate::connection::password;
 use crate::connection::profile::ProfileLogin;
 use crate::connection::sourced_value::{SourcedValue, SourcedValueParser};
-use crate::input::error::InvalidInput;
 
 /// The variable with the password of `--as`.
 const PASSWORD: &str = "OTTLA_PASSWORD";

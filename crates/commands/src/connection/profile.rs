@@ -4,8 +4,7 @@ use std::path::PathBuf;
 
 use client::{Address, Mechanism, Password};
 use serde_json::{Map, Value, json};
-
-use crate::input::error::InvalidInput;
+use tooling::invalid_input::InvalidInput;
 
 /// The options for the connection to one cluster. Its paths are absolute.
 #[derive(Clone, Debug, Default)]

@@ -5,8 +5,7 @@ use std::ffi::OsStr;
 use clap::builder::TypedValueParser;
 use clap::error::ErrorKind;
 use clap::{Arg, Command};
-
-use crate::input::error::InvalidInput;
+use tooling::invalid_input::InvalidInput;
 
 /// Parses `key=value`. The value may be empty and may contain `=`.
 pub fn key_value(text: &str) -> Result<(String, String), InvalidInput> {

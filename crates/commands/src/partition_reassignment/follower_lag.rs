@@ -3,8 +3,7 @@
 use std::time::Duration;
 
 use client::Follower;
-
-use crate::output::formatting::{duration, plural};
+use tooling::formatting::{duration, plural};
 
 /// The time from which on a follower counts as behind. Every follower of a busy leader lacks the records of the last
 /// milliseconds.

@@ -7,8 +7,7 @@
 use std::collections::HashMap;
 
 use client::{Admin, BrokerId, Topic, TopicPartition};
-
-use crate::output::formatting::plural;
+use tooling::formatting::plural;
 
 /// Returns whether the cluster leaves the replicas that a move adds out of the count.
 pub async fn exempts_adding(admin: &Admin) -> bool {

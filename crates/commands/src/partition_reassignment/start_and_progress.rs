@@ -10,10 +10,10 @@ use client::{
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressFinish, ProgressStyle};
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
+use tooling::escape::{KeptControlChars, escaped};
+use tooling::formatting::{duration, plural, size};
 
 use crate::command_error::CommandError;
-use crate::output::escape::{KeptControlChars, escaped};
-use crate::output::formatting::{duration, plural, size};
 
 /// The time between two looks at the progress.
 const LOOK_EVERY: Duration = Duration::from_millis(500);

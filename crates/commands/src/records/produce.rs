@@ -13,12 +13,12 @@ use std::time::Duration;
 use client::{Admin, Header, PartitionIndex, Producer, ProducerConfig, ProducerRecord, SendError};
 use serde_json::{Value, json};
 use tokio::sync::{Notify, mpsc};
+use tooling::formatting::{plural, size};
 
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
 use crate::input::signals::{SignalListener, StopSignal};
 use crate::output::OutputFormat;
-use crate::output::formatting::{plural, size};
 use crate::records::json::splitter::{JsonSplitter, JsonText};
 use args::InputForm;
 pub use args::ProduceArgs;

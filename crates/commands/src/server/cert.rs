@@ -6,12 +6,12 @@ use std::path::{Path, PathBuf};
 use host::{Clock, Disk};
 use serde_json::json;
 use tls::{Authority, Certificate, ClientCertificate, Server, SubjectAltName};
+use tooling::formatting::plural;
+use tooling::invalid_input::InvalidInput;
 
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
-use crate::input::error::InvalidInput;
 use crate::output::OutputFormat;
-use crate::output::formatting::plural;
 
 const EXAMPLES: &str = "\
 Examples:

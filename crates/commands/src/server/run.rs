@@ -8,9 +8,9 @@ use std::io::{self, IsTerminal};
 
 use broker::{LogLevels, ServeOptions};
 use rustix::process::{Pid, Signal, kill_process};
+use tooling::invalid_input::InvalidInput;
 
 use crate::command_error::CommandError;
-use crate::input::error::InvalidInput;
 use crate::input::key_value::SettingParser;
 use crate::server::serve::address;
 use crate::server::temporary::cluster::TemporaryCluster;

@@ -8,11 +8,11 @@ use clap::builder::BoolishValueParser;
 use client::Password;
 use host::Rng;
 use sasl::{PasswordSource, SALT_RANDOM_LEN, ScramBootstrapUser};
+use tooling::invalid_input::InvalidInput;
 
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
 use crate::connection::password;
-use crate::input::error::InvalidInput;
 use crate::input::key_value::SettingParser;
 use crate::input::signals::{SignalListener, StopSignal};
 use crate::output::OutputFormat;

@@ -2,9 +2,9 @@
 
 use client::{ClientActivity, NodeCoverage, UnknownClients};
 use serde_json::{Value, json};
+use tooling::formatting::plural;
 
 use crate::command_error::{CommandError, CommandFailureKind};
-use crate::output::formatting::plural;
 
 /// Returns whether no broker has described its clients.
 pub fn knows_nothing(activity: &ClientActivity) -> bool {

@@ -4,9 +4,8 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use client::{BrokerId, ClientFilter, ClientMonitor};
-
-use crate::input::datetime::parse_duration;
-use crate::input::error::InvalidInput;
+use tooling::datetime::parse_duration;
+use tooling::invalid_input::InvalidInput;
 
 /// The shortest time for which rates are measured.
 const INTERVAL_MIN: Duration = Duration::from_millis(100);

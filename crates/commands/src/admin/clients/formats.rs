@@ -2,9 +2,8 @@
 
 use client::{ConnectionRates, TopicRates};
 use serde_json::{Value, json};
-
-use crate::output::escape::on_one_line;
-use crate::output::formatting::{count, or_dash, size};
+use tooling::escape::on_one_line;
+use tooling::formatting::{count, or_dash, size};
 
 /// The most characters of a name in a table. JSON has the whole name.
 const NAME_CHARS_MAX: usize = 60;

@@ -4,9 +4,9 @@ use std::net::SocketAddr;
 
 use client::{ClientConnection, ConnectionFailure, TopicUse};
 use comfy_table::Table;
+use tooling::formatting::{duration, or_dash, plural, size};
 
 use super::formats::{byte_rate, name, names, percent, rate, shortened};
-use crate::output::formatting::{duration, or_dash, plural, size};
 use crate::output::table;
 
 /// The most characters of an error's message in the table. JSON has the whole message.

@@ -4,10 +4,10 @@ use client::{
     Admin, BalanceGoal, BalancePlan, BalancerAction, BalancerStatus, ConfigResource, MoveReason, NodeShare, PlannedMove,
 };
 use serde_json::{Value, json};
+use tooling::formatting::{count, duration, plural, size};
 
 use super::balancer_state;
 use crate::command_error::CommandError;
-use crate::output::formatting::{count, duration, plural, size};
 use crate::output::{OutputFormat, table};
 use crate::partition_reassignment::start_and_progress;
 

@@ -2,8 +2,7 @@
 
 use client::{BalancerMove, BalancerStatus};
 use serde_json::{Value, json};
-
-use crate::output::formatting::{plural, size};
+use tooling::formatting::{plural, size};
 
 /// Returns the state in one line, such as `balancer (mode join): moving; 2 moves running, 7 planned with 1.5 GiB`.
 pub fn text(status: &BalancerStatus) -> String {

@@ -5,12 +5,12 @@ use client::{
     ConfigResource, ErrorCode, RegisteredBroker, RequestError, TopicPartition,
 };
 use serde_json::json;
+use tooling::formatting::plural;
 
 use super::balance::{hidden_topics, preview};
 use super::node_statuses::NodeStatuses;
 use crate::command_error::{CommandError, CommandFailureKind};
 use crate::output::OutputFormat;
-use crate::output::formatting::plural;
 use crate::partition_reassignment::placement::{CORDONED, ReplicaPlacer};
 use crate::partition_reassignment::start_and_progress;
 

@@ -2,11 +2,11 @@
 
 use client::{Admin, BrokerId, ErrorCode, TopicPartition};
 use serde_json::json;
+use tooling::formatting::plural;
 
 use crate::command_error::{CommandError, CommandFailureKind};
 use crate::input::confirmation::confirm;
 use crate::output::OutputFormat;
-use crate::output::formatting::plural;
 
 /// The largest number of partitions in one request, which is below the limit of brokers.
 const PARTITIONS_MAX: usize = 1000;

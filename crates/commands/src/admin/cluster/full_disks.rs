@@ -5,8 +5,7 @@ use std::time::Duration;
 use client::{Admin, BrokerId};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
-
-use crate::output::formatting::size;
+use tooling::formatting::size;
 
 /// The time for which the command waits for a broker. A frozen node must not hide the rest of the overview.
 const ANSWER_WITHIN: Duration = Duration::from_secs(3);

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use client::{Address, BrokerId, Partition, Topic};
 use serde_json::{Value, json};
+use tooling::formatting::plural;
 
 use super::feature_levels::ClusterFeatures;
 use super::node_summary::{NodeState, NodeSummary, working};
@@ -12,7 +13,6 @@ use super::replication_summary::ReplicationSummary;
 use super::status_poll::ClusterStatus;
 use super::{balancer_state, full_disks};
 use crate::command_error::CommandError;
-use crate::output::formatting::plural;
 use crate::output::{OutputFormat, table};
 use crate::partition_reassignment::follower_lag::FollowerLag;
 

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use client::{BrokerId, OverriddenSetting, Partition, Topic};
 use serde_json::{Value, json};
+use tooling::formatting::plural;
 
 use super::node_statuses::NodeStatuses;
 use super::node_summary::{NodeState, NodeSummary};
-use crate::output::formatting::plural;
 
 /// The number of metadata records that a node may lack before `ottla cluster` warns.
 const LAG_MAX: i64 = 1000;

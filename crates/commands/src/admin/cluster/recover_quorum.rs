@@ -4,11 +4,11 @@ use std::path::PathBuf;
 
 use broker::quorum_recovery::{RecoveredQuorum, recover};
 use serde_json::json;
+use tooling::formatting::plural;
 
 use crate::command_error::CommandError;
 use crate::input::confirmation::confirm;
 use crate::output::OutputFormat;
-use crate::output::formatting::plural;
 
 /// The example in the help text of the command.
 pub const EXAMPLE: &str = "\

@@ -2,11 +2,11 @@
 
 use client::{Admin, BrokerId};
 use serde_json::json;
+use tooling::formatting::plural;
 
 use super::node_statuses::NodeStatuses;
 use crate::command_error::{CommandError, CommandFailureKind};
 use crate::output::OutputFormat;
-use crate::output::formatting::plural;
 
 /// Remove a node that was stopped for good and has no partitions
 #[derive(Debug, clap::Args)]

@@ -6,9 +6,9 @@ use std::time::Duration;
 use client::{Admin, BalancerStatus, BrokerId, Partition, Topic, TopicPartition};
 use serde_json::{Value, json};
 use tokio::time::timeout;
+use tooling::formatting::plural;
 
 use crate::command_error::CommandError;
-use crate::output::formatting::plural;
 use crate::partition_reassignment::follower_lag::FollowerLag;
 use crate::partition_reassignment::min_isr_warning;
 use crate::partition_reassignment::start_and_progress::ReassignmentProgress;

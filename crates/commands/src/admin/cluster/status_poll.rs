@@ -10,10 +10,10 @@ use client::{Address, Admin, BrokerId, CallError, Client, ConnectError, NodeDesc
 use tokio::sync::mpsc::{self, Sender};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
+use tooling::formatting::{duration, plural};
 
 use super::node_statuses::{NodeStatusPollResult, NodeStatuses, PolledNode, QuorumHealthVerdict};
 use crate::command_error::CommandError;
-use crate::output::formatting::{duration, plural};
 
 /// The time between two questions to the same node.
 const ASK_EVERY: Duration = Duration::from_millis(100);

@@ -7,12 +7,12 @@ use std::time::Duration;
 use client::{Admin, BrokerId, RequestError, StopBlocker, TopicPartition};
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep_until, timeout_at};
+use tooling::datetime;
+use tooling::escape::{KeptControlChars, escaped};
+use tooling::formatting::plural;
 
 use crate::command_error::{CommandError, CommandFailureKind};
-use crate::input::datetime;
 use crate::output::OutputFormat;
-use crate::output::escape::{KeptControlChars, escaped};
-use crate::output::formatting::plural;
 
 /// The help text below the options of the command.
 pub const EXAMPLES: &str = "\

@@ -2,11 +2,11 @@
 
 use client::{Admin, AnyGroup, GroupDescription, GroupMember, TopicPartition};
 use serde_json::{Value, json};
+use tooling::escape::on_one_line;
+use tooling::formatting::{or_dash, plural};
 
 use super::streams_tasks;
 use crate::command_error::CommandError;
-use crate::output::escape::on_one_line;
-use crate::output::formatting::{or_dash, plural};
 use crate::output::{OutputFormat, table};
 
 /// Show the state, coordinator and members of groups, with the partitions or tasks of each member

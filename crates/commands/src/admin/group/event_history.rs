@@ -2,9 +2,9 @@
 
 use client::{Admin, CallError, GroupHappening, RequestError};
 use serde_json::json;
+use tooling::formatting::{count, time};
 
 use crate::command_error::CommandError;
-use crate::output::formatting::{count, time};
 use crate::output::{OutputFormat, table};
 
 /// Show the recent events of a group: joins, leaves, rebalances with their reasons, and the time between them

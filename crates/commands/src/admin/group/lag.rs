@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use client::{Admin, AnyGroup, GroupDescription, PartitionLag, TopicPartition, UnreadRecords};
 use serde_json::{Value, json};
+use tooling::datetime::parse_duration;
+use tooling::escape::on_one_line;
+use tooling::formatting::{duration, or_dash};
 
 use super::lag_columns::{number, reader_name, total};
 use super::{lag_trend, share_lag};
 use crate::command_error::CommandError;
-use crate::input::datetime::parse_duration;
-use crate::output::escape::on_one_line;
-use crate::output::formatting::{duration, or_dash};
 use crate::output::{OutputFormat, table};
 
 /// The default length of the observation for a trend. It includes two commits of a client with Kafka's defaults.

@@ -1,8 +1,7 @@
 //! The texts that `ottla group lag` shows for groups of all types.
 
 use client::GroupMember;
-
-use crate::output::formatting::{count, plural};
+use tooling::formatting::{count, plural};
 
 /// Describes the lag in all partitions together, such as `1,200 behind`.
 pub fn total(lags: impl Iterator<Item = Option<i64>> + Clone) -> String {

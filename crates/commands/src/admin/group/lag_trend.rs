@@ -4,8 +4,7 @@ use std::time::Duration;
 
 use client::LagTrend;
 use serde_json::{Value, json};
-
-use crate::output::formatting::{count, duration};
+use tooling::formatting::{count, duration};
 
 /// Describes `trend`, which an observation of the length `window` has found.
 pub fn text(trend: LagTrend, window: Duration) -> String {

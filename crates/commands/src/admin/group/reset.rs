@@ -7,15 +7,15 @@ use std::path::PathBuf;
 use client::{Admin, ErrorCode, Offset, OffsetFound, OffsetSpec, PartitionIndex, Refusal, Timestamp, TopicPartition};
 use config::text_encoding::decode;
 use serde_json::{Value, json};
+use tooling::datetime;
+use tooling::formatting::plural;
+use tooling::invalid_input::InvalidInput;
 
 use super::reset_plan::{
     OffsetResetTarget, PartitionOffsets, TopicPartitionSelection, from_file, new_offset, topic_partitions,
 };
 use super::stored_offsets::{CommitResults, GroupTypeArg, StoredOffsets};
 use crate::command_error::CommandError;
-use crate::input::datetime;
-use crate::input::error::InvalidInput;
-use crate::output::formatting::plural;
 use crate::output::{OutputFormat, table};
 
 /// Change the offsets at which a group of any type goes on; without --execute only show the changes

@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 
 use client::{Offset, PartitionIndex, TopicPartition};
 use config::text_encoding::lines;
-
-use crate::input::error::InvalidInput;
+use tooling::invalid_input::InvalidInput;
 
 /// The partitions of a topic that the user chose: `orders` for all of them, or `orders:0,3`.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -2,10 +2,10 @@
 
 use client::{Admin, GroupDescription, SharePartitionLag};
 use serde_json::{Value, json};
+use tooling::escape::on_one_line;
 
 use super::lag_columns::{number, reader_name, total};
 use crate::command_error::CommandError;
-use crate::output::escape::on_one_line;
 use crate::output::{OutputFormat, table};
 
 /// Prints the start offset, the end and the number of unfinished records of each partition of a share group.

@@ -4,8 +4,8 @@ use std::io;
 
 use client::{GroupDescription, StreamsApplication, StreamsTask};
 use serde_json::{Value, json};
+use tooling::formatting::or_dash;
 
-use crate::output::formatting::or_dash;
 use crate::output::{OutputFormat, table};
 
 /// Prints a table of the members with their tasks, and one of the subtopologies with their topics.

@@ -3,12 +3,12 @@
 use client::{ClientActivity, ClientLoad, GroupLoad, RequestError, Timestamp, TopicLoad, TopicRates};
 use comfy_table::Table;
 use serde_json::{Value, json};
+use tooling::formatting::{count, or_dash, plural, size, time};
 
 use crate::admin::clients::coverage;
 use crate::admin::clients::formats::{
     byte_rate, name, names, percent, rate, rounded, shortened, with_connection_rates, with_topic_rates,
 };
-use crate::output::formatting::{count, or_dash, plural, size, time};
 use crate::output::table;
 
 /// The most characters of a note about a broker.

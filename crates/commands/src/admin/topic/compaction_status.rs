@@ -2,9 +2,9 @@
 
 use client::{LogCompaction, PartitionIndex, Replica};
 use serde_json::{Value, json};
+use tooling::formatting::{size, time};
 
 use crate::command_error::CommandError;
-use crate::output::formatting::{size, time};
 use crate::output::{OutputFormat, table};
 
 /// Prints a table with the dirty part of each partition's log and the time of its last compaction. Prints nothing if

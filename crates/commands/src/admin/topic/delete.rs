@@ -5,10 +5,10 @@ use std::io::{self, Write};
 
 use client::{Admin, DeletedTopic, ErrorCode, Operation, PartitionIndex, Refusal, TopicId};
 use serde_json::json;
+use tooling::formatting::{plural, time};
 
 use crate::command_error::CommandError;
 use crate::input::confirmation::confirm;
-use crate::output::formatting::{plural, time};
 use crate::output::{OutputFormat, table};
 
 /// The hint for a missing topic if the broker that was asked can't list deleted topics.

@@ -2,10 +2,10 @@
 
 use client::{Admin, DeleteBefore, Offset, PartitionIndex, TopicPartition};
 use serde_json::json;
+use tooling::invalid_input::InvalidInput;
 
 use crate::command_error::CommandError;
 use crate::input::confirmation::confirm;
-use crate::input::error::InvalidInput;
 use crate::output::OutputFormat;
 
 /// Delete the oldest records of a partition permanently

@@ -8,10 +8,10 @@ use client::{
     TopicPartition, UNFINISHED_RESTORE,
 };
 use serde_json::{Value, json};
+use tooling::formatting::{duration, or_dash, plural};
 
 use super::{compaction_status, page_cache_residency};
 use crate::command_error::CommandError;
-use crate::output::formatting::{duration, or_dash, plural};
 use crate::output::{OutputFormat, table};
 use crate::partition_reassignment::follower_lag::FollowerLag;
 

@@ -7,12 +7,12 @@ use client::{
     TopicCopy, TopicId,
 };
 use serde_json::{Value, json};
+use tooling::datetime;
+use tooling::formatting::{plural, size, time};
 
 use crate::command_error::{CommandError, CommandFailureKind};
 use crate::input::confirmation::confirm;
-use crate::input::datetime;
 use crate::input::key_value::key_value;
-use crate::output::formatting::{plural, size, time};
 use crate::output::{OutputFormat, table};
 
 /// Bring a deleted topic back, with its records, its configs and the offsets of its groups

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use client::{LogDescription, PartitionIndex};
 use serde_json::{Value, json};
+use tooling::formatting::size;
 
 use crate::command_error::CommandError;
-use crate::output::formatting::size;
 use crate::output::{OutputFormat, table};
 
 /// The logs of a topic by partition, as reported by the leaders.

@@ -4,10 +4,10 @@ use std::io::{self, Write as _};
 
 use client::{Admin, BrokerId, Topic, TopicPartition};
 use serde_json::json;
+use tooling::formatting::plural;
 
 use crate::command_error::CommandError;
 use crate::output::OutputFormat;
-use crate::output::formatting::plural;
 use crate::partition_reassignment::placement::ReplicaPlacer;
 use crate::partition_reassignment::{min_isr_warning, start_and_progress};
 

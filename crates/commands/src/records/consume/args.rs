@@ -3,12 +3,12 @@
 use std::io::{self, IsTerminal};
 
 use client::{Acknowledgement, Offset, Start, Timestamp};
+use tooling::datetime;
+use tooling::invalid_input::InvalidInput;
 
 use super::format::{RecordFormat, RecordFormatter, RecordPart};
 use super::search::{RecordSearch, SearchArgs};
 use crate::command_error::CommandError;
-use crate::input::datetime;
-use crate::input::error::InvalidInput;
 use crate::output::OutputFormat;
 
 const EXAMPLES: &str = "\

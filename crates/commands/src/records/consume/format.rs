@@ -5,9 +5,9 @@ use std::io::{self, Write};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use client::{ConsumerRecord, ShareRecord};
+use tooling::escape::{KeptControlChars, escaped, escaped_json};
+use tooling::formatting::time;
 
-use crate::output::escape::{KeptControlChars, escaped, escaped_json};
-use crate::output::formatting::time;
 use crate::records::hex;
 use crate::records::json::layout::indented;
 

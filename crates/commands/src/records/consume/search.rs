@@ -8,9 +8,9 @@ use std::time::Duration;
 use clap::builder::NonEmptyStringValueParser;
 use client::{ConsumerRecord, RecordFilter};
 use tokio::time::Instant;
+use tooling::formatting::{count, plural};
 
 use crate::command_error::CommandError;
-use crate::output::formatting::{count, plural};
 use crate::records::hex;
 
 /// The time without a match after which a terminal gets the number of records that were searched.

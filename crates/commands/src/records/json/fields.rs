@@ -2,10 +2,10 @@
 //! names, and the digits of long numbers.
 
 use serde_json::{Deserializer, Value};
+use tooling::invalid_input::InvalidInput;
 
 use super::layout::compact;
 use super::splitter::JsonText;
-use crate::input::error::InvalidInput;
 
 /// A JSON value together with its text.
 pub struct WrittenValue<'t> {

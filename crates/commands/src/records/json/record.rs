@@ -4,10 +4,10 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use client::{Header, PartitionIndex, ProducerRecord, Timestamp};
 use serde_json::Value;
+use tooling::datetime;
+use tooling::invalid_input::InvalidInput;
 
 use super::fields::{JsonFields, WrittenValue};
-use crate::input::datetime;
-use crate::input::error::InvalidInput;
 use crate::records::hex;
 
 /// The names of the fields with a key: as text, in base64, and in hexadecimal digits.

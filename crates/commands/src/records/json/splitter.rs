@@ -3,8 +3,9 @@
 //! The objects may stand one in a line, be indented over several lines, or be the elements of an array. The splitter
 //! checks no syntax. It returns damaged text too, and goes on behind it, so that each mistake gets its line.
 
+use tooling::invalid_input::InvalidInput;
+
 use super::encoding::Utf8Converter;
-use crate::input::error::InvalidInput;
 
 /// The length of the longest object in bytes. The largest record has 8 MiB, and JSON may need six bytes for one.
 const LEN_MAX: usize = 64 << 20;

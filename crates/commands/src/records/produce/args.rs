@@ -6,10 +6,10 @@ mod tests;
 use std::path::PathBuf;
 
 use client::{Acks, Compression, Partitioner};
+use tooling::invalid_input::InvalidInput;
 
 use super::input_lines::InputLayout;
 use crate::command_error::CommandError;
-use crate::input::error::InvalidInput;
 use crate::input::key_value::key_value;
 
 const EXAMPLES: &str = "\

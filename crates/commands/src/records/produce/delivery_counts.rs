@@ -6,12 +6,12 @@ use std::time::Duration;
 use client::{Acks, Admin, Delivered, Delivery, ErrorCode, SendError};
 use tokio::sync::{Notify, mpsc};
 use tokio::time::timeout;
+use tooling::formatting::{count, plural};
 
 use super::args::{InputForm, ProduceArgs};
 use super::progress::ProduceProgress;
 use crate::command_error::{CommandError, CommandFailureKind};
 use crate::input::signals::StopSignal;
-use crate::output::formatting::{count, plural};
 
 /// The largest number of failures that are listed on stderr without `--keep-going`. The final error counts all of them.
 const LISTED_MAX: u32 = 10;

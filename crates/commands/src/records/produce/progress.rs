@@ -5,8 +5,7 @@ use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use tokio::time::Instant;
-
-use crate::output::formatting::plural;
+use tooling::formatting::plural;
 
 /// The time before the progress bar appears. Most commands end earlier.
 const SHOWN_AFTER: Duration = Duration::from_secs(1);

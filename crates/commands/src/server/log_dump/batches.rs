@@ -7,9 +7,9 @@ use record::{
     Batch, BatchError, BatchHeader, Compression, DecompressionLimits, HEADER_LEN, ProducerId, Record, RecordError,
 };
 use serde_json::{Map, Value, json};
+use tooling::formatting::{insert_bytes, time};
 
 use super::damage::SegmentFileCorruption;
-use crate::output::formatting::{insert_bytes, time};
 
 /// Writes a line for each batch of a segment file, and with `records` also for their records. Returns the first damage.
 ///

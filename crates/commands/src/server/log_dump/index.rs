@@ -12,9 +12,9 @@ use std::io::{self, Read, Write};
 
 use client::Timestamp;
 use serde_json::json;
+use tooling::formatting::time;
 
 use super::damage::SegmentFileCorruption;
-use crate::output::formatting::time;
 
 /// Writes a line for each entry of an `.index` file. `base` is the offset in the name of the file. Returns the first
 /// damage.

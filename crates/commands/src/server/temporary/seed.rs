@@ -9,9 +9,9 @@ use std::io::Read;
 use std::path::Path;
 
 use client::{Admin, Client, Header, NewTopic, PartitionIndex, ProducerConfig, ProducerRecord};
+use tooling::invalid_input::InvalidInput;
 
 use crate::command_error::CommandError;
-use crate::input::error::InvalidInput;
 use crate::input::file;
 use crate::records::json::fields::{JsonFields, WrittenValue};
 use crate::records::json::record::{JsonRecord, VALUE};

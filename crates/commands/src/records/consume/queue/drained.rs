@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use client::{Admin, SharePartitionLag};
 use tokio::time::Instant;
+use tooling::formatting::plural;
 
 use super::member::warn;
 use crate::command_error::CommandError;
-use crate::output::formatting::plural;
 
 /// The time without a record after which a partition counts as finished if its lag does not tell.
 const QUIET: Duration = Duration::from_secs(2);

@@ -4,9 +4,9 @@ use std::io;
 use std::time::Duration;
 
 use client::{Acknowledgement, Outcomes, ShareConsumer, ShareRecord, TopicPartition};
+use tooling::escape::{KeptControlChars, escaped};
 
 use crate::input::signals::{SignalListener, StopSignal};
-use crate::output::escape::{KeptControlChars, escaped};
 
 /// The longest time that the command waits at its end for the member to release its records and leave the group.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);

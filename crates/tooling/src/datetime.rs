@@ -1,6 +1,6 @@
 //! Parsers for times and durations in arguments, in the formats of Kafka's tools and in shorter ones.
 
-use crate::input::error::InvalidInput;
+use crate::invalid_input::InvalidInput;
 
 /// Parses a time and returns it in milliseconds since 1970.
 ///
@@ -63,7 +63,7 @@ fn zone(time: &str) -> Option<(&str, i64)> {
     Some((time, sign * (hours * 60 + minutes)))
 }
 
-/// Returns the number of days from 1970-01-01 to a date. The inverse is `date` in `output/formatting.rs`, which
+/// Returns the number of days from 1970-01-01 to a date. The inverse is `date` in `formatting.rs`, which
 /// explains the computation.
 fn days(year: i64, month: i64, day: i64) -> i64 {
     let year = if month <= 2 { year - 1 } else { year };

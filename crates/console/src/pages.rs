@@ -1,0 +1,29 @@
+//! The views and actions of the console, in one folder for each subject.
+
+mod access;
+mod clients;
+mod cluster;
+mod groups;
+mod overview;
+mod queues;
+mod records;
+mod topics;
+mod transactions;
+
+use crate::route::Route;
+
+/// Returns the routes of all subjects.
+pub fn routes() -> Vec<Route> {
+    let subjects = [
+        overview::routes(),
+        topics::routes(),
+        records::routes(),
+        groups::routes(),
+        queues::routes(),
+        transactions::routes(),
+        clients::routes(),
+        access::routes(),
+        cluster::routes(),
+    ];
+    subjects.into_iter().flatten().collect()
+}
