@@ -2,10 +2,10 @@
 # Installs what the end-to-end tests need besides Rust. target/foreign gets the Python clients (python), Apache Kafka's
 # tools and clients (kafka), our Java programs that use them (java), kafkajs (node), and our Go programs with franz-go,
 # kafka-go and Sarama (go, sarama), workers of share groups (share), the brokers of other releases of Kafka
-# (kafka-VERSION), Apache Flink with a job of ours (flink-jars, flink), and JUnit with the recipes for the tests of
-# applications (junit, recipes). The distribution provides kcat, Prometheus (prometheus), and the tools that watch and
-# harm a broker. Clients are pinned to versions, most of them by hash. The script keeps what is installed already, so
-# running it again costs next to nothing.
+# (kafka-VERSION), Apache Flink with a job of ours (flink-jars, flink), JUnit with the recipes for the tests of
+# applications (junit, recipes), and Playwright with axe-core (browser). The distribution provides kcat, Chromium,
+# Prometheus (prometheus), and the tools that watch and harm a broker. Clients are pinned to versions, most of them by
+# hash. The script keeps what is installed already, so running it again costs next to nothing.
 #
 # It needs Debian or Ubuntu, and root or sudo. Elsewhere, first install the packages of `install_packages`.
 # Distributions have old versions of Go and Node.js: if one is missing or too old, both come as wheels from PyPI.
@@ -53,6 +53,7 @@ install_packages() {
     mkfs.ext4:e2fsprogs; do
     PATH=$PATH:/usr/sbin:/sbin command -v "${pair%:*}" > /dev/null || missing+=("${pair#*:}")
   done
+  command -v "${OTTLA_CHROMIUM:-chromium}" > /dev/null || missing+=(chromium)
   python3 -c 'import ensurepip' 2> /dev/null || missing+=(python3-venv)
   command -v javac > /dev/null || missing+=(default-jdk-headless)
   command -v mvn > /dev/null || has_all_jars || missing+=(maven)
@@ -182,15 +183,14 @@ install_toolchains() {
   export PATH="$PWD/$toolchains/bin:$PATH"
 }
 
-install_node_client() {
-  local from=tests/foreign/node
-  if same_files "$from" "$node" package-lock.json && [[ -x $node/bin/node ]]; then return 0; fi
-  rm -rf "$node"
-  mkdir -p "$node/bin"
-  cp "$from/package.json" "$node"
-  cp "$from/package-lock.json" "$node/package-lock.json"
-  fetch 180 npm ci --prefix "$node" --ignore-scripts --no-audit --no-fund --loglevel=error
-  ln -s "$(command -v node)" "$node/bin/node"
+install_node_modules() { # DIRECTORY
+  local from=tests/foreign/$1 to=target/foreign/$1
+  if same_files "$from" "$to" package-lock.json && [[ -x $to/bin/node ]]; then return 0; fi
+  rm -rf "$to"
+  mkdir -p "$to/bin"
+  cp "$from/package.json" "$from/package-lock.json" "$to"
+  fetch 180 env -C "$to" npm ci --ignore-scripts --no-audit --no-fund --loglevel=error
+  ln -s "$(command -v node)" "$to/bin/node"
 }
 
 install_go_client() {
@@ -225,7 +225,8 @@ install_clients() {
     archive_classes
     wait $!
   ) & pids+=($!)
-  install_node_client & pids+=($!)
+  install_node_modules node & pids+=($!)
+  install_node_modules browser & pids+=($!)
   install_go_client & pids+=($!)
   for pid in "${pids[@]}"; do wait "$pid" || status=$?; done
   return "$status"

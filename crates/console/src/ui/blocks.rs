@@ -1,0 +1,91 @@
+//! The large parts of a page: cards, figures, lists of facts, and messages.
+
+use maud::{Markup, Render, html};
+
+use super::inline::{code, text};
+use super::tone::Tone;
+use crate::web::{Part, Problem};
+
+/// Returns a box with a heading.
+pub fn card(title: &str, body: Markup) -> Markup {
+    card_with(title, Markup::default(), body)
+}
+
+/// Returns a box with buttons beside its heading.
+pub fn card_with(title: &str, buttons: Markup, body: Markup) -> Markup {
+    html! {
+        section.card {
+            header { h2 { (text(title)) } div.buttons { (buttons) } }
+            div.stack { (body) }
+        }
+    }
+}
+
+/// Puts cards or charts side by side where there is room.
+pub fn columns(cards: Markup) -> Markup {
+    html! { div.columns { (cards) } }
+}
+
+/// Returns a row of large figures with their labels.
+pub fn stats(items: Vec<(&str, Markup)>) -> Markup {
+    labelled("stats", &items)
+}
+
+/// Returns a list of labels with their values.
+pub fn facts(items: Vec<(&str, Markup)>) -> Markup {
+    labelled("facts", &items)
+}
+
+fn labelled(class: &str, items: &[(&str, Markup)]) -> Markup {
+    html! {
+        dl class=(class) {
+            @for (label, value) in items { div { dt { (text(label)) } dd { (value) } } }
+        }
+    }
+}
+
+/// Returns a message that stands out, with advice on what to do.
+pub fn callout(tone: Tone, message: impl Render, advice: Option<Markup>) -> Markup {
+    rendered_callout(tone, message.render(), advice)
+}
+
+fn rendered_callout(tone: Tone, message: Markup, advice: Option<Markup>) -> Markup {
+    html! {
+        div class={ "callout " (tone.class()) } {
+            span.sign role="img" aria-label=(tone.word()) { (tone.icon()) }
+            div {
+                div.message { (message) }
+                @if let Some(advice) = advice { div.advice { (advice) } }
+            }
+        }
+    }
+}
+
+/// Returns the content of a list without entries, which says how to make the first one.
+pub fn empty(title: &str, how_to_begin: Markup) -> Markup {
+    html! { div.empty { p.title { (text(title)) } div.begin { (how_to_begin) } } }
+}
+
+/// Returns a remark in small, muted letters.
+pub fn note(remark: impl Render) -> Markup {
+    html! { div.note { (remark) } }
+}
+
+/// Shows a part of a page if it is known, and otherwise the reason why it is unknown.
+pub fn part<T>(part: &Part<T>, show: impl FnOnce(&T) -> Markup) -> Markup {
+    match part {
+        Part::Known(value) => show(value),
+        Part::Unknown { unknown } => explained(Tone::Unknown, unknown),
+    }
+}
+
+/// Returns the reason why a request failed, with its advice.
+pub fn problem(problem: &Problem) -> Markup {
+    html! { div.problem role="alert" { (explained(Tone::Bad, problem)) } }
+}
+
+fn explained(tone: Tone, problem: &Problem) -> Markup {
+    let error_name = problem.code.as_deref().filter(|name| !problem.message.contains(name));
+    let message = html! { (text(&problem.message)) @if let Some(name) = error_name { " " (code(name)) } };
+    rendered_callout(tone, message, problem.advice.as_deref().map(text))
+}
