@@ -2,9 +2,11 @@
 //!
 //! `partition_reader` and `fetch_session` decide what to request, without I/O. `fetch`, `offset_lookup` and
 //! `truncation_detection` send requests, each in a background task, so that a cancelled call cancels no request.
+//! `batch_reader` reads without a consumer, for searches.
 
 mod background_task_result;
 mod background_tasks;
+mod batch_reader;
 mod config;
 pub(crate) mod decode;
 mod fetch;
@@ -30,8 +32,9 @@ use background_task_result::ConsumerTaskResult;
 use fetch_session::FetchSession;
 use partition_reader::PartitionReader;
 
+pub use batch_reader::{BatchReader, BatchReaderConfig, BatchRequest, BatchSpan, PartitionBatches};
 pub use config::{ConsumerConfig, Reset, Start};
-pub use filter::RecordFilter;
+pub use filter::{JsonField, JsonFieldError, RecordFilter};
 pub use record::{ConsumerRecord, Damage, PollError};
 
 /// A consumer of the partitions that the caller assigns to it. The records of each partition come in order.

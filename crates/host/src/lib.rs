@@ -31,6 +31,7 @@ mod rng;
 pub mod sim;
 pub mod system;
 mod thread_pool;
+mod thread_priority;
 
 pub use clock::{Clock, SimClock, coarse_monotonic_ms};
 pub use direct_io::DirectFile;
@@ -44,6 +45,7 @@ pub use path::absolute;
 pub use rng::Rng;
 pub use sim::SimDisk;
 pub use thread_pool::Pool;
+pub use thread_priority::lower_thread_priority;
 
 #[cfg(test)]
 fn main() -> std::process::ExitCode {

@@ -1,32 +1,42 @@
 //! [`RecordFilter`]: the conditions by which a search finds records. Brokers don't filter, so a search reads all.
 
-use super::record::ConsumerRecord;
+mod caseless_text;
+mod json_field;
+mod needle;
 
-/// Conditions on the key, the headers and the text of a record. The default has none, and so matches every record.
+use ::record::{Header, Record};
+
+use super::record::ConsumerRecord;
+use caseless_text::CaselessText;
+pub use json_field::{JsonField, JsonFieldError};
+use needle::Needle;
+
+/// Conditions on the key, the headers, the text and the JSON of a record. The default has none, and so matches every
+/// record.
 ///
 /// A filter only tests records. A member of a group that commits its position also commits the records that didn't
 /// match, so a search should use a [`Consumer`](crate::Consumer), which has no group.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RecordFilter {
-    keys: Vec<Vec<u8>>,
-    headers: Vec<(Vec<u8>, Option<Vec<u8>>)>,
-    texts: Vec<String>,
-    /// The texts whose case doesn't count, in lower case.
-    folded_texts: Vec<String>,
+    keys: Vec<Needle>,
+    headers: Vec<(Needle, Option<Needle>)>,
+    texts: Vec<Needle>,
+    caseless_texts: Vec<CaselessText>,
+    fields: Vec<JsonField>,
 }
 
 impl RecordFilter {
     /// Demands that a record has exactly this key, or a key of another call. A null key is not the empty one.
     #[must_use]
     pub fn key(mut self, key: impl Into<Vec<u8>>) -> RecordFilter {
-        self.keys.push(key.into());
+        self.keys.push(Needle::new(&key.into()));
         self
     }
 
     /// Demands a header with this key and exactly this value; with `None`, any value matches, and so does null.
     #[must_use]
     pub fn header(mut self, key: impl Into<Vec<u8>>, value: Option<Vec<u8>>) -> RecordFilter {
-        self.headers.push((key.into(), value));
+        self.headers.push((Needle::new(&key.into()), value.as_deref().map(Needle::new)));
         self
     }
 
@@ -34,14 +44,21 @@ impl RecordFilter {
     /// The bytes around the text may be binary.
     #[must_use]
     pub fn text(mut self, text: impl Into<String>) -> RecordFilter {
-        self.texts.push(text.into());
+        self.texts.push(Needle::new(text.into().as_bytes()));
         self
     }
 
     /// Demands a text like [`RecordFilter::text`], in which upper and lower case are equal.
     #[must_use]
     pub fn text_in_any_case(mut self, text: &str) -> RecordFilter {
-        self.folded_texts.push(folded(text));
+        self.caseless_texts.push(CaselessText::new(text));
+        self
+    }
+
+    /// Demands that the value of a record is JSON with `field`.
+    #[must_use]
+    pub fn json_field(mut self, field: JsonField) -> RecordFilter {
+        self.fields.push(field);
         self
     }
 
@@ -50,33 +67,51 @@ impl RecordFilter {
         *self == RecordFilter::default()
     }
 
-    /// Returns whether `record` has one of the keys, if there are any, and all headers and texts.
+    /// Returns whether `record` has one of the keys, if there are any, and all headers, texts and fields.
     pub fn matches(&self, record: &ConsumerRecord) -> bool {
-        let has_header = |(key, wanted): &(Vec<u8>, Option<Vec<u8>>)| {
-            let mut values = record.headers.iter().filter(|(name, _)| name == key).map(|(_, value)| value.as_deref());
-            values.any(|value| wanted.is_none() || value == wanted.as_deref())
-        };
-        (self.keys.is_empty() || self.keys.iter().any(|key| record.key.as_deref() == Some(key.as_slice())))
-            && self.headers.iter().all(has_header)
-            && self.texts.iter().all(|wanted| texts_of(record).any(|text| text.contains(wanted)))
-            && self.folded_texts.iter().all(|wanted| texts_of(record).any(|text| folded(text).contains(wanted)))
+        let headers = record.headers.iter().map(|(key, value)| Header { key, value: value.as_deref() });
+        self.matches_parts(record.key.as_deref(), record.value.as_deref(), headers)
     }
-}
 
-/// Returns the parts of the key, the value and the values of the headers that are UTF-8.
-fn texts_of(record: &ConsumerRecord) -> impl Iterator<Item = &str> {
-    let fields = [&record.value, &record.key].into_iter().chain(record.headers.iter().map(|(_, value)| value));
-    fields.flatten().flat_map(|bytes| bytes.utf8_chunks()).map(|chunk| chunk.valid())
-}
+    /// Returns whether a record that still lies in its batch meets the conditions of [`RecordFilter::matches`].
+    pub fn matches_in_batch(&self, record: &Record<'_>) -> bool {
+        self.matches_parts(record.key, record.value, record.headers)
+    }
 
-fn folded(text: &str) -> String {
-    // The lower case of the Greek sigma depends on its place in a word, and a search may be for a part of one.
-    text.to_lowercase().replace('ς', "σ")
+    /// Returns `false` if no record can match whose key, value and headers lie in `bytes`, such as the uncompressed
+    /// records of a batch. The test is many times faster than that of each record.
+    pub fn may_match_within(&self, bytes: &[u8]) -> bool {
+        let has_header =
+            |(key, value): &(Needle, Option<Needle>)| value.iter().chain([key]).all(|needle| needle.is_in(bytes));
+        (self.keys.is_empty() || self.keys.iter().any(|key| key.is_in(bytes)))
+            && self.texts.iter().all(|text| text.is_in(bytes))
+            && self.headers.iter().all(has_header)
+            && self.fields.iter().all(|field| field.may_be_in(bytes))
+            && self.caseless_texts.iter().all(|text| text.may_be_in(bytes))
+    }
+
+    fn matches_parts<'r>(
+        &self,
+        key: Option<&'r [u8]>,
+        value: Option<&'r [u8]>,
+        headers: impl Iterator<Item = Header<'r>> + Clone,
+    ) -> bool {
+        let has_header = |(key, wanted): &(Needle, Option<Needle>)| {
+            let has_value = |value: Option<&[u8]>| wanted.as_ref().is_none_or(|wanted| value == Some(wanted.bytes()));
+            headers.clone().any(|header| header.key == key.bytes() && has_value(header.value))
+        };
+        let texts = || [value, key].into_iter().chain(headers.clone().map(|header| header.value)).flatten();
+        (self.keys.is_empty() || self.keys.iter().any(|wanted| key == Some(wanted.bytes())))
+            && self.headers.iter().all(has_header)
+            && self.texts.iter().all(|wanted| texts().any(|text| wanted.is_in(text)))
+            && self.fields.iter().all(|field| value.is_some_and(|value| field.is_in(value)))
+            && self.caseless_texts.iter().all(|wanted| texts().any(|text| wanted.is_in(text)))
+    }
 }
 
 #[cfg(test)]
 mod tests {
-    use ::record::{Offset, PartitionIndex, Timestamp};
+    use ::record::{Batch, BatchBuilder, Compression, DecompressionLimits, Offset, PartitionIndex, Timestamp};
 
     use super::*;
 
@@ -90,6 +125,25 @@ mod tests {
             key: key.map(Into::into),
             value: Some(value.into()),
             headers: vec![header("hop", Some("a")), header("hop", Some("b-7")), header("flag", None)],
+        }
+    }
+
+    fn batch_of(record: &ConsumerRecord) -> Vec<u8> {
+        let headers: Vec<_> =
+            record.headers.iter().map(|(key, value)| Header { key, value: value.as_deref() }).collect();
+        let mut builder = BatchBuilder::new(Compression::Lz4);
+        builder.append(record.timestamp, record.key.as_deref(), record.value.as_deref(), &headers);
+        builder.build()
+    }
+
+    #[test]
+    fn each_kind_of_condition_rules_out_bytes() {
+        let any = RecordFilter::default;
+        let field = any().json_field("id=8".parse().unwrap());
+        for filter in
+            [any().key("x"), any().header("id", Some("x".into())), any().text("x"), any().text_in_any_case("X"), field]
+        {
+            assert!(!filter.may_match_within(br#"{"id":7,"to":"Z\u00fcrich"}"#), "{filter:?}");
         }
     }
 
@@ -116,6 +170,11 @@ mod tests {
         ];
         for (filter, matches) in cases {
             assert_eq!(filter.matches(&order), matches, "{filter:?}");
+            let batch = batch_of(&order);
+            let (batch, mut scratch) = (Batch::parse(&batch).unwrap(), Vec::new());
+            let mut records = batch.records(&DecompressionLimits::default(), &mut scratch).unwrap();
+            assert!(filter.may_match_within(records.rest()) || !matches, "{filter:?}");
+            assert_eq!(filter.matches_in_batch(&records.next().unwrap().unwrap()), matches, "{filter:?}");
         }
         assert!(!any().key("").matches(&record(None, b"")) && any().key("").matches(&record(Some(b""), b"")));
         assert!(any().text_in_any_case("ΟΣ").matches(&record(None, "κοσμος".split_at(8).0.as_bytes())));

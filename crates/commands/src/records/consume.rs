@@ -13,12 +13,12 @@ use client::{
     Admin, ConsumerConfig, Isolation, Offset, OffsetFound, OffsetSpec, PartitionIndex, Refusal, Reset, Start,
     TopicPartition,
 };
+use tooling::records::start_position::StartPosition;
 
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
 use crate::output::OutputFormat;
 pub use args::ConsumeArgs;
-use args::StartPosition;
 
 /// Prints records of the topics until the end of the partitions, the largest number of records, or Ctrl-C.
 pub async fn run(args: ConsumeArgs, connect: &ConnectionArgs, output: OutputFormat) -> Result<(), CommandError> {

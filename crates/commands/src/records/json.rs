@@ -1,7 +1,6 @@
-//! Records in JSON, as `ottla produce --input json` and seed files have them, and the layout of JSON values.
+//! Records in JSON, as `ottla produce --input json` and seed files have them.
 
 mod encoding;
 pub mod fields;
-pub mod layout;
 pub mod record;
 pub mod splitter;

@@ -78,6 +78,12 @@ impl<'a> Records<'a> {
         }
     }
 
+    /// Returns the uncompressed bytes of the records that the iterator hasn't returned yet. Each key, value and header
+    /// lies in them in one piece.
+    pub fn rest(&self) -> &'a [u8] {
+        self.cursor.remaining()
+    }
+
     fn read(&mut self) -> Result<Record<'a>, MalformedRecord> {
         let fields = RecordFields::read(&mut self.cursor)?;
         if self.index + 1 == self.count && !self.cursor.is_empty() {

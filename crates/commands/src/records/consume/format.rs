@@ -2,14 +2,12 @@
 
 use std::io::{self, Write};
 
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
 use client::{ConsumerRecord, ShareRecord};
 use tooling::escape::{KeptControlChars, escaped, escaped_json};
 use tooling::formatting::time;
-
-use crate::records::hex;
-use crate::records::json::layout::indented;
+use tooling::records::hex;
+use tooling::records::json::{HexParts, write_record};
+use tooling::records::json_layout::indented;
 
 /// The format of the line that is printed for each record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
@@ -118,63 +116,18 @@ impl RecordFormatter {
     }
 
     fn write_json(&self, out: &mut impl Write, record: &ConsumerRecord, delivery_count: Option<i16>) -> io::Result<()> {
+        let is_hex = |part| self.hex.contains(&part);
+        let hex = HexParts {
+            key: is_hex(RecordPart::Key),
+            value: is_hex(RecordPart::Value),
+            headers: is_hex(RecordPart::Headers),
+        };
         if !self.is_terminal {
-            return self.write_object(out, record, delivery_count);
+            return write_record(out, record, delivery_count, hex);
         }
         let mut json = Vec::new();
-        self.write_object(&mut json, record, delivery_count)?;
+        write_record(&mut json, record, delivery_count, hex)?;
         out.write_all(escaped_json(&String::from_utf8_lossy(&json)).as_bytes())
-    }
-
-    /// Writes a record as JSON. Bytes that aren't UTF-8 are written in base64, in a field whose name ends with
-    /// `_base64`.
-    ///
-    /// Builds no JSON value first, because a consumer prints up to a million records per second.
-    fn write_object(
-        &self,
-        out: &mut impl Write,
-        record: &ConsumerRecord,
-        delivery_count: Option<i16>,
-    ) -> io::Result<()> {
-        out.write_all(b"{\"topic\":")?;
-        serde_json::to_writer(&mut *out, &*record.topic)?;
-        let (partition, offset, timestamp) = (record.partition, record.offset, record.timestamp);
-        write!(out, ",\"partition\":{partition},\"offset\":{offset},\"timestamp\":{timestamp},")?;
-        if let Some(count) = delivery_count {
-            write!(out, "\"delivery_count\":{count},")?;
-        }
-        self.write_json_part(out, RecordPart::Key, record.key.as_deref())?;
-        out.write_all(b",")?;
-        self.write_json_part(out, RecordPart::Value, record.value.as_deref())?;
-        out.write_all(b",\"headers\":[")?;
-        for (index, (key, value)) in record.headers.iter().enumerate() {
-            out.write_all(if index == 0 { b"{" } else { b",{" })?;
-            write_bytes(out, "key", Some(key))?;
-            out.write_all(b",")?;
-            self.write_json_part(out, RecordPart::Headers, value.as_deref())?;
-            out.write_all(b"}")?;
-        }
-        out.write_all(b"]}")
-    }
-
-    fn write_json_part(&self, out: &mut impl Write, part: RecordPart, bytes: Option<&[u8]>) -> io::Result<()> {
-        let name = if part == RecordPart::Key { "key" } else { "value" };
-        let Some(bytes) = bytes.filter(|_| self.hex.contains(&part)) else { return write_bytes(out, name, bytes) };
-        write!(out, "\"{name}_hex\":\"")?;
-        out.write_all(&hex::encode(bytes))?;
-        out.write_all(b"\"")
-    }
-}
-
-/// Writes `bytes` as the JSON field `name`: as text, or as base64 in `name_base64` if they aren't UTF-8.
-fn write_bytes(out: &mut impl Write, name: &str, bytes: Option<&[u8]>) -> io::Result<()> {
-    match bytes.map(|bytes| std::str::from_utf8(bytes).map_err(|_| bytes)) {
-        None => write!(out, "\"{name}\":null"),
-        Some(Ok(text)) => {
-            write!(out, "\"{name}\":")?;
-            Ok(serde_json::to_writer(out, text)?)
-        }
-        Some(Err(bytes)) => write!(out, "\"{name}_base64\":\"{}\"", STANDARD.encode(bytes)),
     }
 }
 

@@ -8,8 +8,9 @@ use client::{
     GroupProtocol, Isolation, Offset, OffsetSpec, Reset, Start, TopicPartition,
 };
 use tokio::time::{Instant, timeout_at};
+use tooling::records::start_position::StartPosition;
 
-use super::args::{ConsumeArgs, GroupProtocolArg, StartPosition};
+use super::args::{ConsumeArgs, GroupProtocolArg};
 use super::format::RecordFormatter;
 use super::search::RecordSearch;
 use super::stdout_writer::{BUFFER_BYTES, StdoutWriter};

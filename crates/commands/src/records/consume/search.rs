@@ -6,12 +6,12 @@ use std::os::unix::ffi::OsStrExt;
 use std::time::Duration;
 
 use clap::builder::NonEmptyStringValueParser;
-use client::{ConsumerRecord, RecordFilter};
+use client::{ConsumerRecord, JsonField, RecordFilter};
 use tokio::time::Instant;
 use tooling::formatting::{count, plural};
+use tooling::records::hex;
 
 use crate::command_error::CommandError;
-use crate::records::hex;
 
 /// The time without a match after which a terminal gets the number of records that were searched.
 const PROGRESS_AFTER: Duration = Duration::from_secs(5);
@@ -35,6 +35,10 @@ pub struct SearchArgs {
     /// Treat upper and lower case as equal in --contains
     #[arg(short, long, requires = "contains")]
     ignore_case: bool,
+    /// Print only records whose value is JSON with this field, such as customer.id=17 or items.*.sku=A7, with any
+    /// content unless one is given; if repeated, with all of the fields
+    #[arg(long, value_name = "PATH[=VALUE]")]
+    field: Vec<JsonField>,
     /// With --group: commit the offsets of records that don't match too, so that the group never gets them again
     #[arg(long, requires = "group")]
     commit_unmatched: bool,
@@ -51,6 +55,7 @@ impl SearchArgs {
             let mut parts = header.as_bytes().splitn(2, |&byte| byte == b'=');
             filter = filter.header(parts.next().unwrap_or_default(), parts.next().map(<[u8]>::to_vec));
         }
+        let filter = self.field.iter().cloned().fold(filter, RecordFilter::json_field);
         Ok(self.contains.iter().fold(filter, |filter, text| match self.ignore_case {
             true => filter.text_in_any_case(text),
             false => filter.text(text),

@@ -3,8 +3,8 @@
 
 use serde_json::{Deserializer, Value};
 use tooling::invalid_input::InvalidInput;
+use tooling::records::json_layout::compact;
 
-use super::layout::compact;
 use super::splitter::JsonText;
 
 /// A JSON value together with its text.

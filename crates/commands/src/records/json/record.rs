@@ -6,9 +6,9 @@ use client::{Header, PartitionIndex, ProducerRecord, Timestamp};
 use serde_json::Value;
 use tooling::datetime;
 use tooling::invalid_input::InvalidInput;
+use tooling::records::hex;
 
 use super::fields::{JsonFields, WrittenValue};
-use crate::records::hex;
 
 /// The names of the fields with a key: as text, in base64, and in hexadecimal digits.
 const KEY: [&str; 3] = ["key", "key_base64", "key_hex"];

@@ -1,6 +1,6 @@
 //! Bytes as hexadecimal digits, two for each byte.
 
-use tooling::invalid_input::InvalidInput;
+use crate::invalid_input::InvalidInput;
 
 /// Returns the digits of `bytes`, in lower case and without separators.
 pub fn encode(bytes: &[u8]) -> Vec<u8> {

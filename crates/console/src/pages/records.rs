@@ -1,0 +1,30 @@
+//! The records of a topic: the list with its search, one record, the live view, events, exports, and producing.
+
+mod csv;
+mod events;
+mod export;
+mod json;
+mod list;
+mod live;
+mod params;
+mod produce;
+mod record_form;
+mod rows;
+mod shown_bytes;
+mod single;
+
+use crate::route::Route;
+
+/// Returns the routes that read and produce records.
+pub fn routes() -> Vec<Route> {
+    vec![
+        Route::view::<list::RecordList>(),
+        Route::view::<single::SingleRecord>(),
+        Route::endpoint(single::VALUE),
+        Route::endpoint(events::EVENTS),
+        Route::endpoint(live::LIVE),
+        Route::endpoint(export::EXPORT),
+        Route::action::<produce::ProduceRecord>(),
+        Route::action::<produce::ProduceAgain>(),
+    ]
+}

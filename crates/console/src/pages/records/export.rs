@@ -1,0 +1,103 @@
+//! Exports all records that a query finds, as a stream: partition by partition, and oldest first, so that producing
+//! them again keeps the order of each key. An export that fails breaks its response off.
+
+use bytes::Bytes;
+use client::Client;
+use tokio::sync::mpsc::Sender;
+
+use super::params::{
+    self, CONTAINS, FIELD, FROM, HEADER, IGNORE_CASE, KEY, KEY_HEX, ORDER, PARTITION, TOPIC, UNCOMMITTED,
+};
+use super::{csv, json};
+use crate::records::{self, Patience, Pieces, Reading, RecordQuery, ScanLimits};
+use crate::route::Endpoint;
+use crate::web::{BodySender, Call, Param, ParamKind, Problem, Reply};
+
+const STEP_LIMITS: ScanLimits = ScanLimits { records: 50_000, ..ScanLimits::PAGE };
+/// The size from which on lines are handed to the response, in bytes.
+const PIECE_BYTES: usize = 256 << 10;
+
+const FORMAT: Param = Param::new(
+    "format",
+    "Format",
+    ParamKind::Choice(&[("jsonl", "JSON lines"), ("csv", "CSV")]),
+    "The form of the file: JSON lines that `ottla produce --input json` reads, or CSV for spreadsheets.",
+)
+.default("jsonl");
+
+pub(super) const EXPORT: Endpoint = Endpoint {
+    method: http::Method::GET,
+    path: "/api/v1/topics/{topic}/export",
+    summary: "Downloads all records that the same parameters find in the list, partition by partition and oldest \
+              first. After a failure the response ends without its last chunk.",
+    params: &[TOPIC, FORMAT, PARTITION, FROM, ORDER, CONTAINS, IGNORE_CASE, KEY, KEY_HEX, HEADER, FIELD, UNCOMMITTED],
+    media_type: "application/x-ndjson",
+    handle: |call| Box::pin(export(call)),
+};
+
+async fn export(call: &Call) -> Result<Reply, Problem> {
+    let (query, format) = (params::query(call)?, call.required(&FORMAT));
+    let (is_csv, file_name) = (format == "csv", format!("{}.{format}", query.topic));
+    let mut pieces = records::stream(call, move |client, out| Box::pin(write(client, query, is_csv, out)))?;
+    // A problem before the first piece becomes the status of the response.
+    let first = pieces.next().await?.unwrap_or_default();
+    let (reply, sender) = Reply::stream(if is_csv { "text/csv; charset=utf-8" } else { EXPORT.media_type });
+    let ended = call.ended();
+    tokio::task::spawn_local(async move {
+        let is_whole = tokio::select! {
+            is_whole = forward(first, pieces, &sender) => is_whole,
+            () = sender.closed() => false,
+            () = ended => false,
+        };
+        if !is_whole {
+            sender.fail().await;
+        }
+    });
+    Ok(reply.attachment(&file_name))
+}
+
+/// Sends all pieces, and returns whether the export is whole.
+async fn forward(mut piece: Bytes, mut pieces: Pieces<Bytes>, sender: &BodySender) -> bool {
+    while piece.is_empty() || sender.send(piece).await.is_ok() {
+        piece = match pieces.next().await {
+            Ok(Some(next)) => next,
+            Ok(None) => return true,
+            Err(problem) => {
+                tracing::warn!(reason = ?problem.message, "an export of records has failed");
+                return false;
+            }
+        };
+    }
+    false
+}
+
+async fn write(client: Client, query: RecordQuery, is_csv: bool, out: Sender<Bytes>) -> Result<(), Problem> {
+    let mut reading = Reading::open(&client, query, Patience::Long).await?;
+    if let Some(unread) = reading.unread.pop() {
+        return Err(unread.problem);
+    }
+    reading.check_right().await?;
+    // Without a reader, the worker ends this job at its next wait.
+    let send = async |lines: &mut Vec<u8>| drop(out.send(std::mem::take(lines).into()).await);
+    let mut lines = if is_csv { csv::HEADING.into() } else { Vec::new() };
+    send(&mut lines).await;
+    for (partition, mut unread) in reading.remaining() {
+        while !unread.is_empty() {
+            for record in reading.step_through(partition, &mut unread, STEP_LIMITS).await? {
+                if is_csv {
+                    csv::append(&mut lines, &record);
+                } else {
+                    json::append(&mut lines, &record);
+                    lines.push(b'\n');
+                }
+                if lines.len() >= PIECE_BYTES {
+                    send(&mut lines).await;
+                }
+            }
+            // Records that retention removes during an export are no longer part of the topic.
+            reading.deleted.clear();
+            send(&mut lines).await;
+        }
+    }
+    Ok(())
+}

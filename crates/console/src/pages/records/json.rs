@@ -1,0 +1,80 @@
+//! [`RecordJson`]: a record in the JSON of `ottla consume --json`.
+
+use std::borrow::Cow;
+
+use client::ConsumerRecord;
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use serde::Serialize;
+use serde_json::value::RawValue;
+use tooling::records::json::{HexParts, write_content, write_record};
+
+/// A record as finished JSON.
+#[derive(Serialize)]
+#[serde(transparent)]
+pub struct RecordJson(Box<RawValue>);
+
+impl RecordJson {
+    /// Returns the JSON with all fields of `record`.
+    pub(super) fn whole(record: &ConsumerRecord) -> RecordJson {
+        RecordJson::of(line(record))
+    }
+
+    /// Returns the JSON with only the key, the value and the headers of `record`.
+    pub(super) fn content(record: &ConsumerRecord) -> RecordJson {
+        let mut json = b"{".to_vec();
+        write_content(&mut json, record, HexParts::default()).expect("memory takes all bytes");
+        json.push(b'}');
+        RecordJson::of(String::from_utf8(json).expect("JSON is UTF-8"))
+    }
+
+    pub(super) fn text(&self) -> &str {
+        self.0.get()
+    }
+
+    fn of(json: String) -> RecordJson {
+        RecordJson(RawValue::from_string(json).expect("a record is written as valid JSON"))
+    }
+}
+
+/// Appends the JSON with all fields of `record` to `out`.
+pub(super) fn append(out: &mut Vec<u8>, record: &ConsumerRecord) {
+    write_record(out, record, None, HexParts::default()).expect("memory takes all bytes");
+}
+
+/// Returns the JSON with all fields of `record`, on one line.
+pub(super) fn line(record: &ConsumerRecord) -> String {
+    let mut json = Vec::new();
+    append(&mut json, record);
+    String::from_utf8(json).expect("JSON is UTF-8")
+}
+
+impl JsonSchema for RecordJson {
+    fn schema_name() -> Cow<'static, str> {
+        "Record".into()
+    }
+
+    fn json_schema(_: &mut SchemaGenerator) -> Schema {
+        let text = json_schema!({"type": ["string", "null"]});
+        let base64 = json_schema!({"type": "string", "contentEncoding": "base64"});
+        let header = json_schema!({
+            "type": "object",
+            "properties": {"key": {"type": "string"}, "key_base64": base64, "value": text, "value_base64": base64}
+        });
+        json_schema!({
+            "description": "A record as `ottla consume --json` prints it. Bytes that aren't UTF-8 are in a field whose \
+                            name ends with `_base64`. A record in a plan has only key, value and headers.",
+            "type": "object",
+            "properties": {
+                "topic": {"type": "string"},
+                "partition": {"type": "integer", "format": "int32"},
+                "offset": {"type": "integer", "format": "int64"},
+                "timestamp": {"type": "integer", "format": "int64", "description": "Milliseconds since 1970."},
+                "key": text,
+                "key_base64": base64,
+                "value": text,
+                "value_base64": base64,
+                "headers": {"type": "array", "items": header}
+            }
+        })
+    }
+}

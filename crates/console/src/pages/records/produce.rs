@@ -1,0 +1,201 @@
+//! The actions that produce a record: one that the user writes, or a copy of a stored one.
+
+use client::{
+    ConsumerRecord, ErrorCode, Header, Offset, Operation, PartitionIndex, ProducerConfig, ProducerRecord, Refusal,
+    partition_of,
+};
+use maud::{Markup, html};
+use schemars::JsonSchema;
+use serde::Serialize;
+use tooling::escape::escaped_json;
+use tooling::formatting::{plural, size};
+
+use super::json::RecordJson;
+use super::params::{self, ITS_PARTITION, OFFSET, place};
+use super::record_form::{self, HEADERS, HEADERS_ENCODING, KEY, KEY_ENCODING, TOMBSTONE, VALUE, VALUE_ENCODING};
+use super::rows;
+use crate::links;
+use crate::records::{content_len, read_one};
+use crate::route::{Action, Done};
+use crate::ui::{self, Section};
+use crate::web::{Call, Command, Param, ParamKind, Problem};
+
+const TOPIC: Param =
+    Param::new("topic", "Topic", ParamKind::Text, "The topic that gets the record. It must exist.").required();
+const PARTITION: Param = Param::new(
+    "partition",
+    "Partition",
+    ParamKind::Integer,
+    "The partition that gets the record. Without one, the key decides.",
+);
+const TO_TOPIC: Param = Param::new(
+    "to_topic",
+    "To topic",
+    ParamKind::Text,
+    "The topic that gets the copy. The default is that of the record.",
+);
+const TO_PARTITION: Param = Param::new(
+    "to_partition",
+    "To partition",
+    ParamKind::Integer,
+    "The partition that gets the copy. The default is that of the record; in another topic, the key decides.",
+);
+
+/// A record that is to be produced, with the present time as its timestamp.
+#[derive(Serialize, JsonSchema)]
+pub struct ProduceRecord {
+    /// The topic that gets the record.
+    topic: String,
+    /// The partition that gets the record; null for any, if neither the user nor a key has chosen one.
+    partition: Option<i32>,
+    /// The key, the value and the headers.
+    record: RecordJson,
+    #[serde(skip)]
+    content: ConsumerRecord,
+}
+
+/// A copy of a stored record that is to be produced.
+#[derive(Serialize, JsonSchema)]
+#[serde(transparent)]
+pub struct ProduceAgain(ProduceRecord);
+
+impl Action for ProduceRecord {
+    const NAME: &'static str = "produce";
+    const TITLE: &'static str = "Produce record";
+    const SUMMARY: &'static str = "Appends one record to a topic, and waits until all in-sync replicas have it.";
+    const SECTION: Section = Section::Topics;
+    const PARAMS: &'static [Param] =
+        &[TOPIC, KEY, VALUE, TOMBSTONE, HEADERS, PARTITION, KEY_ENCODING, VALUE_ENCODING, HEADERS_ENCODING];
+
+    async fn prefill(call: &Call) -> Result<Vec<(&'static str, String)>, Problem> {
+        // The link "Edit and produce" names the record. The two names are no fields of the form.
+        let like = |name| call.request().query.first(name);
+        let partition = like("like_partition").and_then(|text| text.parse().ok());
+        match (call.text(&TOPIC), partition, like("like_offset").and_then(|text| text.parse().ok())) {
+            (Some(topic), Some(partition), Some(offset)) => {
+                let place = (topic, PartitionIndex(partition), Offset(offset));
+                read_one(call, place, |record, _| record_form::fill(&record)).await?
+            }
+            _ => Ok(Vec::new()),
+        }
+    }
+
+    async fn plan(call: &Call) -> Result<ProduceRecord, Problem> {
+        let topic = call.required(&TOPIC);
+        let plan = ProduceRecord::new(topic.to_owned(), call.number(&PARTITION)?, record_form::read(call, topic)?)?;
+        plan.checked(call, &TOPIC, &PARTITION).await
+    }
+
+    fn command(&self, call: &Call) -> Command {
+        let command = call.command(&["produce"]).arg(&self.topic).option("--input", "json");
+        command.option_some("--partition", self.partition).stdin(&format!("{}\n", escaped_json(self.record.text())))
+    }
+
+    fn preview(&self) -> Markup {
+        html! {
+            p {
+                "One record of " (size(content_len(&self.content) as u64)) " goes to "
+                @match self.partition {
+                    Some(partition) => { "partition " (partition) }
+                    None => { "any partition" }
+                }
+                " in " (ui::link(&self.topic, links::records(&self.topic))) "."
+            }
+            (rows::content(&self.content))
+        }
+    }
+
+    async fn apply(self, call: &Call) -> Result<Done, Problem> {
+        let (topic, content) = (&self.topic, &self.content);
+        let headers: Vec<_> =
+            content.headers.iter().map(|(key, value)| Header { key, value: value.as_deref() }).collect();
+        let record = ProducerRecord {
+            partition: self.partition.map(PartitionIndex),
+            key: content.key.as_deref(),
+            value: content.value.as_deref(),
+            headers: &headers,
+            ..ProducerRecord::to(topic)
+        };
+        let delivered = call.producer().send(record).await?.await?;
+        let partition = delivered.partition.0;
+        Ok(match delivered.offset {
+            Some(offset) => Done {
+                message: format!("Produced a record to {topic}, partition {partition}, offset {offset}."),
+                next: links::record(topic, partition, offset.0),
+            },
+            None => Done {
+                message: format!("Produced a record to {topic}, partition {partition}."),
+                next: links::records(topic),
+            },
+        })
+    }
+}
+
+impl ProduceRecord {
+    fn new(topic: String, partition: Option<i32>, content: ConsumerRecord) -> Result<ProduceRecord, Problem> {
+        let len_max = ProducerConfig::default().max_request_bytes;
+        if content_len(&content) > len_max {
+            return Err(Problem::new(413, format!("The record is larger than {}.", size(len_max as u64))));
+        }
+        Ok(ProduceRecord { topic, partition, record: RecordJson::content(&content), content })
+    }
+
+    /// Checks the topic, the partition and the right to write, and chooses the partition of the key. A producer would
+    /// create a missing topic, and wait for a missing partition.
+    async fn checked(
+        mut self,
+        call: &Call,
+        topic_param: &Param,
+        partition_param: &Param,
+    ) -> Result<ProduceRecord, Problem> {
+        let (admin, names) = (call.admin(), [self.topic.as_str()]);
+        let (described, denied) =
+            tokio::join!(admin.describe_topics(&names), admin.unauthorized_topics(&names, Operation::Write));
+        for (name, topic) in described? {
+            let topic =
+                topic.map_err(|refusal| Problem { parameter: Some(topic_param.name), ..Problem::from(refusal) })?;
+            let count = topic.partitions.len();
+            if self.partition.is_some_and(|partition| topic.partition(PartitionIndex(partition)).is_none()) {
+                let count = plural(count as u64, "partition");
+                return Err(Problem::invalid(partition_param, format!("Topic `{name}` has {count}, numbered from 0.")));
+            }
+            let key = self.content.key.as_deref().filter(|_| count > 0);
+            self.partition = self.partition.or(key.map(|key| partition_of(key, count as i32).0));
+        }
+        if denied?.is_empty() {
+            return Ok(self);
+        }
+        let (subject, code) = (format!("writing to topic `{}`", self.topic), ErrorCode::TOPIC_AUTHORIZATION_FAILED);
+        Err(Refusal { subject, code, message: None }.into())
+    }
+}
+
+impl Action for ProduceAgain {
+    const NAME: &'static str = "produce-again";
+    const TITLE: &'static str = "Produce again";
+    const SUMMARY: &'static str =
+        "Appends a copy of a record, with the same key, value and headers, and the present time.";
+    const SECTION: Section = Section::Topics;
+    const PARAMS: &'static [Param] = &[params::TOPIC, ITS_PARTITION, OFFSET, TO_TOPIC, TO_PARTITION];
+
+    async fn plan(call: &Call) -> Result<ProduceAgain, Problem> {
+        let (source, source_partition, offset) = place(call)?;
+        let topic = call.text(&TO_TOPIC).unwrap_or(source).to_owned();
+        let partition = call.number(&TO_PARTITION)?.or((topic == source).then_some(source_partition.0));
+        let copy = move |record, _| ProduceRecord::new(topic, partition, record);
+        let plan = read_one(call, (source, source_partition, offset), copy).await??;
+        plan.checked(call, &TO_TOPIC, &TO_PARTITION).await.map(ProduceAgain)
+    }
+
+    fn command(&self, call: &Call) -> Command {
+        self.0.command(call)
+    }
+
+    fn preview(&self) -> Markup {
+        self.0.preview()
+    }
+
+    async fn apply(self, call: &Call) -> Result<Done, Problem> {
+        self.0.apply(call).await
+    }
+}

@@ -1,0 +1,151 @@
+//! Cursors: the position of a read in each partition, as text for a URL.
+//!
+//! ```text
+//! format u8 | topic id, 16 bytes | order u8 | partition i32, or -1 for all | count | positions
+//! ```
+//!
+//! Count and positions are varints, and the whole is URL-safe base64. A position is written as its difference from the
+//! one before, because the partitions of a topic mostly have similar offsets. A difference of 0 is followed by the
+//! number of its repetitions, so that idle partitions cost nothing.
+
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use client::{Offset, PartitionIndex, TopicId};
+
+use super::order::ReadOrder;
+
+const FORMAT: u8 = 1;
+/// The number that stands for a partition which the read hasn't reached yet.
+const NO_POSITION: i64 = -1;
+
+/// The read to which a cursor belongs. A cursor of another read is refused.
+#[derive(Clone, Copy)]
+pub struct CursorScope {
+    /// The id of the topic, which differs from that of an earlier topic with the same name.
+    pub topic_id: TopicId,
+    /// The direction of the read.
+    pub order: ReadOrder,
+    /// The only partition that is read; `None` for all.
+    pub partition: Option<PartitionIndex>,
+}
+
+/// The reason why a cursor is refused.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub enum CursorError {
+    /// The text is no cursor.
+    #[error("The cursor is damaged or incomplete.")]
+    Malformed,
+    /// The cursor has another topic id.
+    #[error("The cursor belongs to another topic, or to a deleted one that had the same name.")]
+    OtherTopic,
+    /// The cursor has another order or partition.
+    #[error("The cursor belongs to a read with another order or partition.")]
+    OtherRead,
+}
+
+impl CursorScope {
+    /// Returns the cursor with `positions`, one for each partition that is read.
+    pub fn encode(&self, positions: &[Option<Offset>]) -> String {
+        let mut bytes = [&[FORMAT][..], &self.topic_id.0, &self.read()].concat();
+        put_varint(&mut bytes, positions.len() as i64);
+        let mut previous = NO_POSITION;
+        for run in positions.chunk_by(PartialEq::eq) {
+            let position = run[0].map_or(NO_POSITION, |offset| offset.0);
+            let is_new = position != previous;
+            if is_new {
+                put_varint(&mut bytes, position.wrapping_sub(previous));
+            }
+            let repetitions = run.len() - usize::from(is_new);
+            if repetitions > 0 {
+                bytes.push(0);
+                put_varint(&mut bytes, repetitions as i64);
+            }
+            previous = position;
+        }
+        URL_SAFE_NO_PAD.encode(bytes)
+    }
+
+    /// Returns the positions in `cursor`, which may be fewer than `partitions` because a topic can grow.
+    pub fn decode(&self, cursor: &str, partitions: usize) -> Result<Vec<Option<Offset>>, CursorError> {
+        let bytes = URL_SAFE_NO_PAD.decode(cursor).map_err(|_| CursorError::Malformed)?;
+        let parts = bytes.strip_prefix(&[FORMAT]).and_then(|rest| rest.split_first_chunk::<16>());
+        let (topic_id, rest) = parts.ok_or(CursorError::Malformed)?;
+        let (read, rest) = rest.split_first_chunk::<5>().ok_or(CursorError::Malformed)?;
+        if *topic_id != self.topic_id.0 {
+            return Err(CursorError::OtherTopic);
+        }
+        if *read != self.read() {
+            return Err(CursorError::OtherRead);
+        }
+        positions(rest, partitions).ok_or(CursorError::Malformed)
+    }
+
+    fn read(&self) -> [u8; 5] {
+        let [a, b, c, d] = self.partition.map_or(-1, |partition| partition.0).to_be_bytes();
+        [u8::from(self.order == ReadOrder::Newest), a, b, c, d]
+    }
+}
+
+fn positions(mut bytes: &[u8], count_max: usize) -> Option<Vec<Option<Offset>>> {
+    let count = usize::try_from(take_varint(&mut bytes)?).ok().filter(|&count| count <= count_max)?;
+    let (mut positions, mut position) = (Vec::new(), NO_POSITION);
+    while positions.len() < count {
+        let difference = take_varint(&mut bytes)?;
+        position = Some(position.wrapping_add(difference)).filter(|&position| position >= NO_POSITION)?;
+        let run = if difference == 0 { usize::try_from(take_varint(&mut bytes)?).ok()? } else { 1 };
+        let len = positions.len().checked_add(run).filter(|&len| len <= count)?;
+        positions.resize(len, (position != NO_POSITION).then_some(Offset(position)));
+    }
+    bytes.is_empty().then_some(positions)
+}
+
+fn put_varint(bytes: &mut Vec<u8>, number: i64) {
+    let mut zigzag = ((number << 1) ^ (number >> 63)) as u64;
+    while zigzag >= 0x80 {
+        bytes.push(zigzag as u8 | 0x80);
+        zigzag >>= 7;
+    }
+    bytes.push(zigzag as u8);
+}
+
+fn take_varint(bytes: &mut &[u8]) -> Option<i64> {
+    let mut zigzag = 0;
+    for shift in (0..64).step_by(7) {
+        let byte = *bytes.split_off_first()?;
+        zigzag |= u64::from(byte & 0x7f) << shift;
+        if byte < 0x80 {
+            return Some((zigzag >> 1) as i64 ^ -((zigzag & 1) as i64));
+        }
+    }
+    None
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SCOPE: CursorScope =
+        CursorScope { topic_id: record::Uuid([7; 16]), order: ReadOrder::Newest, partition: None };
+
+    #[test]
+    fn positions_come_back_and_no_part_of_a_cursor_is_taken() {
+        let positions = [None, None, Some(i64::MAX), Some(0), Some(0), Some(0), None, Some(5), Some(4), Some(4)];
+        let positions = positions.map(|position| position.map(Offset));
+        let cursor = SCOPE.encode(&positions);
+        assert_eq!(SCOPE.decode(&cursor, 12), Ok(positions.to_vec()));
+        assert_eq!(SCOPE.decode(&cursor, 9), Err(CursorError::Malformed));
+        (0..cursor.len()).for_each(|len| assert_eq!(SCOPE.decode(&cursor[..len], 12), Err(CursorError::Malformed)));
+        let decode = |scope: CursorScope| scope.decode(&cursor, 12).unwrap_err();
+        assert_eq!(decode(CursorScope { topic_id: TopicId::ZERO, ..SCOPE }), CursorError::OtherTopic);
+        assert_eq!(decode(CursorScope { order: ReadOrder::Oldest, ..SCOPE }), CursorError::OtherRead);
+        assert_eq!(decode(CursorScope { partition: Some(PartitionIndex(0)), ..SCOPE }), CursorError::OtherRead);
+    }
+
+    #[test]
+    fn a_cursor_for_many_partitions_fits_a_url() {
+        let busy: Vec<_> =
+            (0..1000).map(|index| Some(Offset(5_000_000_000 + index * 7_919_113 % 100_000_000))).collect();
+        assert!(SCOPE.encode(&busy).len() < 6000);
+        assert!(SCOPE.encode(&vec![Some(Offset(0)); 10_000]).len() < 50);
+    }
+}

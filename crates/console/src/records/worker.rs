@@ -1,0 +1,103 @@
+//! The threads that read records. Each has a low priority and connections of its own, so that a search delays neither
+//! the console nor the broker's clients. A thread ends with its job, or as soon as nobody waits for the result.
+
+use std::any::Any;
+use std::pin::Pin;
+use std::time::Duration;
+
+use client::Client;
+use tokio::sync::{mpsc, oneshot};
+use tokio::time::{Instant, sleep};
+
+use crate::web::{Call, LongWork, Permit, Problem};
+
+/// The longest time that a read waits for others to end before it is refused.
+const QUEUE_TIME: Duration = Duration::from_secs(3);
+
+/// The work of a thread. The future is created on that thread, so it need not be `Send`.
+type Work<T> = Pin<Box<dyn Future<Output = Result<T, Problem>>>>;
+/// A result of any type, so that the code of a thread is compiled once.
+type AnyResult = Box<dyn Any + Send>;
+type Job = Box<dyn FnOnce(Client) -> Work<AnyResult> + Send>;
+
+/// The output of a job that goes on while its response is sent. Dropping the value ends the job.
+pub struct Pieces<T> {
+    pieces: mpsc::Receiver<T>,
+    result: oneshot::Receiver<Result<AnyResult, Problem>>,
+}
+
+/// Runs a job that has a budget, and returns its result.
+pub async fn search<T: Send + 'static>(
+    call: &Call,
+    job: impl FnOnce(Client) -> Work<T> + Send + 'static,
+) -> Result<T, Problem> {
+    let job: Job = Box::new(|client| Box::pin(async { Ok(Box::new(job(client).await?) as AnyResult) }));
+    let result = start(call, wait_for_permit(call).await?, job)?.await.map_err(|_| crashed())??;
+    Ok(*result.downcast::<T>().expect("the job returns a T"))
+}
+
+/// Starts a job without an end in time. The job waits while a piece is not taken, so a slow reader costs no memory.
+pub fn stream<T: Send + 'static>(
+    call: &Call,
+    job: impl FnOnce(Client, mpsc::Sender<T>) -> Work<()> + Send + 'static,
+) -> Result<Pieces<T>, Problem> {
+    let (sender, pieces) = mpsc::channel(1);
+    let job: Job = Box::new(|client| Box::pin(async { job(client, sender).await.map(|()| Box::new(()) as AnyResult) }));
+    Ok(Pieces { pieces, result: start(call, call.begin(LongWork::Stream)?, job)? })
+}
+
+impl<T> Pieces<T> {
+    /// Returns the next piece; `None`, once, when the job has succeeded. Safe to cancel.
+    pub async fn next(&mut self) -> Result<Option<T>, Problem> {
+        match self.pieces.recv().await {
+            Some(piece) => Ok(Some(piece)),
+            None => (&mut self.result).await.map_err(|_| crashed())?.map(|_| None),
+        }
+    }
+}
+
+/// Waits for a free place. Most reads take milliseconds, so several tabs or programs shouldn't be refused at once.
+async fn wait_for_permit(call: &Call) -> Result<Permit, Problem> {
+    let deadline = Instant::now() + QUEUE_TIME;
+    loop {
+        match call.begin(LongWork::Search) {
+            Err(_) if Instant::now() < deadline => sleep(Duration::from_millis(20)).await,
+            result => return result,
+        }
+    }
+}
+
+fn start(call: &Call, permit: Permit, job: Job) -> Result<oneshot::Receiver<Result<AnyResult, Problem>>, Problem> {
+    let (mut sender, result) = oneshot::channel();
+    let connector = call.connector();
+    let run = move || {
+        host::lower_thread_priority();
+        let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
+            Ok(runtime) => runtime,
+            Err(error) => return drop(sender.send(Err(no_thread(&error)))),
+        };
+        let result = runtime.block_on(async {
+            tokio::select! {
+                result = job(connector.client()) => Some(result),
+                () = sender.closed() => None,
+            }
+        });
+        // Before the result is known, so that the caller's next request finds the place free.
+        drop(permit);
+        if let Some(result) = result {
+            let _ = sender.send(result);
+        }
+        // A lookup of a host name may still block.
+        runtime.shutdown_background();
+    };
+    std::thread::Builder::new().name("console-records".to_owned()).spawn(run).map_err(|error| no_thread(&error))?;
+    Ok(result)
+}
+
+fn no_thread(error: &std::io::Error) -> Problem {
+    Problem::new(503, format!("The console can't start a thread to read records: {error}."))
+}
+
+fn crashed() -> Problem {
+    Problem::new(500, "The thread that read the records has ended unexpectedly.").advice("The log has the reason.")
+}
