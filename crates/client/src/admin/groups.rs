@@ -1,9 +1,11 @@
 //! Administration of groups, their members and their committed offsets.
 
 mod any_type;
+mod batches;
 mod describe;
 mod lag;
 mod lag_trend;
+mod listing;
 mod share;
 mod streams;
 
@@ -14,7 +16,7 @@ use tokio::time::Instant;
 use wire::messages::delete_groups::{DeleteGroupsRequest, DeleteGroupsResponse};
 use wire::messages::explain_group::{ExplainGroupRequest, ExplainGroupResponse};
 use wire::messages::leave_group::{LeaveGroupRequest, LeaveGroupResponse, MemberIdentity};
-use wire::messages::list_groups::{ListGroupsRequest, ListGroupsResponse};
+use wire::messages::list_groups::ListGroupsRequest;
 use wire::messages::offset_delete::{
     OffsetDeleteRequest, OffsetDeleteRequestPartition, OffsetDeleteRequestTopic, OffsetDeleteResponse,
 };
@@ -29,22 +31,9 @@ pub use any_type::AnyGroup;
 pub use describe::{GroupDescription, GroupMember};
 pub use lag::{PartitionLag, UnreadRecords};
 pub use lag_trend::LagTrend;
+pub use listing::GroupListing;
 pub use share::SharePartitionLag;
 pub use streams::{StreamsApplication, StreamsMember, StreamsTask, Subtopology};
-
-/// A group as [`Admin::list_groups`] returns it.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct GroupListing {
-    /// The id of the group.
-    pub group_id: String,
-    /// The kind of the group's members, such as `consumer` or `connect`; empty if the group has only offsets.
-    pub protocol_type: String,
-    /// The state of the group, such as `Stable`; empty if the broker is older than KIP-518.
-    pub state: String,
-    /// The type of the group, such as `classic`, `consumer`, `share` or `streams`, perhaps with a capital letter;
-    /// empty if the broker is older than KIP-848.
-    pub group_type: String,
-}
 
 /// A member to remove from a group, named by its instance id or its member id.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -100,15 +89,8 @@ impl Admin {
         let mut groups = Vec::new();
         for broker in brokers {
             // Each broker knows only the groups that it coordinates.
-            let frame = self.client.broker_connection(broker.id).await?.call(request).await?;
-            let response = frame.read::<ListGroupsResponse<'_>>()?;
-            Refusal::check(response.error_code, || format!("the groups of broker {}", broker.id))?;
-            groups.extend(response.groups.iter().map(|group| GroupListing {
-                group_id: group.group_id.to_owned(),
-                protocol_type: group.protocol_type.to_owned(),
-                state: group.group_state.to_owned(),
-                group_type: group.group_type.to_owned(),
-            }));
+            let connection = self.client.broker_connection(broker.id).await?;
+            groups.extend(listing::listed_at(broker, &connection, request).await?);
         }
         groups.sort_unstable();
         groups.dedup();

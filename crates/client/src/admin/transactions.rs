@@ -4,8 +4,12 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use record::{BrokerId, Offset, PartitionIndex, Timestamp};
-use wire::messages::describe_producers::{DescribeProducersRequest, DescribeProducersResponse, TopicRequest};
-use wire::messages::describe_transactions::{DescribeTransactionsRequest, DescribeTransactionsResponse};
+use wire::messages::describe_producers::{
+    DescribeProducersRequest, DescribeProducersResponse, PartitionResponse, TopicRequest,
+};
+use wire::messages::describe_transactions::{
+    DescribeTransactionsRequest, DescribeTransactionsResponse, TransactionState,
+};
 use wire::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
 use wire::messages::list_transactions::{ListTransactionsRequest, ListTransactionsResponse};
 use wire::messages::write_txn_markers::{
@@ -13,8 +17,11 @@ use wire::messages::write_txn_markers::{
 };
 
 use super::Admin;
-use crate::coordinator::{CoordinatorClient, check_partitions};
-use crate::{Refusal, RequestError, Topic, TopicPartition};
+use crate::coordinator::{CoordinatorClient, by_topic, check_partitions};
+use crate::{ErrorCode, Outcomes, Refusal, RequestError, Topic, TopicPartition};
+
+/// The states in which a transaction has begun, and not all of its partitions have a marker.
+const RUNNING_STATES: [&str; 4] = ["Ongoing", "PrepareCommit", "PrepareAbort", "PrepareEpochFence"];
 
 /// A transactional id with the state of its last transaction.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -77,16 +84,7 @@ impl Admin {
         let mut listed = Vec::new();
         // Each broker knows only the transactional ids that it coordinates.
         for broker in self.describe_cluster().await?.brokers {
-            let connection = self.client.broker_connection(broker.id).await?;
-            let frame = connection.call(&ListTransactionsRequest::default()).await?;
-            let response = frame.read::<ListTransactionsResponse<'_>>()?;
-            Refusal::check(response.error_code, || format!("the transactions of broker {}", broker.id))?;
-            listed.extend(response.transaction_states.iter().map(|state| TransactionListing {
-                transactional_id: state.transactional_id.to_owned(),
-                producer_id: state.producer_id,
-                state: state.transaction_state.to_owned(),
-                coordinator: broker.id,
-            }));
+            listed.extend(self.transactions_at(broker.id, &[]).await?);
         }
         listed.sort_by(|a, b| a.transactional_id.cmp(&b.transactional_id));
         Ok(listed)
@@ -103,19 +101,7 @@ impl Admin {
             let response = frame.read::<DescribeTransactionsResponse<'_>>()?;
             let state = response.transaction_states.iter().next().unwrap_or_default();
             Refusal::check(state.error_code, || coordinator.subject())?;
-            let partitions = state.topics.iter().flat_map(|topic| {
-                let name = |index| TopicPartition { topic: topic.topic.to_owned(), partition: PartitionIndex(index) };
-                topic.partitions.iter().map(name).collect::<Vec<_>>()
-            });
-            Ok(TransactionDescription {
-                state: state.transaction_state.to_owned(),
-                coordinator: BrokerId::NONE,
-                producer_id: state.producer_id,
-                producer_epoch: state.producer_epoch,
-                timeout: Duration::from_millis(u64::try_from(state.transaction_timeout_ms).unwrap_or(0)),
-                started: Some(state.transaction_start_time_ms).filter(|time| *time >= 0).map(Timestamp),
-                partitions: partitions.collect(),
-            })
+            Ok(description(&state, BrokerId::NONE))
         });
         let described = described.await?;
         Ok(TransactionDescription { coordinator: coordinator.find().await?.id, ..described })
@@ -127,33 +113,82 @@ impl Admin {
     /// # Errors
     /// A broker refused or did not respond.
     pub async fn open_transactions(&self, topic: &Topic) -> Result<Vec<OpenTransaction>, RequestError> {
-        let mut by_leader: BTreeMap<BrokerId, Vec<i32>> = BTreeMap::new();
+        let mut by_leader: BTreeMap<BrokerId, Vec<TopicPartition>> = BTreeMap::new();
         for partition in topic.partitions.iter().filter(|partition| partition.leader != BrokerId::NONE) {
-            by_leader.entry(partition.leader).or_default().push(partition.index.0);
+            let named = TopicPartition { topic: topic.name.clone(), partition: partition.index };
+            by_leader.entry(partition.leader).or_default().push(named);
         }
         let mut open = Vec::new();
         for (leader, partitions) in by_leader {
-            let wanted = TopicRequest { name: &topic.name, partition_indexes: partitions.into() };
-            let request = DescribeProducersRequest { topics: vec![wanted].into() };
-            let frame = self.client.broker_connection(leader).await?.call(&request).await?;
-            let response = frame.read::<DescribeProducersResponse<'_>>()?;
-            for found in response.topics.iter().flat_map(|topic| topic.partitions.to_vec()) {
-                let index = PartitionIndex(found.partition_index);
-                let partition = TopicPartition { topic: topic.name.clone(), partition: index };
-                Refusal::check_with(found.error_code, found.error_message, || partition.to_string())?;
-                let producers = found.active_producers.iter().filter(|producer| producer.current_txn_start_offset >= 0);
-                open.extend(producers.map(|producer| OpenTransaction {
-                    partition: partition.clone(),
-                    start_offset: Offset(producer.current_txn_start_offset),
-                    last_write: Timestamp(producer.last_timestamp),
-                    producer_id: producer.producer_id,
-                    producer_epoch: i16::try_from(producer.producer_epoch).unwrap_or(-1),
-                    coordinator_epoch: producer.coordinator_epoch,
-                }));
+            for (_, found) in self.open_transactions_at(leader, &partitions).await? {
+                open.extend(found?);
             }
         }
         open.sort_unstable_by(|a, b| (&a.partition, a.start_offset).cmp(&(&b.partition, b.start_offset)));
         Ok(open)
+    }
+
+    /// Returns the open transactions of `partitions`, which `leader` leads. Each partition has a result of its own.
+    pub(crate) async fn open_transactions_at(
+        &self,
+        leader: BrokerId,
+        partitions: &[TopicPartition],
+    ) -> Result<Outcomes<TopicPartition, Vec<OpenTransaction>>, RequestError> {
+        let topics = by_topic(partitions).into_iter();
+        let request = DescribeProducersRequest {
+            topics: topics.map(|(name, indexes)| TopicRequest { name, partition_indexes: indexes.into() }).collect(),
+        };
+        let frame = self.client.broker_connection(leader).await?.call(&request).await?;
+        let mut outcomes = Vec::new();
+        for topic in frame.read::<DescribeProducersResponse<'_>>()?.topics.iter() {
+            outcomes.extend(topic.partitions.iter().map(|found| open_in(topic.name, &found)));
+        }
+        Ok(outcomes)
+    }
+
+    /// Returns the transactions that `broker` coordinates and that are not complete, each with its transactional id.
+    pub(crate) async fn running_transactions_at(
+        &self,
+        broker: BrokerId,
+    ) -> Result<Vec<(String, TransactionDescription)>, RequestError> {
+        let listed = self.transactions_at(broker, &RUNNING_STATES).await?;
+        if listed.is_empty() {
+            return Ok(Vec::new());
+        }
+        let request = DescribeTransactionsRequest {
+            transactional_ids: listed.iter().map(|listing| listing.transactional_id.as_str()).collect(),
+        };
+        let frame = self.client.broker_connection(broker).await?.call(&request).await?;
+        let mut running = Vec::new();
+        for state in frame.read::<DescribeTransactionsResponse<'_>>()?.transaction_states.iter() {
+            // The transaction may have ended since it was listed, and its id may even have expired.
+            if state.error_code != ErrorCode::TRANSACTIONAL_ID_NOT_FOUND {
+                Refusal::check(state.error_code, || format!("transactional id `{}`", state.transactional_id))?;
+            }
+            if RUNNING_STATES.contains(&state.transaction_state) {
+                running.push((state.transactional_id.to_owned(), description(&state, broker)));
+            }
+        }
+        Ok(running)
+    }
+
+    /// Returns the transactional ids that `broker` coordinates and that are in one of `states`; all for an empty list.
+    async fn transactions_at(
+        &self,
+        broker: BrokerId,
+        states: &[&str],
+    ) -> Result<Vec<TransactionListing>, RequestError> {
+        let request = ListTransactionsRequest { state_filters: states.into(), ..ListTransactionsRequest::default() };
+        let frame = self.client.broker_connection(broker).await?.call(&request).await?;
+        let response = frame.read::<ListTransactionsResponse<'_>>()?;
+        Refusal::check(response.error_code, || format!("the transactions of broker {broker}"))?;
+        let listed = response.transaction_states.iter().map(|state| TransactionListing {
+            transactional_id: state.transactional_id.to_owned(),
+            producer_id: state.producer_id,
+            state: state.transaction_state.to_owned(),
+            coordinator: broker,
+        });
+        Ok(listed.collect())
     }
 
     /// Aborts the open transaction of a transactional id, and fences its producer.
@@ -204,4 +239,37 @@ impl Admin {
         }
         Ok(())
     }
+}
+
+fn description(state: &TransactionState<'_>, coordinator: BrokerId) -> TransactionDescription {
+    let partitions = state.topics.iter().flat_map(|topic| {
+        let name = |index| TopicPartition { topic: topic.topic.to_owned(), partition: PartitionIndex(index) };
+        topic.partitions.iter().map(name).collect::<Vec<_>>()
+    });
+    TransactionDescription {
+        state: state.transaction_state.to_owned(),
+        coordinator,
+        producer_id: state.producer_id,
+        producer_epoch: state.producer_epoch,
+        timeout: Duration::from_millis(u64::try_from(state.transaction_timeout_ms).unwrap_or(0)),
+        started: Some(state.transaction_start_time_ms).filter(|time| *time >= 0).map(Timestamp),
+        partitions: partitions.collect(),
+    }
+}
+
+/// Returns the open transactions of one partition of `topic` in a DescribeProducers response.
+fn open_in(topic: &str, found: &PartitionResponse<'_>) -> (TopicPartition, Result<Vec<OpenTransaction>, Refusal>) {
+    let partition = TopicPartition { topic: topic.to_owned(), partition: PartitionIndex(found.partition_index) };
+    let producers = found.active_producers.iter().filter(|producer| producer.current_txn_start_offset >= 0);
+    let open = producers.map(|producer| OpenTransaction {
+        partition: partition.clone(),
+        start_offset: Offset(producer.current_txn_start_offset),
+        last_write: Timestamp(producer.last_timestamp),
+        producer_id: producer.producer_id,
+        producer_epoch: i16::try_from(producer.producer_epoch).unwrap_or(-1),
+        coordinator_epoch: producer.coordinator_epoch,
+    });
+    let open =
+        Refusal::check_with(found.error_code, found.error_message, || partition.to_string()).map(|()| open.collect());
+    (partition, open)
 }

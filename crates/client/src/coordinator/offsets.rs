@@ -16,7 +16,7 @@ use crate::boxed_future::BoxedFuture;
 use crate::{ErrorCode, Outcomes, Refusal, RequestError, TopicPartition};
 
 /// The last version of OffsetCommit and OffsetFetch that names topics. Later versions use topic ids.
-const LAST_BY_NAME: i16 = 9;
+pub(crate) const LAST_BY_NAME: i16 = 9;
 
 /// The offset up to which a group has read a partition, as the group's members commit it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -71,7 +71,7 @@ pub(crate) fn fetch<'a>(
 pub(crate) async fn fetch_without_waiting(
     coordinator: &CoordinatorClient,
 ) -> Result<Outcomes<TopicPartition, CommittedOffset>, RequestError> {
-    let request = OffsetFetchRequest { require_stable: false, ..fetch_request(coordinator.name(), None) };
+    let request = fetch_all_request(&[coordinator.name()]);
     coordinator.ask(LAST_BY_NAME, &request, |frame| read_fetched(coordinator, frame)).await
 }
 
@@ -100,22 +100,43 @@ fn fetch_request<'a>(group: &'a str, topics: Option<&'a PartitionsByTopic<'a>>) 
     }
 }
 
-fn read_fetched(
-    coordinator: &CoordinatorClient,
+/// Returns a request for all offsets of `groups`, also those for which an open transaction has newer ones. Before
+/// version 8 the request names only the first group. There must be one.
+pub(crate) fn fetch_all_request<'a>(groups: &[&'a str]) -> OffsetFetchRequest<'a> {
+    let of_group = |&group_id| OffsetFetchRequestGroup { group_id, member_id: None, member_epoch: -1, topics: None };
+    OffsetFetchRequest {
+        group_id: groups[0],
+        topics: None,
+        groups: groups.iter().map(of_group).collect(),
+        require_stable: false,
+    }
+}
+
+/// Returns the committed offsets of each group in an OffsetFetch response. Before version 8 a response doesn't name its
+/// only group, which is `requested`.
+pub(crate) fn read_groups(
     frame: &ResponseFrame,
-) -> Result<Outcomes<TopicPartition, CommittedOffset>, RequestError> {
+    requested: &str,
+) -> Result<Outcomes<String, Outcomes<TopicPartition, CommittedOffset>>, RequestError> {
     let response = frame.read::<OffsetFetchResponse<'_>>()?;
-    Refusal::check(response.error_code, || coordinator.subject())?;
-    let mut found = Vec::new();
-    for topic in response.topics.iter() {
-        for it in topic.partitions.iter() {
-            let told = (it.partition_index, it.committed_offset, it.committed_leader_epoch, it.metadata, it.error_code);
-            found.extend(committed(topic.name, told));
+    let outcome = |group: &str, code: ErrorCode, found: Outcomes<TopicPartition, CommittedOffset>| {
+        (group.to_owned(), Refusal::check(code, || format!("group `{group}`")).map(|()| found))
+    };
+    if response.groups.is_empty() {
+        let mut found = Vec::new();
+        for topic in response.topics.iter() {
+            for it in topic.partitions.iter() {
+                let told =
+                    (it.partition_index, it.committed_offset, it.committed_leader_epoch, it.metadata, it.error_code);
+                found.extend(committed(topic.name, told));
+            }
         }
+        return Ok(vec![outcome(requested, response.error_code, found)]);
     }
     // From version 8 on, the partitions are listed by group (KIP-709).
+    let mut groups = Vec::new();
     for group in response.groups.iter() {
-        Refusal::check(group.error_code, || coordinator.subject())?;
+        let mut found = Vec::new();
         for topic in group.topics.iter() {
             for it in topic.partitions.iter() {
                 let told =
@@ -123,6 +144,18 @@ fn read_fetched(
                 found.extend(committed(topic.name, told));
             }
         }
+        groups.push(outcome(group.group_id, group.error_code, found));
+    }
+    Ok(groups)
+}
+
+fn read_fetched(
+    coordinator: &CoordinatorClient,
+    frame: &ResponseFrame,
+) -> Result<Outcomes<TopicPartition, CommittedOffset>, RequestError> {
+    let mut found = Vec::new();
+    for (_, offsets) in read_groups(frame, coordinator.name())? {
+        found.extend(offsets?);
     }
     // A temporary error of one partition makes the whole request repeat.
     let unstable = |(_, outcome): &(TopicPartition, Result<_, Refusal>)| {

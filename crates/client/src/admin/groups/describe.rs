@@ -149,7 +149,7 @@ pub(super) fn no_answer(coordinator: &CoordinatorClient) -> Refusal {
     Refusal { subject: coordinator.subject(), code: ErrorCode::UNKNOWN_SERVER_ERROR, message: None }
 }
 
-fn consumer_group(group: &ConsumerGroup<'_>, coordinator: Broker) -> GroupDescription {
+pub(super) fn consumer_group(group: &ConsumerGroup<'_>, coordinator: Broker) -> GroupDescription {
     GroupDescription {
         group_id: group.group_id.to_owned(),
         coordinator,
@@ -197,7 +197,7 @@ pub(super) fn name_of(name: &str, id: TopicId) -> String {
     if name.is_empty() { id.to_string() } else { name.to_owned() }
 }
 
-fn classic_group(group: &DescribedGroup<'_>, coordinator: Broker) -> GroupDescription {
+pub(super) fn classic_group(group: &DescribedGroup<'_>, coordinator: Broker) -> GroupDescription {
     GroupDescription {
         group_id: group.group_id.to_owned(),
         coordinator,

@@ -13,11 +13,14 @@ use wire::messages::delete_share_group_offsets::{
 };
 use wire::messages::describe_share_group_offsets::{
     DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequestGroup, DescribeShareGroupOffsetsResponse,
+    DescribeShareGroupOffsetsResponseGroup,
 };
-use wire::messages::share_group_describe::{Member, ShareGroupDescribeRequest, ShareGroupDescribeResponse};
+use wire::messages::share_group_describe::{
+    DescribedGroup, Member, ShareGroupDescribeRequest, ShareGroupDescribeResponse,
+};
 
 use super::describe::{GroupDescription, GroupMember, name_of, no_answer};
-use crate::{Admin, Outcomes, Refusal, RequestError, TopicPartition};
+use crate::{Admin, Broker, Outcomes, Refusal, RequestError, TopicPartition};
 
 /// The progress of a share group in one partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -34,7 +37,7 @@ pub struct SharePartitionLag {
 
 /// The start offset and the lag that a coordinator reports for one partition of a share group.
 #[derive(Default)]
-struct StoredProgress {
+pub(super) struct StoredProgress {
     start: Option<Offset>,
     lag: Option<i64>,
 }
@@ -53,18 +56,7 @@ impl Admin {
             let response = frame.read::<ShareGroupDescribeResponse<'_>>()?;
             let described = response.groups.iter().next().ok_or_else(|| no_answer(&coordinator))?;
             Refusal::check_with(described.error_code, described.error_message, || coordinator.subject())?;
-            let description = GroupDescription {
-                group_id: group.to_owned(),
-                coordinator: at.clone(),
-                is_consumer_group: false,
-                protocol_type: "share".to_owned(),
-                state: described.group_state.to_owned(),
-                assignor: described.assignor_name.to_owned(),
-                epoch: Some(described.group_epoch),
-                assignment_epoch: Some(described.assignment_epoch),
-                members: described.members.iter().map(|member| share_member(&member)).collect(),
-            };
-            Ok((description, described.authorized_operations))
+            Ok((description(&described, at.clone()), described.authorized_operations))
         };
         coordinator.ask(i16::MAX, &request, read).await
     }
@@ -100,9 +92,9 @@ impl Admin {
         progress: Outcomes<TopicPartition, StoredProgress>,
     ) -> Result<Vec<SharePartitionLag>, RequestError> {
         let ends = self.ends(progress.iter().map(|(partition, _)| partition)).await?;
-        let lags = progress.into_iter().map(|(partition, progress)| {
-            let StoredProgress { start, lag } = progress.unwrap_or_default();
-            SharePartitionLag { end: ends.get(&partition).copied(), partition, start, lag }
+        let lags = progress.into_iter().map(|stored| {
+            let end = ends.get(&stored.0).copied();
+            lag_of(stored, end)
         });
         Ok(lags.collect())
     }
@@ -131,20 +123,7 @@ impl Admin {
             let response = frame.read::<DescribeShareGroupOffsetsResponse<'_>>()?;
             let described = response.groups.iter().next().ok_or_else(|| no_answer(&coordinator))?;
             Refusal::check_with(described.error_code, described.error_message, || coordinator.subject())?;
-            let mut outcomes = Vec::new();
-            for topic in &described.topics {
-                outcomes.extend(topic.partitions.iter().map(|found| {
-                    let partition = named(topic.topic_name, found.partition_index);
-                    let subject = || format!("{} in {partition}", coordinator.subject());
-                    let checked = Refusal::check_with(found.error_code, found.error_message, subject);
-                    let known = |number: i64| (number >= 0).then_some(number);
-                    let progress =
-                        StoredProgress { start: known(found.start_offset).map(Offset), lag: known(found.lag) };
-                    (partition, checked.map(|()| progress))
-                }));
-            }
-            outcomes.sort_by(|a, b| a.0.cmp(&b.0));
-            Ok(outcomes)
+            Ok(stored_progress(&described))
         };
         coordinator.ask(i16::MAX, &request, read).await
     }
@@ -210,6 +189,48 @@ impl Admin {
             Ok(outcomes.collect())
         };
         coordinator.ask(i16::MAX, &request, read).await
+    }
+}
+
+/// Returns the start offset and the lag of each partition in the response for `group`, sorted by partition.
+pub(super) fn stored_progress(
+    group: &DescribeShareGroupOffsetsResponseGroup<'_>,
+) -> Outcomes<TopicPartition, StoredProgress> {
+    let mut outcomes = Vec::new();
+    for topic in &group.topics {
+        outcomes.extend(topic.partitions.iter().map(|found| {
+            let partition = named(topic.topic_name, found.partition_index);
+            let subject = || format!("group `{}` in {partition}", group.group_id);
+            let checked = Refusal::check_with(found.error_code, found.error_message, subject);
+            let known = |number: i64| (number >= 0).then_some(number);
+            let progress = StoredProgress { start: known(found.start_offset).map(Offset), lag: known(found.lag) };
+            (partition, checked.map(|()| progress))
+        }));
+    }
+    outcomes.sort_by(|a, b| a.0.cmp(&b.0));
+    outcomes
+}
+
+/// Returns the progress in a partition that ends at `end`. Offsets that the coordinator can't read are unknown.
+pub(super) fn lag_of(
+    (partition, progress): (TopicPartition, Result<StoredProgress, Refusal>),
+    end: Option<Offset>,
+) -> SharePartitionLag {
+    let StoredProgress { start, lag } = progress.unwrap_or_default();
+    SharePartitionLag { partition, start, end, lag }
+}
+
+pub(super) fn description(group: &DescribedGroup<'_>, coordinator: Broker) -> GroupDescription {
+    GroupDescription {
+        group_id: group.group_id.to_owned(),
+        coordinator,
+        is_consumer_group: false,
+        protocol_type: "share".to_owned(),
+        state: group.group_state.to_owned(),
+        assignor: group.assignor_name.to_owned(),
+        epoch: Some(group.group_epoch),
+        assignment_epoch: Some(group.assignment_epoch),
+        members: group.members.iter().map(|member| share_member(&member)).collect(),
     }
 }
 

@@ -1,5 +1,7 @@
 //! Descriptions of streams groups (KIP-1071): their topology, and the tasks of their members.
 
+use std::collections::HashMap;
+
 use net::outgoing::ResponseFrame;
 use record::PartitionIndex;
 use wire::Array;
@@ -70,6 +72,27 @@ impl std::fmt::Display for StreamsTask {
     }
 }
 
+impl StreamsApplication {
+    /// Returns the topics that the application reads, sorted.
+    pub(crate) fn input_topics(&self) -> Vec<&str> {
+        let mut inputs: Vec<&str> =
+            self.subtopologies.iter().flat_map(Subtopology::inputs).map(String::as_str).collect();
+        inputs.sort_unstable();
+        inputs.dedup();
+        inputs
+    }
+
+    /// Gives each member of `group` the topics and partitions that its tasks read. `topics` has their metadata.
+    pub(crate) fn assign_inputs(&self, group: &mut GroupDescription, topics: &HashMap<String, Topic>) {
+        let inputs = self.input_topics();
+        for (member, tasks) in group.members.iter_mut().zip(&self.members) {
+            member.topics = inputs.iter().map(|&topic| topic.to_owned()).collect();
+            member.assigned = partitions_of(&tasks.active, &self.subtopologies, topics);
+            member.target = Some(partitions_of(&tasks.target_active, &self.subtopologies, topics));
+        }
+    }
+}
+
 impl Subtopology {
     fn inputs(&self) -> impl Iterator<Item = &String> {
         self.source_topics.iter().chain(&self.repartition_topics)
@@ -97,34 +120,30 @@ impl Admin {
             Ok((description(&found, at.clone()), application(&found), found.authorized_operations))
         };
         let (mut description, application, operations) = coordinator.ask(i16::MAX, &request, read).await?;
-        let mut inputs: Vec<&str> =
-            application.subtopologies.iter().flat_map(Subtopology::inputs).map(String::as_str).collect();
-        inputs.sort_unstable();
-        inputs.dedup();
-        let found = self.describe_topics(&inputs).await?;
-        let topics: Vec<Topic> = found.into_iter().filter_map(|(_, topic)| topic.ok()).collect();
-        for (member, tasks) in description.members.iter_mut().zip(&application.members) {
-            member.topics = inputs.iter().map(|&topic| topic.to_owned()).collect();
-            member.assigned = partitions_of(&tasks.active, &application.subtopologies, &topics);
-            member.target = Some(partitions_of(&tasks.target_active, &application.subtopologies, &topics));
-        }
+        let found = self.describe_topics(&application.input_topics()).await?;
+        let topics = found.into_iter().filter_map(|(name, topic)| Some((name, topic.ok()?))).collect();
+        application.assign_inputs(&mut description, &topics);
         Ok((description, application, operations))
     }
 }
 
 /// Returns the partitions that `tasks` read. An input may have fewer partitions than its subtopology has tasks.
-fn partitions_of(tasks: &[StreamsTask], subtopologies: &[Subtopology], topics: &[Topic]) -> Vec<TopicPartition> {
+fn partitions_of(
+    tasks: &[StreamsTask],
+    subtopologies: &[Subtopology],
+    topics: &HashMap<String, Topic>,
+) -> Vec<TopicPartition> {
     let mut partitions = Vec::new();
     for &StreamsTask { ref subtopology, partition } in tasks {
         let inputs = subtopologies.iter().filter(|one| one.id == *subtopology).flat_map(Subtopology::inputs);
-        let has_it = |name: &&String| topics.iter().any(|it| it.name == **name && it.partition(partition).is_some());
+        let has_it = |name: &&String| topics.get(*name).is_some_and(|it| it.partition(partition).is_some());
         partitions.extend(inputs.filter(has_it).map(|topic| TopicPartition { topic: topic.clone(), partition }));
     }
     partitions.sort();
     partitions
 }
 
-fn description(group: &DescribedGroup<'_>, coordinator: Broker) -> GroupDescription {
+pub(super) fn description(group: &DescribedGroup<'_>, coordinator: Broker) -> GroupDescription {
     let member = |member: Member<'_>| GroupMember {
         member_id: member.member_id.to_owned(),
         instance_id: member.instance_id.map(str::to_owned),
@@ -148,7 +167,7 @@ fn description(group: &DescribedGroup<'_>, coordinator: Broker) -> GroupDescript
     }
 }
 
-fn application(group: &DescribedGroup<'_>) -> StreamsApplication {
+pub(super) fn application(group: &DescribedGroup<'_>) -> StreamsApplication {
     let subtopology = |one: described::Subtopology<'_>| Subtopology {
         id: one.subtopology_id.to_owned(),
         source_topics: one.source_topics.iter().map(str::to_owned).collect(),

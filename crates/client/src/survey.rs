@@ -1,0 +1,79 @@
+//! A [`Survey`] reads the groups and transactions of a whole cluster with few requests, also while brokers hang.
+//!
+//! [`Admin`](crate::Admin) asks about one group at a time, and retries until the request timeout. A survey asks all
+//! brokers side by side about all that they coordinate or lead, and reports those that don't respond in time.
+
+mod groups;
+mod offsets;
+mod requests;
+mod transactions;
+mod unread;
+
+use std::collections::HashMap;
+use std::time::Duration;
+
+use crate::{Broker, BrokerId, Client, ErrorCode, Refusal, RequestError, Topic};
+use requests::BrokerRequests;
+
+pub use groups::{GroupScope, PartitionProgress, SurveyedGroup};
+pub use requests::SurveyGap;
+pub use transactions::HeldPartition;
+pub use unread::FirstUnread;
+
+/// One look at a cluster. A survey keeps the metadata that it has read, and doesn't ask a broker again that was silent,
+/// so it is meant to be used at once and dropped.
+pub struct Survey {
+    requests: BrokerRequests,
+    brokers: Vec<Broker>,
+    topics: HashMap<String, Topic>,
+    /// `true` if `topics` has all topics that the client may describe.
+    has_all_topics: bool,
+}
+
+impl Client {
+    /// Begins a survey, in which each broker has the time `patience` for each question.
+    pub fn survey(&self, patience: Duration) -> Survey {
+        let requests = BrokerRequests::new(self.clone(), patience);
+        Survey { requests, brokers: Vec::new(), topics: HashMap::new(), has_all_topics: false }
+    }
+}
+
+impl Survey {
+    /// Ends the survey, and returns the brokers whose part is missing from its results.
+    pub fn into_gaps(self) -> Vec<SurveyGap> {
+        self.requests.gaps
+    }
+
+    /// Reads the metadata of the topics `names`, or with `None` of all topics.
+    async fn load_topics(&mut self, names: Option<&[&str]>) -> Result<(), RequestError> {
+        if self.has_all_topics {
+            return Ok(());
+        }
+        let answered =
+            self.requests.in_time("the cluster's metadata", self.requests.client.metadata(names, false)).await?;
+        self.brokers = answered.cluster.brokers;
+        self.topics.extend(answered.topics.into_iter().filter_map(|(name, topic)| Some((name, topic.ok()?))));
+        self.has_all_topics = names.is_none();
+        Ok(())
+    }
+
+    /// Returns the brokers to ask for the state that the internal topic `name` stores. Records a gap for each broker
+    /// that has a partition of that topic without a leader, because no broker reports the state in such a partition.
+    async fn coordinators(&mut self, name: &str) -> Result<Vec<(BrokerId, Broker)>, RequestError> {
+        // A request that names the internal topic would be audited as a denial for most users.
+        self.load_topics(None).await?;
+        let partitions = self.topics.get(name).into_iter().flat_map(|topic| &topic.partitions);
+        let leaderless = partitions.filter(|partition| partition.leader == BrokerId::NONE);
+        let mut offline: Vec<BrokerId> =
+            leaderless.filter_map(|partition| partition.replicas.first().copied()).collect();
+        offline.sort_unstable();
+        offline.dedup();
+        for broker in offline {
+            let message = Some(format!("its partitions of {name} have no leader"));
+            let refusal =
+                Refusal { subject: format!("node {broker}"), code: ErrorCode::COORDINATOR_NOT_AVAILABLE, message };
+            self.requests.gaps.push(SurveyGap { broker, is_coordinator: true, error: refusal.into() });
+        }
+        Ok(self.brokers.iter().map(|broker| (broker.id, broker.clone())).collect())
+    }
+}
