@@ -1,19 +1,20 @@
 //! `ottla group`: lists, describes, resets and deletes groups of all types, and shows their lag and history.
 
+mod change_failure;
 mod describe;
 mod event_history;
 mod lag;
 mod lag_columns;
 mod lag_trend;
+mod removal;
 mod reset;
-mod reset_plan;
 mod share_lag;
-mod stored_offsets;
 mod streams_tasks;
 
-use client::{Admin, AnyGroup, ErrorCode, GroupListing, Operation, Refusal};
+use client::{Admin, GroupListing};
 use serde_json::json;
 use tooling::formatting::{or_dash, plural};
+use tooling::groups::removal::check_deletable;
 
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
@@ -38,6 +39,8 @@ pub enum GroupCommand {
     Lag(lag::GroupLagArgs),
     Reset(reset::GroupResetArgs),
     Delete(GroupDeleteArgs),
+    DeleteOffsets(removal::GroupDeleteOffsetsArgs),
+    RemoveMember(removal::GroupRemoveMemberArgs),
     Explain(event_history::GroupExplainArgs),
 }
 
@@ -81,6 +84,8 @@ pub async fn run(command: GroupCommand, connect: &ConnectionArgs, output: Output
         GroupCommand::Lag(args) => lag::run(&args, &admin, output).await,
         GroupCommand::Reset(args) => reset::run(&args, &admin, output).await,
         GroupCommand::Delete(args) => delete(&args, &admin, output).await,
+        GroupCommand::DeleteOffsets(args) => removal::delete_offsets(&args, &admin, output).await,
+        GroupCommand::RemoveMember(args) => removal::remove_member(&args, &admin, output).await,
         GroupCommand::Explain(args) => event_history::run(&args, &admin, output).await,
     }
 }
@@ -118,7 +123,7 @@ async fn delete(args: &GroupDeleteArgs, admin: &Admin, output: OutputFormat) -> 
         for group in groups.iter().filter(|_| output.json) {
             output.line("", &json!({"group": group, "deleted": false}))?;
         }
-        return Err(failure);
+        return Err(failure.into());
     }
     confirm(args.yes, &question, "nothing was deleted")?;
     let mut failed = Vec::new();
@@ -130,21 +135,4 @@ async fn delete(args: &GroupDeleteArgs, admin: &Admin, output: OutputFormat) -> 
         failed.extend(outcome.err().map(CommandError::from));
     }
     CommandError::of_all(failed)
-}
-
-/// Fails if one of `groups` is missing, has members, or is protected by ACLs. The cluster would refuse that one, and
-/// delete the others.
-async fn check_deletable(groups: &[&str], admin: &Admin) -> Result<(), CommandError> {
-    let refusal = |group: String, code| Refusal { subject: format!("group `{group}`"), code, message: None };
-    let obstacle = |(group, described): (String, Result<AnyGroup, Refusal>)| match described {
-        Ok(described) if described.description().members.is_empty() => None,
-        Ok(_) => Some(refusal(group, ErrorCode::NON_EMPTY_GROUP)),
-        // The message of the broker only repeats the name.
-        Err(refusal) => Some(Refusal { message: None, ..refusal }),
-    };
-    CommandError::of_all(
-        admin.describe_any_groups(groups).await?.into_iter().filter_map(obstacle).map(CommandError::from),
-    )?;
-    let unauthorized = admin.unauthorized_groups(groups, Operation::Delete).await?.into_iter();
-    CommandError::of_all(unauthorized.map(|group| refusal(group, ErrorCode::GROUP_AUTHORIZATION_FAILED).into()))
 }

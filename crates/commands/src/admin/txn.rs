@@ -1,15 +1,21 @@
 //! `ottla txn`: lists, describes and aborts transactions, and finds those that hold back consumers.
 
-use std::collections::HashMap;
+use std::time::Duration;
 
-use client::{Admin, OpenTransaction, PartitionIndex, TransactionDescription, TransactionListing};
+use client::{
+    Admin, Client, Offset, OpenTransaction, PartitionIndex, TopicPartition, TransactionDescription, TransactionListing,
+};
 use serde_json::json;
 use tooling::formatting::{duration, time};
+use tooling::transactions::{NotHanging, hanging_at, open_in_topic};
 
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
 use crate::input::confirmation::confirm;
 use crate::output::{OutputFormat, table};
+
+/// The time that each coordinator has to tell its transactions.
+const PATIENCE: Duration = Duration::from_secs(30);
 
 const EXAMPLES: &str = "\
 Examples:
@@ -82,12 +88,13 @@ pub struct TxnAbortArgs {
 
 /// Runs a subcommand of `ottla txn`.
 pub async fn run(command: TxnCommand, connect: &ConnectionArgs, output: OutputFormat) -> Result<(), CommandError> {
-    let admin = connect.client().await?.admin();
+    let client = connect.client().await?;
+    let admin = client.admin();
     match command {
-        TxnCommand::List(TxnListArgs { topic: Some(topic) }) => list_open(&topic, &admin, output).await,
+        TxnCommand::List(TxnListArgs { topic: Some(topic) }) => list_open(&topic, &client, output).await,
         TxnCommand::List(TxnListArgs { topic: None }) => list(&admin, output).await,
         TxnCommand::Describe(args) => describe(&args.transactional_id, &admin, output).await,
-        TxnCommand::Abort(args) => abort(args, &admin, output).await,
+        TxnCommand::Abort(args) => abort(args, &client, output).await,
     }
 }
 
@@ -110,9 +117,9 @@ async fn list(admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
 }
 
 /// Lists the open transactions of a topic, each with its transactional id if a coordinator knows it.
-async fn list_open(topic: &str, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
+async fn list_open(topic: &str, client: &Client, output: OutputFormat) -> Result<(), CommandError> {
     let mut table = table(&["PARTITION", "START OFFSET", "LAST RECORD", "PRODUCER", "TRANSACTIONAL ID"], &[0, 1, 3]);
-    for (open, transactional_id) in open_transactions(topic, admin).await? {
+    for (open, transactional_id) in open_in_topic(topic, client, PATIENCE).await? {
         let OpenTransaction { partition, start_offset, last_write, producer_id, .. } = open;
         if output.json {
             let line = json!({
@@ -136,31 +143,6 @@ async fn list_open(topic: &str, admin: &Admin, output: OutputFormat) -> Result<(
     if output.json { Ok(()) } else { Ok(output.table(&table)?) }
 }
 
-/// Returns the open transactions of a topic, each with its transactional id. Those without one are hanging.
-async fn open_transactions(topic: &str, admin: &Admin) -> Result<Vec<(OpenTransaction, Option<String>)>, CommandError> {
-    let topic = admin.describe_topics(&[topic]).await?.remove(0).1?;
-    let before = admin.open_transactions(&topic).await?;
-    let ids = admin.list_transactions().await?;
-    let ids: HashMap<i64, String> = ids.into_iter().map(|id| (id.producer_id, id.transactional_id)).collect();
-    let mut found = Vec::new();
-    for open in before {
-        let id = match ids.get(&open.producer_id) {
-            Some(id) if admin.describe_transaction(id).await?.partitions.contains(&open.partition) => Some(id.clone()),
-            _ => None,
-        };
-        found.push((open, id));
-    }
-    // The coordinator also forgets a transaction that has just ended. A hanging one is still open.
-    if found.iter().any(|(_, id)| id.is_none()) {
-        let after = admin.open_transactions(&topic).await?;
-        let is_same = |a: &OpenTransaction, b: &OpenTransaction| {
-            (&a.partition, a.producer_id, a.start_offset) == (&b.partition, b.producer_id, b.start_offset)
-        };
-        found.retain(|(open, id)| id.is_some() || after.iter().any(|after| is_same(open, after)));
-    }
-    Ok(found)
-}
-
 async fn describe(transactional_id: &str, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
     let described = admin.describe_transaction(transactional_id).await?;
     let TransactionDescription {
@@ -168,7 +150,7 @@ async fn describe(transactional_id: &str, admin: &Admin, output: OutputFormat) -
     } = described;
     if output.json {
         let partition =
-            |partition: &client::TopicPartition| json!({"topic": partition.topic, "partition": partition.partition.0});
+            |partition: &TopicPartition| json!({"topic": partition.topic, "partition": partition.partition.0});
         let line = json!({
             "transactional_id": transactional_id,
             "state": state,
@@ -193,7 +175,8 @@ async fn describe(transactional_id: &str, admin: &Admin, output: OutputFormat) -
     Ok(output.table(&table)?)
 }
 
-async fn abort(args: TxnAbortArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
+async fn abort(args: TxnAbortArgs, client: &Client, output: OutputFormat) -> Result<(), CommandError> {
+    let admin = client.admin();
     let TxnAbortArgs { transactional_id, topic, partition, start_offset, yes } = args;
     match (transactional_id, topic, partition, start_offset) {
         (Some(id), ..) => {
@@ -205,24 +188,16 @@ async fn abort(args: TxnAbortArgs, admin: &Admin, output: OutputFormat) -> Resul
             Ok(output.line(&format!("`{id}` has no open transaction any longer"), &result)?)
         }
         (None, Some(topic), Some(partition), Some(offset)) => {
-            let place = (PartitionIndex(partition), offset);
-            let is_it = |open: &OpenTransaction| (open.partition.partition, open.start_offset.0) == place;
-            let found = open_transactions(&topic, admin).await?.into_iter().find(|(open, _)| is_it(open));
-            match found {
-                None => Err(CommandError::failed(format!(
-                    "no open transaction begins at offset {offset} of partition {partition} of topic `{topic}`"
-                ))),
-                Some((_, Some(id))) => Err(CommandError::failed(format!(
-                    "the transaction isn't hanging, it belongs to `{id}`: run `ottla txn abort {id}`"
-                ))),
-                Some((open, None)) => {
-                    confirm(yes, &format!("abort the transaction in {}?", open.partition), "nothing was aborted")?;
-                    admin.abort_hanging_transaction(&open).await?;
-                    let result =
-                        json!({"topic": topic, "partition": partition, "start_offset": offset, "aborted": true});
-                    Ok(output.line(&format!("aborted the transaction in {}", open.partition), &result)?)
-                }
-            }
+            let place = TopicPartition { topic: topic.clone(), partition: PartitionIndex(partition) };
+            let open = hanging_at(&place, Offset(offset), client, PATIENCE).await.map_err(|error| match &error {
+                NotHanging::Request(error) => CommandError::from(error),
+                NotHanging::NotOpen(..) => CommandError::failed(&error),
+                NotHanging::Owned(id) => CommandError::failed(format!("{error}: run `ottla txn abort {id}`")),
+            })?;
+            confirm(yes, &format!("abort the transaction in {place}?"), "nothing was aborted")?;
+            admin.abort_hanging_transaction(&open).await?;
+            let result = json!({"topic": topic, "partition": partition, "start_offset": offset, "aborted": true});
+            Ok(output.line(&format!("aborted the transaction in {place}"), &result)?)
         }
         _ => unreachable!("the arguments require each other"),
     }

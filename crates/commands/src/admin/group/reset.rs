@@ -1,20 +1,18 @@
 //! `ottla group reset`: changes the committed offsets of a group.
 
-use std::collections::{BTreeMap, HashMap};
 use std::io::Read;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use client::{Admin, ErrorCode, Offset, OffsetFound, OffsetSpec, PartitionIndex, Refusal, Timestamp, TopicPartition};
+use client::{Admin, Offset, Timestamp};
 use config::text_encoding::decode;
 use serde_json::{Value, json};
 use tooling::datetime;
 use tooling::formatting::plural;
+use tooling::groups::reset::{self, OffsetChange, ResetTargets};
+use tooling::groups::reset_plan::{OffsetResetTarget, TopicPartitionSelection, from_file, topic_partitions};
+use tooling::groups::{CommitResults, GroupChangeError, OffsetKind, StoredOffsets};
 use tooling::invalid_input::InvalidInput;
 
-use super::reset_plan::{
-    OffsetResetTarget, PartitionOffsets, TopicPartitionSelection, from_file, new_offset, topic_partitions,
-};
-use super::stored_offsets::{CommitResults, GroupTypeArg, StoredOffsets};
 use crate::command_error::CommandError;
 use crate::output::{OutputFormat, table};
 
@@ -77,136 +75,82 @@ struct ResetTargetArgs {
     from_file: Option<PathBuf>,
 }
 
-/// The change of a group's committed offset in one partition.
-struct CommittedOffsetChange {
-    partition: TopicPartition,
-    /// The committed offset before the change; `None` if the group has committed none.
-    before: Option<Offset>,
-    after: Offset,
-    /// The end offset of the partition, from which the new lag is computed.
-    latest: Offset,
+impl ResetTargetArgs {
+    /// Returns the target of all options but `--from-file`.
+    fn target(&self) -> OffsetResetTarget {
+        match *self {
+            ResetTargetArgs { to_offset: Some(offset), .. } => OffsetResetTarget::Offset(Offset(offset)),
+            ResetTargetArgs { to_earliest: true, .. } => OffsetResetTarget::Earliest,
+            ResetTargetArgs { shift_by: Some(by), .. } => OffsetResetTarget::ShiftBy(by),
+            ResetTargetArgs { to_datetime: Some(ms), .. } => OffsetResetTarget::Time(Timestamp(ms)),
+            ResetTargetArgs { by_duration: Some(ago), .. } => {
+                OffsetResetTarget::Time(Timestamp(datetime::before(now_ms(), ago)))
+            }
+            _ => OffsetResetTarget::Latest,
+        }
+    }
+}
+
+/// The types of groups that keep their offsets in different ways.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+enum GroupTypeArg {
+    /// A group of consumers or a streams group, with committed offsets
+    Consumer,
+    /// A share group, which makes a queue of its topics
+    Share,
 }
 
 /// Computes the new committed offsets, shows them, and with `--execute` commits them.
 pub async fn run(args: &GroupResetArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
-    let stored = StoredOffsets::read(&args.group, args.group_type, admin).await?;
-    let chosen = chosen_partitions(args, &stored.topics, admin).await?;
-    let changes = plan(args, chosen, &stored.offsets, admin).await?;
+    let kind = args.group_type.map(|wanted| match wanted {
+        GroupTypeArg::Consumer => OffsetKind::Committed,
+        GroupTypeArg::Share => OffsetKind::ShareStart,
+    });
+    let stored = match StoredOffsets::read(&args.group, kind, admin).await {
+        Err(error @ GroupChangeError::OtherType { .. }) => {
+            return Err(CommandError::failed(error).with_hint(Some("--type is needed only for a new group")));
+        }
+        stored => stored?,
+    };
+    let targets = targets(args, &stored.topics, admin).await?;
+    let changes = reset::plan(targets, &stored.offsets, admin).await?;
     if !args.execute {
         return show(&changes, None, output);
     }
-    let offsets = changes.iter().map(|change| (change.partition.clone(), change.after)).collect();
-    let outcomes = stored.replace(offsets, admin).await?;
+    let outcomes = stored.replace(reset::new_offsets(&changes), admin).await?;
     show(&changes, Some(&outcomes), output)?;
-    let failed = changes
-        .iter()
-        .find_map(|change| outcomes.get(&change.partition).map_or_else(no_outcome, |outcome| outcome.clone().err()));
-    if failed.is_none() && stored.is_new && args.group_type.is_none() && !output.json {
+    let failed = reset::first_failure(&changes, &outcomes);
+    if failed.is_none() && stored.described.is_none() && args.group_type.is_none() && !output.json {
         let note = format!("created consumer group `{}`; --type share creates a queue", args.group);
         output.line(&note, &Value::Null)?;
     }
     failed.map_or(Ok(()), |refusal| Err(refusal.into()))
 }
 
-/// Returns the error for a partition that is missing in the broker's response to a commit of offsets.
-fn no_outcome() -> Option<Refusal> {
-    let message = Some("the broker did not confirm all offsets".to_owned());
-    Some(Refusal { subject: "the offsets".to_owned(), code: ErrorCode::UNKNOWN_SERVER_ERROR, message })
-}
-
-/// Returns the partitions whose committed offsets the user wants to change, each with its new offset if `--from-file`
-/// is given. `topics` are those of `--all-topics`.
-async fn chosen_partitions(
-    args: &GroupResetArgs,
-    topics: &[String],
-    admin: &Admin,
-) -> Result<BTreeMap<TopicPartition, Option<Offset>>, CommandError> {
+/// Returns the partitions whose committed offsets the user wants to change, each with its target. `topics` are those of
+/// `--all-topics`.
+async fn targets(args: &GroupResetArgs, topics: &[String], admin: &Admin) -> Result<ResetTargets, CommandError> {
     if let Some(path) = &args.to.from_file {
-        let mut bytes = Vec::new();
-        crate::input::file::open(path)?.0.read_to_end(&mut bytes)?;
-        let text = decode(&bytes).map_err(InvalidInput::new);
-        let offsets = text.and_then(|text| from_file(&text, &args.group));
-        let offsets = offsets.map_err(|wrong| CommandError::usage(format!("{}: {wrong}", path.display())))?;
-        return Ok(offsets.into_iter().map(|(partition, offset)| (partition, Some(offset))).collect());
+        return targets_in_file(path, &args.group);
     }
-    if args.all_topics {
-        if topics.is_empty() {
-            return Err(CommandError::failed(format!(
-                "group `{}` has no committed offsets: choose topics with --topic",
-                args.group
-            )));
-        }
-        let whole = |topic: &String| TopicPartitionSelection { topic: topic.clone(), partitions: Vec::new() };
-        return partitions(&topics.iter().map(whole).collect::<Vec<_>>(), admin).await;
+    let all: Vec<_> = topics.iter().map(|topic| TopicPartitionSelection::whole(topic)).collect();
+    if args.all_topics && all.is_empty() {
+        return Err(CommandError::failed(format!(
+            "group `{}` has no committed offsets: choose topics with --topic",
+            args.group
+        )));
     }
-    if args.topic.is_empty() {
+    if !args.all_topics && args.topic.is_empty() {
         return Err(CommandError::usage("choose topics with --topic, or all of them with --all-topics"));
     }
-    partitions(&args.topic, admin).await
+    Ok(reset::targets(if args.all_topics { &all } else { &args.topic }, args.to.target(), admin).await?)
 }
 
-async fn partitions(
-    topics: &[TopicPartitionSelection],
-    admin: &Admin,
-) -> Result<BTreeMap<TopicPartition, Option<Offset>>, CommandError> {
-    let names: Vec<&str> = topics.iter().map(|chosen| chosen.topic.as_str()).collect();
-    let mut described: HashMap<String, _> = admin.describe_topics(&names).await?.into_iter().collect();
-    let mut chosen = BTreeMap::new();
-    for TopicPartitionSelection { topic, partitions } in topics {
-        // A topic may be given twice, with different partitions.
-        let all: Vec<PartitionIndex> = match described.get_mut(topic) {
-            Some(Ok(topic)) => topic.partitions.iter().map(|partition| partition.index).collect(),
-            Some(Err(refusal)) => return Err(refusal.clone().into()),
-            None => Vec::new(),
-        };
-        let numbers = if partitions.is_empty() { &all } else { partitions };
-        let named = |&partition: &PartitionIndex| (TopicPartition { topic: topic.clone(), partition }, None);
-        chosen.extend(numbers.iter().map(named));
-    }
-    Ok(chosen)
-}
-
-/// Returns the present and the new committed offset of each chosen partition.
-async fn plan(
-    args: &GroupResetArgs,
-    chosen: BTreeMap<TopicPartition, Option<Offset>>,
-    committed: &BTreeMap<TopicPartition, Offset>,
-    admin: &Admin,
-) -> Result<Vec<CommittedOffsetChange>, CommandError> {
-    let earliest = look_up(&chosen, OffsetSpec::Earliest, admin).await?;
-    let latest = look_up(&chosen, OffsetSpec::Latest, admin).await?;
-    let since = match (args.to.to_datetime, args.to.by_duration) {
-        (Some(ms), _) => Some(ms),
-        (_, Some(ago)) => Some(datetime::before(now_ms(), ago)),
-        _ => None,
-    };
-    let by_time = match since {
-        Some(ms) => look_up(&chosen, OffsetSpec::At(Timestamp(ms)), admin).await?,
-        None => HashMap::new(),
-    };
-    let mut changes = Vec::new();
-    for (partition, from_file) in chosen {
-        let of = |found: &HashMap<TopicPartition, OffsetFound>| found.get(&partition).and_then(|found| found.offset);
-        let before = committed.get(&partition).copied();
-        let latest = of(&latest).unwrap_or_default();
-        let offsets = PartitionOffsets { earliest: of(&earliest).unwrap_or_default(), latest, committed: before };
-        let target = match (&args.to, from_file) {
-            (_, Some(offset)) => OffsetResetTarget::Offset(offset),
-            (ResetTargetArgs { to_offset: Some(offset), .. }, _) => OffsetResetTarget::Offset(Offset(*offset)),
-            (ResetTargetArgs { to_earliest: true, .. }, _) => OffsetResetTarget::Earliest,
-            (ResetTargetArgs { shift_by: Some(by), .. }, _) => OffsetResetTarget::ShiftBy(*by),
-            // Without a record from this time on, the group continues at the end.
-            (ResetTargetArgs { to_datetime: Some(_), .. } | ResetTargetArgs { by_duration: Some(_), .. }, _) => {
-                of(&by_time).map_or(OffsetResetTarget::Latest, OffsetResetTarget::Offset)
-            }
-            _ => OffsetResetTarget::Latest,
-        };
-        let nothing =
-            || CommandError::failed(format!("{partition} has no committed offset that --shift-by could change"));
-        let after = new_offset(target, offsets).ok_or_else(nothing)?;
-        changes.push(CommittedOffsetChange { partition, before, after, latest });
-    }
-    Ok(changes)
+fn targets_in_file(path: &Path, group: &str) -> Result<ResetTargets, CommandError> {
+    let mut bytes = Vec::new();
+    crate::input::file::open(path)?.0.read_to_end(&mut bytes)?;
+    let offsets = decode(&bytes).map_err(InvalidInput::new).and_then(|text| from_file(&text, group));
+    Ok(reset::listed_targets(offsets.map_err(|wrong| CommandError::usage(format!("{}: {wrong}", path.display())))?))
 }
 
 #[expect(clippy::disallowed_methods, reason = "--by-duration is relative to the user's clock")]
@@ -215,25 +159,10 @@ fn now_ms() -> i64 {
     i64::try_from(now.as_millis()).unwrap_or(i64::MAX)
 }
 
-/// Requests one offset of each chosen partition. `spec` says which one, such as that of the first record.
-async fn look_up(
-    chosen: &BTreeMap<TopicPartition, Option<Offset>>,
-    spec: OffsetSpec,
-    admin: &Admin,
-) -> Result<HashMap<TopicPartition, OffsetFound>, CommandError> {
-    let chosen: Vec<_> = chosen.keys().map(|partition| (partition.clone(), spec)).collect();
-    let found = admin.list_offsets(&chosen).await?;
-    found.into_iter().map(|(partition, found)| Ok((partition, found?))).collect()
-}
-
 /// Prints the changes of committed offsets: those that were made, or without `outcomes` those that `--execute` would
 /// make.
-fn show(
-    changes: &[CommittedOffsetChange],
-    outcomes: Option<&CommitResults>,
-    output: OutputFormat,
-) -> Result<(), CommandError> {
-    let is_done = |change: &CommittedOffsetChange| {
+fn show(changes: &[OffsetChange], outcomes: Option<&CommitResults>, output: OutputFormat) -> Result<(), CommandError> {
+    let is_done = |change: &OffsetChange| {
         outcomes.is_some_and(|outcomes| matches!(outcomes.get(&change.partition), Some(Ok(()))))
     };
     if output.json {
@@ -241,14 +170,14 @@ fn show(
     }
     let mut table = table(&["TOPIC", "PARTITION", "FROM", "TO", "NEW LAG"], &[1, 2, 3, 4]);
     for change in changes {
-        let CommittedOffsetChange { partition, before, after, latest } = change;
+        let OffsetChange { partition, before, after } = change;
         let fails = outcomes.is_some() && !is_done(change);
         table.add_row([
             partition.topic.clone(),
             partition.partition.to_string(),
-            before.map_or("-".to_owned(), |before| before.to_string()),
+            before.committed.map_or("-".to_owned(), |before| before.to_string()),
             if fails { "failed".to_owned() } else { after.to_string() },
-            if fails { "-".to_owned() } else { (*latest - *after).to_string() },
+            if fails { "-".to_owned() } else { change.lag().to_string() },
         ]);
     }
     output.table(&table)?;
@@ -259,13 +188,13 @@ fn show(
     Ok(())
 }
 
-fn line(change: &CommittedOffsetChange, is_done: bool) -> Value {
+fn line(change: &OffsetChange, is_done: bool) -> Value {
     json!({
         "topic": change.partition.topic,
         "partition": change.partition.partition.0,
-        "from": change.before.map(|before| before.0),
+        "from": change.before.committed.map(|before| before.0),
         "to": change.after.0,
-        "lag": change.latest - change.after,
+        "lag": change.lag(),
         "executed": is_done,
     })
 }

@@ -1,10 +1,11 @@
-//! Computation of the new offsets for `ottla group reset`, from the options or a file. This file sends no requests.
+//! Computation of the new offsets for a reset, from a target or a file. This file sends no requests.
 
 use std::collections::BTreeMap;
 
-use client::{Offset, PartitionIndex, TopicPartition};
+use client::{Offset, PartitionIndex, Timestamp, TopicPartition};
 use config::text_encoding::lines;
-use tooling::invalid_input::InvalidInput;
+
+use crate::invalid_input::InvalidInput;
 
 /// The partitions of a topic that the user chose: `orders` for all of them, or `orders:0,3`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -15,7 +16,17 @@ pub struct TopicPartitionSelection {
     pub partitions: Vec<PartitionIndex>,
 }
 
-/// Parses the value of `--topic`: `TOPIC` or `TOPIC:PARTITION,..`.
+impl TopicPartitionSelection {
+    /// Chooses all partitions of `topic`.
+    pub fn whole(topic: &str) -> TopicPartitionSelection {
+        TopicPartitionSelection { topic: topic.to_owned(), partitions: Vec::new() }
+    }
+}
+
+/// Parses a choice of partitions: `TOPIC` or `TOPIC:PARTITION,..`.
+///
+/// # Errors
+/// The text has another form.
 pub fn topic_partitions(text: &str) -> Result<TopicPartitionSelection, InvalidInput> {
     let wrong = || InvalidInput::new("expected TOPIC or TOPIC:PARTITION[,PARTITION..]");
     // The names of topics contain no colon.
@@ -137,8 +148,18 @@ pub struct PartitionOffsets {
     pub earliest: Offset,
     /// The offset that the partition's next record gets.
     pub latest: Offset,
+    /// The offset of the first record from the time of an [`OffsetResetTarget::Time`] on; `None` if there is none.
+    pub at_time: Option<Offset>,
     /// The offset that the group has committed for the partition; `None` if it has committed none.
     pub committed: Option<Offset>,
+}
+
+impl PartitionOffsets {
+    /// Returns the offset of the partition, or its end, that is nearest to `offset`.
+    pub fn limit(&self, offset: Offset) -> Offset {
+        // Not `clamp`, which panics if `latest` is below `earliest`. Both come from different responses.
+        offset.min(self.latest).max(self.earliest)
+    }
 }
 
 /// The new committed offset that the user asked for.
@@ -153,19 +174,33 @@ pub enum OffsetResetTarget {
     /// The group goes on this number of offsets after its present committed offset; before it if the number is
     /// negative.
     ShiftBy(i64),
+    /// The group goes on at the first record from this time on; at the end if there is none.
+    Time(Timestamp),
+}
+
+impl OffsetResetTarget {
+    /// Returns the time of an [`OffsetResetTarget::Time`]; `None` for all other targets.
+    pub fn time(self) -> Option<Timestamp> {
+        if let OffsetResetTarget::Time(time) = self { Some(time) } else { None }
+    }
+
+    /// Returns the offset that the target means, which the partition may not have. Returns `None` for
+    /// [`OffsetResetTarget::ShiftBy`] without a committed offset.
+    pub fn wanted(self, offsets: PartitionOffsets) -> Option<Offset> {
+        Some(match self {
+            OffsetResetTarget::Earliest => offsets.earliest,
+            OffsetResetTarget::Latest => offsets.latest,
+            OffsetResetTarget::Offset(offset) => offset,
+            OffsetResetTarget::ShiftBy(by) => Offset(offsets.committed?.0.saturating_add(by)),
+            OffsetResetTarget::Time(_) => offsets.at_time.unwrap_or(offsets.latest),
+        })
+    }
 }
 
 /// Returns the new committed offset that `target` means, limited to the offsets of the partition and its end. Returns
 /// `None` for [`OffsetResetTarget::ShiftBy`] without a committed offset.
 pub fn new_offset(target: OffsetResetTarget, offsets: PartitionOffsets) -> Option<Offset> {
-    let offset = match target {
-        OffsetResetTarget::Earliest => offsets.earliest,
-        OffsetResetTarget::Latest => offsets.latest,
-        OffsetResetTarget::Offset(offset) => offset,
-        OffsetResetTarget::ShiftBy(by) => Offset(offsets.committed?.0.saturating_add(by)),
-    };
-    // Not `clamp`, which panics if `latest` is below `earliest`. Both come from different responses.
-    Some(offset.min(offsets.latest).max(offsets.earliest))
+    target.wanted(offsets).map(|offset| offsets.limit(offset))
 }
 
 #[cfg(test)]
@@ -237,6 +272,7 @@ mod tests {
         let known = |committed: Option<i64>| PartitionOffsets {
             earliest: Offset(10),
             latest: Offset(100),
+            at_time: None,
             committed: committed.map(Offset),
         };
         let rows = [
@@ -249,6 +285,7 @@ mod tests {
             (OffsetResetTarget::ShiftBy(-500), Some(50), Some(10)),
             (OffsetResetTarget::ShiftBy(i64::MAX), Some(50), Some(100)),
             (OffsetResetTarget::ShiftBy(5), None, None),
+            (OffsetResetTarget::Time(Timestamp(7)), Some(50), Some(100)),
         ];
         for (target, committed, expected) in rows {
             assert_eq!(new_offset(target, known(committed)), expected.map(Offset), "{target:?}");

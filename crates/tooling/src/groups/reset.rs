@@ -1,0 +1,144 @@
+//! The plan of an offset reset: the partitions that it changes, and the old and the new offset of each.
+
+use std::collections::{BTreeMap, HashMap};
+
+use client::{Admin, ErrorCode, Offset, OffsetSpec, PartitionIndex, Refusal, TopicPartition};
+
+use super::change_error::GroupChangeError;
+use super::reset_plan::{OffsetResetTarget, PartitionOffsets, TopicPartitionSelection, new_offset};
+use super::stored_offsets::CommitResults;
+
+/// The partitions that a reset changes, each with the place at which the group is to go on.
+pub type ResetTargets = BTreeMap<TopicPartition, OffsetResetTarget>;
+
+/// The change of a group's committed offset in one partition.
+pub struct OffsetChange {
+    /// The partition whose offset changes.
+    pub partition: TopicPartition,
+    /// The offsets of the partition and of the group before the change.
+    pub before: PartitionOffsets,
+    /// The committed offset after the change.
+    pub after: Offset,
+}
+
+impl OffsetChange {
+    /// Returns the number of offsets that the group has to read after the change.
+    pub fn lag(&self) -> i64 {
+        self.before.latest - self.after
+    }
+
+    /// Returns the number of existing offsets that the change skips; a negative number counts those that are read
+    /// again. Returns `None` if the group has no offset before the change.
+    pub fn distance(&self) -> Option<i64> {
+        Some(self.after - self.before.limit(self.before.committed?))
+    }
+}
+
+/// Returns `target` for each of the chosen partitions of `topics`.
+///
+/// # Errors
+/// A topic doesn't exist or may not be described, or no broker responds.
+pub async fn targets(
+    topics: &[TopicPartitionSelection],
+    target: OffsetResetTarget,
+    admin: &Admin,
+) -> Result<ResetTargets, GroupChangeError> {
+    let names: Vec<&str> = topics.iter().map(|chosen| chosen.topic.as_str()).collect();
+    let described: HashMap<String, _> = admin.describe_topics(&names).await?.into_iter().collect();
+    let mut chosen = BTreeMap::new();
+    for TopicPartitionSelection { topic, partitions } in topics {
+        // A topic may be given twice, with different partitions.
+        let all: Vec<PartitionIndex> = match described.get(topic) {
+            Some(Ok(topic)) => topic.partitions.iter().map(|partition| partition.index).collect(),
+            Some(Err(refusal)) => return Err(refusal.clone().into()),
+            None => Vec::new(),
+        };
+        let numbers = if partitions.is_empty() { &all } else { partitions };
+        let named = |&partition: &PartitionIndex| (TopicPartition { topic: topic.clone(), partition }, target);
+        chosen.extend(numbers.iter().map(named));
+    }
+    Ok(chosen)
+}
+
+/// Returns the targets for partitions whose new offsets the user has listed.
+pub fn listed_targets(offsets: Vec<(TopicPartition, Offset)>) -> ResetTargets {
+    offsets.into_iter().map(|(partition, offset)| (partition, OffsetResetTarget::Offset(offset))).collect()
+}
+
+/// Returns the present and the new committed offset of each partition in `targets`. Changes nothing.
+///
+/// # Errors
+/// A partition doesn't exist, has no leader, or has no offset in `committed` that could be shifted.
+pub async fn plan(
+    targets: ResetTargets,
+    committed: &BTreeMap<TopicPartition, Offset>,
+    admin: &Admin,
+) -> Result<Vec<OffsetChange>, GroupChangeError> {
+    let earliest = look_up(&targets, |_| Some(OffsetSpec::Earliest), admin).await?;
+    let latest = look_up(&targets, |_| Some(OffsetSpec::Latest), admin).await?;
+    let by_time = look_up(&targets, |target| target.time().map(OffsetSpec::At), admin).await?;
+    let mut changes = Vec::new();
+    for (partition, target) in targets {
+        let of = |found: &HashMap<TopicPartition, Option<Offset>>| found.get(&partition).copied().flatten();
+        let before = PartitionOffsets {
+            earliest: of(&earliest).unwrap_or_default(),
+            latest: of(&latest).unwrap_or_default(),
+            at_time: of(&by_time),
+            committed: committed.get(&partition).copied(),
+        };
+        let Some(after) = new_offset(target, before) else { return Err(GroupChangeError::NothingToShift(partition)) };
+        changes.push(OffsetChange { partition, before, after });
+    }
+    Ok(changes)
+}
+
+/// Requests one offset of each partition in `targets` for which `spec` names one.
+async fn look_up(
+    targets: &ResetTargets,
+    spec: fn(OffsetResetTarget) -> Option<OffsetSpec>,
+    admin: &Admin,
+) -> Result<HashMap<TopicPartition, Option<Offset>>, GroupChangeError> {
+    let wanted: Vec<_> =
+        targets.iter().filter_map(|(partition, target)| Some((partition.clone(), spec(*target)?))).collect();
+    let found = admin.list_offsets(&wanted).await?;
+    found.into_iter().map(|(partition, found)| Ok((partition, found?.offset))).collect()
+}
+
+/// Returns the new offset of each partition in `changes`.
+pub fn new_offsets(changes: &[OffsetChange]) -> BTreeMap<TopicPartition, Offset> {
+    changes.iter().map(|change| (change.partition.clone(), change.after)).collect()
+}
+
+/// Returns the reason why the first of `changes` that failed was not made; `None` if the broker has confirmed all.
+pub fn first_failure(changes: &[OffsetChange], outcomes: &CommitResults) -> Option<Refusal> {
+    let unconfirmed = || {
+        let message = Some("the broker did not confirm all offsets".to_owned());
+        Some(Refusal { subject: "the offsets".to_owned(), code: ErrorCode::UNKNOWN_SERVER_ERROR, message })
+    };
+    changes
+        .iter()
+        .find_map(|change| outcomes.get(&change.partition).map_or_else(unconfirmed, |outcome| outcome.clone().err()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_offsets_that_exist_count_as_skipped_or_read_again() {
+        let distance = |committed: Option<i64>, after| {
+            let before = PartitionOffsets {
+                earliest: Offset(10),
+                latest: Offset(100),
+                at_time: None,
+                committed: committed.map(Offset),
+            };
+            let partition = TopicPartition { topic: "t".to_owned(), partition: PartitionIndex(0) };
+            OffsetChange { partition, before, after: Offset(after) }.distance()
+        };
+        assert_eq!([distance(Some(50), 70), distance(Some(50), 10)], [Some(20), Some(-40)]);
+        assert_eq!(distance(Some(3), 10), Some(0), "retention has deleted the records in between");
+        assert_eq!(distance(Some(500), 90), Some(-10), "the committed offset lay beyond the end");
+        assert_eq!(distance(None, 10), None);
+    }
+}
