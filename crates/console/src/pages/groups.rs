@@ -1,0 +1,33 @@
+//! Groups of all types, and share groups as queues: who is behind, why, and what to do about it.
+//!
+//! `summary` and `detail` hold what the pages of groups and of queues have in common.
+
+mod advice;
+mod dead_letters;
+mod detail;
+mod events;
+mod group;
+mod lag;
+mod lists;
+mod members;
+mod problems;
+mod queue;
+mod removal;
+mod reset;
+mod summary;
+
+use crate::route::Route;
+
+/// Returns the views and actions for groups and queues.
+pub fn routes() -> Vec<Route> {
+    vec![
+        Route::view::<lists::GroupList>(),
+        Route::view::<group::GroupView>(),
+        Route::view::<lists::QueueList>(),
+        Route::view::<queue::QueueView>(),
+        Route::action::<reset::ResetOffsets>(),
+        Route::action::<removal::DeleteGroup>(),
+        Route::action::<removal::DeleteGroupOffsets>(),
+        Route::action::<removal::RemoveGroupMember>(),
+    ]
+}

@@ -1,0 +1,205 @@
+//! The lag of one group by topic and by partition, in records and in time.
+
+use std::cmp::Reverse;
+use std::collections::HashMap;
+use std::time::Duration;
+
+use client::{FirstUnread, GroupMember, PartitionProgress, TopicPartition};
+use maud::{Markup, html};
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::summary::{self, GroupSummary, lag_figure};
+use crate::links;
+use crate::ui::{self, Column};
+use crate::web::{Call, Url};
+
+/// The number of partitions whose lag in time is read for one page. Each costs a fetch of one batch.
+const TIMED_PARTITIONS_MAX: usize = 50;
+const TOPIC_ROWS_MAX: usize = 50;
+
+/// The progress of a group in one partition.
+#[derive(Default, Serialize, JsonSchema)]
+pub struct GroupPartitionLag {
+    /// The name of the topic.
+    pub topic: String,
+    /// The number of the partition.
+    pub partition: i32,
+    /// The committed offset, or the start offset of a queue; null if the group has none.
+    pub committed_offset: Option<i64>,
+    /// The offset of the first record that the group has not read; null if there is none, or if it is unknown.
+    pub first_unread_offset: Option<i64>,
+    /// The offset that the next record will get; null if no leader has told it.
+    pub end_offset: Option<i64>,
+    /// The records that the group has still to read; null if the number is unknown.
+    pub lag_records: Option<i64>,
+    /// The age of the first unread record by its timestamp; 0 without lag. Null if the user may not read the topic,
+    /// and for all but the 50 partitions with the largest lag.
+    pub lag_ms: Option<i64>,
+    /// The offsets that were deleted before the group had read them.
+    pub lost_records: i64,
+    /// True if an open transaction keeps the first unread record from consumers of committed records.
+    pub is_held_by_transaction: bool,
+    /// The members that read the partition, each by its instance id or else its client id.
+    pub readers: Vec<String>,
+}
+
+/// The progress of a group in one topic.
+#[derive(Serialize, JsonSchema)]
+pub struct GroupTopicLag {
+    /// The name of the topic.
+    pub topic: String,
+    /// The number of the topic's partitions.
+    pub partitions: usize,
+    /// The records that the group has still to read; null if the number is unknown in a partition.
+    pub lag_records: Option<i64>,
+    /// The lag in the partitions in which it is known.
+    pub known_lag_records: i64,
+    /// The largest `lag_ms` that is known of a partition with lag; 0 without lag.
+    pub lag_ms: Option<i64>,
+    /// True if a member reads a partition of the topic.
+    pub is_read: bool,
+    /// True if the group has an offset in a partition of the topic.
+    pub has_offsets: bool,
+}
+
+/// Returns the partitions whose lag in time is worth a fetch: those with the largest lag.
+pub fn most_behind<'a>(partitions: impl Iterator<Item = &'a PartitionProgress>) -> Vec<&'a PartitionProgress> {
+    let mut behind: Vec<&PartitionProgress> = partitions.filter(|progress| progress.lag > Some(0)).collect();
+    behind.sort_by_key(|progress| Reverse(progress.lag));
+    behind.truncate(TIMED_PARTITIONS_MAX);
+    behind
+}
+
+/// Returns the lag of each of `partitions`, in their order.
+pub fn by_partition(
+    partitions: &[PartitionProgress],
+    members: &[GroupMember],
+    unread: &HashMap<TopicPartition, FirstUnread>,
+    now_ms: i64,
+) -> Vec<GroupPartitionLag> {
+    let mut readers: HashMap<&TopicPartition, Vec<String>> = HashMap::new();
+    for member in members {
+        let name = member.instance_id.as_ref().unwrap_or(&member.client_id);
+        member.assigned.iter().for_each(|partition| readers.entry(partition).or_default().push(name.clone()));
+    }
+    let mut rows = Vec::with_capacity(partitions.len());
+    for progress in partitions {
+        let first = unread.get(&progress.partition);
+        let age = first.map(|first| now_ms.saturating_sub(first.timestamp.0).max(0));
+        rows.push(GroupPartitionLag {
+            topic: progress.partition.topic.clone(),
+            partition: progress.partition.partition.0,
+            committed_offset: progress.committed.map(|offset| offset.0),
+            first_unread_offset: progress.first_unread().filter(|_| progress.lag > Some(0)).map(|offset| offset.0),
+            end_offset: progress.end.map(|offset| offset.0),
+            lag_records: progress.lag,
+            lag_ms: if progress.lag == Some(0) { Some(0) } else { age },
+            lost_records: progress
+                .start
+                .zip(progress.committed)
+                .map_or(0, |(start, committed)| (start - committed).max(0)),
+            is_held_by_transaction: first.is_some_and(|first| first.is_held),
+            readers: readers.remove(&progress.partition).unwrap_or_default(),
+        });
+    }
+    rows
+}
+
+/// Sums up `partitions`, which are sorted by topic. Returns the topic with the largest lag first.
+pub fn by_topic(partitions: &[GroupPartitionLag]) -> Vec<GroupTopicLag> {
+    let sum_up = |of_topic: &[GroupPartitionLag]| {
+        let known = of_topic.iter().filter_map(|one| one.lag_records).fold(0, i64::saturating_add);
+        GroupTopicLag {
+            topic: of_topic[0].topic.clone(),
+            partitions: of_topic.len(),
+            lag_records: of_topic.iter().all(|one| one.lag_records.is_some()).then_some(known),
+            known_lag_records: known,
+            lag_ms: oldest_ms(of_topic),
+            is_read: of_topic.iter().any(|one| !one.readers.is_empty()),
+            has_offsets: of_topic.iter().any(|one| one.committed_offset.is_some()),
+        }
+    };
+    let mut topics: Vec<GroupTopicLag> = partitions.chunk_by(|a, b| a.topic == b.topic).map(sum_up).collect();
+    topics.sort_by_key(|topic| Reverse(topic.known_lag_records));
+    topics
+}
+
+/// Returns the largest known lag in time. Partitions without lag count only if no partition has any.
+pub fn oldest_ms(partitions: &[GroupPartitionLag]) -> Option<i64> {
+    let is_caught_up = partitions.iter().all(|one| one.lag_records == Some(0));
+    partitions.iter().filter(|one| is_caught_up || one.lag_records != Some(0)).filter_map(|one| one.lag_ms).max()
+}
+
+/// Shows a lag in time.
+pub fn age(lag_ms: Option<i64>) -> Markup {
+    ui::optional(lag_ms, |ms| ui::duration(Duration::from_millis(ms.unsigned_abs())))
+}
+
+/// Shows the lag by topic, with the actions on the offsets in each. `filter` names the parameter that selects a topic.
+pub fn topic_table(call: &Call, group: &GroupSummary, topics: &[GroupTopicLag], filter: &str) -> Markup {
+    let [lag, time] = lag_columns(group);
+    let columns = [Column::text("Topic"), lag, time, Column::number("Partitions"), Column::buttons()];
+    let row = |one: &GroupTopicLag| {
+        let action = |name: &str| Url::action(name).with("group", &group.id);
+        let partitions = call.url().without(ui::PAGE.name).with(filter, &one.topic);
+        let buttons = html! {
+            (ui::button("Reset", action("reset-offsets").with("topics", &one.topic)))
+            @if one.has_offsets { (ui::button("Delete offsets", action("delete-offsets").with("topic", &one.topic))) }
+        };
+        vec![
+            ui::link(&one.topic, links::topic(&one.topic)),
+            lag_figure(one.lag_records, one.known_lag_records),
+            age(one.lag_ms),
+            html! { a href=(partitions) title="Show only these partitions" { (ui::count(one.partitions as u64)) } },
+            buttons,
+        ]
+    };
+    html! {
+        (ui::table("Lag by topic", &columns, topics.iter().take(TOPIC_ROWS_MAX).map(row).collect()))
+        (summary::cut_off(topics.len(), TOPIC_ROWS_MAX))
+    }
+}
+
+/// Shows the lag by partition.
+pub fn partition_table(group: &GroupSummary, partitions: &[GroupPartitionLag]) -> Markup {
+    let [lag, time] = lag_columns(group);
+    let committed = Column::number(if group.is_queue() { "Finished up to" } else { "Committed" });
+    let columns = [
+        Column::text("Topic"),
+        Column::number("Partition"),
+        lag,
+        time,
+        committed,
+        Column::number("End"),
+        Column::text("Read by"),
+    ];
+    let row = |one: &GroupPartitionLag| {
+        let committed = ui::optional(one.committed_offset, ui::offset);
+        // The record at the committed offset is often the reason why a group is stuck.
+        let next = one.first_unread_offset.filter(|first| Some(*first) == one.committed_offset);
+        let next = next.map(|offset| links::record(&one.topic, one.partition, offset));
+        vec![
+            ui::name(&one.topic),
+            ui::offset(one.partition.into()),
+            lag_figure(one.lag_records, 0),
+            age(one.lag_ms),
+            match next {
+                Some(url) => html! { a href=(url) title="Show the first unread record" { (committed) } },
+                None => committed,
+            },
+            one.end_offset.map_or_else(ui::unknown, ui::offset),
+            html! { (ui::optional(one.readers.first(), |name| ui::name(name))) (summary::more(one.readers.len(), 1)) },
+        ]
+    };
+    ui::table("Lag by partition", &columns, partitions.iter().map(row).collect())
+}
+
+/// Returns the words for the lag in records and in time, which differ for a queue.
+pub fn lag_labels(group: &GroupSummary) -> [&'static str; 2] {
+    if group.is_queue() { ["Unfinished", "Oldest"] } else { ["Lag", "Time behind"] }
+}
+
+fn lag_columns(group: &GroupSummary) -> [Column; 2] {
+    lag_labels(group).map(Column::number)
+}
