@@ -3,7 +3,7 @@
 
 use std::cell::{Cell, OnceCell, RefCell};
 use std::future::Future;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -113,8 +113,15 @@ pub struct Connection {
     pub principal: RefCell<Principal>,
     /// The progress of the client's login.
     pub login: RefCell<LoginState>,
-    /// `true` if the client has logged in with a delegation token, on behalf of the principal.
+    /// `true` if the client acts on behalf of the principal: it has logged in with a delegation token, or it is the
+    /// console of a node. Such a client gets no delegation tokens.
     pub is_delegated: Cell<bool>,
+    /// `true` if the connection is that of a node's console, and has the principal and the address of the console's
+    /// user. It has no privilege of a node, and its principal never changes again.
+    pub is_impersonated: bool,
+    /// The user who takes the connection over at the end of the present turn; `None` unless Impersonate has just
+    /// succeeded.
+    pub next_user: Cell<Option<Box<ImpersonatedUser>>>,
     /// `true` if the client has logged in while this node was starting. Only its client id said that it is a node,
     /// which must not wait.
     pub has_early_login: bool,
@@ -132,6 +139,14 @@ pub struct Connection {
     pub produce_rate: ProduceRate,
     /// The counters of the connection's traffic and errors, which operators can ask for.
     pub tracker: ConnectionTracker,
+}
+
+/// A user of another node's console.
+pub struct ImpersonatedUser {
+    /// The identity that the user has proved to the other node.
+    pub principal: Principal,
+    /// The address of the user's browser.
+    pub address: IpAddr,
 }
 
 impl Connection {
@@ -153,15 +168,17 @@ impl Connection {
         self.limits.borrow_mut().of(quotas, &self.principal.borrow(), &client_id, &node.security.quotas)
     }
 
-    /// Returns whether the client has logged in by SASL, and not as the user with whom this node logs in at others.
+    /// Returns whether the client is a user of a console, or has logged in by SASL, and not as the user with whom this
+    /// node logs in at others.
     pub fn is_other_user(&self, node: &Node) -> bool {
         let logins = node.security.authentication.at(self.listener);
-        logins.is_some_and(|logins| !logins.is_user_of_node(self.principal.borrow().name()))
+        self.is_impersonated || logins.is_some_and(|logins| !logins.is_user_of_node(self.principal.borrow().name()))
     }
 
-    /// Stores the user who has logged in with the latest message of the client, if that was the last one.
+    /// Stores the user who has logged in with the latest message of the client, if that was the last one. A node that
+    /// logs in again on the connection of a console's user doesn't get it back.
     pub fn logged_in(&self, answer: &SaslAnswer) {
-        if let Some(user) = &answer.user {
+        if let Some(user) = answer.user.as_ref().filter(|_| !self.is_impersonated) {
             *self.principal.borrow_mut() = Principal::user(user);
             self.tracker.set_principal(self.principal.borrow().clone());
             self.is_delegated.set(answer.is_delegated);
@@ -244,7 +261,8 @@ impl Call<'_> {
     /// user.
     pub fn exempt_node(&self) {
         let Some(limits) = self.limits() else { return };
-        let is_client = limits.is_user_named && self.connection.is_other_user(self.node);
+        let is_client =
+            self.connection.is_impersonated || (limits.is_user_named && self.connection.is_other_user(self.node));
         if !is_client && self.authorization().may(Operation::ClusterAction, Resource::CLUSTER) {
             self.is_exempt.set(true);
         }

@@ -2,6 +2,7 @@
 //! fails.
 
 use std::net::SocketAddr;
+use std::time::Duration;
 
 use access::Principal;
 use metrics::requests;
@@ -92,41 +93,48 @@ pub fn accept(node: &Node, connection: &Connection, view: &View, message: &[u8])
         .authentication
         .at(connection.listener)
         .expect("only listeners with logins have a client that logs in");
-    let facts = LoginContext {
-        image: node.security.authentication.users(view.image()),
-        delegation: view.delegation(),
-        now_ms: node.clock.now_ms(),
-        now: requests::arrival(),
-    };
+    let facts = context(node, view, requests::arrival());
     let accepted = listener.accept(&mut connection.login.borrow_mut(), message, facts);
     // Before the audit log, whose line must name the new principal.
     accepted.iter().for_each(|answer| connection.logged_in(answer));
-    if let (Ok(SaslAnswer { refused: Some(_), .. }) | Err(_), LoginState::Exchanging(exchange)) =
-        (&accepted, &*connection.login.borrow())
-        && let Some(user) = exchange.server.claimed_user()
-    {
+    let (principal, state) = (connection.principal.borrow(), connection.login.borrow());
+    let who = AuditedClient { principal: principal.as_str(), address: connection.peer.ip() };
+    let claimed_user = match &*state {
+        LoginState::Exchanging(exchange) => exchange.server.claimed_user(),
+        _ => None,
+    };
+    if let (Ok(SaslAnswer { refused: Some(_), .. }) | Err(_), Some(user)) = (&accepted, claimed_user) {
         connection.tracker.set_refused_user(user);
     }
-    if let Some(audit) = &node.security.audit {
-        let principal = connection.principal.borrow();
-        let who = AuditedClient { principal: principal.as_str(), address: connection.peer.ip() };
-        match (&accepted, &*connection.login.borrow()) {
-            (Ok(_), LoginState::LoggedIn(session)) => {
+    match (&accepted, &*state) {
+        // On the connection of a console's user, it is the node that has logged in again.
+        (Ok(_), LoginState::LoggedIn(session)) if !connection.is_impersonated => {
+            if let Some(audit) = &node.security.audit {
                 audit.logged_in(who, &listener.name, Ok(session.mechanism.name()));
             }
-            (
-                Ok(SaslAnswer { refused: Some(reason), .. }) | Err(LoginFailure { reason, is_repeated: false, .. }),
-                state,
-            ) => match state {
-                LoginState::Exchanging(exchange) if let Some(user) = exchange.server.claimed_user() => {
-                    audit.refused_user(who, &listener.name, user, reason);
-                }
-                _ => audit.logged_in(who, &listener.name, Err(reason)),
-            },
-            _ => {}
         }
+        (Ok(SaslAnswer { refused: Some(reason), .. }) | Err(LoginFailure { reason, is_repeated: false, .. }), _) => {
+            note_refusal(node, who, &listener.name, claimed_user, reason);
+        }
+        _ => {}
     }
     accepted
+}
+
+/// Returns the facts with which a login is checked. `now` is on the monotonic clock.
+pub fn context<'v>(node: &'v Node, view: &'v View, now: Duration) -> LoginContext<'v> {
+    let image = node.security.authentication.users(view.image());
+    LoginContext { image, delegation: view.delegation(), now_ms: node.clock.now_ms(), now }
+}
+
+/// Writes a refused login to the audit log and to the node's recent refusals. The client has not proved `claimed_user`.
+pub fn note_refusal(node: &Node, who: AuditedClient<'_>, listener: &str, claimed_user: Option<&str>, reason: &str) {
+    node.clients.refusals.refused_login(who.address, listener, claimed_user, reason);
+    match (&node.security.audit, claimed_user) {
+        (Some(audit), Some(user)) => audit.refused_user(who, listener, user, reason),
+        (Some(audit), None) => audit.logged_in(who, listener, Err(reason)),
+        (None, _) => {}
+    }
 }
 
 /// Writes to the audit log which user the certificate of a client names, or why the certificate was refused. For a
@@ -136,7 +144,10 @@ pub fn note_certificate(node: &Node, connection: &Connection) {
     let (principal, login) = (connection.principal.borrow(), connection.login.borrow());
     let result = match &*login {
         LoginState::Refused(reason) => Err(reason.as_str()),
-        LoginState::Unneeded if *principal != Principal::anonymous() => Ok("TLS certificate"),
+        // The console has written the login of its user.
+        LoginState::Unneeded if *principal != Principal::anonymous() && !connection.is_impersonated => {
+            Ok("TLS certificate")
+        }
         _ => return,
     };
     let who = AuditedClient { principal: principal.as_str(), address: connection.peer.ip() };

@@ -26,7 +26,7 @@ use wire::messages::describe_cluster::DescribeClusterRequest;
 use wire::messages::node_state::NodeStateRequest;
 use wire::{Api as _, ApiKey, Reader, RequestHeader};
 
-use crate::call::{Api, ApiHandler, Call, Connection, HandlerResult, LazyClientAuthorization};
+use crate::call::{Api, ApiHandler, Call, Connection, HandlerResult, ImpersonatedUser, LazyClientAuthorization};
 use crate::clients::activity::tracker::ConnectionTracker;
 use crate::clients::produce_rate::ProduceRate;
 use crate::handlers::clients::api_versions;
@@ -50,10 +50,10 @@ impl Service for RequestService {
         self.0.security.quotas.excess_connection(self.0.view().image().quotas(), address)
     }
 
-    fn connect(&self, ConnectedClient { address, listener, certified_user }: ConnectedClient) -> Connection {
+    fn connect(&self, ConnectedClient { address, listener, certified_user, is_local }: ConnectedClient) -> Connection {
         self.0.metrics.install();
-        // At a listener with SASL, only the login counts.
-        let (user, login) = match (self.0.security.authentication.at(listener), certified_user) {
+        // At a listener with SASL, only the login counts. The console has checked that of its user.
+        let (user, login) = match (self.0.security.authentication.at(listener).filter(|_| !is_local), certified_user) {
             (Some(_), _) => (None, LoginState::Expected),
             (None, Ok(user)) => (user, LoginState::Unneeded),
             // `connect` can't fail, so the first request closes the connection with this reason.
@@ -67,7 +67,9 @@ impl Service for RequestService {
             host: java_host(address.ip()),
             principal: RefCell::new(principal),
             login: RefCell::new(login),
-            is_delegated: Cell::new(false),
+            is_delegated: Cell::new(is_local),
+            is_impersonated: is_local,
+            next_user: Cell::new(None),
             has_early_login: false,
             software: RefCell::default(),
             limits: RefCell::default(),
@@ -135,8 +137,24 @@ impl Service for RequestService {
         }
         (connection.has_early_login, connection.lane, connection.produce_rate) =
             (turn.has_early_login, turn.next_lane, turn.produce_rate);
+        if let Some(user) = connection.next_user.get_mut().take() {
+            hand_over(&self.0, connection, *user);
+        }
         result
     }
+}
+
+/// Makes the connection of another node that of a user of its console. `ottla clients` lists it as a new connection.
+#[cold]
+fn hand_over(node: &Node, connection: &mut Connection, ImpersonatedUser { principal, address }: ImpersonatedUser) {
+    connection.tracker.ended(&ConnectionEnd { reason: &"it continues for a user of the console", is_refusal: false });
+    (connection.peer, connection.host) = (SocketAddr::new(address, 0), java_host(address));
+    connection.tracker =
+        ConnectionTracker::open(&node.clients.connections, connection.peer, connection.listener, principal.clone());
+    let software = connection.software.get_mut();
+    connection.tracker.set_software(&software.name, &software.version);
+    (connection.principal, connection.limits) = (RefCell::new(principal), RefCell::default());
+    (connection.is_impersonated, connection.is_delegated) = (true, Cell::new(true));
 }
 
 /// Returns an IP address as Java's `InetAddress.toString` writes it without a host name: a slash, then the address.

@@ -3,6 +3,7 @@
 //! The checks change nothing. They create no file, take no lock and send no request.
 
 mod authentication;
+mod console;
 mod data_dirs;
 mod encryption;
 mod finding;
@@ -39,6 +40,7 @@ pub fn examine(options: &ServeOptions) -> Vec<DoctorFinding> {
             network::examine(&config, options.metrics.as_deref(), is_running, &mut findings);
             encryption::examine(&disk, &config, options.tls.as_ref(), &mut findings);
             authentication::examine(&disk, &config, options, &mut findings);
+            findings.push(console::examine(&config, options.tls.as_ref(), is_running));
             system::examine(&config, &mut findings);
         }
         Err(error) => findings.push(DoctorFinding::fail(

@@ -3,11 +3,14 @@
 //! - [`start()`] finds the node's cluster, opens its directories and starts its threads. [`RunningNode`] stops them in
 //!   order.
 //! - [`monitoring`] serves health checks and metrics over HTTP, and [`doctor`] finds problems before a start.
+//! - [`console`] decides whether the node has a console, and checks the logins there.
 //! - [`quorum_recovery`] lets one controller continue alone, and [`simulated`] gives the simulator a node without
 //!   threads.
 
+pub mod console;
 pub mod doctor;
 pub mod monitoring;
+mod planned_listeners;
 pub mod quorum_recovery;
 mod running_node;
 pub mod simulated;
@@ -18,7 +21,7 @@ pub use api::log_levels::{LogLevels, LoggerLevel};
 pub use cluster::membership::fatal_error::ClusterError;
 pub use net::notify;
 pub use running_node::RunningNode;
-pub use security::authentication::{InterNodeCredentials, ScramUser};
-pub use security::encryption::ServeCertificateOptions;
+pub use security::authentication::{InterNodeCredentials, LoginSecret, ScramUser};
+pub use security::encryption::{CertificateFiles, ServeCertificateOptions};
 pub use start::error::StartError;
 pub use start::{PARTITION_SERIES_MAX, ServeOptions, start};

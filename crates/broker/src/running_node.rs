@@ -1,13 +1,15 @@
 //! Represents a running node for the program that started it, which can read its addresses and stop it.
 
 use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use api::node::Node;
 use cluster::control::ControllerThread;
+use cluster::membership::advertised_addresses::{endpoints, listener_between_brokers};
 use cluster::membership::fatal_error::ClusterError;
+use config::ConsoleAddress;
 use coordinator_runtime::background::BackgroundThread;
 use coordinator_runtime::groups::GroupCoordinatorThreads;
 use coordinator_runtime::share_state::ShareCoordinatorThread;
@@ -15,11 +17,13 @@ use coordinator_runtime::transactions::TransactionCoordinatorThreads;
 use host::{DirLock, Pool, absolute};
 use metadata::Image;
 use net::http::HttpServer;
-use security::authentication::JwksThread;
+use net::outgoing::{Address, ClientSecurity, Tls};
+use security::authentication::{InterNodeCredentials, JwksThread, login_to};
 use security::encryption::{CertificateRenewalThread, EncryptedListener};
 use security::listeners::insecure::{self, ListenerSecurityLevel};
 use tokio::sync::watch;
 
+use crate::console::{ConsolePlan, ConsoleSettingsError, ConsoleUsers, NodeConsole};
 use crate::monitoring::MonitoredNode;
 use crate::threads::audit::AuditThreads;
 use crate::threads::hosting::LogHostingThread;
@@ -105,6 +109,51 @@ impl RunningNode {
     /// none.
     pub fn metrics_address(&self) -> Option<SocketAddr> {
         self.endpoint.as_ref().map(HttpServer::local_addr)
+    }
+
+    /// Returns what the node's console needs; `None` if the node has no console. `login` is the node's own, from the
+    /// command line. The console must end before [`RunningNode::shutdown`].
+    ///
+    /// # Errors
+    /// A certificate that was set at run time has left the console's listener without a login.
+    pub fn console(&self, login: Option<&InterNodeCredentials>) -> Result<Option<NodeConsole>, ConsoleSettingsError> {
+        let config = &self.node.config;
+        let levels = ListenerSecurityLevel::all(config, &self.addresses, &self.protected);
+        let needs_certificate = |at: usize| self.protected[at].as_ref().is_some_and(|tls| tls.needs_client_certificate);
+        let Some(plan) = ConsolePlan::of(config, &|at| (levels[at], needs_certificate(at)))? else { return Ok(None) };
+        let endpoints = endpoints(&config.listeners, &self.addresses);
+        let advertised = |at: usize| Address { host: endpoints[at].host.to_string(), port: endpoints[at].port };
+        let certificates = |at: usize| self.protected[at].as_ref().map(|listener| Arc::clone(&listener.tls));
+        let between_brokers = listener_between_brokers(config);
+        let (listener, tls) = (&config.listeners[between_brokers], certificates(between_brokers).map(Tls::of_listener));
+        // Only a single node starts without a login of its own, and it connects to nobody.
+        let protection = login_to(config, &listener.name, listener.has_sasl, login, tls.clone())
+            .unwrap_or(ClientSecurity { tls, sasl: None });
+        let users = ConsoleUsers {
+            node: Arc::clone(&self.node),
+            local: self.server.local_connections(),
+            listener: plan.listener,
+            needs_login: plan.needs_login,
+            certificates: certificates(plan.listener),
+            between_brokers,
+            own_address: advertised(between_brokers),
+            protection,
+            are_nodes_anonymous: !levels[between_brokers].knows_users,
+        };
+        let (bootstrap, mut host_names) = (advertised(plan.listener), config.console.host_names.clone());
+        if insecure::is_on_network(plan.address) {
+            host_names.push(bootstrap.host.to_ascii_lowercase());
+        }
+        if let ConsoleAddress::At(named) = &config.console.address {
+            host_names.push(named.bind_host().to_ascii_lowercase());
+        }
+        let (is_read_only, certificates) = (config.console.is_read_only, certificates(plan.listener));
+        Ok(Some(NodeConsole { plan, users, is_read_only, host_names, bootstrap, certificates }))
+    }
+
+    /// Returns the first log directory, which has the files of a private certificate authority.
+    pub fn first_data_dir(&self) -> &Path {
+        &self.data_dirs[0]
     }
 
     /// Waits until the node can't serve in its cluster any longer, and returns the reason. The caller must then stop

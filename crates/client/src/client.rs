@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use host::{Clock, Rng};
-use net::outgoing::{Backoff, ClientSecurity, ConnectOptions, Connection, ResponseFrame};
+use net::outgoing::{Backoff, ClientSecurity, ConnectOptions, Connection, Impersonation, ResponseFrame};
 use record::{BrokerId, PartitionIndex, TopicId};
 use tokio::sync::Mutex as AsyncMutex;
 use tokio::time::{Instant, sleep};
@@ -47,6 +47,8 @@ struct SharedClientState {
     config: ClientConfig,
     /// The settings for all connections, which follow from `config`.
     connecting: ConnectOptions,
+    /// The user for whom a node opens the connections; `None` for the client of an application.
+    impersonation: Option<Arc<Impersonation>>,
     bootstrap: Vec<Address>,
     slots: Mutex<HashMap<(Address, ConnectionPurpose), Arc<ConnectionSlot>>>,
     known: Mutex<MetadataCache>,
@@ -96,6 +98,30 @@ impl MetadataCache {
     fn prefer_any(&mut self, random: u64) {
         let index = (random as usize).checked_rem(self.brokers.len()).unwrap_or(0);
         self.preferred = self.brokers.values().nth(index).cloned();
+    }
+
+    /// Prefers the next broker in the order of addresses, unless another one than `silent` is preferred already.
+    fn pass_over(&mut self, silent: &Address) {
+        if self.preferred.as_ref().is_none_or(|preferred| preferred == silent) {
+            let later = self.brokers.values().filter(|address| *address > silent).min();
+            self.preferred = later.or_else(|| self.brokers.values().min()).cloned();
+        }
+    }
+}
+
+/// A request for any broker that has no response yet. If it times out or its caller gives up, the broker may hang, and
+/// further requests go to another one.
+struct AwaitedBroker<'c> {
+    client: &'c Client,
+    /// The broker that has got the request; `None` if no other broker is to be preferred.
+    address: Option<Address>,
+}
+
+impl Drop for AwaitedBroker<'_> {
+    fn drop(&mut self) {
+        if let Some(address) = &self.address {
+            self.client.known().pass_over(address);
+        }
     }
 }
 
@@ -164,16 +190,47 @@ impl Client {
         login: Option<Sasl>,
         tls: Option<Tls>,
     ) -> Result<Client, AddressError> {
+        Ok(Client::new(Address::parse_list(bootstrap)?, config, ClientSecurity { tls, sasl: login }, None))
+    }
+
+    /// Creates the client of a node's console for one user. `protection` has the credentials of the node. Requests that
+    /// any broker could take go to the node itself.
+    #[doc(hidden)]
+    pub fn impersonating(user: Arc<Impersonation>, config: ClientConfig, protection: ClientSecurity) -> Client {
+        Client::new(vec![user.own_address.clone()], config, protection, Some(user))
+    }
+
+    /// Returns a client with the same settings and login, which has the id `client_id` and opens connections of its
+    /// own. They run on the runtime that uses them first.
+    pub fn with_own_connections(&self, client_id: &str) -> Client {
+        let SharedClientState { config, connecting, impersonation, bootstrap, .. } = &*self.shared;
+        let config = ClientConfig { client_id: client_id.to_owned(), ..config.clone() };
+        Client::new(bootstrap.clone(), config, connecting.protection.clone(), impersonation.clone())
+    }
+
+    fn new(
+        bootstrap: Vec<Address>,
+        config: ClientConfig,
+        protection: ClientSecurity,
+        impersonation: Option<Arc<Impersonation>>,
+    ) -> Client {
+        let pinned = impersonation.as_ref().map(|user| Arc::new(user.own_address.clone()));
         let shared = SharedClientState {
-            connecting: config.connecting(ClientSecurity { tls, sasl: login }),
+            connecting: config.connecting(protection),
             config,
-            bootstrap: Address::parse_list(bootstrap)?,
+            impersonation,
+            bootstrap,
             slots: Mutex::default(),
             known: Mutex::default(),
             clock: Clock::real(),
             rng: Rng::os(),
         };
-        Ok(Client { shared: Arc::new(shared), pinned: None })
+        Client { shared: Arc::new(shared), pinned }
+    }
+
+    /// Returns the name with which the client logs in by a password; `None` for other clients.
+    pub fn user(&self) -> Option<&str> {
+        self.shared.connecting.protection.sasl.as_ref()?.user()
     }
 
     /// Returns the addresses at which the client first looks for the cluster.
@@ -349,7 +406,10 @@ impl Client {
         &'a self,
         address: &'a Address,
     ) -> BoxedFuture<'a, Result<Connection, ConnectError>> {
-        Box::pin(Connection::open(address, &self.shared.connecting))
+        match &self.shared.impersonation {
+            Some(user) => Box::pin(user.open(address, &self.shared.connecting)),
+            None => Box::pin(Connection::open(address, &self.shared.connecting)),
+        }
     }
 
     /// Returns the names of topics by their ids. Ids that the broker does not know are left out.
@@ -399,11 +459,22 @@ impl Client {
 
     /// Sends a request to any broker that can be reached. The request may be sent twice, so it must be safe to repeat.
     pub(crate) async fn call_any<'q, Q: Request + Message<'q>>(&self, request: &Q) -> Result<ResponseFrame, CallError> {
-        match self.any_connection().await?.call(request).await {
+        let mut awaited = self.await_any_broker();
+        let frame = match self.any_connection().await?.call(request).await {
             // The broker may have closed the connection a moment ago because it was idle.
             Err(CallError::Closed { .. }) => self.any_connection().await?.call(request).await,
             frame => frame,
+        };
+        if !matches!(frame, Err(CallError::TimedOut { .. })) {
+            awaited.address = None;
         }
+        frame
+    }
+
+    fn await_any_broker(&self) -> AwaitedBroker<'_> {
+        let known = self.known();
+        let first = known.preferred.as_ref().or_else(|| known.brokers.values().next());
+        AwaitedBroker { client: self, address: first.filter(|_| self.pinned.is_none()).cloned() }
     }
 
     async fn connection(&self, address: &Address, purpose: ConnectionPurpose) -> Result<Arc<Connection>, ConnectError> {
@@ -435,5 +506,23 @@ impl Client {
 
     fn known(&self) -> MutexGuard<'_, MetadataCache> {
         lock(&self.shared.known)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_request_without_a_response_makes_the_next_broker_the_preferred_one() {
+        let client = Client::unconnected("a:1", ClientConfig::default(), None, None).unwrap();
+        let [a, b, c] = ["a:1", "b:1", "c:1"].map(|text| text.parse::<Address>().unwrap());
+        client.known().brokers = (1..).map(BrokerId).zip([a.clone(), b.clone(), c.clone()]).collect();
+        client.known().preferred = Some(b);
+        // Requests that have waited for the same broker move the preference only once.
+        drop([client.await_any_broker(), client.await_any_broker()]);
+        assert_eq!(client.known().preferred, Some(c));
+        drop(client.await_any_broker());
+        assert_eq!(client.known().preferred, Some(a));
     }
 }

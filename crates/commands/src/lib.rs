@@ -5,7 +5,7 @@
 //! | module | holds |
 //! |---|---|
 //! | `admin/` | `topic`, `group`, `txn`, `cluster`, `clients`, `top`, `config`, `acl`, `quota` and `user` |
-//! | `server/` | `serve`, `run`, `doctor`, `health`, `cert` and `log dump`, which work on the machine of a node |
+//! | `server/` | `serve`, `run`, `console`, and the tools at a node: `doctor`, `health`, `cert`, `log dump` |
 //! | `backup_and_restore/` | `backup` and `restore` |
 //! | `records/` | `produce` and `consume` |
 //! | `profile` | `profile`, which keeps the options for a connection under a name |
@@ -40,11 +40,11 @@ use completions_and_man_pages::{completions, man_pages};
 use connection::options::ConnectionArgs;
 use output::OutputFormat;
 use records::{consume, produce};
-use server::{cert, doctor, health, log_dump, serve};
+use server::{cert, doctor, health, log_dump, serve, standalone_console};
 
 const EXAMPLES: &str = "\
 Examples:
-  # a broker on 127.0.0.1:9092, data in ./ottla-data
+  # a broker on 127.0.0.1:9092, its console on http://127.0.0.1:9080, data in ./ottla-data
   ottla serve
   ottla topic create greetings --partitions 3
   echo hello | ottla produce greetings
@@ -115,6 +115,7 @@ enum Command {
     Cluster(cluster::ClusterArgs),
     Clients(clients::ClientsArgs),
     Top(top::TopArgs),
+    Console(standalone_console::ConsoleArgs),
     #[command(subcommand)]
     Config(config::ConfigCommand),
     #[command(subcommand)]
@@ -167,6 +168,7 @@ fn run(global: &GlobalArgs, command: Command) -> Result<(), CommandError> {
             Command::Cluster(args) => cluster::run(args, &global.connect, output).await,
             Command::Clients(args) => clients::run(args, &global.connect, output).await,
             Command::Top(args) => top::run(args, &global.connect, output).await,
+            Command::Console(args) => standalone_console::run(args, &global.connect, output).await,
             Command::Config(command) => config::run(command, &global.connect, output).await,
             Command::Acl(command) => acl::run(command, &global.connect, output).await,
             Command::Quota(command) => quota::run(command, &global.connect, output).await,

@@ -1,9 +1,11 @@
-//! The commands that run a node, or work on its machine and its files.
+//! The commands that run a node or a console, or work on a node's machine and its files.
 
 pub mod cert;
 pub mod doctor;
 pub mod health;
 pub mod log_dump;
+mod node_console;
 pub mod run;
 pub mod serve;
+pub mod standalone_console;
 mod temporary;

@@ -18,7 +18,7 @@ use crate::keys::group_bounds::GroupBounds;
 use crate::listeners::unused_security_settings;
 use crate::settings::Config;
 use crate::settings::cluster::joined;
-use crate::settings::{authorization, cordoned_log_dirs};
+use crate::settings::{authorization, console, cordoned_log_dirs};
 use crate::sources::StartupConfigSources;
 use crate::sources::merge::{MergedConfigValues, merge};
 use crate::sources::{config_providers, environment};
@@ -63,6 +63,7 @@ impl Config {
             }
         }
         loaded.warnings.extend(loaded.config.authorization.resolve(&loaded.config.originals)?);
+        loaded.config.console.use_variable(sources.variable(console::VARIABLE))?;
         loaded.config.resolve_id()?;
         loaded.config.resolve_log_dirs();
         // After `resolve_id`, which must see only the names that the operator has set.

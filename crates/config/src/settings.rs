@@ -4,6 +4,7 @@ pub mod authorization;
 pub mod cluster;
 pub mod config_provider_values;
 pub mod connection_limits;
+pub mod console;
 pub mod cordoned_log_dirs;
 pub mod group_coordinator;
 pub mod initial_credentials;
@@ -25,6 +26,7 @@ use authorization::AuthorizerMode;
 use cluster::ClusterConfig;
 use config_provider_values::ConfigProviderValues;
 use connection_limits::ConnectionLimits;
+use console::ConsoleConfig;
 use group_coordinator::GroupCoordinatorConfig;
 use initial_credentials::{InitialScramUser, JaasFile};
 use interdependent_keys::RawInterdependentSettings;
@@ -112,6 +114,8 @@ pub struct Config {
     pub tokens: DelegationTokenConfig,
     /// The settings of the audit log.
     pub audit: AuditLogConfig,
+    /// The settings of the console.
+    pub console: ConsoleConfig,
     /// The windows over which the quotas of clients are measured.
     pub quotas: QuotaWindows,
     /// The use of ACLs (`authorizer.class.name`).
@@ -176,6 +180,7 @@ impl Default for Config {
             queues: share::Settings::default(),
             tokens: DelegationTokenConfig::default(),
             audit: AuditLogConfig::default(),
+            console: ConsoleConfig::default(),
             quotas: QuotaWindows::default(),
             authorization: AuthorizerMode::default(),
             login_file: None,

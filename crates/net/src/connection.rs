@@ -56,13 +56,15 @@ const LINGER: Duration = Duration::from_millis(100);
 
 /// Serves one accepted connection until it ends, and logs the reason.
 pub(crate) async fn serve<S: Service>(context: Rc<EventLoopContext>, service: Arc<S>, accepted: AcceptedConnection) {
-    let AcceptedConnection { stream, peer, listener, tls, permit } = accepted;
+    let AcceptedConnection { stream, peer, listener, tls, permit, local_user } = accepted;
     let registration = ConnectionRegistryEntry::new(context, permit);
     registration.context.stats.connections_opened.add(1);
     // Pinned here: a future that is passed by value would take its memory twice, in each idle connection.
     let mut connection = match registration.run(pin!(registration.open(stream, tls))).await {
         Ok((socket, certified_user)) => {
-            let client = ConnectedClient { address: peer, listener, certified_user };
+            let is_local = local_user.is_some();
+            let certified_user = local_user.map_or(certified_user, |user| Ok(user.0));
+            let client = ConnectedClient { address: peer, listener, certified_user, is_local };
             Connection::new(&registration, &*service, socket, client)
         }
         Err(end) => {

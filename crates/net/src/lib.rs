@@ -71,6 +71,7 @@ pub use outbox::Outbox;
 pub use outbox::response_notes::{NotedError, ResponseNotes};
 pub use sd_notify::notify;
 pub use server::Server;
+pub use server::local_connections::LocalConnections;
 pub use server::loop_observer::{EventLoopObserver, LoopObservers};
 pub use service::{ConnectedClient, ConnectionEnd, DeferredResponse, PendingResponse, RequestHandlingResult, Service};
 pub use socket::tls_error::HandshakeFailure;

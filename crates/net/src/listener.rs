@@ -135,12 +135,13 @@ pub(crate) fn accept_on(
     listeners: Vec<PreparedListener>,
     placement: EventLoopBalancer,
     rules: ConnectionAdmissionRules,
+    connections: &Arc<ConnectionCounter>,
 ) -> Vec<AbortHandle> {
-    let (rules, connections) = (Rc::new(rules), Arc::default());
+    let rules = Rc::new(rules);
     let placement = Rc::new(RefCell::new(placement));
     let mut tasks = vec![tokio::task::spawn_local(sample_forever(Rc::clone(&placement))).abort_handle()];
     for (index, PreparedListener { listener, tls, congestion }) in listeners.into_iter().enumerate() {
-        let (placement, connections, rules) = (Rc::clone(&placement), Arc::clone(&connections), Rc::clone(&rules));
+        let (placement, connections, rules) = (Rc::clone(&placement), Arc::clone(connections), Rc::clone(&rules));
         let acceptor = Acceptor { index, tls, congestion, placement, connections, rules };
         tasks.push(tokio::task::spawn_local(acceptor.accept_forever(listener)).abort_handle());
     }
@@ -229,7 +230,8 @@ impl Acceptor {
             });
             return;
         }
-        let connection = AcceptedConnection { stream, peer, listener: self.index, tls: self.tls.clone(), permit };
+        let (listener, tls) = (self.index, self.tls.clone());
+        let connection = AcceptedConnection { stream, peer, listener, tls, permit, local_user: None };
         self.placement.borrow_mut().place(connection);
     }
 }

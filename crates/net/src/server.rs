@@ -1,12 +1,14 @@
 //! The [`Server`] starts and stops the event loops.
 
 pub(crate) mod event_loop;
+pub(crate) mod local_connections;
 pub(crate) mod loop_observer;
 
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use crate::admission::connection_counts::ConnectionCounter;
 use crate::connection::cold_reads::PageCachePrefetchPool;
 use crate::lanes::{EventLoopHandle, SideLoops};
 use crate::listener::event_loop_choice::EventLoopBalancer;
@@ -14,6 +16,7 @@ use crate::listener::{ConnectionAdmissionRules, Listener, PreparedListener, acce
 use crate::loop_inbox::ShutdownMode;
 use crate::memory::budget::MemoryBudget;
 use crate::server::event_loop::SharedByLoops;
+use crate::server::local_connections::LocalConnections;
 use crate::{Config, EventLoopObserver, EventLoopStats, LoopObservers, Service};
 
 /// A running server with its event loops. Dropping it closes all connections at once; [`Server::shutdown`] sends
@@ -24,6 +27,7 @@ pub struct Server {
     loops: Vec<EventLoopHandle>,
     side_loops: Arc<SideLoops>,
     local_addrs: Vec<SocketAddr>,
+    connections: Arc<ConnectionCounter>,
 }
 
 impl Server {
@@ -43,15 +47,22 @@ impl Server {
             Arc::new(SharedByLoops { config: Arc::new(config), budget, cold_reads, service: Arc::clone(&service) });
         let for_side = Arc::clone(&shared);
         let side_loops = SideLoops::new(loops, Box::new(move |name, all| event_loop::spawn(name, &for_side, all)));
+        let connections = Arc::<ConnectionCounter>::default();
         // Made before the loops, so that its `Drop` ends those that run if a later one fails to start.
-        let mut server = Server { loops: Vec::new(), side_loops: Arc::new(side_loops), local_addrs };
+        let mut server = Server {
+            loops: Vec::new(),
+            side_loops: Arc::new(side_loops),
+            local_addrs,
+            connections: Arc::clone(&connections),
+        };
         for index in 0..loops {
             server.loops.push(event_loop::spawn(format!("loop-{index}"), &shared, &server.side_loops)?);
         }
         // Accepting starts last, when every loop can take connections.
         let placement =
             EventLoopBalancer::new(server.loops.iter().map(|one| (Arc::clone(&one.inbox), one.metrics.clone())));
-        let start_accepting = Box::new(move || accept_on(listeners, placement, ConnectionAdmissionRules::of(service)));
+        let start_accepting =
+            Box::new(move || accept_on(listeners, placement, ConnectionAdmissionRules::of(service), &connections));
         server.loops[0].inbox.post(|messages| messages.start_accepting = Some(start_accepting));
         Ok(server)
     }
@@ -59,6 +70,12 @@ impl Server {
     /// Returns the addresses of the listeners, in the order given to [`Server::start`].
     pub fn local_addrs(&self) -> &[SocketAddr] {
         &self.local_addrs
+    }
+
+    /// Returns the source of connections from this process. After the server's end, they are closed at once.
+    pub fn local_connections(&self) -> LocalConnections {
+        let last = self.loops.last().expect("a server has at least one event loop");
+        LocalConnections { inbox: Arc::clone(&last.inbox), connections: Arc::clone(&self.connections) }
     }
 
     /// Returns the counters of each event loop of the common lane.

@@ -85,6 +85,9 @@ pub struct ConnectedClient {
     /// The name of the user in the client's certificate, by the rules of the listener. `None` for an unencrypted
     /// connection, and for a client without a certificate.
     pub certified_user: Result<Option<String>, PrincipalError>,
+    /// `true` if this process has opened the connection for a user whom it knows already
+    /// ([`LocalConnections`](crate::LocalConnections)). `certified_user` then has the name of that user.
+    pub is_local: bool,
 }
 
 /// The result of [`Service::turn`], which decides how the connection goes on.

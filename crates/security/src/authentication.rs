@@ -23,6 +23,7 @@ mod settings;
 pub use delegation_tokens::DelegationTokenSecrets;
 pub use error::AuthenticationError;
 pub use jwks::JwksThread;
+pub use listener::local_login::{LoginSecret, ProvedUser, RefusedSecret};
 pub use listener::{Authentication, AuthenticationSources, LoginContext, SaslListener};
 pub use login_state::{LoginFailure, LoginState, RequestAuthenticationCheck, SaslAnswer};
 pub use settings::{InterNodeCredentials, ScramUser, login_to};

@@ -59,6 +59,8 @@ pub(crate) fn spawn(test: &Test, captures: bool) -> io::Result<Outcome> {
     let (report, output) = (files.path().join("report"), files.path().join("output"));
     let mut command = Command::new(env::current_exe()?);
     command.args([RUN_TEST, test.path]).arg(&report).stdin(Stdio::null());
+    // The brokers of all tests would fight over the console's default port. `--console` takes precedence.
+    command.env("OTTLA_CONSOLE", "off");
     if captures {
         // A pipe would stay open as long as any process lives that the test has left behind.
         let file = File::create(&output)?;

@@ -2,15 +2,13 @@
 
 use std::sync::Arc;
 
-use config::{Config, Listener};
+use config::Config;
 use host::{Disk, Rng};
 use security::authentication::{AuthenticationSources, SaslListener};
-use security::encryption::{ServeCertificateOptions, configured, has_keystore};
-use security::listeners::insecure::{ListenerSecurityLevel, SecurityWarning, is_on_network, unlimited_users};
-use tls::ClientAuth;
+use security::listeners::insecure::{SecurityWarning, unlimited_users};
 
 use super::finding::DoctorFinding;
-use super::network::resolve;
+use crate::planned_listeners::security_level;
 use crate::start::ServeOptions;
 
 const SUBJECT: &str = "login";
@@ -22,7 +20,7 @@ pub fn examine(disk: &Disk, config: &Config, options: &ServeOptions, findings: &
     let mut guards = Vec::new();
     for listener in &config.listeners {
         let what = format!("{}://{}", listener.name, listener.bind);
-        let guard = guard(config, listener, options.tls.as_ref());
+        let guard = security_level(config, listener, options.tls.as_ref());
         guards.push(guard);
         let text = match listener.has_sasl {
             true => match SaslListener::open(&sources, &listener.name) {
@@ -44,24 +42,5 @@ pub fn examine(disk: &Disk, config: &Config, options: &ServeOptions, findings: &
     }
     if let Some(SecurityWarning { danger, advice }) = unlimited_users(&guards, &config.authorization) {
         findings.push(DoctorFinding::warn("rights", danger, advice));
-    }
-}
-
-/// Returns the protection that `listener` would have. `serve` is the option `--tls`.
-fn guard(config: &Config, listener: &Listener, serve: Option<&ServeCertificateOptions>) -> ListenerSecurityLevel {
-    let address = resolve(listener.bind.bind_host(), listener.bind.port);
-    let is_on_network = !address.is_ok_and(|address| !is_on_network(address));
-    let is_set = config.listener_value(&listener.name, "ssl.client.auth").is_some();
-    let needs_certificate = match (configured(config, &listener.name), serve) {
-        (Ok(settings), Some(ServeCertificateOptions::Private { anyone })) if !is_set && !has_keystore(&settings) => {
-            is_on_network && !anyone
-        }
-        (Ok(settings), _) => listener.is_encrypted && settings.client_auth == ClientAuth::Required,
-        (Err(_), _) => false,
-    };
-    ListenerSecurityLevel {
-        is_on_network,
-        is_encrypted: listener.is_encrypted,
-        knows_users: listener.has_sasl || needs_certificate,
     }
 }

@@ -1,6 +1,5 @@
 //! Checks whether the ports of the listeners are free, and whether advertised addresses are reachable.
 
-use std::io;
 use std::net::{SocketAddr, ToSocketAddrs as _};
 use std::time::Duration;
 
@@ -8,6 +7,7 @@ use config::{Config, Endpoint};
 use host::system::{self, PortOwner};
 
 use super::finding::DoctorFinding;
+use crate::planned_listeners::resolve;
 
 /// The longest wait for a connection to an address of `advertised.listeners`.
 const CONNECT_DEADLINE: Duration = Duration::from_secs(2);
@@ -39,14 +39,9 @@ pub fn examine(config: &Config, metrics: Option<&str>, is_running: bool, finding
     }
 }
 
-/// Returns the first IP address of `host`, which is a name or an IP address.
-pub fn resolve(host: &str, port: u16) -> io::Result<SocketAddr> {
-    (host, port).to_socket_addrs()?.next().ok_or_else(|| io::ErrorKind::AddrNotAvailable.into())
-}
-
 /// Checks whether the port of `address` is free, by binding it for a moment. With `is_running`, a port in use is no
 /// problem, because a broker may use it. `what` names the listener in the finding.
-fn port(what: &str, address: SocketAddr, is_running: bool) -> DoctorFinding {
+pub fn port(what: &str, address: SocketAddr, is_running: bool) -> DoctorFinding {
     let port = address.port();
     if port == 0 {
         return DoctorFinding::ok("listener", format!("{what}: the operating system chooses a free port"));

@@ -13,6 +13,7 @@ use security::encryption::EncryptionError;
 use super::bootstrap_decision::IdentityConflictError;
 use super::kafka_data_dir_takeover::KafkaReplacementError;
 use super::meta_properties::DataDirIdentityError;
+use crate::console::ConsoleSettingsError;
 
 /// The reason why a node did not start. The text says what to do.
 #[derive(Debug, thiserror::Error)]
@@ -28,6 +29,9 @@ pub enum StartError {
     /// The configuration is invalid.
     #[error(transparent)]
     Config(#[from] ConfigError),
+    /// The settings ask for a console that would be more open than they allow.
+    #[error(transparent)]
+    Console(#[from] ConsoleSettingsError),
     /// The audit log cannot be written.
     #[error("cannot write the audit log {path} (ottla.audit.log): {source}")]
     Audit {

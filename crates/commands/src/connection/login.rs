@@ -81,6 +81,16 @@ impl LoginArgs {
         self.with_password()
     }
 
+    /// Returns the value of `--as`, and the names and values of the other options, without standard input as a file.
+    pub fn options(&self) -> (Option<&SourcedValue>, [(&'static str, Option<String>); 3]) {
+        let others = [
+            ("--password-file", self.password_file.as_deref().filter(|_| !self.reads_stdin()).map(host::absolute)),
+            ("--mechanism", self.mechanism.map(|mechanism| mechanism.name().to_owned())),
+            ("--token-file", self.token_file.as_deref().map(host::absolute)),
+        ];
+        (self.user.as_ref(), others)
+    }
+
     /// Returns whether the password comes from standard input.
     pub fn reads_stdin(&self) -> bool {
         self.password_file.as_ref().is_some_and(|file| file.as_os_str() == "-")

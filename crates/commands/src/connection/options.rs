@@ -11,7 +11,8 @@ use crate::connection::profile::{Profile, ProfileLogin};
 use crate::connection::profile_store::ProfileStore;
 use crate::connection::sourced_value::{SourcedValue, SourcedValueParser};
 
-const DEFAULT_BOOTSTRAP: &str = "127.0.0.1:9092";
+/// The address of the broker if no option names one.
+pub const DEFAULT_BOOTSTRAP: &str = "127.0.0.1:9092";
 
 /// The options for the connection to the cluster. Without `Debug`, because they may have a password.
 #[derive(Default, clap::Args)]
@@ -144,6 +145,28 @@ impl ConnectionArgs {
     /// profile and the file of `--command-config`.
     pub fn bootstrap(&self) -> &str {
         self.bootstrap.as_ref().map_or(DEFAULT_BOOTSTRAP, |bootstrap| &bootstrap.text)
+    }
+
+    /// Returns the words of a command line with these options. They have no password.
+    pub fn words(&self) -> Vec<String> {
+        let path = |file: &Option<PathBuf>| file.as_deref().map(host::absolute);
+        // A variable that the profile overrides must not become an option, which would override the profile.
+        let profile = self.profile.as_ref().filter(|name| !name.text.is_empty() && self.command_config.is_none());
+        let in_force = |value: Option<&SourcedValue>| {
+            value.filter(|value| profile.is_none_or(|name| value.overrides(name))).map(|value| value.text.clone())
+        };
+        let (user, login_options) = self.login.options();
+        let options = [
+            ("--bootstrap", in_force(self.bootstrap.as_ref())),
+            ("--profile", profile.map(|name| name.text.clone())),
+            ("--ca", path(&self.ca)),
+            ("--cert", path(&self.cert)),
+            ("--command-config", path(&self.command_config)),
+            ("--as", in_force(user)),
+        ];
+        let given =
+            options.into_iter().chain(login_options).filter_map(|(name, value)| Some([name.to_owned(), value?]));
+        given.flatten().chain(self.tls.then(|| "--tls".to_owned())).collect()
     }
 
     /// Returns the file with the authority that signed the brokers' certificates (`--ca`); `None` without the option.

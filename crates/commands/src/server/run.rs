@@ -4,7 +4,7 @@ mod child_processes;
 mod launcher;
 
 use std::ffi::OsString;
-use std::io::{self, IsTerminal};
+use std::io::{self, IsTerminal, Write};
 
 use broker::{LogLevels, ServeOptions};
 use rustix::process::{Pid, Signal, kill_process};
@@ -12,6 +12,7 @@ use tooling::invalid_input::InvalidInput;
 
 use crate::command_error::CommandError;
 use crate::input::key_value::SettingParser;
+use crate::server::node_console::NodeConsoleArgs;
 use crate::server::serve::address;
 use crate::server::temporary::cluster::TemporaryCluster;
 use crate::server::temporary::plan::TemporaryArgs;
@@ -45,6 +46,8 @@ pub struct RunArgs {
     #[arg(long, value_name = "KEY=VALUE", value_parser = SettingParser)]
     set: Vec<(String, String)>,
     #[command(flatten)]
+    console: NodeConsoleArgs,
+    #[command(flatten)]
     launcher: LauncherArgs,
     /// The program and its arguments
     #[arg(required = true, trailing_var_arg = true, value_name = "COMMAND")]
@@ -55,7 +58,8 @@ pub struct RunArgs {
 pub async fn run(args: RunArgs, log_levels: LogLevels) -> Result<(), CommandError> {
     args.launcher.become_command(&args.command)?;
     let launcher = Launcher::before_nodes_start();
-    let options = ServeOptions { overrides: args.set, listen: args.listen, log_levels, ..ServeOptions::default() };
+    let overrides = args.console.added_to(args.set);
+    let options = ServeOptions { overrides, listen: args.listen, log_levels, ..ServeOptions::default() };
     let plan = args.cluster.plan(options)?;
     let mut signals = EndingSignals::listen()?;
     let cluster = TemporaryCluster::start(&plan, &mut signals).await?;
@@ -65,6 +69,11 @@ pub async fn run(args: RunArgs, log_levels: LogLevels) -> Result<(), CommandErro
     command.envs(
         args.variable.iter().map(String::as_str).chain(["OTTLA_BOOTSTRAP"]).map(|name| (name, cluster.bootstrap())),
     );
+    if let Some(url) = cluster.console_url() {
+        command.env("OTTLA_CONSOLE_URL", url);
+        // Standard output belongs to the command. A closed stderr must not keep the command from running.
+        let _ = writeln!(io::stderr(), "the console is at {url}");
+    }
     let code = run_to_end(command, &mut signals).await;
     if let Err(error) = cluster.stop().await {
         // The exit code stays that of the command.

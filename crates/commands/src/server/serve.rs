@@ -16,6 +16,7 @@ use crate::connection::password;
 use crate::input::key_value::SettingParser;
 use crate::input::signals::{SignalListener, StopSignal};
 use crate::output::OutputFormat;
+use crate::server::node_console::{BoundConsole, ConsoleByDefault, NodeConsoleArgs};
 use crate::server::temporary::{self, plan::TemporaryArgs};
 
 const EXAMPLES: &str = "\
@@ -37,6 +38,8 @@ Examples:
   # on the directories of a stopped broker of Apache Kafka
   ottla serve --config server.properties --replace-kafka
   ottla serve --metrics 127.0.0.1:9404
+  # the web console for other machines; on loopback it is at http://127.0.0.1:9080 anyway
+  ottla serve --tls --login --as admin --password-file admin.txt --listen 0.0.0.0:9092 --console 0.0.0.0:9080
   KAFKA_NUM_PARTITIONS=3 ottla serve --env
   # for the tests of an application; `ottla run` does this around a command
   ottla serve --temporary --seed seed.json --nodes 3
@@ -148,6 +151,8 @@ pub struct BrokerArgs {
     /// Largest number of partitions with their own metrics; with more partitions, or with 0, metrics are by topic only
     #[arg(long, value_name = "COUNT", default_value_t = broker::PARTITION_SERIES_MAX)]
     metrics_partitions: usize,
+    #[command(flatten)]
+    console: NodeConsoleArgs,
 }
 
 impl BrokerArgs {
@@ -167,7 +172,7 @@ impl BrokerArgs {
             environment: environment(self.env || self.container)?,
             reads_environment: self.env,
             is_container: self.container,
-            overrides: self.set,
+            overrides: self.console.added_to(self.set),
             data_dirs: self.data,
             listen: self.listen,
             join: self.join,
@@ -194,7 +199,7 @@ impl BrokerArgs {
             ));
         }
         Ok(ServeOptions {
-            overrides: self.set,
+            overrides: self.console.added_to(self.set),
             listen: self.listen,
             durable: self.durable,
             metrics: self.metrics,
@@ -240,7 +245,8 @@ pub async fn run(
     let mut signals = SignalListener::listen()?;
     let options = args.settings.options(connect, log_levels)?;
     // The start blocks, and this runtime has one thread, which must stay free for signals.
-    let node = tokio::task::spawn_blocking(move || broker::start(&options));
+    let for_start = options.clone();
+    let node = tokio::task::spawn_blocking(move || broker::start(&for_start));
     let node = tokio::select! {
         node = node => node.map_err(CommandError::failed)??,
         // No client has an acknowledgement yet, so nothing is lost. SIGTERM gives exit code 0, because service managers
@@ -250,11 +256,14 @@ pub async fn run(
             StopSignal::Interrupt => caught.exit_code(),
         }),
     };
+    // The port opens before the ready line, so that scripts can connect then. The console's thread can wait.
+    let console = BoundConsole::open(&node, &options, ConsoleByDefault::OnLoopback);
     let mut stdout = io::stdout();
     writeln!(stdout, "{}", node.ready_line())?;
     // Scripts wait for this line before they connect.
     stdout.flush()?;
     notify_manager("READY=1");
+    let console = console.and_then(BoundConsole::start);
     let error = tokio::select! {
         () = signals.next() => None,
         error = node.cluster_error() => Some(error),
@@ -264,7 +273,10 @@ pub async fn run(
         Some(error) => tracing::error!(%error, "stopping, because this node can't serve in its cluster any longer"),
         None => tracing::info!("stopping; a second signal stops at once"),
     }
-    let stopped = tokio::task::spawn_blocking(|| node.shutdown());
+    let stopped = tokio::task::spawn_blocking(|| {
+        drop(console);
+        node.shutdown();
+    });
     tokio::select! {
         stopped = stopped => stopped.map_err(CommandError::failed)?,
         // Returning would wait for the blocking task when the runtime is dropped.

@@ -38,6 +38,7 @@ pub async fn serve(plan: ClusterPlan, stops_with_stdin: bool) -> Result<(), Comm
 fn print_ready_line(cluster: &TemporaryCluster) -> io::Result<()> {
     let line = json!({
         "bootstrap": cluster.bootstrap(),
+        "console": cluster.console_url(),
         "data": host::absolute(cluster.data_dir()),
         "metrics": cluster.metrics_address().map(|address| address.to_string()),
         "pid": std::process::id(),

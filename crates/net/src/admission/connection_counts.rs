@@ -22,7 +22,13 @@ pub(crate) struct AcceptedConnection {
     /// The certificates and keys of the listener; `None` if its connections are unencrypted.
     pub tls: Option<Arc<tls::Listener>>,
     pub permit: ConnectionPermit,
+    /// The user of a connection from this process; `None` for one that a listener has accepted.
+    pub local_user: Option<Box<LocalUser>>,
 }
+
+/// The name of the user of a connection from this process; `None` for an anonymous one.
+#[derive(Debug)]
+pub(crate) struct LocalUser(pub Option<String>);
 
 /// Counts the connections of a server, and compares them with its [`ConnectionLimits`].
 #[derive(Debug, Default)]

@@ -16,7 +16,7 @@ use std::sync::atomic::{AtomicBool, AtomicI32, Ordering};
 use std::time::Duration;
 
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
-use tokio::net::{TcpStream, lookup_host};
+use tokio::net::{TcpStream, UnixStream, lookup_host};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::AbortHandle;
 use tokio::time::{Instant, timeout, timeout_at};
@@ -154,6 +154,21 @@ impl Connection {
         if let Some(sasl) = &options.protection.sasl {
             connection.log_in(sasl).await?;
         }
+        Ok(connection)
+    }
+
+    /// Opens a connection to the broker in this process, over a `socket` of
+    /// [`LocalConnections`](crate::LocalConnections). `address` names the broker in errors.
+    pub(super) async fn open_local(
+        socket: std::os::unix::net::UnixStream,
+        address: &Address,
+        options: &ConnectOptions,
+    ) -> Result<Connection, ConnectError> {
+        let failed = |source| ConnectError::Io { address: address.clone(), source };
+        let (read, write) = UnixStream::from_std(socket).map_err(failed)?.into_split();
+        let mut connection = Connection::start(address, options, read, write);
+        let versions = connection.fetch_versions(options.software).await;
+        connection.versions = versions.map_err(|error| failed(io::Error::other(error)))?;
         Ok(connection)
     }
 

@@ -124,6 +124,15 @@ impl Sasl {
         })
     }
 
+    /// Returns the name of the user; `None` for a login by a token.
+    pub fn user(&self) -> Option<&str> {
+        let LoginSource::Fixed(login) = &self.0 else { return None };
+        match &**login {
+            Login::Plain { user, .. } | Login::Scram { user, is_delegated: false, .. } => Some(user),
+            Login::Scram { .. } | Login::Token(_) => None,
+        }
+    }
+
     fn login(&self) -> Result<Arc<Login>, LoginError> {
         match &self.0 {
             LoginSource::Fixed(login) => Ok(Arc::clone(login)),

@@ -130,7 +130,7 @@ impl TwoEventLoops {
         let (stream, peer) = self.listener.accept().unwrap();
         stream.set_nonblocking(true).unwrap();
         let permit = self.connections.admit(peer.ip(), 0, &ConnectionLimits::default()).unwrap();
-        let connection = AcceptedConnection { stream, peer, listener: 0, tls: None, permit };
+        let connection = AcceptedConnection { stream, peer, listener: 0, tls: None, permit, local_user: None };
         self.loops[index].inbox.post(|messages| messages.connections.push(connection));
         client
     }

@@ -1,5 +1,7 @@
 //! [`SaslListener`]: the logins at one listener.
 
+pub(super) mod local_login;
+
 use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;

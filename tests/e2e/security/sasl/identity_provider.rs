@@ -4,9 +4,8 @@ use aws_lc_rs::rand::SystemRandom;
 use aws_lc_rs::signature::{ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair, KeyPair as _};
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use host::Clock;
 use serde_json::{Value, json};
-
-use crate::security::tls::certificates::now_ms;
 
 /// An identity provider with one key.
 pub struct IdentityProvider {
@@ -38,7 +37,7 @@ impl IdentityProvider {
 
     /// Returns a token for `user`, which is valid for `seconds`.
     pub fn token(&self, user: &str, seconds: i64) -> String {
-        let now_s = now_ms() / 1000;
+        let now_s = Clock::real().now_ms() / 1000;
         let claims = json!({
             "sub": user, "iss": "https://id.example", "aud": "ottla", "iat": now_s - 1, "exp": now_s + seconds, "scope": "kafka"
         });

@@ -40,6 +40,7 @@ pub fn handle(call: &Call<'_>, request: EnvelopeRequest<'_>, outbox: &mut Outbox
         principal: RefCell::new(principal),
         login: RefCell::new(LoginState::Unneeded),
         is_delegated: Cell::new(is_delegated),
+        next_user: Cell::new(None),
         software: RefCell::default(),
         limits: RefCell::default(),
         fetched: OnceCell::new(),

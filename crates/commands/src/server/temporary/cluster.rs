@@ -15,6 +15,7 @@ use super::data_dir::{TemporaryDir, remove_abandoned};
 use super::plan::ClusterPlan;
 use super::signals::EndingSignals;
 use crate::command_error::{CommandError, CommandFailureKind};
+use crate::server::node_console::{BoundConsole, ConsoleByDefault, RunningConsole};
 
 /// The longest time for the start of the nodes, and for the creation of the topics and records of the seed file.
 const START_MAX: Duration = Duration::from_secs(120);
@@ -29,6 +30,8 @@ const ROOT_LOGGER: &str = "root";
 pub struct TemporaryCluster {
     dir: TemporaryDir,
     log_levels: LogLevels,
+    /// The console of the first node; `None` unless the user has asked for one.
+    console: Option<RunningConsole>,
     nodes: Vec<RunningNode>,
     /// The results of the nodes that are starting, the one with the lowest id last.
     starting: Vec<oneshot::Receiver<Result<RunningNode, StartError>>>,
@@ -49,6 +52,7 @@ impl TemporaryCluster {
         let mut cluster = TemporaryCluster {
             dir,
             log_levels: plan.options.log_levels.clone(),
+            console: None,
             nodes: Vec::new(),
             starting: Vec::new(),
         };
@@ -71,6 +75,8 @@ impl TemporaryCluster {
     async fn make_ready(&mut self, plan: &ClusterPlan) -> Result<(), CommandError> {
         self.start_nodes(plan, &[1]).await?;
         self.start_nodes(plan, &Vec::from_iter(2..=plan.nodes)).await?;
+        let console = BoundConsole::open(&self.nodes[0], &plan.options, ConsoleByDefault::Never);
+        self.console = console.and_then(BoundConsole::start);
         if plan.nodes == 1 && plan.seed.is_empty() {
             return Ok(());
         }
@@ -121,6 +127,11 @@ impl TemporaryCluster {
         self.nodes.first()?.metrics_address()
     }
 
+    /// Returns the address of the console for a browser; `None` without `--console`.
+    pub fn console_url(&self) -> Option<&str> {
+        self.console.as_ref().map(|console| console.url.as_str())
+    }
+
     /// Waits until a node can't serve in the cluster any longer, and returns the reason.
     pub async fn error(&self) -> ClusterError {
         let mut errors: Vec<_> = self.nodes.iter().map(|node| Box::pin(node.cluster_error())).collect();
@@ -132,6 +143,7 @@ impl TemporaryCluster {
 
     /// Stops all nodes and removes their data.
     pub async fn stop(mut self) -> Result<(), CommandError> {
+        self.console = None;
         // Each node would warn that the others are gone. A user who has asked for more than warnings still gets all.
         if self.log_levels.all().contains(&(ROOT_LOGGER, LoggerLevel::Warn)) {
             let _ = self.log_levels.change([(ROOT_LOGGER, Some(LoggerLevel::Error))]);

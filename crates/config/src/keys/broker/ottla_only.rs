@@ -5,9 +5,10 @@ use metadata::balance::settings as balance;
 use metadata::decide::AlterConfigs;
 
 use crate::definition::key::{ConfigKey, ConfigUpdateMode, flag, int, list, long, text};
-use crate::definition::value_parsers::{millis, number, put};
+use crate::definition::value_parsers::{boolean, millis, number, put};
 use crate::error::InvalidConfigValue;
 use crate::settings::Config;
+use crate::settings::console::{ConsoleAddress, ConsoleConfig};
 use crate::settings::replication::REASSIGNMENT_RATE;
 
 /// The name of the configuration key for the time in which each old segment is checked once.
@@ -81,6 +82,42 @@ pub const KEYS: &[ConfigKey<Config>] = &[
     balancer(int(balance::STALL_TIMEOUT)).default("600000").at_least(100).doc(
         "The time after which the balancer cancels a move of its own whose lag has not shrunk.",
     ),
+    text(ConsoleConfig::ADDRESS)
+        .default("")
+        .internal()
+        .obeyed(|c: &mut Config, v| put(&mut c.console.address, ConsoleAddress::parse(v)))
+        .doc(
+            "The address of the web console: HOST:PORT, a port on 127.0.0.1, or off. Empty: the value of the variable \
+             OTTLA_CONSOLE, or else 127.0.0.1:9080 if a listener for clients is on loopback, and otherwise off.",
+        ),
+    flag(ConsoleConfig::ALLOW_INSECURE)
+        .default("false")
+        .internal()
+        .obeyed(|c: &mut Config, v| put(&mut c.console.allows_insecure, boolean(v)))
+        .doc("Lets the console serve a network address although its listener lacks TLS or a login."),
+    list(ConsoleConfig::HOST_NAMES)
+        .default("")
+        .internal()
+        .obeyed(|c: &mut Config, v| put(&mut c.console.host_names, ConsoleConfig::parse_host_names(v)))
+        .doc(
+            "Further host names under which browsers reach the console, such as that of a proxy. The console always \
+             accepts localhost and IP addresses, and on a network address the advertised name of its listener.",
+        ),
+    text(ConsoleConfig::LISTENER)
+        .default("")
+        .internal()
+        .obeyed(|c: &mut Config, v| {
+            put(&mut c.console.listener, Ok(Some(v.trim().to_ascii_uppercase()).filter(|name| !name.is_empty())))
+        })
+        .doc(
+            "The listener whose users may log in at the console, and whose certificate the console presents. Empty: \
+             the node chooses one that fits the console's address.",
+        ),
+    flag(ConsoleConfig::READ_ONLY)
+        .default("false")
+        .internal()
+        .obeyed(|c: &mut Config, v| put(&mut c.console.is_read_only, boolean(v)))
+        .doc("Makes the console refuse all actions, and all records that are produced over HTTP."),
     long("ottla.metrics.lag.max.series")
         .default("2000")
         .between(0, 1_000_000)
