@@ -11,6 +11,7 @@ use std::sync::Arc;
 
 use config::Config;
 use host::Clock;
+use security::refusals::RecentRefusals;
 use tokio::sync::Semaphore;
 
 use activity::registry::ConnectionRegistry;
@@ -28,6 +29,8 @@ pub struct Clients {
     pub connections: Arc<ConnectionRegistry>,
     /// The permits for DescribeClients requests that measure the traffic of the connections.
     pub measurements: Arc<Semaphore>,
+    /// The latest refused logins, failed TLS handshakes and denied requests.
+    pub refusals: Arc<RecentRefusals>,
     /// The state of clients that push their metrics to the broker (KIP-714).
     pub telemetry: ClientTelemetryRegistry,
     /// The limits on connections, which can change at run time.
@@ -44,6 +47,7 @@ impl Clients {
         Clients {
             connections: Arc::new(ConnectionRegistry::new(clock.clone())),
             measurements: Arc::new(Semaphore::new(MEASUREMENTS_MAX)),
+            refusals: Arc::new(RecentRefusals::new(clock.clone())),
             telemetry: ClientTelemetryRegistry::default(),
             connection_limits: DynamicConnectionLimits::default(),
             recompression_budget: RecompressionBudget::new(config.request_budget_bytes),

@@ -78,11 +78,13 @@ impl Service for RequestService {
             lane: Lane::COMMON,
             produce_rate: ProduceRate::default(),
         };
+        self.0.clients.refusals.install();
         login::note_certificate(&self.0, &connection);
         connection
     }
 
     fn handshake_failed(&self, address: SocketAddr, listener: usize, reason: &str) {
+        self.0.clients.refusals.failed_handshake(address.ip(), &self.0.config.listeners[listener].name, reason);
         login::note_handshake(&self.0, address, listener, reason);
     }
 
@@ -104,6 +106,7 @@ impl Service for RequestService {
 
     fn connection_moved_in(&self) {
         self.0.metrics.install();
+        self.0.clients.refusals.install();
     }
 
     fn turn(&self, connection: &mut Connection, frames: &mut Frames<'_>, outbox: &mut Outbox) -> RequestHandlingResult {
@@ -201,7 +204,8 @@ impl<'f> TurnState<'_, 'f> {
     fn serve(&mut self, frames: &mut Frames<'f>, outbox: &mut Outbox) -> Result<RequestHandlingResult, CloseReason> {
         while let Some(frame) = frames.peek() {
             // The login comes first: a client that hasn't logged in must not reach a handler or the decoder of a body.
-            let admission = login::admit(self.connection, frame)?;
+            let admission =
+                login::admit(self.connection, frame).inspect_err(|reason| self.note_missing_login(reason))?;
             if !self.node.partitions.logs_open.is_open() {
                 if !self.is_early(frame) {
                     // The request stays in `frames` until the logs are open.
@@ -390,6 +394,14 @@ impl TurnState<'_, '_> {
     fn count_request(&self, header: &RequestHeader<'_>, frame: &[u8]) {
         requests::received(header.api_key, SIZE_FIELD_LEN + frame.len());
         self.connection.tracker.received(header, SIZE_FIELD_LEN + frame.len(), self.now);
+    }
+
+    /// Keeps among the node's refusals that the client has sent a request without a valid login.
+    #[cold]
+    fn note_missing_login(&self, reason: &CloseReason) {
+        let (Connection { listener, peer, .. }, node) = (self.connection, self.node);
+        let listener = &node.config.listeners[*listener].name;
+        node.clients.refusals.refused_login(peer.ip(), listener, None, &reason.to_string());
     }
 
     /// Has the client with these `limits` pay for the time of the turn; `None` changes nothing.

@@ -27,6 +27,7 @@ use serde_json::{Value, json};
 use tokio::sync::mpsc;
 use wire::ApiKey;
 
+use crate::refusals::network_of;
 pub use admin_change_event::AuditedChange;
 use client_rate_limits::AuditLineRateLimits;
 pub use denials::{AuditedAclDecision, RequestAclDenials};
@@ -173,10 +174,9 @@ impl AuditedClient<'_> {
     /// Returns the text by which lines of the same client are counted: its principal, or its address if it has proved
     /// no name. All addresses of an IPv6 network (`/64`) count as one.
     fn source(&self) -> String {
-        match self.address.to_canonical() {
-            _ if self.principal != Principal::anonymous().as_str() => self.principal.to_owned(),
-            IpAddr::V4(address) => address.to_string(),
-            IpAddr::V6(address) => format!("{:x?}", &address.segments()[..4]),
+        match self.principal == Principal::anonymous().as_str() {
+            true => network_of(self.address).to_string(),
+            false => self.principal.to_owned(),
         }
     }
 }

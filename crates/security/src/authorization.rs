@@ -16,6 +16,7 @@ use metrics::requests;
 use wire::{ApiKey, ErrorCode, KafkaError};
 
 use crate::audit::{AuditLog, AuditedAclDecision, AuditedChange, AuditedClient, RequestAclDenials};
+use crate::refusals;
 
 /// The longest name of a resource in the log, in bytes. Topics have shorter names.
 const LOGGED_NAME_BYTES_MAX: usize = 250;
@@ -77,7 +78,8 @@ impl ClientAuthorization {
         ClientAuthorization(Some(AuthorizationSubject { authorizer, audit, principal, host, api }))
     }
 
-    /// Checks that the client may use `operation` on `resource`. Counts a denial, and logs it if there aren't too many.
+    /// Checks that the client may use `operation` on `resource`. Counts a denial, keeps it among the node's refusals,
+    /// and logs it if there aren't too many.
     ///
     /// # Errors
     /// The error code for the response, such as TOPIC_AUTHORIZATION_FAILED. It is the same whether the resource exists
@@ -216,6 +218,7 @@ impl AuthorizationSubject {
         if decision.is_allowed() {
             return Ok(());
         }
+        refusals::denied(self.host, self.principal.name(), (self.api, operation, resource), &decision);
         if let Some(unlogged) = requests::denied(self.api, resource.kind.name()) {
             let AuthorizationSubject { principal, host, api, .. } = self;
             let name = &resource.name[..resource.name.floor_char_boundary(LOGGED_NAME_BYTES_MAX)];

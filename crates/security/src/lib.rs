@@ -3,6 +3,7 @@
 //! - [`listeners`] and [`encryption`]: whom a listener serves, and its certificates.
 //! - [`authentication`]: logins by SASL, of clients at this node and of this node at others.
 //! - [`authorization`] and [`audit`]: the check of each operation against the ACLs, and the log of denials and changes.
+//! - [`refusals`]: the latest refused logins and denied requests, which operators can ask for.
 //! - [`quotas`]: limits on bytes, time and changes of the metadata.
 //!
 //! The mechanisms themselves are in the crates `sasl`, `tls` and `access`. This crate applies the settings and the
@@ -15,6 +16,7 @@ pub mod encryption;
 pub mod host_names;
 pub mod listeners;
 pub mod quotas;
+pub mod refusals;
 pub mod security_protocol;
 
 use std::sync::Arc;

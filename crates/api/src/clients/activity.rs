@@ -14,6 +14,7 @@ pub mod record;
 pub mod registry;
 pub mod response_errors;
 pub mod tracker;
+pub mod traffic;
 
 #[cfg(test)]
 mod tests;

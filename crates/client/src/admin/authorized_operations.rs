@@ -1,13 +1,25 @@
-//! The operations that the ACLs allow this client on topics and groups (KIP-430).
+//! The operations that the ACLs allow this client on topics, groups and the cluster (KIP-430).
 
 use access::Operation;
 use wire::Text;
+use wire::messages::describe_cluster::{DescribeClusterRequest, DescribeClusterResponse};
 use wire::messages::metadata::{MetadataRequest, MetadataRequestTopic, MetadataResponse};
 
 use super::Admin;
 use crate::RequestError;
 
 impl Admin {
+    /// Returns whether the broker tells that this client may not use `operation` on the cluster. Brokers tell a client
+    /// that may not describe the cluster that it may use no operation at all.
+    ///
+    /// # Errors
+    /// The broker did not respond.
+    pub async fn is_unauthorized_on_cluster(&self, operation: Operation) -> Result<bool, RequestError> {
+        let request = DescribeClusterRequest { include_cluster_authorized_operations: true, ..Default::default() };
+        let frame = self.client.call_any(&request).await?;
+        Ok(lacks(frame.read::<DescribeClusterResponse<'_>>()?.cluster_authorized_operations, operation))
+    }
+
     /// Returns those of `topics` on which no ACL allows this client `operation`. An ACL for the whole cluster may still
     /// allow it to create or delete them. Leaves out topics that are missing, and all if the broker doesn't tell.
     ///

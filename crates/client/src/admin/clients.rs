@@ -1,4 +1,5 @@
-//! Lists the connections of all brokers with their traffic and their errors. Only Ottla's nodes describe them.
+//! Lists the connections of all brokers with their traffic and their errors, and the attempts that brokers have
+//! refused. Only Ottla's nodes describe them.
 
 mod activity;
 mod busiest;
@@ -6,6 +7,7 @@ mod connection;
 mod filter;
 mod membership;
 mod monitor;
+mod refusals;
 #[cfg(test)]
 mod tests;
 
@@ -17,3 +19,4 @@ pub use connection::{
 };
 pub use filter::ClientFilter;
 pub use monitor::ClientMonitor;
+pub use refusals::{RefusedAttempt, RefusedAttempts, RefusedStep};

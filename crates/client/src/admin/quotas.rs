@@ -55,12 +55,33 @@ impl Admin {
     /// # Errors
     /// There is no such quota, its limit is impossible, or the broker refused or did not respond.
     pub async fn alter_quotas(&self, owner: &QuotaOwner, limits: &[(&str, Option<f64>)]) -> Result<(), RequestError> {
+        self.send_quotas(owner, limits, false).await
+    }
+
+    /// Checks whether [`Admin::alter_quotas`] would accept `limits`, and changes nothing.
+    ///
+    /// # Errors
+    /// The broker would refuse, or did not respond.
+    pub async fn validate_quotas(
+        &self,
+        owner: &QuotaOwner,
+        limits: &[(&str, Option<f64>)],
+    ) -> Result<(), RequestError> {
+        self.send_quotas(owner, limits, true).await
+    }
+
+    async fn send_quotas(
+        &self,
+        owner: &QuotaOwner,
+        limits: &[(&str, Option<f64>)],
+        validate_only: bool,
+    ) -> Result<(), RequestError> {
         let entity = owner.properties.iter();
         let entity = entity.map(|(kind, name)| EntityData { entity_type: kind, entity_name: name.as_deref() });
         let ops =
             limits.iter().map(|(key, value)| OpData { key, value: value.unwrap_or_default(), remove: value.is_none() });
         let entry = request::EntryData { entity: entity.collect(), ops: ops.collect() };
-        let request = AlterClientQuotasRequest { entries: vec![entry].into(), validate_only: false };
+        let request = AlterClientQuotasRequest { entries: vec![entry].into(), validate_only };
         let frame = self.client.any_connection().await?.call(&request).await?;
         let response = frame.read::<AlterClientQuotasResponse<'_>>()?;
         for entry in &response.entries {

@@ -1,6 +1,7 @@
 //! The users who log in by SCRAM (KIP-554).
 
 use sasl::{ITERATIONS_DEFAULT, Mechanism, Password, SALT_RANDOM_LEN, SaltedPassword, ScramHash, check_text};
+use tokio::task::spawn_blocking;
 use wire::ErrorCode;
 use wire::messages::alter_user_scram_credentials::{
     AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse, ScramCredentialDeletion,
@@ -57,8 +58,8 @@ impl Admin {
     }
 
     /// Sets the password with which a user logs in by SCRAM with these hash functions. Adds the user if there is none.
-    /// The brokers get only hashes of the password. Hashing takes a few milliseconds, in which other tasks of the
-    /// thread wait.
+    /// The brokers get only hashes of the password. Hashing takes a few milliseconds on a blocking thread of the
+    /// runtime.
     ///
     /// # Errors
     /// The name or the password can't be used, or the broker refused or did not respond.
@@ -75,12 +76,14 @@ impl Admin {
                 message: Some(format!("the {what} can't be used: {error}")),
             })?;
         }
-        let salted = |hash: &ScramHash| {
+        let (hashes, password, rng) = (hashes.to_vec(), password.clone(), self.client.rng().clone());
+        let salted = move |hash: ScramHash| {
             let mut random = [0; SALT_RANDOM_LEN];
-            self.client.rng().fill(&mut random);
-            (*hash, SaltedPassword::new(*hash, password, ITERATIONS_DEFAULT, random))
+            rng.fill(&mut random);
+            (hash, SaltedPassword::new(hash, &password, ITERATIONS_DEFAULT, random))
         };
-        let salted: Vec<_> = hashes.iter().map(salted).collect();
+        let salted = spawn_blocking(move || hashes.into_iter().map(salted).collect::<Vec<_>>());
+        let salted = salted.await.expect("hashing doesn't panic, and the runtime outlives its tasks");
         let upsertions = salted.iter().map(|(hash, salted)| ScramCredentialUpsertion {
             name: user,
             mechanism: hash.number(),

@@ -1,10 +1,11 @@
 //! The facts about one connection that other threads may read. Only the connection writes them.
 
 use std::net::SocketAddr;
-use std::sync::atomic::{AtomicBool, AtomicI64, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use access::Principal;
+use metrics::history::Traffic;
 use net::Counter;
 use record::Timestamp;
 use wire::messages::describe_clients::{ConnectionCounts, TopicCounts};
@@ -106,6 +107,8 @@ pub struct TopicRecord {
     pub(super) bytes_read: Counter,
     pub(super) last_write: SharedTimestamp,
     pub(super) last_read: SharedTimestamp,
+    /// The part of the three counters that the history of the node has taken, in their order above.
+    pub(super) taken: [AtomicU64; 3],
 }
 
 /// A timestamp that one thread sets and any thread reads. It begins as [`Timestamp::NONE`].
@@ -195,6 +198,19 @@ impl ConnectionDetails {
 }
 
 impl TopicRecord {
+    /// Returns the traffic since the previous call. Any thread may call, and no two calls return the same bytes.
+    pub(super) fn take_traffic(&self) -> Traffic {
+        let take = |counter: &Counter, at: usize| {
+            let value = counter.value();
+            value.saturating_sub(self.taken[at].fetch_max(value, Relaxed))
+        };
+        Traffic {
+            records_in: take(&self.records_written, 0),
+            bytes_in: take(&self.bytes_written, 1),
+            bytes_out: take(&self.bytes_read, 2),
+        }
+    }
+
     /// Returns whether the client has sent batches for the topic.
     pub fn is_written(&self) -> bool {
         self.last_write.load() != Timestamp::NONE

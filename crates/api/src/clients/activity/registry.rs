@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use access::Principal;
 use host::Clock;
+use metrics::history::Traffic;
 use record::Timestamp;
 use tokio::sync::Semaphore;
 
@@ -23,6 +24,8 @@ pub struct ConnectionRegistry {
     clock: Clock,
     /// One permit for each further topic that an open connection may count.
     pub(super) shared_topics: Arc<Semaphore>,
+    /// The traffic of closed connections that the history of the node has not taken yet.
+    pub(super) closed_traffic: Mutex<Traffic>,
     state: Mutex<RegistryState>,
 }
 
@@ -64,6 +67,7 @@ impl ConnectionRegistry {
         ConnectionRegistry {
             clock,
             shared_topics: Arc::new(Semaphore::new(SHARED_TOPICS_MAX)),
+            closed_traffic: Mutex::default(),
             state: Mutex::default(),
         }
     }
@@ -91,7 +95,9 @@ impl ConnectionRegistry {
         let details = record.details();
         let (is_silent, topics, has_error) =
             (record.is_silent(&details), details.topics.len(), details.last_error().is_some());
+        let traffic: Traffic = details.topics.iter().map(|topic| topic.take_traffic()).sum();
         drop(details);
+        *self.closed_traffic.lock().unwrap_or_else(PoisonError::into_inner) += traffic;
         let mut state = self.lock();
         let Some(record) = state.open.remove(&record.id).filter(|_| !is_silent) else { return };
         state.closed_count += 1;

@@ -34,6 +34,7 @@ pub fn handle(call: &Call<'_>, request: SaslHandshakeRequest<'_>, outbox: &mut O
     }
     let asked: String = request.mechanism.chars().take(50).collect();
     let reason = format!("the client wants to log in by {asked:?}, which sasl.enabled.mechanisms lacks");
+    call.node.clients.refusals.refused_login(connection.peer.ip(), &listener.name, None, &reason);
     refuse(call.node, connection, reason, move |outbox| {
         let error_code = ErrorCode::UNSUPPORTED_SASL_MECHANISM;
         responder.respond(outbox, &SaslHandshakeResponse { error_code, mechanisms: Array::Slice(&names) });

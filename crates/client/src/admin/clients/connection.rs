@@ -250,6 +250,30 @@ impl NodeWindow {
     }
 }
 
+impl ClientConnection {
+    /// Replaces the rates of the connection and of its topics by the averages over the time for which it was open.
+    pub(super) fn average_rates(&mut self) {
+        let closed_ago = self.closed.as_ref().map_or(Duration::ZERO, |closed| closed.ago);
+        // The first requests of a new connection would otherwise look like a flood.
+        let seconds = self.age.saturating_sub(closed_ago).as_secs_f64().max(1.0);
+        let average = |total: u64| total as f64 / seconds;
+        self.rates = ConnectionRates {
+            requests: average(self.total.requests),
+            bytes_in: average(self.total.bytes_in),
+            bytes_out: average(self.total.bytes_out),
+            errors: average(self.total.errors),
+            throttled: (self.total.throttled.as_secs_f64() / seconds).min(1.0),
+        };
+        for used in &mut self.topics {
+            used.rates = TopicRates {
+                records_written: average(used.records_written),
+                bytes_written: average(used.bytes_written),
+                bytes_read: average(used.bytes_read),
+            };
+        }
+    }
+}
+
 impl ConnectionRates {
     /// Adds the traffic of another connection.
     pub(super) fn include(&mut self, other: ConnectionRates) {

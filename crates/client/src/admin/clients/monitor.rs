@@ -14,16 +14,16 @@ use wire::messages::describe_clients::{
 };
 
 use super::activity::{ClientActivity, NodeCoverage, TopicLoad, UnknownClients};
-use super::connection::{NodeWindow, unsigned};
+use super::connection::{ClientConnection, NodeWindow, unsigned};
 use super::filter::ClientFilter;
 use super::membership::Members;
 use crate::admin::{Admin, RegisteredBroker};
 use crate::{Address, CallError, ConnectError, Refusal, RequestError};
 
-/// The time beyond the measurement for which a broker's response is awaited.
+/// The time beyond the measurement for which a broker's response is awaited by default.
 const PATIENCE: Duration = Duration::from_secs(10);
 /// The time beyond the measurement for which the response of a fenced broker is awaited, which is probably down.
-const FENCED_PATIENCE: Duration = Duration::from_secs(1);
+pub(super) const FENCED_PATIENCE: Duration = Duration::from_secs(1);
 /// The time for which a broker that doesn't describe its clients is not asked again. Each request leaves a warning or
 /// an error in its log.
 const UNSUPPORTED_FOR: Duration = Duration::from_secs(60);
@@ -32,6 +32,7 @@ const UNSUPPORTED_FOR: Duration = Duration::from_secs(60);
 /// to each broker, and needs Describe on the cluster.
 pub struct ClientMonitor {
     admin: Admin,
+    patience: Duration,
     links: HashMap<Address, BrokerLink>,
 }
 
@@ -60,13 +61,37 @@ struct Question {
 impl Admin {
     /// Returns a client that measures the traffic of the cluster's clients.
     pub fn client_monitor(&self) -> ClientMonitor {
-        ClientMonitor { admin: self.clone(), links: HashMap::new() }
+        ClientMonitor { admin: self.clone(), patience: PATIENCE, links: HashMap::new() }
+    }
+
+    /// Returns the client id under which brokers list the connections of this client.
+    pub fn client_id(&self) -> &str {
+        &self.client.config().client_id
     }
 }
 
 impl ClientMonitor {
     /// The longest time that one measurement can take.
     pub const WINDOW_MAX: Duration = Duration::from_millis(WINDOW_MS_MAX as u64);
+
+    /// Returns a monitor that awaits a broker's response for `patience` beyond the measurement, instead of 10 seconds.
+    pub fn with_patience(self, patience: Duration) -> ClientMonitor {
+        ClientMonitor { patience, ..self }
+    }
+
+    /// Returns the connections that match `filter` at once, without a measurement. Their rates are averages since each
+    /// connection began. Open connections come first, and the result has no sums for topics.
+    ///
+    /// # Errors
+    /// Those of [`ClientMonitor::measure`].
+    pub async fn snapshot(&mut self, filter: &ClientFilter) -> Result<ClientActivity, RequestError> {
+        let mut activity = self.measure(filter, Duration::ZERO).await?;
+        activity.topics.clear();
+        activity.connections.iter_mut().for_each(ClientConnection::average_rates);
+        activity.sum_and_sort();
+        activity.connections.sort_by_key(|connection| connection.closed.as_ref().map(|closed| closed.ago));
+        Ok(activity)
+    }
 
     /// Lets all brokers measure for the time `window`, and returns the connections that match `filter`. The result
     /// names the brokers that refuse or don't respond.
@@ -104,7 +129,7 @@ impl ClientMonitor {
         for RegisteredBroker { broker, is_fenced } in brokers {
             let (admin, question, broker) = (self.admin.clone(), Arc::clone(&question), broker.clone());
             let mut link = self.links.remove(&broker.address).unwrap_or_default();
-            let after = question.window + if *is_fenced { FENCED_PATIENCE } else { PATIENCE };
+            let after = question.window + if *is_fenced { self.patience.min(FENCED_PATIENCE) } else { self.patience };
             tasks.spawn(async move {
                 let asked = timeout(after, link.ask(&admin, &broker.address, &question)).await;
                 let (address, api) = (broker.address.clone(), ApiKey::DESCRIBE_CLIENTS);

@@ -69,3 +69,16 @@ fn a_member_that_left_before_a_reader_began_is_not_its_group() {
     assert_eq!(groups_of_reader(closed(59)), ["earlier"]);
     assert!(groups_of_reader(closed(61)).is_empty());
 }
+
+#[test]
+fn average_rates_count_only_the_time_for_which_a_connection_was_open() {
+    let average = |age: u64, closed_ago: Option<u64>| {
+        let end = |ago| ClosedConnection { time: record::Timestamp(0), ago, reason: String::new() };
+        let mut connection = connection("a", &[], 0);
+        (connection.age, connection.total.bytes_in) = (Duration::from_millis(age), 6000);
+        connection.closed = closed_ago.map(Duration::from_millis).map(end);
+        connection.average_rates();
+        connection.rates.bytes_in
+    };
+    assert_eq!([average(60_000, None), average(60_000, Some(58_000)), average(3, None)], [100.0, 3000.0, 6000.0]);
+}
