@@ -2,14 +2,16 @@
 
 use std::net::IpAddr;
 
-use access::{AclHosts, Resource};
+use access::Resource;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use client::{
     AccessQuestion, Acl, AclFilter, Admin, CallError, ErrorCode, Operation, Outcomes, Pattern, PatternFilter,
     Permission, RequestError, ResourceType,
 };
 use serde_json::{Value, json};
-use tooling::invalid_input::InvalidInput;
+use tooling::access::acls::{self, HOW_TO_SWITCH_ON, WantedAcls, hosts, principal};
+use tooling::access::lockouts::{self, AclChange};
+use tooling::escape::on_one_line;
 
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
@@ -23,9 +25,9 @@ Examples:
   ottla acl check --user alice --do write --topic orders
   ottla acl remove --user bob --do read --topic orders";
 
-/// The hint for a broker without an authorizer.
-const HOW_TO_SWITCH_ON: &str =
-    "start the nodes with authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+/// The options of `ottla acl remove` of which one makes `--user` optional.
+const SELECTING: [&str; 7] =
+    ["principal", "topic", "group", "transactional_id", "delegation_token", "user_principal", "cluster"];
 
 /// Add, show, remove and check ACLs, which say who may do what
 #[derive(Debug, clap::Subcommand)]
@@ -49,6 +51,12 @@ struct AclResourceArgs {
     /// Transactional id of producers; `*` stands for all
     #[arg(long, value_name = "ID")]
     transactional_id: Vec<String>,
+    /// Delegation token, by its id; `*` stands for all
+    #[arg(long, value_name = "ID")]
+    delegation_token: Vec<String>,
+    /// User as a resource, for whom others may get delegation tokens, such as `User:alice`
+    #[arg(long, value_name = "PRINCIPAL")]
+    user_principal: Vec<String>,
     /// The cluster itself
     #[arg(long)]
     cluster: bool,
@@ -109,8 +117,11 @@ Examples:
   ottla acl remove --topic staging- --prefix")]
 pub struct AclRemoveArgs {
     /// User that the ACLs are about, or a principal such as `User:alice`; `*` stands for ACLs about everybody
-    #[arg(long, value_name = "NAME", value_parser = principal, required_unless_present_any = ["topic", "group", "transactional_id", "cluster"])]
+    #[arg(long, value_name = "NAME", value_parser = principal, required_unless_present_any = SELECTING)]
     user: Vec<String>,
+    /// Principal that the ACLs are about, exactly as `ottla acl list` shows it, such as `Group:ops`
+    #[arg(long, value_name = "PRINCIPAL")]
+    principal: Vec<String>,
     /// Operation in the ACLs; any without this option
     #[arg(long = "do", value_name = "OPERATION", value_delimiter = ',', value_parser = operation())]
     operations: Vec<Operation>,
@@ -149,26 +160,9 @@ pub struct AclCheckArgs {
     host: IpAddr,
 }
 
-/// Parses the name of a user or a whole principal.
-fn principal(text: &str) -> Result<String, InvalidInput> {
-    match text {
-        "" => Err(InvalidInput::new("expected the name of a user")),
-        text if text.starts_with("User:") => Ok(text.to_owned()),
-        name => Ok(format!("User:{name}")),
-    }
-}
-
 fn operation() -> impl TypedValueParser<Value = Operation> {
     PossibleValuesParser::new(Operation::EACH.iter().map(|operation| operation.name()))
         .try_map(|name| name.parse::<Operation>())
-}
-
-/// Checks that an ACL with this host can ever apply.
-fn hosts(text: &str) -> Result<String, InvalidInput> {
-    match AclHosts::parse(text) {
-        AclHosts::None => Err(InvalidInput::new("expected an IP address, a range such as 10.0.0.0/8, or `*`")),
-        AclHosts::Any | AclHosts::Range { .. } => Ok(text.to_owned()),
-    }
 }
 
 impl AclResourceArgs {
@@ -178,37 +172,20 @@ impl AclResourceArgs {
             (ResourceType::Topic, &self.topic),
             (ResourceType::Group, &self.group),
             (ResourceType::TransactionalId, &self.transactional_id),
+            (ResourceType::DelegationToken, &self.delegation_token),
+            (ResourceType::User, &self.user_principal),
         ];
         let named = lists.into_iter().flat_map(|(kind, names)| names.iter().map(move |name| (kind, name.as_str())));
         named.chain(self.cluster.then_some((ResourceType::Cluster, Resource::CLUSTER.name))).collect()
     }
 
-    /// Returns each resource with each of the operations that exist on it.
+    /// Returns the type and the name of each resource.
     ///
     /// # Errors
-    /// There is no resource, or an operation exists on none of them.
-    fn with(&self, operations: &[Operation]) -> Result<Vec<(ResourceType, &str, Operation)>, CommandError> {
-        let named = self.named();
-        if named.is_empty() {
-            return Err(CommandError::usage("name a --topic, a --group, a --transactional-id or the --cluster"));
-        }
-        // The cluster would refuse the ACLs for this resource, and take the others.
-        if let Some((kind, _)) = named.iter().find(|(_, name)| name.is_empty()) {
-            return Err(CommandError::usage(format!("the name of a {kind} must not be empty")));
-        }
-        let exists = |kind: ResourceType, operation: Operation| {
-            operation == Operation::All || kind.operations().contains(&operation)
-        };
-        if let Some(operation) = operations.iter().find(|one| !named.iter().any(|(kind, _)| exists(*kind, **one))) {
-            let (kind, _) = named[0];
-            let known: Vec<&str> = kind.operations().iter().map(|operation| operation.name()).collect();
-            let known = known.join(", ");
-            return Err(CommandError::usage(format!(
-                "`{operation}` doesn't exist for a {kind}; these do: all, {known}"
-            )));
-        }
-        let each = named.iter().flat_map(|(kind, name)| operations.iter().map(|one| (*kind, *name, *one)));
-        Ok(each.filter(|(kind, _, operation)| exists(*kind, *operation)).collect())
+    /// There is no resource.
+    fn at_least_one(&self) -> Result<Vec<(ResourceType, &str)>, CommandError> {
+        let missing = || CommandError::usage("name a --topic, a --group, a --transactional-id or the --cluster");
+        Some(self.named()).filter(|named| !named.is_empty()).ok_or_else(missing)
     }
 }
 
@@ -224,17 +201,17 @@ pub async fn run(command: AclCommand, connect: &ConnectionArgs, output: OutputFo
 }
 
 async fn add(args: &AclAddArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
-    let on = args.on.with(&args.operations)?;
-    let acl = |(principal, (kind, name, operation)): (&String, &(ResourceType, &str, Operation))| Acl {
-        resource_type: *kind,
-        pattern: if args.prefix && *kind != ResourceType::Cluster { Pattern::Prefixed } else { Pattern::Literal },
-        resource_name: (*name).into(),
-        principal: principal.as_str().into(),
-        host: args.host.as_str().into(),
-        operation: *operation,
+    let resources = args.on.at_least_one()?;
+    let wanted = WantedAcls {
+        principals: &args.user,
+        operations: &args.operations,
+        resources: &resources,
+        pattern: if args.prefix { Pattern::Prefixed } else { Pattern::Literal },
         permission: permission(args.deny),
+        host: &args.host,
     };
-    let acls: Vec<Acl> = args.user.iter().flat_map(|user| on.iter().map(move |on| (user, on))).map(acl).collect();
+    let acls = wanted.acls().map_err(CommandError::usage)?;
+    warn_of(lockouts::of_acls(admin, None, &AclChange { added: &acls, removed: &[] }).await);
     let added = admin.create_acls(&acls).await?;
     report(added.into_iter().map(|(acl, added)| added.map(|()| vec![acl])), "added", output)
 }
@@ -242,10 +219,8 @@ async fn add(args: &AclAddArgs, admin: &Admin, output: OutputFormat) -> Result<(
 async fn list(args: &AclListArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
     let of_user = AclFilter { principal: args.user.clone(), ..AclFilter::default() };
     let applying = |(kind, name): (ResourceType, &str)| AclFilter {
-        resource_type: Some(kind),
-        resource_name: Some(name.to_owned()),
-        pattern: PatternFilter::Match,
-        ..of_user.clone()
+        principal: args.user.clone(),
+        ..acls::applying_to(kind, name)
     };
     let mut filters: Vec<AclFilter> = args.on.named().into_iter().map(applying).collect();
     if filters.is_empty() {
@@ -278,13 +253,15 @@ async fn remove(args: &AclRemoveArgs, admin: &Admin, output: OutputFormat) -> Re
     let any = AclFilter { host: args.host.clone(), permission: Some(permission(args.deny)), ..AclFilter::default() };
     let pattern = if args.prefix { Pattern::Prefixed } else { Pattern::Literal };
     let mut filters = vec![any];
-    each(&mut filters, &args.user, |filter, user| filter.principal = Some(user.clone()));
+    let principals = [&args.user[..], &args.principal[..]].concat();
+    each(&mut filters, &principals, |filter, user| filter.principal = Some(user.clone()));
     each(&mut filters, &args.operations, |filter, operation| filter.operation = Some(*operation));
     each(&mut filters, &args.on.named(), |filter, (kind, name)| {
         filter.resource_type = Some(*kind);
         filter.resource_name = Some((*name).to_owned());
         filter.pattern = PatternFilter::Kind(if *kind == ResourceType::Cluster { Pattern::Literal } else { pattern });
     });
+    warn_of(lockouts::of_acls(admin, None, &AclChange { added: &[], removed: &filters }).await);
     let removed: Outcomes<AclFilter, Vec<Acl>> = admin.delete_acls(&filters).await?;
     if removed.iter().all(|(_, removed)| removed.as_ref().is_ok_and(Vec::is_empty)) {
         return Err(CommandError::of(
@@ -309,9 +286,8 @@ fn each<T>(filters: &mut Vec<AclFilter>, values: &[T], set: impl Fn(&mut AclFilt
 }
 
 async fn check(args: &AclCheckArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
-    let questions: Vec<AccessQuestion> = args
-        .on
-        .with(&args.operations)?
+    let questions: Vec<AccessQuestion> = acls::combine(&args.on.at_least_one()?, &args.operations)
+        .map_err(CommandError::usage)?
         .into_iter()
         .map(|(resource_type, name, operation)| AccessQuestion {
             principal: args.user.clone(),
@@ -349,6 +325,14 @@ async fn check(args: &AclCheckArgs, admin: &Admin, output: OutputFormat) -> Resu
     match denied {
         0 => Ok(()),
         _ => Err(CommandError::failed(format!("{} may not do everything", args.user))),
+    }
+}
+
+/// Logs the warnings about a change of ACLs or users. A failed search for them doesn't stop the change.
+pub fn warn_of(warnings: Result<Vec<String>, RequestError>) {
+    match warnings {
+        Ok(warnings) => warnings.iter().for_each(|warning| tracing::warn!("{}", on_one_line(warning))),
+        Err(error) => tracing::debug!(%error, "cannot tell whether the change locks somebody out"),
     }
 }
 

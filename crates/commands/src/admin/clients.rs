@@ -4,12 +4,14 @@ pub mod coverage;
 pub mod filter_args;
 pub mod formats;
 mod json_lines;
+mod refused;
 mod table_rows;
 
 use std::time::Duration;
 
 use client::{Admin, ClientFilter, ErrorCode};
 use serde_json::Value;
+use tooling::clients::{knows_nothing, missing};
 
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
@@ -28,8 +30,10 @@ Examples:
   ottla clients --topic orders --writers
   ottla clients --topic orders --readers
   ottla clients --group billing
-  # denied requests, refused batches and refused logins
+  # connections with an error, such as a refused batch
   ottla clients --errors --closed 1h
+  # refused logins, failed TLS handshakes and denied requests, with their reasons
+  ottla clients --refused
   # the software of all clients
   ottla clients --json | jq -r '.software_name + \" \" + .software_version' | sort -u
 
@@ -40,6 +44,10 @@ pub struct ClientsArgs {
     /// Only connections that have had an error, refused logins included
     #[arg(long)]
     errors: bool,
+    /// List the latest refused logins, failed TLS handshakes and denied requests instead of the connections
+    #[arg(long)]
+    #[arg(conflicts_with_all = ["errors", "closed", "interval", "writers", "readers", "client_id", "include_nodes"])]
+    refused: bool,
     /// Also list the connections that were closed within this time, such as 1h [default: 5m with a filter, else 0s]
     #[arg(long, value_name = "DURATION", value_parser = parse_time_span)]
     closed: Option<Duration>,
@@ -55,17 +63,20 @@ pub async fn run(args: ClientsArgs, connect: &ConnectionArgs, output: OutputForm
     let closed_by_default = if filter == unfiltered { Duration::ZERO } else { CLOSED_WITH_FILTER };
     filter.closed_within = args.closed.unwrap_or(closed_by_default);
     let admin = connect.client().await?.admin();
+    if args.refused {
+        return refused::run(&admin, filter, output).await;
+    }
     let activity = admin.client_monitor().measure(&filter, args.interval).await?;
     if output.json {
         let lines = activity.connections.iter().map(json_lines::connection);
         let mut lines = lines.chain(activity.nodes.iter().filter_map(coverage::json_line));
         lines.try_for_each(|line| output.line("", &line))?;
-    } else if !coverage::knows_nothing(&activity) {
+    } else if !knows_nothing(&activity) {
         match activity.connections.is_empty() {
             true => output.line(&no_match(&admin, filter.topic.as_deref()).await, &Value::Null)?,
             false => output.table(&table_rows::connections(&activity.connections))?,
         }
-        activity.nodes.iter().filter_map(coverage::missing).try_for_each(|note| output.line(&note, &Value::Null))?;
+        activity.nodes.iter().filter_map(missing).try_for_each(|note| output.line(&note, &Value::Null))?;
     }
     coverage::check(&activity)
 }

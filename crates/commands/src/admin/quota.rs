@@ -2,6 +2,7 @@
 
 use client::{Admin, QuotaOwner, Quotas};
 use serde_json::{Map, Value, json};
+use tooling::access::quotas::{self, CLIENT_ID, DEFAULT, IP, USER, describe};
 use tooling::invalid_input::InvalidInput;
 
 use crate::command_error::CommandError;
@@ -13,9 +14,6 @@ Examples:
   ottla quota set --user alice producer_byte_rate=10000000
   ottla quota list
   ottla quota remove --user alice producer_byte_rate";
-
-/// The name that stands for all clients without a quota of their own.
-const DEFAULT: &str = "*";
 
 /// Limit the bytes, the time and the changes that clients may use
 #[derive(Debug, clap::Subcommand)]
@@ -106,6 +104,9 @@ async fn alter(
 ) -> Result<(), CommandError> {
     let owner = owner.into_quota_owner();
     admin.alter_quotas(&owner, limits).await?;
+    for warning in limits.iter().filter_map(|(name, limit)| quotas::warning(name, (*limit)?)) {
+        tracing::warn!("{warning}");
+    }
     for (name, limit) in limits {
         let people = match limit {
             Some(limit) => format!("{}: {name} is {limit}", describe(&owner)),
@@ -133,19 +134,8 @@ fn list(quotas: &[Quotas], output: OutputFormat) -> Result<(), CommandError> {
 
 impl QuotaEntityArgs {
     fn into_quota_owner(self) -> QuotaOwner {
-        let properties = [("user", self.user), ("client-id", self.client_id), ("ip", self.ip)];
-        let named = properties.into_iter().filter_map(|(kind, name)| Some((kind.to_owned(), name?)));
-        QuotaOwner { properties: named.map(|(kind, name)| (kind, Some(name).filter(|name| name != DEFAULT))).collect() }
+        quotas::owner([(USER, self.user.as_deref()), (CLIENT_ID, self.client_id.as_deref()), (IP, self.ip.as_deref())])
     }
-}
-
-/// Returns the clients in words, such as `user alice, each client-id`.
-fn describe(owner: &QuotaOwner) -> String {
-    let property = |(kind, name): &(String, Option<String>)| match name {
-        Some(name) => format!("{kind} {name}"),
-        None => format!("each {kind}"),
-    };
-    owner.properties.iter().map(property).collect::<Vec<_>>().join(", ")
 }
 
 /// Returns the clients for scripts: an object with the types of the properties and their values.

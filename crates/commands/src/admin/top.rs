@@ -9,6 +9,7 @@ use std::time::Duration;
 use client::{ClientFilter, ClientMonitor, Timestamp};
 use host::Clock;
 use tokio::time::{Instant, sleep_until};
+use tooling::clients::knows_nothing;
 
 use super::clients::coverage;
 use super::clients::filter_args::{ClientFilterArgs, parse_interval};
@@ -65,7 +66,7 @@ pub async fn run(args: TopArgs, connect: &ConnectionArgs, output: OutputFormat) 
     let first = session.monitor.measure(&session.filter, interval).await?;
     let checked = coverage::check(&first);
     // A missing right or a cluster of other software would be the same in each further report.
-    if coverage::knows_nothing(&first) {
+    if knows_nothing(&first) {
         return checked;
     }
     let first = TopReport::of(&first, now());

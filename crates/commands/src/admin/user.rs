@@ -3,9 +3,11 @@
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 
-use client::{Admin, Mechanism, ScramHash, ScramUser};
+use client::{Admin, Operation, ScramHash, ScramUser};
 use serde_json::json;
+use tooling::access::users::{self, mechanisms};
 
+use super::acl::warn_of;
 use crate::command_error::{CommandError, CommandFailureKind};
 use crate::connection::options::ConnectionArgs;
 use crate::connection::password;
@@ -81,8 +83,14 @@ async fn add(args: &UserAddArgs, connect: &ConnectionArgs, output: OutputFormat)
     }
     let password = password::read(&args.new_password_file)?;
     let admin = connect.client().await?.admin();
+    // The first check spares a client without rights a second denial in the audit log.
+    if admin.is_unauthorized_on_cluster(Operation::Alter).await.is_ok_and(|is_unauthorized| !is_unauthorized)
+        && admin.list_scram_users().await.is_ok_and(|users| users.iter().any(|user| user.name == args.name))
+    {
+        warn_of(users::warnings(&admin, None, &[&args.name]).await);
+    }
     admin.set_scram_password(&args.name, &ScramHash::ALL, &password).await?;
-    let mechanisms: Vec<&str> = ScramHash::ALL.iter().map(|hash| hash.mechanism_name()).collect();
+    let mechanisms = users::new_mechanisms();
     let people = format!("user `{}` can log in by {}", args.name, mechanisms.join(" and "));
     Ok(output.line(&people, &json!({"name": args.name, "mechanisms": mechanisms}))?)
 }
@@ -102,10 +110,6 @@ async fn list(admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
     Ok(output.table(&table)?)
 }
 
-fn mechanisms(user: &ScramUser) -> Vec<&'static str> {
-    user.credentials.iter().map(|credential| credential.mechanism.name()).collect()
-}
-
 async fn remove(args: &UserRemoveArgs, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
     let users = admin.list_scram_users().await?;
     let find = |name: &String| {
@@ -117,15 +121,11 @@ async fn remove(args: &UserRemoveArgs, admin: &Admin, output: OutputFormat) -> R
     let mut seen = HashSet::new();
     // A second removal of the same user would fail.
     named.retain(|user| seen.insert(&user.name));
+    let names: Vec<&str> = named.iter().map(|user| user.name.as_str()).collect();
+    warn_of(users::warnings(admin, None, &names).await);
     for user in named {
         let name = &user.name;
-        let hash = |mechanism| match mechanism {
-            Mechanism::Scram(hash) => Some(hash),
-            _ => None,
-        };
-        let hashes: Vec<ScramHash> =
-            user.credentials.iter().filter_map(|credential| hash(credential.mechanism)).collect();
-        admin.remove_scram_credentials(name, &hashes).await?;
+        users::remove(admin, user).await?;
         output.line(&format!("removed user `{name}`"), &json!({"name": name, "removed": true}))?;
     }
     Ok(())

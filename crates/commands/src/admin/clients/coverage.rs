@@ -2,14 +2,9 @@
 
 use client::{ClientActivity, NodeCoverage, UnknownClients};
 use serde_json::{Value, json};
-use tooling::formatting::plural;
+use tooling::clients::unknown;
 
 use crate::command_error::{CommandError, CommandFailureKind};
-
-/// Returns whether no broker has described its clients.
-pub fn knows_nothing(activity: &ClientActivity) -> bool {
-    activity.nodes.iter().all(|coverage| coverage.unknown.is_some())
-}
 
 /// Fails with one message for each broker whose clients are unknown.
 pub fn check(activity: &ClientActivity) -> Result<(), CommandError> {
@@ -20,18 +15,6 @@ pub fn check(activity: &ClientActivity) -> Result<(), CommandError> {
         };
         Some(CommandError::of(kind, unknown(coverage)?))
     }))
-}
-
-/// Returns the sentence that says why the clients of a broker are unknown; `None` if they are known.
-pub fn unknown(coverage: &NodeCoverage) -> Option<String> {
-    Some(format!("the clients of node {} are unknown: {}", coverage.node, coverage.unknown.as_ref()?))
-}
-
-/// Returns the sentence that says what the description of a broker lacks; `None` if it is whole.
-pub fn missing(coverage: &NodeCoverage) -> Option<String> {
-    let parts = [(coverage.missing_connections, "connection"), (coverage.missing_topics, "topic")];
-    let parts: Vec<String> = parts.iter().filter(|(count, _)| *count > 0).map(|(n, noun)| plural(*n, noun)).collect();
-    (!parts.is_empty()).then(|| format!("node {} has left out {}", coverage.node, parts.join(" and ")))
 }
 
 /// Returns the JSON object for a broker whose clients are unknown or not all described; `None` for other brokers.

@@ -4,6 +4,7 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use client::{BrokerId, ClientFilter, ClientMonitor};
+use tooling::clients::user_name;
 use tooling::datetime::parse_duration;
 use tooling::invalid_input::InvalidInput;
 
@@ -50,8 +51,7 @@ impl ClientFilterArgs {
             only_writers: self.writers,
             only_readers: self.readers,
             group: self.group,
-            // ACLs and the audit log show a user as `User:alice`.
-            user: self.user.map(|user| user.strip_prefix("User:").unwrap_or(&user).to_owned()),
+            user: self.user.map(|user| user_name(&user).to_owned()),
             client_id: self.client_id,
             host: self.ip,
             node: self.node.map(BrokerId),

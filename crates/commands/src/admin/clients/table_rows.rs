@@ -9,7 +9,7 @@ use tooling::formatting::{duration, or_dash, plural, size};
 use super::formats::{byte_rate, name, names, percent, rate, shortened};
 use crate::output::table;
 
-/// The most characters of an error's message in the table. JSON has the whole message.
+/// The most characters of an error in the table. JSON has the whole message.
 const MESSAGE_CHARS_MAX: usize = 200;
 
 const HEAD: [&str; 13] = [
@@ -81,10 +81,5 @@ fn purposes(connection: &ClientConnection) -> Vec<String> {
 
 /// Returns an error in words, such as `3 s ago: Produce (orders): MESSAGE_TOO_LARGE`.
 fn failure(failure: &ConnectionFailure) -> String {
-    let topic = failure.topic.as_ref().map(|topic| format!(" ({})", name(topic))).unwrap_or_default();
-    let what = match (&failure.api, failure.code) {
-        (Some(api), Some(code)) => format!("{api}{topic}: {}", code.name()),
-        _ => shortened(failure.message.as_deref().unwrap_or("the connection was closed"), MESSAGE_CHARS_MAX),
-    };
-    format!("{} ago: {what}", duration(failure.ago))
+    format!("{} ago: {}", duration(failure.ago), shortened(&tooling::clients::failure(failure), MESSAGE_CHARS_MAX))
 }

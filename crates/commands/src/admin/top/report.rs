@@ -3,6 +3,7 @@
 use client::{ClientActivity, ClientLoad, GroupLoad, RequestError, Timestamp, TopicLoad, TopicRates};
 use comfy_table::Table;
 use serde_json::{Value, json};
+use tooling::clients::{missing, unknown};
 use tooling::formatting::{count, or_dash, plural, size, time};
 
 use crate::admin::clients::coverage;
@@ -41,7 +42,7 @@ impl TopReport {
             topics: activity.topics.clone(),
             clients: activity.clients(),
             groups: activity.groups(),
-            notes: nodes().filter_map(|node| coverage::unknown(node).or_else(|| coverage::missing(node))).collect(),
+            notes: nodes().filter_map(|node| unknown(node).or_else(|| missing(node))).collect(),
             gaps: nodes().filter_map(coverage::json_line).collect(),
         }
     }

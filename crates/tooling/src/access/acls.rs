@@ -1,0 +1,163 @@
+//! Turns the users, operations and resources that a person names into ACLs.
+
+use access::{AclHosts, Resource};
+use client::{
+    Acl, AclFilter, Admin, ErrorCode, Operation, Pattern, PatternFilter, Permission, RequestError, ResourceType,
+};
+
+use crate::invalid_input::InvalidInput;
+
+/// The principal in ACLs that are about all clients.
+pub const EVERYBODY: &str = "User:*";
+/// The only name of the resource type [`ResourceType::Cluster`].
+pub const CLUSTER_NAME: &str = Resource::CLUSTER.name;
+/// The advice for a cluster without an authorizer.
+pub const HOW_TO_SWITCH_ON: &str =
+    "start the nodes with authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+
+/// The ACLs that a person asks for: one for each principal, operation and resource.
+pub struct WantedAcls<'a> {
+    /// The principals, such as `User:alice`.
+    pub principals: &'a [String],
+    /// The operations. Each applies to those resources on which it exists.
+    pub operations: &'a [Operation],
+    /// The type and the name of each resource.
+    pub resources: &'a [(ResourceType, &'a str)],
+    /// The meaning of the names. The cluster has no prefix.
+    pub pattern: Pattern,
+    /// The effect of the ACLs.
+    pub permission: Permission,
+    /// The host of the ACLs, which [`hosts`] has checked.
+    pub host: &'a str,
+}
+
+impl WantedAcls<'_> {
+    /// Returns the ACLs.
+    ///
+    /// # Errors
+    /// Those of [`combine`].
+    pub fn acls(&self) -> Result<Vec<Acl>, InvalidInput> {
+        let on = combine(self.resources, self.operations)?;
+        let acl = |principal: &str, &(kind, name, operation): &(ResourceType, &str, Operation)| Acl {
+            resource_type: kind,
+            pattern: if kind == ResourceType::Cluster { Pattern::Literal } else { self.pattern },
+            resource_name: name.into(),
+            principal: principal.into(),
+            host: self.host.into(),
+            operation,
+            permission: self.permission,
+        };
+        let pairs = self.principals.iter().flat_map(|principal| on.iter().map(move |one| (principal, one)));
+        Ok(pairs.map(|(principal, one)| acl(principal, one)).collect())
+    }
+}
+
+/// Parses the name of a user or a whole principal.
+///
+/// # Errors
+/// The text is empty.
+pub fn principal(text: &str) -> Result<String, InvalidInput> {
+    match text {
+        "" => Err(InvalidInput::new("expected the name of a user")),
+        text if text.starts_with("User:") => Ok(text.to_owned()),
+        name => Ok(format!("User:{name}")),
+    }
+}
+
+/// Returns the shortest text from which [`principal`] makes `whole`; `None` if `whole` is of another type than `User`.
+pub fn short_principal(whole: &str) -> Option<&str> {
+    let name = whole.strip_prefix("User:")?;
+    Some(if name.is_empty() || name.starts_with("User:") { whole } else { name })
+}
+
+/// Checks that an ACL with this host can ever apply.
+///
+/// # Errors
+/// The text is no IP address, no range and not `*`.
+pub fn hosts(text: &str) -> Result<String, InvalidInput> {
+    match AclHosts::parse(text) {
+        AclHosts::None => Err(InvalidInput::new("expected an IP address, a range such as 10.0.0.0/8, or `*`")),
+        AclHosts::Any | AclHosts::Range { .. } => Ok(text.to_owned()),
+    }
+}
+
+/// Returns each resource with each of the operations that exist on it.
+///
+/// # Errors
+/// A resource has no name, or an operation exists on no resource.
+pub fn combine<'a>(
+    resources: &[(ResourceType, &'a str)],
+    operations: &[Operation],
+) -> Result<Vec<(ResourceType, &'a str, Operation)>, InvalidInput> {
+    // The cluster would refuse the ACLs for this resource, and take the others.
+    if let Some((kind, _)) = resources.iter().find(|(_, name)| name.is_empty()) {
+        return Err(InvalidInput::new(format!("the name of a {kind} must not be empty")));
+    }
+    let exists = |kind: ResourceType, operation: Operation| {
+        operation == Operation::All || kind.operations().contains(&operation)
+    };
+    if let Some(operation) = operations.iter().find(|one| !resources.iter().any(|(kind, _)| exists(*kind, **one)))
+        && let Some((kind, _)) = resources.first()
+    {
+        let known: Vec<&str> = kind.operations().iter().map(|operation| operation.name()).collect();
+        let known = known.join(", ");
+        return Err(InvalidInput::new(format!("`{operation}` doesn't exist for a {kind}; these do: all, {known}")));
+    }
+    let each = resources.iter().flat_map(|(kind, name)| operations.iter().map(|one| (*kind, *name, *one)));
+    Ok(each.filter(|(kind, _, operation)| exists(*kind, *operation)).collect())
+}
+
+/// Returns the filter for the ACLs that apply to a resource: by its name, by a prefix, or by `*`.
+pub fn applying_to(kind: ResourceType, name: &str) -> AclFilter {
+    let resource_name = Some(name.to_owned());
+    AclFilter { resource_type: Some(kind), resource_name, pattern: PatternFilter::Match, ..AclFilter::default() }
+}
+
+/// Returns the filter that matches `acl` and no other ACL.
+pub fn exactly(acl: &Acl) -> AclFilter {
+    AclFilter {
+        resource_type: Some(acl.resource_type),
+        resource_name: Some(acl.resource_name.to_string()),
+        pattern: PatternFilter::Kind(acl.pattern),
+        principal: Some(acl.principal.to_string()),
+        host: Some(acl.host.to_string()),
+        operation: Some(acl.operation),
+        permission: Some(acl.permission),
+    }
+}
+
+/// Returns the option of `ottla acl` that names a resource of the type `kind`.
+pub fn option_for(kind: ResourceType) -> &'static str {
+    match kind {
+        ResourceType::Topic => "--topic",
+        ResourceType::Group => "--group",
+        ResourceType::Cluster => "--cluster",
+        ResourceType::TransactionalId => "--transactional-id",
+        ResourceType::DelegationToken => "--delegation-token",
+        ResourceType::User => "--user-principal",
+    }
+}
+
+/// Returns the ACLs that match `filter`; `None` if the cluster has no authorizer, so that everybody may do everything.
+///
+/// # Errors
+/// The broker refused or did not respond.
+pub async fn list(admin: &Admin, filter: &AclFilter) -> Result<Option<Vec<Acl>>, RequestError> {
+    match admin.describe_acls(filter).await {
+        Err(error) if error.code() == Some(ErrorCode::SECURITY_DISABLED) => Ok(None),
+        listed => listed.map(Some),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_short_form_of_a_principal_stands_for_the_same_principal() {
+        for whole in ["User:alice", "User:*", "User:", "User:User:alice", "User:Group:a"] {
+            assert_eq!(principal(short_principal(whole).unwrap()).as_deref(), Ok(whole));
+        }
+        assert_eq!([short_principal("User:alice"), short_principal("Group:a")], [Some("alice"), None]);
+    }
+}

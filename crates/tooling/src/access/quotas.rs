@@ -1,0 +1,51 @@
+//! The clients that have a quota, in the form in which people name them.
+
+use client::QuotaOwner;
+
+/// The name that stands for all clients without a quota of their own.
+pub const DEFAULT: &str = "*";
+/// The type of the property for the user of a client.
+pub const USER: &str = "user";
+/// The type of the property for the client id.
+pub const CLIENT_ID: &str = "client-id";
+/// The type of the property for the address of a client.
+pub const IP: &str = "ip";
+
+/// Returns the clients with these properties, each a type and a name or [`DEFAULT`]. Leaves out those without a name.
+pub fn owner(properties: [(&str, Option<&str>); 3]) -> QuotaOwner {
+    let named = properties.into_iter().filter_map(|(kind, name)| Some((kind, name?)));
+    let property = |(kind, name): (&str, &str)| (kind.to_owned(), (name != DEFAULT).then(|| name.to_owned()));
+    QuotaOwner { properties: named.map(property).collect() }
+}
+
+/// Returns the name that `owner` has for the property of the type `kind`, or [`DEFAULT`]; `None` without the property.
+pub fn property<'o>(owner: &'o QuotaOwner, kind: &str) -> Option<&'o str> {
+    let (_, name) = owner.properties.iter().find(|(own, _)| own == kind)?;
+    Some(name.as_deref().unwrap_or(DEFAULT))
+}
+
+/// Returns the clients in words, such as `user alice, each client-id`.
+pub fn describe(owner: &QuotaOwner) -> String {
+    let property = |(kind, name): &(String, Option<String>)| match name {
+        Some(name) => format!("{kind} {name}"),
+        None => format!("each {kind}"),
+    };
+    owner.properties.iter().map(property).collect::<Vec<_>>().join(", ")
+}
+
+/// Returns a warning if `limit` for the quota `name` all but shuts its clients out.
+pub fn warning(name: &str, limit: f64) -> Option<&'static str> {
+    match name {
+        _ if limit >= 1.0 => None,
+        "connection_creation_rate" => Some(
+            "This limit refuses new connections from these addresses, also those of nodes and your own. You may be \
+             unable to connect and remove it.",
+        ),
+        "request_percentage" => Some(
+            "With less than 1 % of a core, busy clients pause for up to ten seconds at a time. That includes the tools \
+             with which you would remove the limit, if they are among these clients.",
+        ),
+        "producer_byte_rate" | "consumer_byte_rate" => Some("This limit stops the records of these clients."),
+        _ => None,
+    }
+}
