@@ -1,6 +1,3 @@
-//! The parts that `ottla topic` and `ottla cluster` share: the placement, reassignment and lag of replicas.
+//! The part that `ottla topic` and `ottla cluster` share: they begin moves of replicas, and wait for them.
 
-pub mod follower_lag;
-pub mod min_isr_warning;
-pub mod placement;
 pub mod start_and_progress;

@@ -5,28 +5,21 @@ mod balance;
 mod balancer_state;
 mod drain;
 mod elect;
-mod feature_levels;
 mod features;
-mod full_disks;
-mod node_statuses;
-mod node_summary;
 mod overview;
-mod problems;
 mod recover_quorum;
 mod remove_node;
-mod replication_summary;
-mod status_poll;
 mod wait;
 
 use client::Quorum;
 use serde_json::{Value, json};
+use tooling::cluster::overview::ClusterOverview;
+use tooling::cluster::status_poll::{ClusterStatus, QuorumState};
 use tooling::formatting::{plural, time};
 
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
 use crate::output::{OutputFormat, table};
-use overview::ClusterOverview;
-use status_poll::{ClusterStatus, QuorumState};
 
 /// Show the nodes of the cluster, their partitions, and the metadata quorum; balance, empty and remove nodes
 #[derive(Debug, clap::Args)]
@@ -109,7 +102,7 @@ pub async fn run(args: ClusterArgs, connect: &ConnectionArgs, output: OutputForm
     }
     // All other commands need the active controller, and would wait for it without a word.
     if let Some(outage) = survey.outage() {
-        return Err(outage);
+        return Err(CommandError::failed(outage));
     }
     // From here on the client may use all brokers, so that a long drain survives the restart of one.
     survey.admin.describe_cluster().await?;
@@ -130,14 +123,15 @@ async fn describe(
     survey: &ClusterStatus,
     output: OutputFormat,
 ) -> Result<(), CommandError> {
-    let overview = ClusterOverview::load(survey).await?;
+    let mut overview = ClusterOverview::load(survey).await?;
+    overview.add_replica_reports(survey).await;
     if output.json {
-        output.line("", &overview.json())?
+        output.line("", &overview::json(&overview))?
     } else {
-        overview.print(output)?
+        overview::print(&overview, output)?
     }
-    match (survey.outage(), overview.problems().len()) {
-        (Some(outage), _) => Err(outage),
+    match (survey.outage(), overview.problems.len()) {
+        (Some(outage), _) => Err(CommandError::failed(outage)),
         (None, problems @ 1..) if args.check => {
             Err(CommandError::failed(format!("the cluster has {}", plural(problems as u64, "problem"))))
         }

@@ -1,10 +1,9 @@
 //! `ottla cluster balance`: shows and runs the moves that spread replicas and leaders, and switches the balancer.
 
-use client::{
-    Admin, BalanceGoal, BalancePlan, BalancerAction, BalancerStatus, ConfigResource, MoveReason, NodeShare, PlannedMove,
-};
+use client::{Admin, BalanceGoal, BalancePlan, BalancerAction, BalancerStatus, MoveReason, NodeShare, PlannedMove};
 use serde_json::{Value, json};
-use tooling::formatting::{count, duration, plural, size};
+use tooling::cluster::balance::{APPLY_HINT, NO_BALANCER, is_balanced, set_mode, size_or_unknown, summary, warnings};
+use tooling::formatting::{count, plural};
 
 use super::balancer_state;
 use crate::command_error::CommandError;
@@ -69,39 +68,21 @@ pub fn preview(plan: &BalancePlan, conclusion: &str, output: OutputFormat) -> Re
     Ok(output.line(conclusion, &plan_json(plan))?)
 }
 
-/// Returns the words for the topics that `plan` can't see; `None` if it sees all.
-pub fn hidden_topics(plan: &BalancePlan) -> Option<String> {
-    let (first, topics) = (plan.hidden_topics.first()?, plural(plan.hidden_topics.len() as u64, "topic"));
-    Some(format!("{topics} that this user may not describe, such as `{first}`"))
-}
-
 /// Changes the balancer as `args` demand, and returns its state; `None` if they have no switch.
 async fn switch(args: &BalanceArgs, admin: &Admin) -> Result<Option<BalancerStatus>, CommandError> {
     let hint = |error: client::RequestError| match error.code() {
         Some(client::ErrorCode::UNSUPPORTED_VERSION) => CommandError::failed(error).with_hint(Some(APPLY_HINT)),
         _ => error.into(),
     };
+    let missing = || CommandError::failed(NO_BALANCER).with_hint(Some(APPLY_HINT));
     let action = match args {
-        BalanceArgs { mode: Some(mode), .. } => return set_mode(mode, admin).await.map(Some),
+        BalanceArgs { mode: Some(mode), .. } => return set_mode(mode, admin).await?.ok_or_else(missing).map(Some),
         BalanceArgs { pause: true, .. } => BalancerAction::Pause,
         BalanceArgs { resume: true, .. } => BalancerAction::Resume,
         BalanceArgs { cancel: true, .. } => BalancerAction::Cancel,
         _ => return Ok(None),
     };
     admin.alter_balancer(action).await.map(Some).map_err(hint)
-}
-
-const APPLY_HINT: &str = "`ottla cluster balance --apply` works in every cluster";
-
-async fn set_mode(mode: &str, admin: &Admin) -> Result<BalancerStatus, CommandError> {
-    let missing = || {
-        let text = "the cluster has no balancer while a node is one of Apache Kafka or of Ottla before 0.11.0";
-        CommandError::failed(text).with_hint(Some(APPLY_HINT))
-    };
-    // Controllers without a balancer would store the config, and ignore it.
-    admin.describe_balancer().await?.ok_or_else(missing)?;
-    admin.alter_configs(&ConfigResource::AllBrokers, &[("ottla.balance".to_owned(), Some(mode.to_owned()))]).await?;
-    admin.describe_balancer().await?.ok_or_else(missing)
 }
 
 async fn apply(plan: &BalancePlan, goal: BalanceGoal, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
@@ -157,39 +138,15 @@ fn print(plan: &BalancePlan, output: OutputFormat) -> Result<(), CommandError> {
     if let Some(status) = &plan.balancer {
         line(&balancer_state::text(status))?;
     }
-    let down = plan.down.iter().map(|id| format!("node {id} is down, so its partitions stay as they are"));
-    let lacking = plan.out_of_sync.len() as u64;
-    let lacking = (lacking > 0 && plan.down.is_empty())
-        .then(|| format!("the plan leaves out {} with replicas that are out of sync", plural(lacking, "partition")));
-    let hidden = hidden_topics(plan).map(|topics| format!("the plan leaves out {topics}"));
-    let obstacles = plan.obstacles.iter().take(ROWS_MAX).map(ToString::to_string);
-    for warning in down.chain(lacking).chain(hidden).chain(obstacles) {
+    for warning in warnings(plan) {
         line(&format!("warning: {warning}"))?;
     }
     Ok(())
 }
 
-fn size_or_unknown(bytes: Option<u64>) -> String {
-    bytes.map_or("unknown".to_owned(), size)
-}
-
-fn summary(plan: &BalancePlan) -> String {
-    let leaders = plan.moves.iter().filter(|one| one.reason == MoveReason::Leaders).count();
-    let (replicas, leaders) =
-        (plural((plan.moves.len() - leaders) as u64, "replica"), plural(leaders as u64, "preferred leader"));
-    let time = match (plan.duration, plan.bytes) {
-        (Some(time), _) => format!("about {}", duration(time)),
-        (None, Some(_)) => "unknown, because a node has no known limit for its rate".to_owned(),
-        (None, None) => "unknown".to_owned(),
-    };
-    format!("to move: {replicas} and {leaders}; to copy: {}; time: {time}", size_or_unknown(plan.bytes))
-}
-
 fn advice(plan: &BalancePlan) -> String {
     match (plan.moves.len(), plan.elections.len()) {
-        (0, 0) if plan.obstacles.is_empty() && plan.is_complete() && plan.hidden_topics.is_empty() => {
-            "the cluster is balanced".to_owned()
-        }
+        _ if is_balanced(plan) => "the cluster is balanced".to_owned(),
         (0, elections @ 1..) if plan.is_complete() => {
             let partitions = plural(elections as u64, "partition");
             format!("no replica needs to move; --apply elects the preferred leaders of {partitions}")

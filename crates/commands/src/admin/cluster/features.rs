@@ -2,8 +2,8 @@
 
 use client::Admin;
 use serde_json::{Value, json};
+use tooling::cluster::feature_levels::{ClusterFeatures, FeatureLevels};
 
-use super::feature_levels::{ClusterFeatures, FeatureLevels};
 use crate::command_error::{CommandError, CommandFailureKind};
 use crate::output::{OutputFormat, table};
 

@@ -2,9 +2,9 @@
 
 use client::{Admin, BrokerId};
 use serde_json::json;
+use tooling::cluster::node_statuses::NodeStatuses;
 use tooling::formatting::plural;
 
-use super::node_statuses::NodeStatuses;
 use crate::command_error::{CommandError, CommandFailureKind};
 use crate::output::OutputFormat;
 

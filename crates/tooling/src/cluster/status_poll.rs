@@ -6,14 +6,17 @@
 use std::io::ErrorKind;
 use std::time::Duration;
 
-use client::{Address, Admin, BrokerId, CallError, Client, ConnectError, NodeDescription, Quorum, RequestError};
+use client::{
+    Address, Admin, BrokerId, CallError, Client, ConnectError, ErrorCode, NodeDescription, Quorum, Refusal,
+    RequestError,
+};
 use tokio::sync::mpsc::{self, Sender};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
-use tooling::formatting::{duration, plural};
 
+use super::finding::{Finding, FindingSubject};
 use super::node_statuses::{NodeStatusPollResult, NodeStatuses, PolledNode, QuorumHealthVerdict};
-use crate::command_error::CommandError;
+use crate::formatting::{duration, plural};
 
 /// The time between two questions to the same node.
 const ASK_EVERY: Duration = Duration::from_millis(100);
@@ -44,7 +47,7 @@ pub enum QuorumState {
 
 impl ClusterStatus {
     /// Asks the nodes until the state of the quorum is known. Fails if no bootstrap address leads to a node.
-    pub async fn take(client: &Client) -> Result<ClusterStatus, CommandError> {
+    pub async fn take(client: &Client) -> Result<ClusterStatus, RequestError> {
         let (begun, admin) = (Instant::now(), client.admin());
         let (address, first) = first_description(client).await?;
         let (sender, mut received) = mpsc::channel(16);
@@ -75,9 +78,24 @@ impl ClusterStatus {
         Ok(ClusterStatus { admin, description, answers, quorum })
     }
 
-    /// Returns the failure that says why there is no quorum and what to do; `None` if there is a quorum.
-    pub fn outage(&self) -> Option<CommandError> {
-        matches!(self.quorum, QuorumState::Lost).then(|| CommandError::failed(outage(&self.answers)))
+    /// Returns the finding that says why there is no quorum and what to do; `None` if there is a quorum.
+    pub fn outage(&self) -> Option<Finding> {
+        matches!(self.quorum, QuorumState::Lost).then(|| outage(&self.answers))
+    }
+
+    /// Returns the refusal for a user who lacks Describe on the cluster, and so learns nothing of its quorum and disks.
+    pub fn denial(&self) -> Option<&Refusal> {
+        match &self.quorum {
+            QuorumState::Untold(RequestError::Refused(refusal)) => {
+                Some(refusal).filter(|refusal| refusal.code == ErrorCode::CLUSTER_AUTHORIZATION_FAILED)
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns whether a node has just answered, and has its logs open. Requests to other nodes would wait.
+    pub fn is_responsive(&self, id: BrokerId) -> bool {
+        !self.answers.is_silent(id) && self.answers.status(id).is_none_or(|status| !status.is_starting)
     }
 }
 
@@ -201,7 +219,7 @@ async fn describe_quorum(admin: &Admin) -> QuorumState {
 }
 
 /// Returns the sentences on a cluster without an active controller: the reason, the age of what is known, the remedy.
-fn outage(answers: &NodeStatuses) -> String {
+fn outage(answers: &NodeStatuses) -> Finding {
     let silent = answers.0.iter().filter(|(id, _)| answers.is_silent(**id));
     let silent: Vec<String> = silent.map(|(id, asked)| format!("node {id} at {}", asked.address)).collect();
     let silent = if silent.is_empty() { String::new() } else { format!(" No answer from {}.", silent.join(", ")) };
@@ -223,5 +241,6 @@ fn outage(answers: &NodeStatuses) -> String {
                   have lost their disks, see `ottla cluster recover --help`"
             .to_owned(),
     };
-    format!("the cluster has no quorum, so leaders, topics and settings can't change.{silent} {age}. {remedy}")
+    let text = format!("the cluster has no quorum, so leaders, topics and settings can't change.{silent} {age}");
+    Finding::outage(FindingSubject::LostQuorum, text, remedy)
 }

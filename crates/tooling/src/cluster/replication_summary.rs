@@ -3,15 +3,14 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use client::{Admin, BalancerStatus, BrokerId, Partition, Topic, TopicPartition};
+use client::{Admin, BalancerStatus, BrokerId, Partition, RequestError, Topic, TopicPartition};
 use serde_json::{Value, json};
 use tokio::time::timeout;
-use tooling::formatting::plural;
 
-use crate::command_error::CommandError;
-use crate::partition_reassignment::follower_lag::FollowerLag;
-use crate::partition_reassignment::min_isr_warning;
-use crate::partition_reassignment::start_and_progress::ReassignmentProgress;
+use super::move_progress::ReassignmentProgress;
+use crate::follower_lag::FollowerLag;
+use crate::formatting::plural;
+use crate::min_isr_warning;
 
 /// The time for which the command waits for the leaders' reports. A frozen node must not hide the rest of the overview.
 const REPORTS_WITHIN: Duration = Duration::from_secs(3);
@@ -43,28 +42,27 @@ impl ReplicationSummary {
         ReplicationSummary { single, ..ReplicationSummary::default() }
     }
 
-    /// Asks `brokers` for the state of the replicas of `topics`.
-    pub async fn load(
-        brokers: &[BrokerId],
-        topics: &[Topic],
-        admin: &Admin,
-    ) -> Result<ReplicationSummary, CommandError> {
+    /// Returns what the metadata and the configs of `topics` tell.
+    pub async fn load(topics: &[Topic], admin: &Admin) -> Result<ReplicationSummary, RequestError> {
         let too_few_in_sync = too_few_in_sync(topics, admin).await?;
-        let mut replication = ReplicationSummary { too_few_in_sync, ..ReplicationSummary::of_metadata(topics) };
+        Ok(ReplicationSummary { too_few_in_sync, ..ReplicationSummary::of_metadata(topics) })
+    }
+
+    /// Adds the lag of all followers as `brokers` report it, the moves, and the state of the balancer.
+    pub(super) async fn add_reports(&mut self, brokers: &[BrokerId], topics: &[Topic], admin: &Admin) {
         if topics.iter().flat_map(|topic| &topic.partitions).any(|partition| partition.replicas.len() > 1) {
             let replicas = timeout(REPORTS_WITHIN, admin.describe_replicas(brokers, None)).await.unwrap_or_default();
             for follower in replicas.values().flat_map(|replica| &replica.followers) {
                 if let Some(behind) = FollowerLag::of(follower) {
-                    let sum = replication.behind.entry(follower.broker).or_default();
+                    let sum = self.behind.entry(follower.broker).or_default();
                     *sum = sum.and(behind);
                 }
             }
         }
         // Brokers of other kinds may lack this request.
-        replication.moves = ReassignmentProgress::in_progress(admin).await.ok().flatten();
+        self.moves = ReassignmentProgress::in_progress(admin).await.ok().flatten();
         let balancer = timeout(REPORTS_WITHIN, admin.describe_balancer()).await;
-        replication.balancer = balancer.ok().and_then(Result::ok).flatten();
-        Ok(replication)
+        self.balancer = balancer.ok().and_then(Result::ok).flatten();
     }
 
     /// Returns advice for topics that have a single replica in a cluster of several `brokers`, of which
@@ -93,7 +91,7 @@ impl ReplicationSummary {
 
 /// Counts the partitions that have fewer replicas in sync than `min.insync.replicas` demands, which counts as at most
 /// all replicas.
-async fn too_few_in_sync(topics: &[Topic], admin: &Admin) -> Result<usize, CommandError> {
+async fn too_few_in_sync(topics: &[Topic], admin: &Admin) -> Result<usize, RequestError> {
     let is_incomplete = |partition: &Partition| partition.isr.len() < partition.replicas.len();
     let incomplete: Vec<&Topic> = topics.iter().filter(|topic| topic.partitions.iter().any(is_incomplete)).collect();
     if incomplete.is_empty() {

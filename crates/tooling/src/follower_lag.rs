@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use client::Follower;
-use tooling::formatting::{duration, plural};
+
+use crate::formatting::{duration, plural};
 
 /// The time from which on a follower counts as behind. Every follower of a busy leader lacks the records of the last
 /// milliseconds.

@@ -7,7 +7,8 @@
 use std::collections::HashMap;
 
 use client::{Admin, BrokerId, Topic, TopicPartition};
-use tooling::formatting::plural;
+
+use crate::formatting::plural;
 
 /// Returns whether the cluster leaves the replicas that a move adds out of the count.
 pub async fn exempts_adding(admin: &Admin) -> bool {

@@ -3,7 +3,7 @@
 use client::{Broker, BrokerId, Quorum, RegisteredBroker, Topic};
 
 use super::status_poll::{ClusterStatus, QuorumState};
-use crate::partition_reassignment::follower_lag::FollowerLag;
+use crate::follower_lag::FollowerLag;
 
 /// A node with its share of the partitions, its role and its state.
 #[derive(Debug)]
@@ -21,7 +21,9 @@ pub struct NodeSummary {
     pub leads: usize,
     /// The number of partitions of which the node has a replica.
     pub replicas: usize,
-    /// The number of those replicas whose logs the node can't open.
+    /// The number of the node's replicas that are not in sync.
+    pub out_of_sync: usize,
+    /// The number of the node's replicas whose logs the node can't open.
     pub offline: usize,
     /// The records that the node's replicas lack; `None` if the leaders don't tell it.
     pub behind: Option<FollowerLag>,
@@ -100,6 +102,7 @@ impl NodeSummary {
             is_cordoned: survey.description.status.as_ref().is_some_and(|status| status.cordoned.contains(&id)),
             leads: partitions().filter(|partition| partition.leader == id).count(),
             replicas: partitions().filter(|partition| partition.replicas.contains(&id)).count(),
+            out_of_sync: partitions().filter(|one| one.replicas.contains(&id) && !one.isr.contains(&id)).count(),
             offline: answers.status(id).map_or(0, |status| status.offline_replicas),
             behind: None,
             role: role(id, survey),
@@ -166,6 +169,7 @@ impl NodeSummary {
             is_cordoned: false,
             leads: 0,
             replicas,
+            out_of_sync: 0,
             offline: 0,
             behind: None,
             role: Some("controller"),

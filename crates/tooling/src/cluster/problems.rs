@@ -4,82 +4,92 @@ use std::collections::BTreeMap;
 
 use client::{BrokerId, OverriddenSetting, Partition, Topic};
 use serde_json::{Value, json};
-use tooling::formatting::plural;
 
+use super::finding::FindingSubject::{Cluster, Node, Partitions};
+use super::finding::{Finding, Severity};
 use super::node_statuses::NodeStatuses;
 use super::node_summary::{NodeState, NodeSummary};
+use crate::formatting::plural;
 
 /// The number of metadata records that a node may lack before `ottla cluster` warns.
 const LAG_MAX: i64 = 1000;
 
 /// Returns the problems of `nodes`. `voters` is the number of controllers, 0 if unknown.
-pub fn of_nodes(nodes: &[NodeSummary], voters: usize) -> Vec<String> {
-    let mut problems: Vec<String> =
+pub fn of_nodes(nodes: &[NodeSummary], voters: usize) -> Vec<Finding> {
+    let mut problems: Vec<Finding> =
         nodes.iter().flat_map(|node| [state(node), cordon(node), offline(node)]).flatten().collect();
     let is_absent = |node: &&NodeSummary| matches!(node.state, NodeState::Down | NodeState::Silent);
     let absent =
         nodes.iter().filter(is_absent).filter(|node| node.role.is_some_and(|role| role.contains("controller")));
     if voters > 2 && voters.checked_sub(absent.count()) == Some(voters / 2 + 1) {
-        problems.push(format!("only {} of {voters} controllers run: one more failure ends the quorum", voters / 2 + 1));
+        let text = format!("only {} of {voters} controllers run", voters / 2 + 1);
+        problems.push(Finding::warning(Cluster, text, "one more failure ends the quorum"));
     }
     if voters == 2 {
-        problems.push("the cluster has two controllers, and needs both: add a third node".to_owned());
+        problems.push(Finding::warning(Cluster, "the cluster has two controllers, and needs both", "add a third node"));
     }
     problems
 }
 
-fn state(node: &NodeSummary) -> Option<String> {
+fn state(node: &NodeSummary) -> Option<Finding> {
     let (id, address) = (node.broker.id, &node.broker.address);
-    Some(match (node.state, node.replicas) {
-        (NodeState::Down, 0) => format!("node {id} is down: start it, or remove it with `ottla cluster remove {id}`"),
-        (NodeState::Down, replicas) => format!(
-            "node {id} is down and has {}: start it, or move them to other nodes with `ottla cluster drain {id}`",
-            plural(replicas as u64, "partition")
+    let partitions = plural(node.replicas as u64, "partition");
+    let (text, remedy) = match (node.state, node.replicas) {
+        (NodeState::Down, 0) => {
+            (format!("node {id} is down"), format!("start it, or remove it with `ottla cluster remove {id}`"))
+        }
+        (NodeState::Down, _) => (
+            format!("node {id} is down and has {partitions}"),
+            format!("start it, or move them to other nodes with `ottla cluster drain {id}`"),
         ),
-        (NodeState::Fenced, _) => {
-            format!("node {id} runs but is not in service: wait if it is starting, and otherwise read its log")
-        }
-        (NodeState::Silent, _) => {
-            format!("node {id} doesn't answer at {address}: check that it runs, and that this machine can reach it")
-        }
-        (NodeState::Running, replicas @ 1..) if !node.has_partitions => format!(
-            "node {id} is only a controller, but has {} from its time as a broker: move them to other nodes with \
-             `ottla cluster drain {id}`, or start it with process.roles=broker,controller",
-            plural(replicas as u64, "partition")
+        (NodeState::Fenced, _) => (
+            format!("node {id} runs but is not in service"),
+            "wait if it is starting, and otherwise read its log".to_owned(),
+        ),
+        (NodeState::Silent, _) => (
+            format!("node {id} doesn't answer at {address}"),
+            "check that it runs, and that this machine can reach it".to_owned(),
+        ),
+        (NodeState::Running, 1..) if !node.has_partitions => (
+            format!("node {id} is only a controller, but has {partitions} from its time as a broker"),
+            format!(
+                "move them to other nodes with `ottla cluster drain {id}`, or start it with \
+                 process.roles=broker,controller"
+            ),
         ),
         (NodeState::Running, _) if node.lag.is_some_and(|lag| lag > LAG_MAX) => {
-            format!("node {id} is late: it lacks the latest changes of topics and settings")
+            (format!("node {id} is late"), "it lacks the latest changes of topics and settings".to_owned())
         }
         (NodeState::Running, _) => return None,
-    })
+    };
+    Some(Finding::warning(Node(id), text, remedy))
 }
 
-fn cordon(node: &NodeSummary) -> Option<String> {
+fn cordon(node: &NodeSummary) -> Option<Finding> {
     let id = node.broker.id;
     (node.is_cordoned && !node.is_down()).then(|| {
         // The metadata say that all log directories of a node have failed by cordoning them.
         if node.offline > 0 {
-            return format!("node {id} is cordoned, or all its disks have failed: it gets no new partitions");
+            let text = format!("node {id} is cordoned, or all its disks have failed");
+            return Finding::warning(Node(id), text, "it gets no new partitions");
         }
         let next_step = match node.replicas {
             0 => format!("stop it and run `ottla cluster remove {id}`"),
             _ => format!("empty it with `ottla cluster drain {id}`"),
         };
-        format!(
-            "node {id} is cordoned, so it gets no new partitions: {next_step}, or end the cordon with \
-             `ottla cluster drain {id} --cancel`"
-        )
+        let remedy = format!("{next_step}, or end the cordon with `ottla cluster drain {id} --cancel`");
+        Finding::warning(Node(id), format!("node {id} is cordoned, so it gets no new partitions"), remedy)
     })
 }
 
-fn offline(node: &NodeSummary) -> Option<String> {
+fn offline(node: &NodeSummary) -> Option<Finding> {
     let (id, replicas) = (node.broker.id, plural(node.offline as u64, "replica"));
-    (node.offline > 0)
-        .then(|| format!("node {id} can't open the logs of {replicas}: read its log, and check its disks"))
+    let text = format!("node {id} can't open the logs of {replicas}");
+    (node.offline > 0).then(|| Finding::warning(Node(id), text, "read its log, and check its disks"))
 }
 
 /// Returns the problems of the partitions. `too_few_in_sync` is the number of those that refuse `acks=all`.
-pub fn of_partitions(nodes: &[NodeSummary], topics: &[Topic], too_few_in_sync: usize) -> Vec<String> {
+pub fn of_partitions(nodes: &[NodeSummary], topics: &[Topic], too_few_in_sync: usize) -> Vec<Finding> {
     let runs = |id: &BrokerId| {
         nodes.iter().any(|node| node.broker.id == *id && node.has_partitions && node.state == NodeState::Running)
     };
@@ -94,33 +104,30 @@ pub fn of_partitions(nodes: &[NodeSummary], topics: &[Topic], too_few_in_sync: u
         false if nodes.iter().any(is_out) => "see the nodes above",
         false => "wait until the followers have caught up; if they don't, read the logs of their nodes",
     };
+    let lost_disk = "wait if one is starting. If a disk failed or was replaced, bring it back, or go on without its \
+                     records with `ottla cluster elect`";
+    let finding = |severity, count: usize, before: &str, after: &str, remedy: &str| {
+        let text = format!("{before} {}{after}", plural(count as u64, "partition"));
+        (count > 0).then(|| Finding { severity, text, remedy: remedy.to_owned(), subject: Partitions })
+    };
+    let (abandoned, stuck, out_of_sync) = (
+        count(&|one| !is_led(one) && !one.replicas.iter().any(runs)),
+        count(&|one| !is_led(one) && all_run(one)),
+        count(&|one| is_led(one) && one.isr.len() < one.replicas.len()),
+    );
+    let (refused, fragile) = (", so producers with acks=all get errors", ", so no further node should be stopped");
     let found = [
-        (count(&|one| !is_led(one) && !one.replicas.iter().any(runs)), "no broker leads", format!(": {remedy}")),
-        (
-            count(&|one| !is_led(one) && all_run(one)),
-            "no broker leads",
-            " although the nodes run: wait if one is starting. If a disk failed or was replaced, bring it back, or go \
-             on without its records with `ottla cluster elect`"
-                .to_owned(),
-        ),
-        (
-            too_few_in_sync,
-            "too few replicas are in sync in",
-            format!(", so producers with acks=all get errors: {remedy}"),
-        ),
-        (
-            count(&|one| is_led(one) && one.isr.len() < one.replicas.len()),
-            "replicas are out of sync in",
-            format!(", so no further node should be stopped: {remedy}"),
-        ),
+        waiting(topics, runs),
+        finding(Severity::Outage, abandoned, "no broker leads", "", remedy),
+        finding(Severity::Outage, stuck, "no broker leads", " although the nodes run", lost_disk),
+        finding(Severity::Outage, too_few_in_sync, "too few replicas are in sync in", refused, remedy),
+        finding(Severity::Warning, out_of_sync, "replicas are out of sync in", fragile, remedy),
     ];
-    let found = found.into_iter().filter(|(count, ..)| *count > 0);
-    let found = found.map(|(count, before, after)| format!("{before} {}{after}", plural(count as u64, "partition")));
-    waiting(topics, runs).into_iter().chain(found).collect()
+    found.into_iter().flatten().collect()
 }
 
 /// Describes the partitions that have no leader although some of their replicas run: they wait for the others.
-fn waiting(topics: &[Topic], runs: impl Fn(&BrokerId) -> bool) -> Option<String> {
+fn waiting(topics: &[Topic], runs: impl Fn(&BrokerId) -> bool) -> Option<Finding> {
     let is_waiting = |one: &&Partition| {
         one.leader == BrokerId::NONE && one.replicas.iter().any(&runs) && !one.replicas.iter().all(&runs)
     };
@@ -133,11 +140,11 @@ fn waiting(topics: &[Topic], runs: impl Fn(&BrokerId) -> bool) -> Option<String>
     let (nodes, them) = if ids.len() == 1 { ("node", "it") } else { ("nodes", "them") };
     let wait = if waiting.len() == 1 { "waits" } else { "wait" };
     (!waiting.is_empty()).then(|| {
-        format!(
-            "{} {wait} for {nodes} {}, which may have records that the running nodes lack: start {them}, or go on \
-             without these records with `ottla cluster elect`",
-            plural(waiting.len() as u64, "partition"),
-            ids.join(", ")
+        let (partitions, ids) = (plural(waiting.len() as u64, "partition"), ids.join(", "));
+        Finding::outage(
+            Partitions,
+            format!("{partitions} {wait} for {nodes} {ids}, which may have records that the running nodes lack"),
+            format!("start {them}, or go on without these records with `ottla cluster elect`"),
         )
     })
 }
@@ -166,14 +173,14 @@ impl IneffectiveSetting {
     }
 
     /// Describes the setting for people.
-    pub fn text(&self) -> String {
+    pub fn finding(&self) -> Finding {
         let OverriddenSetting { key, value, in_force, command } = &self.setting;
         let ids: Vec<String> = self.nodes.iter().map(BrokerId::to_string).collect();
         let nodes = format!("{} {}", if ids.len() == 1 { "node" } else { "nodes" }, ids.join(", "));
-        format!(
-            "{key}={value} in the settings of {nodes} is not in force, because the cluster has stored {in_force}: run \
-             `{command}`, or remove the setting"
-        )
+        let text = format!(
+            "{key}={value} in the settings of {nodes} is not in force, because the cluster has stored {in_force}"
+        );
+        Finding::warning(Cluster, text, format!("run `{command}`, or remove the setting"))
     }
 
     /// Describes the setting for scripts.
@@ -191,8 +198,8 @@ mod tests {
     use super::*;
 
     #[track_caller]
-    fn assert_begin(found: &[String], expected: &[&str]) {
-        let all_begin = found.iter().zip(expected).all(|(found, expected)| found.starts_with(expected));
+    fn assert_begin(found: &[Finding], expected: &[&str]) {
+        let all_begin = found.iter().zip(expected).all(|(found, expected)| found.to_string().starts_with(expected));
         assert!(found.len() == expected.len() && all_begin, "{found:#?}");
     }
 
@@ -219,7 +226,7 @@ mod tests {
         assert_begin(&of_nodes(&nodes, 3), &expected);
         for (replicas, step) in [(3, "empty it"), (0, "stop it and run `ottla cluster remove 1`")] {
             let drained = NodeSummary { is_cordoned: true, ..NodeSummary::example(1, NodeState::Running, replicas) };
-            assert!(cordon(&drained).unwrap().contains(step));
+            assert!(cordon(&drained).unwrap().remedy.contains(step));
         }
         assert_begin(&of_nodes(&nodes[..1], 1), &[]);
         assert_begin(&of_nodes(&nodes[..1], 2), &["the cluster has two controllers"]);

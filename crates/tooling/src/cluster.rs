@@ -1,0 +1,18 @@
+//! The state of a cluster as `ottla cluster` and the console show it, and the changes that both can make.
+//!
+//! [`status_poll`] comes first: it asks all nodes at once, and finds one that is in contact with the quorum.
+//! [`overview`] adds topics and disks, and lists what is wrong.
+
+pub mod balance;
+pub mod disks;
+pub mod drain;
+pub mod feature_levels;
+pub mod finding;
+pub mod move_progress;
+pub mod node_statuses;
+pub mod node_summary;
+pub mod overview;
+pub mod placement;
+pub mod problems;
+pub mod replication_summary;
+pub mod status_poll;
