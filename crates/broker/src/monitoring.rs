@@ -1,6 +1,7 @@
-//! Shows the state of a node to operators: health checks, and metrics for Prometheus.
+//! Shows the state of a node to operators: health checks, metrics for Prometheus, and the history of the last hour.
 
 mod balancer_metrics;
+pub mod history_sampler;
 pub mod http_endpoints;
 mod lag_metrics;
 mod long_ids;

@@ -1,5 +1,5 @@
 //! Measures the lag of the groups that this node coordinates, in records and in seconds. Only a scrape of the metrics
-//! causes any work.
+//! causes this work. [`record_counts`] is a cheaper measurement without seconds, for the history of the node.
 //!
 //! A measurement has four steps:
 //!
@@ -18,6 +18,7 @@ mod fetched_records;
 pub mod first_record;
 mod leaders;
 mod partition_lag;
+pub mod record_counts;
 mod report;
 
 use std::collections::HashMap;

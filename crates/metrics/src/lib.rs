@@ -5,11 +5,12 @@
 //! the format of [`prometheus_text`].
 //!
 //! [`groups`] and [`replica_fetchers`] count the work of coordinators and followers, and [`page_cache`] measures how
-//! much of each log is in memory.
+//! much of each log is in memory. [`history`] keeps the last hour of a few figures for the console.
 
 mod acl_denials;
 pub mod groups;
 pub mod histogram;
+pub mod history;
 pub mod page_cache;
 pub mod partition_traffic;
 pub mod prometheus_text;
@@ -26,6 +27,7 @@ use storage::LogLoadProgress;
 
 use groups::GroupCounters;
 use histogram::Histogram;
+use history::History;
 use page_cache::PageCacheQueryCursor;
 use replica_fetchers::ReplicaFetcherCounters;
 use requests::EventLoopCounters;
@@ -36,6 +38,7 @@ pub struct Metrics {
     /// The clock that measures the durations of requests and flushes.
     pub clock: Clock,
     loops: Mutex<Vec<Arc<EventLoopCounters>>>,
+    history: Mutex<History>,
     /// The durations of flushes.
     pub flushes: Mutex<Histogram>,
     /// The log at which the next scrape continues to query the page cache.
@@ -106,6 +109,7 @@ impl Metrics {
         Arc::new(Metrics {
             clock,
             loops: Mutex::default(),
+            history: Mutex::default(),
             flushes: Mutex::default(),
             page_cache_cursor: PageCacheQueryCursor::default(),
             metadata_failed: AtomicBool::new(false),
@@ -175,6 +179,11 @@ impl Metrics {
     /// Returns the seconds that the opening of the logs has taken.
     pub fn recovery_seconds(&self) -> f64 {
         Duration::from_nanos(self.recovery_ns.load(Relaxed)).as_secs_f64()
+    }
+
+    /// Returns the last hour of the node. Only its sampler and DescribeHistory take the lock.
+    pub fn lock_history(&self) -> MutexGuard<'_, History> {
+        self.history.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Returns the counters of all event loops.

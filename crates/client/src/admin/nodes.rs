@@ -1,9 +1,13 @@
-//! The nodes of a cluster: which ones are registered, what each says about itself, and whether one can stop.
+//! The nodes of a cluster: which ones are registered, what each says about itself and its last hour, and whether one
+//! can stop.
 
+mod history;
+mod own_apis;
 mod registration;
 mod status;
 mod stop_safety;
 
+pub use history::{HistoryStep, Latencies, NodeHistory};
 pub use registration::RegisteredBroker;
 pub use status::{NodeDescription, NodeStatus, OverriddenSetting};
 pub use stop_safety::StopBlocker;

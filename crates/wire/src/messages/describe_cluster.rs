@@ -18,7 +18,7 @@ pub struct DescribeClusterRequest {
     /// `true` if the response shall contain fenced brokers too.
     #[kafka(versions = 2..)]
     pub include_fenced_brokers: bool,
-    /// `true` if the response shall contain [`DescribeClusterResponse::status`], an extension of Ottla.
+    /// `true` if the response shall contain the extensions of Ottla, such as [`DescribeClusterResponse::status`].
     #[kafka(tag = 20000)]
     pub include_status: bool,
 }
@@ -51,6 +51,10 @@ pub struct DescribeClusterResponse<'a> {
     /// The status of the responding node, an extension of Ottla.
     #[kafka(tag = 20000)]
     pub status: NodeStatus<'a>,
+    /// The highest key of Ottla's own APIs that the node has, which ApiVersions does not list; 0 if the node doesn't
+    /// tell it. The field is an extension of Ottla, and needs no permission.
+    #[kafka(tag = 20001)]
+    pub last_own_api_key: i16,
 }
 
 /// A broker or controller of the cluster, with its address.

@@ -8,7 +8,7 @@ use net::Outbox;
 use quorum::QuorumStatus;
 use security::listeners::audience::ListenerAudience;
 use wire::messages::describe_cluster::{DescribeClusterBroker, DescribeClusterRequest, DescribeClusterResponse};
-use wire::{Array, ErrorCode};
+use wire::{ApiKey, Array, ErrorCode};
 
 use super::node_status;
 use crate::call::{Call, HandlerResult};
@@ -46,6 +46,7 @@ pub fn handle(call: &Call<'_>, request: DescribeClusterRequest, outbox: &mut Out
         cluster_authorized_operations: call
             .authorization()
             .operations_on_cluster(request.include_cluster_authorized_operations),
+        last_own_api_key: if request.include_status { ApiKey::last_own().0 } else { 0 },
         ..Default::default()
     };
     if served == CONTROLLERS {

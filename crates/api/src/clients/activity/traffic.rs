@@ -1,0 +1,56 @@
+//! Adds up the records that all connections have written and read, for the history of the node.
+//!
+//! The sum comes from the connections and not from the partitions, whose counters include replication and internal
+//! topics, and of which a node may have far more.
+
+use std::sync::PoisonError;
+
+use metrics::history::Traffic;
+use net::YieldPace;
+
+use super::registry::ConnectionRegistry;
+
+/// Returns the traffic of all connections since the previous call, including those that have ended meanwhile.
+pub async fn take(registry: &ConnectionRegistry) -> Traffic {
+    let mut sum = std::mem::take(&mut *registry.closed_traffic.lock().unwrap_or_else(PoisonError::into_inner));
+    let mut pace = YieldPace::default();
+    for record in registry.snapshot().open {
+        let topics = {
+            let details = record.details();
+            sum += details.topics.iter().map(|topic| topic.take_traffic()).sum::<Traffic>();
+            details.topics.len()
+        };
+        pace.after(1 + topics).await;
+    }
+    sum
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::SocketAddr;
+    use std::sync::Arc;
+
+    use access::Principal;
+    use host::{Clock, SimClock};
+
+    use super::super::tracker::{ConnectionTracker, WrittenBatches};
+    use super::*;
+
+    #[test]
+    fn each_batch_counts_once_however_short_its_connection_lives() {
+        let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
+        let registry = Arc::new(ConnectionRegistry::new(Clock::sim(SimClock::at(0))));
+        let taken = || runtime.block_on(take(&registry));
+        let open =
+            || ConnectionTracker::open(&registry, SocketAddr::from(([10, 0, 0, 7], 1)), 0, Principal::anonymous());
+        let write = |tracker: &ConnectionTracker| tracker.wrote("t", WrittenBatches { records: 1, bytes: 70 });
+        let lasting = open();
+        write(&lasting);
+        (0..1000).for_each(|_| write(&open()));
+        assert_eq!(taken(), Traffic { records_in: 1001, bytes_in: 70_070, bytes_out: 0 });
+        assert_eq!(taken(), Traffic::default());
+        write(&lasting);
+        drop(lasting);
+        assert_eq!(taken().records_in, 1);
+    }
+}
