@@ -16,7 +16,7 @@ use wire::messages::list_deleted_topics::{ListDeletedTopicsRequest, ListDeletedT
 use wire::{ErrorCode, Message, Request};
 
 use super::{Admin, outcome};
-use crate::{Address, CallError, Outcomes, Refusal, RequestError};
+use crate::{Address, CallError, Outcomes, Refusal, RequestError, Topic};
 
 /// The longest time for which a broker's report of its kept logs is awaited.
 const REPORT_WITHIN: Duration = Duration::from_secs(5);
@@ -58,6 +58,28 @@ impl Admin {
             (name, checked.map(|()| topic.topic_id))
         };
         Ok(frame.read::<DeleteTopicsResponse<'_>>()?.responses.iter().map(deleted).collect())
+    }
+
+    /// Deletes `topic` by its id, so that a new topic of the same name is safe. A broker that is older than topic ids
+    /// (KIP-516) deletes by the name.
+    ///
+    /// # Errors
+    /// The broker refused, with UNKNOWN_TOPIC_ID if the topic is gone. Without a response it may have been deleted.
+    pub async fn delete_topic_by_id(&self, topic: &Topic) -> Result<(), RequestError> {
+        let name = topic.name.as_str();
+        let by_id = DeleteTopicState { name: (topic.id == TopicId::ZERO).then_some(name), topic_id: topic.id };
+        let request = DeleteTopicsRequest {
+            topics: vec![by_id].into(),
+            topic_names: vec![name].into(),
+            timeout_ms: self.timeout_ms(),
+        };
+        let frame = self.client.any_connection().await?.call(&request).await?;
+        self.client.forget_topic(name);
+        let response = frame.read::<DeleteTopicsResponse<'_>>()?;
+        for result in response.responses.iter() {
+            outcome(name, result.error_code, result.error_message).1?;
+        }
+        Ok(())
     }
 
     /// Returns the deleted topics that can be undeleted: all, or those with this name. They are sorted by name, and

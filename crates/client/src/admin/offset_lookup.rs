@@ -83,6 +83,22 @@ impl Admin {
         self.look_up_offsets(wanted, isolation).await
     }
 
+    /// Looks up one kind of offset in `partitions` with a single request to their `leader`, and repeats nothing. Each
+    /// partition has a result of its own, and may be named only once.
+    ///
+    /// # Errors
+    /// The broker did not respond.
+    pub async fn list_offsets_of_leader(
+        &self,
+        leader: BrokerId,
+        partitions: &[TopicPartition],
+        spec: OffsetSpec,
+    ) -> Result<BTreeMap<TopicPartition, Result<OffsetFound, Refusal>>, RequestError> {
+        let wanted: Vec<_> = partitions.iter().map(|partition| (partition.clone(), spec)).collect();
+        let asked: Vec<_> = wanted.iter().collect();
+        Ok(self.ask_leader(leader, &asked, Isolation::ReadUncommitted).await?)
+    }
+
     fn look_up_offsets<'a>(
         &'a self,
         wanted: &'a [(TopicPartition, OffsetSpec)],
@@ -147,7 +163,7 @@ impl Admin {
         Ok(by_leader)
     }
 
-    async fn ask_leader(
+    pub(crate) async fn ask_leader(
         &self,
         leader: BrokerId,
         wanted: &[&(TopicPartition, OffsetSpec)],

@@ -79,11 +79,24 @@ impl Admin {
     ) -> BTreeMap<(TopicPartition, BrokerId), Replica> {
         let mut described = BTreeMap::new();
         for &broker in brokers {
-            if let Ok(BrokerLogs { replicas, .. }) = self.logs_of_broker(broker, partitions).await {
+            if let Ok(replicas) = self.replicas_of_broker(broker, partitions).await {
                 described.extend(replicas.into_iter().map(|(partition, replica)| ((partition, broker), replica)));
             }
         }
         described
+    }
+
+    /// Returns the replicas that `broker` has of these partitions, or of all partitions with `None`. Replicas on failed
+    /// disks are left out.
+    ///
+    /// # Errors
+    /// The broker refused or did not respond.
+    pub async fn replicas_of_broker(
+        &self,
+        broker: BrokerId,
+        partitions: Option<&[TopicPartition]>,
+    ) -> Result<Vec<(TopicPartition, Replica)>, RequestError> {
+        Ok(self.logs_of_broker(broker, partitions).await?.replicas)
     }
 
     /// Returns the free space of each working log directory of `broker`. Brokers older than KIP-827 report none.

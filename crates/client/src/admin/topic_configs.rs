@@ -1,5 +1,7 @@
 //! Requests that read and change the configs of topics.
 
+use std::collections::BTreeMap;
+
 use wire::messages::describe_configs::{
     DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResourceResult, DescribeConfigsResponse,
 };
@@ -82,6 +84,25 @@ impl Admin {
         Ok(outcomes.collect())
     }
 
+    /// Returns the values that the configs of a topic would have after a reset, by key. A config is left out if the
+    /// broker tells no such value (KIP-226).
+    ///
+    /// # Errors
+    /// The broker refused or did not respond.
+    pub async fn describe_topic_defaults(&self, topic: &str) -> Result<BTreeMap<String, String>, RequestError> {
+        let resource = DescribeConfigsResource { resource_type: TOPIC, resource_name: topic, configuration_keys: None };
+        let request =
+            DescribeConfigsRequest { resources: vec![resource].into(), include_synonyms: true, ..Default::default() };
+        let frame = self.client.any_connection().await?.call(&request).await?;
+        let response = frame.read::<DescribeConfigsResponse<'_>>()?;
+        let mut defaults = BTreeMap::new();
+        for result in response.results.iter() {
+            Refusal::check_with(result.error_code, result.error_message, || format!("topic `{topic}`"))?;
+            defaults.extend(result.configs.iter().filter_map(|config| default_of(&config)));
+        }
+        Ok(defaults)
+    }
+
     /// Sets the configs of a topic that have a value in `changes`, and resets those with `None` to their defaults.
     /// Either all changes take effect or none.
     ///
@@ -94,6 +115,20 @@ impl Admin {
     ) -> Result<(), RequestError> {
         self.alter_configs(&ConfigResource::Topic(topic.to_owned()), changes).await
     }
+}
+
+/// Returns the key of a config with the value of its first synonym that is not the topic's own.
+fn default_of(config: &DescribeConfigsResourceResult<'_>) -> Option<(String, String)> {
+    let synonym = config.synonyms.iter().find(|one| ConfigSource::from_code(one.source) != ConfigSource::Topic)?;
+    let value = synonym.value?;
+    // Brokers also take some times in larger units, such as `log.retention.hours`.
+    let unit_ms = match synonym.name.rsplit('.').next() {
+        Some("hours") => 3_600_000,
+        Some("minutes") => 60_000,
+        _ => return Some((config.name.to_owned(), value.to_owned())),
+    };
+    let ms = value.trim().parse::<i64>().ok()?.saturating_mul(unit_ms).max(-1);
+    Some((config.name.to_owned(), ms.to_string()))
 }
 
 fn by_key<'a>(configs: impl Iterator<Item = DescribeConfigsResourceResult<'a>>) -> Vec<TopicConfig> {

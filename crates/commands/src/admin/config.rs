@@ -4,6 +4,7 @@ use std::borrow::Cow;
 
 use client::{Admin, BrokerId, Config, ConfigOrigin, ConfigResource};
 use serde_json::{Value, json};
+use tooling::config_keys::{ConfigKeyError, check_keys, check_unset};
 
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
@@ -191,18 +192,12 @@ fn altered(changes: Vec<(String, Option<String>)>) -> serde_json::Map<String, Va
     changes.into_iter().map(|(key, value)| (key.clone(), value.map(|value| shown(&key, value)).into())).collect()
 }
 
-/// Refuses to reset the configs `keys` if `resource` doesn't have one of them. Brokers accept the removal of any key,
-/// so a typing error would look like a success.
-pub async fn check_unset(resource: &ConfigResource, keys: &[String], admin: &Admin) -> Result<(), CommandError> {
-    if keys.is_empty() { Ok(()) } else { check_keys(resource, keys, &admin.describe_configs(resource).await?) }
-}
-
-/// Refuses a config key in `keys` that isn't among the `configs` of `resource`.
-fn check_keys(resource: &ConfigResource, keys: &[String], configs: &[Config]) -> Result<(), CommandError> {
-    let is_missing = |key: &&String| configs.iter().all(|config| config.key != **key);
-    match keys.iter().find(is_missing) {
-        Some(key) => Err(CommandError::failed(format!("{resource} has no config `{key}`"))),
-        None => Ok(()),
+impl From<ConfigKeyError> for CommandError {
+    fn from(error: ConfigKeyError) -> CommandError {
+        match error {
+            ConfigKeyError::Request(error) => error.into(),
+            unknown => CommandError::failed(unknown),
+        }
     }
 }
 

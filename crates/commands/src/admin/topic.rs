@@ -5,6 +5,7 @@ mod compaction_status;
 mod delete;
 mod delete_records;
 mod describe;
+mod discard;
 mod fork_and_undelete;
 mod page_cache_residency;
 mod replication_factor;
@@ -12,10 +13,11 @@ mod replication_factor;
 use client::{Admin, CreatedTopic, ErrorCode, NewTopic, Topic};
 use serde_json::{Value, json};
 use tooling::formatting::plural;
+use tooling::key_value::key_value;
+use tooling::topics::replication::replication_factor;
 
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
-use crate::input::key_value::key_value;
 use crate::output::{OutputFormat, table};
 
 const EXAMPLES: &str = "\
@@ -40,6 +42,7 @@ pub enum TopicCommand {
     Replicas(replication_factor::TopicReplicasArgs),
     Delete(delete::TopicDeleteArgs),
     Undelete(fork_and_undelete::TopicUndeleteArgs),
+    Discard(discard::TopicDiscardArgs),
     Fork(fork_and_undelete::TopicForkArgs),
     DeleteRecords(delete_records::DeleteRecordsArgs),
 }
@@ -96,6 +99,7 @@ pub async fn run(command: TopicCommand, connect: &ConnectionArgs, output: Output
         TopicCommand::Replicas(args) => replication_factor::run(&args, &admin, output).await,
         TopicCommand::Delete(args) => delete::run(&args, &admin, output).await,
         TopicCommand::Undelete(args) => fork_and_undelete::undelete(&args, &admin, output).await,
+        TopicCommand::Discard(args) => discard::run(&args, &admin, output).await,
         TopicCommand::Fork(args) => fork_and_undelete::fork(&args, &admin, output).await,
         TopicCommand::DeleteRecords(args) => delete_records::run(&args, &admin, output).await,
     }
@@ -161,8 +165,4 @@ fn listed(topic: &Topic) -> Value {
         "partitions": topic.partitions.len(),
         "replication_factor": replication_factor(topic),
     })
-}
-
-fn replication_factor(topic: &Topic) -> usize {
-    topic.partitions.iter().map(|partition| partition.replicas.len()).max().unwrap_or(0)
 }

@@ -2,10 +2,10 @@
 
 use client::{Admin, ConfigResource};
 use serde_json::json;
+use tooling::config_keys::check_unset;
+use tooling::key_value::key_value;
 
-use crate::admin::config::check_unset;
 use crate::command_error::CommandError;
-use crate::input::key_value::key_value;
 use crate::output::OutputFormat;
 
 /// Add partitions to a topic, or change its configs at once; if one change is refused, none is made

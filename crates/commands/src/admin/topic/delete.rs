@@ -6,6 +6,7 @@ use std::io::{self, Write};
 use client::{Admin, DeletedTopic, ErrorCode, Operation, PartitionIndex, Refusal, TopicId};
 use serde_json::json;
 use tooling::formatting::{plural, time};
+use tooling::topics::deletion::{kept_topics, prospect};
 
 use crate::command_error::CommandError;
 use crate::input::confirmation::confirm;
@@ -43,7 +44,7 @@ pub async fn run(args: &TopicDeleteArgs, admin: &Admin, output: OutputFormat) ->
     let (mut unauthorized, mut deleted_before) = (Vec::new(), Vec::new());
     // The cluster decides on each topic by itself, but one wrong name must not cost the other topics.
     if names.len() > 1 || args.now {
-        let listed = if args.now { kept_topics(admin).await? } else { Some(Vec::new()) };
+        let listed = if args.now { kept_topics(admin, None).await? } else { Some(Vec::new()) };
         let kept = listed.as_deref().unwrap_or_default();
         let mut failures = Vec::new();
         for (name, topic) in admin.describe_topics(&names).await? {
@@ -75,11 +76,16 @@ pub async fn run(args: &TopicDeleteArgs, admin: &Admin, output: OutputFormat) ->
         delete_all(names, args, admin, output).await?;
     }
     for topic in &deleted_before {
-        admin.discard_deleted_topic(topic.id).await?;
-        let text = format!("discarded topic `{}`, which was deleted at {}", topic.name, time(topic.deleted));
-        output.line(&text, &result(&topic.name, topic.id, None))?;
+        discard(topic, admin, output).await?;
     }
     Ok(())
+}
+
+/// Makes the deletion of a kept topic final, and prints that.
+pub async fn discard(topic: &DeletedTopic, admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
+    admin.discard_deleted_topic(topic.id).await?;
+    let text = format!("discarded topic `{}`, which was deleted at {}", topic.name, time(topic.deleted));
+    Ok(output.line(&text, &result(&topic.name, topic.id, None))?)
 }
 
 async fn delete_all(
@@ -90,7 +96,8 @@ async fn delete_all(
 ) -> Result<(), CommandError> {
     let outcomes = admin.delete_and_identify_topics(names).await?;
     let ids: BTreeSet<TopicId> = outcomes.iter().filter_map(|(_, outcome)| outcome.as_ref().ok().copied()).collect();
-    let kept = if ids.is_empty() { Ok(Vec::new()) } else { kept_topics(admin).await.map(Option::unwrap_or_default) };
+    let kept =
+        if ids.is_empty() { Ok(Vec::new()) } else { kept_topics(admin, None).await.map(Option::unwrap_or_default) };
     let promised = kept.iter().flatten().filter(|kept| !args.now && ids.contains(&kept.id));
     let incomplete = IncompletePartitions::find(admin, promised.map(|kept| kept.id).collect()).await;
     let mut failed = Vec::new();
@@ -117,7 +124,8 @@ async fn delete_all(
             Ok(Some(kept)) => {
                 let (incomplete, mut result) = (incomplete.of(id), result(&name, id, Some(kept)));
                 result["incomplete_partitions"] = json!(incomplete);
-                output.line(&format!("{deleted}; {}", prospect(kept, incomplete.len())), &result)?;
+                let prospect = prospect(kept, incomplete.len(), &format!("`ottla topic undelete {name}`"));
+                output.line(&format!("{deleted}; {prospect}"), &result)?;
             }
             Err(error) => {
                 let text = format!("{deleted}; whether it can be undeleted is unknown: {error}");
@@ -126,19 +134,6 @@ async fn delete_all(
         }
     }
     CommandError::of_all(failed)
-}
-
-/// Returns the sentence that says whether a kept topic with `incomplete` partitions can be undeleted.
-fn prospect(kept: &DeletedTopic, incomplete: usize) -> String {
-    let (name, until) = (&kept.name, time(kept.expires));
-    match incomplete {
-        0 => format!("`ottla topic undelete {name}` brings it back until {until}, unless a disk gets short"),
-        count => format!(
-            "it can't be undeleted at present: no broker offers the records of {}, because a disk is short of room or \
-             a broker doesn't respond; such a broker may keep them until {until}",
-            plural(count as u64, "partition")
-        ),
-    }
 }
 
 /// The partitions of deleted topics whose logs the brokers don't keep, each with the id of its topic.
@@ -158,14 +153,6 @@ impl IncompletePartitions {
 
 fn result(name: &str, id: TopicId, kept: Option<&DeletedTopic>) -> serde_json::Value {
     json!({"name": name, "id": id.to_string(), "deleted": true, "kept_until": kept.map(|kept| kept.expires.0)})
-}
-
-/// Returns the deleted topics that the cluster keeps; `None` if a node runs an earlier release or Apache Kafka.
-async fn kept_topics(admin: &Admin) -> Result<Option<Vec<DeletedTopic>>, CommandError> {
-    match admin.list_deleted_topics(None).await {
-        Err(error) if error.code() == Some(ErrorCode::UNSUPPORTED_VERSION) => Ok(None),
-        kept => Ok(Some(kept?)),
-    }
 }
 
 /// Prints the deleted topics that the cluster keeps, with their expiry and the partitions whose logs are gone.

@@ -1,8 +1,8 @@
 //! `ottla topic delete-records`: deletes the oldest records of a partition.
 
-use client::{Admin, DeleteBefore, Offset, PartitionIndex, TopicPartition};
+use client::{Admin, DeleteBefore, PartitionIndex, TopicPartition};
 use serde_json::json;
-use tooling::invalid_input::InvalidInput;
+use tooling::topics::deletion::parse_before;
 
 use crate::command_error::CommandError;
 use crate::input::confirmation::confirm;
@@ -21,19 +21,11 @@ pub struct DeleteRecordsArgs {
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(i32).range(0..))]
     partition: i32,
     /// First offset to keep, or `end` to delete all present records
-    #[arg(long, value_name = "OFFSET", value_parser = before)]
+    #[arg(long, value_name = "OFFSET", value_parser = parse_before)]
     before: DeleteBefore,
     /// Delete without a question; there is none either if stdin is not a terminal
     #[arg(short, long)]
     yes: bool,
-}
-
-fn before(text: &str) -> Result<DeleteBefore, InvalidInput> {
-    match text.parse::<i64>() {
-        Ok(offset @ 0..) => Ok(DeleteBefore::Offset(Offset(offset))),
-        _ if text == "end" => Ok(DeleteBefore::End),
-        _ => Err(InvalidInput::new("expected an offset (0 or more) or `end`")),
-    }
 }
 
 /// Deletes the records below the given offset, after a question to the user, and prints the first offset that is left.

@@ -5,15 +5,17 @@ use std::io::{self, Write};
 
 use client::{
     Admin, BrokerId, Follower, Offset, OffsetSpec, Partition, Reassignment, Refusal, Replica, Topic, TopicConfig,
-    TopicPartition, UNFINISHED_RESTORE,
+    TopicPartition,
 };
 use serde_json::{Value, json};
-use tooling::formatting::{duration, or_dash, plural};
+use tooling::follower_lag::FollowerLag;
+use tooling::formatting::{or_dash, plural};
+use tooling::topics::configs::TopicConfigs;
+use tooling::topics::replication::{Moves, lag_text, outdated_metadata_warning};
 
 use super::{compaction_status, page_cache_residency};
 use crate::command_error::CommandError;
 use crate::output::{OutputFormat, table};
-use crate::partition_reassignment::follower_lag::FollowerLag;
 
 /// Show the partitions of topics with their leaders, replicas and offsets
 #[derive(Debug, clap::Args)]
@@ -47,10 +49,7 @@ struct PartitionReportsByTopic {
     offsets: HashMap<TopicPartition, OffsetRange>,
     /// The leaders of partitions that are replicated or compacted, as far as they report themselves.
     leaders: HashMap<TopicPartition, Replica>,
-    /// The partitions whose replicas are moving.
-    moving: HashMap<TopicPartition, Reassignment>,
-    /// `true` if the replicas that a move adds don't count for `min.insync.replicas`.
-    exempts_adding: bool,
+    moves: Moves,
 }
 
 /// Shows the topics that the user has named, or all.
@@ -61,7 +60,7 @@ pub async fn run(args: &TopicDescribeArgs, admin: &Admin, output: OutputFormat) 
     let configs = configs(&topics, admin).await?;
     let known =
         |topic: &Topic| configs.get(&topic.name).and_then(|configs| configs.as_deref().ok()).unwrap_or_default();
-    let configs_of = |topic: &Topic| TopicConfigs { known: known(topic), shown: false };
+    let configs_of = |topic: &Topic| TopicConfigs(known(topic));
     let partitions = PartitionReportsByTopic::load(&topics, configs_of, has_controller, admin).await?;
     for topic in &topics {
         let logs = if args.cache { Some(admin.describe_logs(topic).await?) } else { None };
@@ -70,8 +69,8 @@ pub async fn run(args: &TopicDescribeArgs, admin: &Admin, output: OutputFormat) 
             // With `--configs`, a refusal is an error.
             configs.clone()?;
         }
-        let configs = TopicConfigs { known: configs.unwrap_or_default(), shown: args.configs };
-        let described = DescribedTopic { topic, partitions: &partitions, configs, logs: logs.as_ref() };
+        let (configs, shows_configs) = (TopicConfigs(configs.unwrap_or_default()), args.configs);
+        let described = DescribedTopic { topic, partitions: &partitions, configs, shows_configs, logs: logs.as_ref() };
         if output.json { output.line("", &described.json())? } else { described.print(output)? }
     }
     CommandError::of_all(missing)
@@ -79,15 +78,10 @@ pub async fn run(args: &TopicDescribeArgs, admin: &Admin, output: OutputFormat) 
 
 /// Warns and returns `false` if a node says that it has no contact with an active controller.
 async fn check_controller(admin: &Admin) -> bool {
-    let status = admin.describe_node().await.ok().and_then(|described| described.status);
-    let Some(status) = status.filter(|status| status.active_controller.is_none()) else { return true };
-    let (node, age) = (status.node, duration(status.metadata_age));
+    let node = admin.describe_node().await.ok();
+    let Some(warning) = node.as_ref().and_then(outdated_metadata_warning) else { return true };
     // A closed stderr must not end the command.
-    let _ = writeln!(
-        io::stderr(),
-        "warning: node {node} has had no contact with an active controller for {age}, so leaders and replicas in sync \
-         may be outdated: see `ottla cluster`"
-    );
+    let _ = writeln!(io::stderr(), "warning: {warning}: see `ottla cluster`");
     false
 }
 
@@ -108,32 +102,6 @@ async fn chosen(names: &[String], admin: &Admin) -> Result<(Vec<Topic>, Vec<Comm
         }
     }
     Ok((topics, missing))
-}
-
-/// The configs of a topic, and the choice to show them.
-#[derive(Clone, Copy)]
-struct TopicConfigs<'a> {
-    /// The configs of the topic; empty if the broker refused to return them.
-    known: &'a [TopicConfig],
-    /// `true` if the user asked to see the configs.
-    shown: bool,
-}
-
-impl TopicConfigs<'_> {
-    fn value(&self, key: &str) -> &str {
-        let config = self.known.iter().find(|config| config.key == key);
-        config.and_then(|config| config.value.as_deref()).unwrap_or_default()
-    }
-
-    /// Returns whether the topic's `cleanup.policy` has `compact`.
-    fn is_compacted(&self) -> bool {
-        self.value("cleanup.policy").split(',').any(|policy| policy.trim() == "compact")
-    }
-
-    /// Returns whether the restore of the topic is unfinished.
-    fn is_being_restored(&self) -> bool {
-        !self.value(UNFINISHED_RESTORE).is_empty()
-    }
 }
 
 async fn configs(
@@ -164,8 +132,7 @@ impl PartitionReportsByTopic {
         let is_copied = |partition: &Partition| partition.replicas.len() > 1;
         let told: Vec<_> =
             led.iter().filter(|(topic, one)| is_copied(one) || configs_of(topic).is_compacted()).collect();
-        let mut partitions =
-            PartitionReportsByTopic { offsets, leaders: HashMap::new(), moving: HashMap::new(), exempts_adding: false };
+        let mut partitions = PartitionReportsByTopic { offsets, leaders: HashMap::new(), moves: Moves::default() };
         if told.is_empty() {
             return Ok(partitions);
         }
@@ -183,11 +150,7 @@ impl PartitionReportsByTopic {
         if !has_controller || !told.iter().any(|(_, partition)| is_copied(partition)) {
             return Ok(partitions);
         }
-        // Brokers of other kinds may lack this request.
-        let moving = admin.list_reassignments().await.unwrap_or_default();
-        partitions.exempts_adding =
-            !moving.is_empty() && crate::partition_reassignment::min_isr_warning::exempts_adding(admin).await;
-        partitions.moving = moving.into_iter().map(|found| (found.partition.clone(), found)).collect();
+        partitions.moves = Moves::load(admin).await;
         Ok(partitions)
     }
 }
@@ -216,6 +179,8 @@ struct DescribedTopic<'a> {
     topic: &'a Topic,
     partitions: &'a PartitionReportsByTopic,
     configs: TopicConfigs<'a>,
+    /// `true` if the user asked to see the configs.
+    shows_configs: bool,
     logs: Option<&'a page_cache_residency::LogsByPartition>,
 }
 
@@ -252,7 +217,7 @@ impl DescribedTopic<'_> {
             compaction_status::show(leaders, output)?;
         }
         self.logs.map_or(Ok(()), |logs| page_cache_residency::show(logs, output))?;
-        if configs.shown { show_configs(configs.known, output) } else { Ok(()) }
+        if self.shows_configs { show_configs(configs.0, output) } else { Ok(()) }
     }
 
     fn json(&self) -> Value {
@@ -278,8 +243,8 @@ impl DescribedTopic<'_> {
             "unfinished_restore": self.configs.is_being_restored(),
             "partitions": self.topic.partitions.iter().map(partition).collect::<Vec<_>>(),
         });
-        if self.configs.shown {
-            topic["configs"] = self.configs.known.iter().map(config).collect();
+        if self.shows_configs {
+            topic["configs"] = self.configs.0.iter().map(config).collect();
         }
         topic
     }
@@ -297,16 +262,11 @@ impl DescribedTopic<'_> {
     }
 
     fn moving(&self, partition: &Partition) -> Option<&Reassignment> {
-        self.partitions.moving.get(&topic_partition(self.topic, partition))
+        self.partitions.moves.of(&self.topic.name, partition)
     }
 
-    /// Returns the number of replicas that must be in sync for a record with `acks=all`: `min.insync.replicas`, but at
-    /// most all.
     fn min_in_sync(&self, partition: &Partition) -> usize {
-        let set = self.configs.value("min.insync.replicas").parse().unwrap_or(1);
-        let exempt =
-            self.moving(partition).filter(|_| self.partitions.exempts_adding).map_or(0, |one| one.adding.len());
-        partition.replicas.len().saturating_sub(exempt).max(1).min(set)
+        self.partitions.moves.min_in_sync(&self.topic.name, partition, self.configs.min_insync_replicas())
     }
 
     fn has_too_few_in_sync(&self, partition: &Partition) -> bool {
@@ -333,10 +293,8 @@ impl DescribedTopic<'_> {
 /// Returns the lags of those followers that are out of sync or behind for a while, such as `3: 1,204 records, 12 s`.
 fn behind(followers: &[Follower], isr: &[BrokerId]) -> String {
     let lag = |follower: &Follower| {
-        let lag = FollowerLag::of(follower);
-        let is_shown = !isr.contains(&follower.broker) || lag.is_some_and(FollowerLag::is_shown);
-        let text = lag.map_or("not fetching".to_owned(), FollowerLag::text);
-        is_shown.then(|| format!("{}: {text}", follower.broker))
+        let text = lag_text(FollowerLag::of(follower), isr.contains(&follower.broker))?;
+        Some(format!("{}: {text}", follower.broker))
     };
     followers.iter().filter_map(lag).collect::<Vec<_>>().join("; ")
 }

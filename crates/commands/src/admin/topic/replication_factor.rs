@@ -4,12 +4,13 @@ use std::io::{self, Write as _};
 
 use client::{Admin, BrokerId, Topic, TopicPartition};
 use serde_json::json;
+use tooling::cluster::placement::ReplicaPlacer;
 use tooling::formatting::plural;
+use tooling::min_isr_warning;
 
 use crate::command_error::CommandError;
 use crate::output::OutputFormat;
-use crate::partition_reassignment::placement::ReplicaPlacer;
-use crate::partition_reassignment::{min_isr_warning, start_and_progress};
+use crate::partition_reassignment::start_and_progress;
 
 /// Change the number of replicas of topics, while clients go on
 #[derive(Debug, clap::Args)]

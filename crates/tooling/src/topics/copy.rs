@@ -1,0 +1,106 @@
+//! Forks and undeletes topics, and finds what a user should know before.
+
+use client::{Admin, CallError, CopiedTopic, DeletedTopic, ErrorCode, Refusal, RequestError, Timestamp, TopicCopy};
+
+use super::configs::TopicConfigs;
+use crate::formatting::{plural, size};
+
+/// The advice for an undelete or a fork that the ACLs deny.
+pub const NEEDED_RIGHTS: &str = "the user needs Read on the source, and Create on the new name or on the cluster";
+
+/// The topic from which an undelete or a fork takes its records.
+pub enum CopySource {
+    /// A deleted topic that the cluster keeps.
+    Deleted(DeletedTopic),
+    /// A topic that exists.
+    Existing {
+        /// The name of the topic.
+        name: String,
+        /// The time at which the copy ends; `None` for all records.
+        until: Option<Timestamp>,
+    },
+}
+
+impl CopySource {
+    /// Returns the name that the source has, or had before its deletion.
+    pub fn name(&self) -> &str {
+        match self {
+            CopySource::Deleted(deleted) => &deleted.name,
+            CopySource::Existing { name, .. } => name,
+        }
+    }
+
+    /// Undeletes or forks the source as `copy`, or with [`TopicCopy::dry_run`] only returns what would be created.
+    pub async fn copy(&self, admin: &Admin, copy: &TopicCopy) -> Result<CopiedTopic, RequestError> {
+        match self {
+            CopySource::Deleted(deleted) => admin.undelete_topic(deleted, copy).await,
+            CopySource::Existing { name, until } => admin.fork_topic(name, *until, copy).await,
+        }
+    }
+
+    /// Returns a warning if the source is known to be compacted, and the copy ends at an earlier time.
+    pub async fn compaction_warning(&self, admin: &Admin) -> Option<String> {
+        let CopySource::Existing { name, until: Some(_) } = self else { return None };
+        // A fork needs no right to read the configs.
+        let (_, configs) = admin.describe_topic_configs(&[name.as_str()]).await.ok()?.pop()?;
+        let warning = "is compacted: the copy lacks the values that compaction has removed since that time";
+        TopicConfigs(&configs.ok()?).is_compacted().then(|| format!("`{name}` {warning}"))
+    }
+
+    /// Returns the sentence that reports the copy `name`, or what it would be after a dry run.
+    pub fn report(&self, name: &str, copied: &CopiedTopic) -> String {
+        let verb = match (self, copied.id) {
+            (CopySource::Deleted(_), Some(_)) => "undeleted",
+            (CopySource::Deleted(_), None) => "would undelete",
+            (CopySource::Existing { .. }, Some(_)) => "forked",
+            (CopySource::Existing { .. }, None) => "would fork",
+        };
+        let source = self.name();
+        let renamed = if source == name { String::new() } else { format!(" as `{name}`") };
+        let aborted = match copied.partitions.iter().filter(|partition| partition.aborted_transactions > 0).count() {
+            0 => String::new(),
+            count => format!("; unfinished transactions are aborted in {}", plural(count as u64, "partition")),
+        };
+        format!("{verb} topic `{source}`{renamed} with {}{aborted}", contents(copied))
+    }
+}
+
+/// Returns the number of partitions and the size of a copy, such as `3 partitions (1.5 MiB)`.
+pub fn contents(copied: &CopiedTopic) -> String {
+    let bytes = copied.partitions.iter().map(|partition| partition.bytes).sum();
+    format!("{} ({})", plural(copied.partitions.len() as u64, "partition"), size(bytes))
+}
+
+/// Returns a warning if retention would remove all records of some partitions of a copy.
+pub fn retention_warning(preview: &CopiedTopic) -> Option<String> {
+    let expiring = preview.partitions.iter().filter(|partition| partition.is_past_retention).count();
+    let all = plural(preview.partitions.len() as u64, "partition");
+    (expiring > 0).then(|| {
+        format!("retention will empty {expiring} of {all} at once, because all records are older than retention.ms")
+    })
+}
+
+/// Returns a warning if the copy `name` would be an unfinished restore.
+pub fn restore_warning(name: &str, preview: &CopiedTopic) -> Option<String> {
+    let advice = "it serves no clients until `ottla restore` has finished it";
+    preview.is_being_restored.then(|| format!("`{name}` will be an unfinished restore from a backup; {advice}"))
+}
+
+/// Returns a warning about the queues of the undeleted topic `name`; `None` if the cluster has never had a share group.
+pub async fn share_group_warning(admin: &Admin, name: &str) -> Option<String> {
+    // Listing the groups would wait for brokers that hang.
+    let is_missing = |refusal: &Refusal| refusal.code == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
+    let described = admin.describe_topics(&["__share_group_state"]).await.unwrap_or_default();
+    let has_none = described.iter().any(|(_, topic)| topic.as_ref().is_err_and(is_missing));
+    (!has_none).then(|| {
+        format!(
+            "share groups begin anew in `{name}`, so by default they skip the records that were waiting; \
+             `ottla group reset` chooses the place before the workers start"
+        )
+    })
+}
+
+/// Returns whether a request was sent and got no response, so that the copy may have been created.
+pub fn is_unanswered(error: &RequestError) -> bool {
+    matches!(error, RequestError::Call(CallError::Closed { .. } | CallError::TimedOut { .. }))
+}

@@ -1,0 +1,60 @@
+//! The facts by which the replicas of a topic are judged: the moves in progress, and the age of the metadata.
+
+use std::collections::HashMap;
+
+use client::{Admin, NodeDescription, Partition, Reassignment, Topic, TopicPartition};
+
+use crate::follower_lag::FollowerLag;
+use crate::formatting::duration;
+use crate::min_isr_warning::exempts_adding;
+
+/// The partitions whose replicas are moving to other brokers.
+#[derive(Default)]
+pub struct Moves {
+    moving: HashMap<TopicPartition, Reassignment>,
+    /// `true` if the replicas that a move adds don't count for `min.insync.replicas`.
+    exempts_adding: bool,
+}
+
+impl Moves {
+    /// Asks the active controller for the moves, and waits while there is none. A refusal counts as no moves.
+    pub async fn load(admin: &Admin) -> Moves {
+        // Brokers of other kinds may lack this request.
+        let moving = admin.list_reassignments().await.unwrap_or_default();
+        let exempts_adding = !moving.is_empty() && exempts_adding(admin).await;
+        Moves { moving: moving.into_iter().map(|found| (found.partition.clone(), found)).collect(), exempts_adding }
+    }
+
+    /// Returns the move of a partition of `topic`; `None` if the partition stays where it is.
+    pub fn of(&self, topic: &str, partition: &Partition) -> Option<&Reassignment> {
+        self.moving.get(&TopicPartition { topic: topic.to_owned(), partition: partition.index })
+    }
+
+    /// Returns the number of replicas that must be in sync for a record with `acks=all`: the topic's
+    /// `min.insync.replicas`, which is `configured`, but at most all.
+    pub fn min_in_sync(&self, topic: &str, partition: &Partition, configured: usize) -> usize {
+        let exempt = self.of(topic, partition).filter(|_| self.exempts_adding).map_or(0, |one| one.adding.len());
+        partition.replicas.len().saturating_sub(exempt).max(1).min(configured)
+    }
+}
+
+/// Returns the largest number of replicas that a partition of `topic` has.
+pub fn replication_factor(topic: &Topic) -> usize {
+    topic.partitions.iter().map(|partition| partition.replicas.len()).max().unwrap_or(0)
+}
+
+/// Returns the `lag` of a follower for people; `None` if the follower is in sync and has not been behind for a while.
+pub fn lag_text(lag: Option<FollowerLag>, is_in_sync: bool) -> Option<String> {
+    let is_shown = !is_in_sync || lag.is_some_and(FollowerLag::is_shown);
+    is_shown.then(|| lag.map_or("not fetching".to_owned(), FollowerLag::text))
+}
+
+/// Returns a warning if the responding node says that it has no contact with an active controller.
+pub fn outdated_metadata_warning(node: &NodeDescription) -> Option<String> {
+    let status = node.status.as_ref().filter(|status| status.active_controller.is_none())?;
+    let (node, age) = (status.node, duration(status.metadata_age));
+    Some(format!(
+        "node {node} has had no contact with an active controller for {age}, so leaders and replicas in sync may be \
+         outdated"
+    ))
+}
