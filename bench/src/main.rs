@@ -20,8 +20,8 @@ use anyhow::Result;
 use clap::{Parser, Subcommand};
 
 use programs::{
-    balance_plan, cluster, cold_reads, compaction, durable_writes, encryption, everyday, fetch_sessions, fork, groups,
-    headline, idle_connections, idle_partitions, lag_scrape, lookups, metadata, queue, recovery, scale, security, soak,
+    balance_plan, cluster, cold_reads, compaction, console, durable_writes, encryption, everyday, fetch_sessions, fork,
+    groups, headline, idle_connections, idle_partitions, lookups, metadata, queue, recovery, scale, security, soak,
     speed, transactions, unfinished_handshakes,
 };
 use protocol_client::{batch, calls, raw};
@@ -70,6 +70,8 @@ enum Program {
     },
     /// Measures the time and the disk space for the fork of a topic.
     Fork(fork::Options),
+    /// Measures the pages and the searches of the web console, and its cost while nobody uses it.
+    Console(console::Options),
     /// Measures a backup, its verification and its restore, beside `cp` of the same logs.
     Backup {
         /// The size of the topic, in MB.
@@ -315,6 +317,7 @@ fn measure(program: Program, setup: &Setup, outputs: &ReportOutputs) -> Result<R
         Program::Queue(options) => queue::run(setup, &options, outputs)?,
         Program::BalancePlan { partitions } => balance_plan::run(&partitions),
         Program::Fork(options) => fork::run(setup, &options)?,
+        Program::Console(options) => console::run(setup, &options)?,
         Program::Backup { megabytes, partitions } => programs::backup::run(setup, megabytes, partitions)?,
         Program::Lookups { sizes, count } => lookups::run(setup, &sizes, count)?,
         Program::Recovery { partitions, bulk_gb } => recovery::run(setup, &partitions, bulk_gb)?,
@@ -358,7 +361,7 @@ fn measure(program: Program, setup: &Setup, outputs: &ReportOutputs) -> Result<R
         Program::Steady { minutes } => soak::run(setup, minutes, outputs)?,
         Program::Floor { .. } | Program::Headline(_) => unreachable!("they return no report"),
         Program::GroupCosts { beside } => groups::costs(setup, &beside)?,
-        Program::LagScrape { groups, partitions } => lag_scrape::run(setup, groups, partitions)?,
+        Program::LagScrape { groups, partitions } => programs::groups::lag_scrape::run(setup, groups, partitions)?,
         Program::Connections { counts } => idle_connections::run(setup, &counts)?,
     })
 }

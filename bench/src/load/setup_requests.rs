@@ -18,6 +18,8 @@ use crate::servers::measured_server::MeasuredServer;
 
 /// The maximum time to wait until the files of a deleted topic are removed.
 pub const REMOVAL: Duration = Duration::from_secs(5);
+/// The number of topics that one request creates. Apache Kafka creates at most 10,000 metadata records for a request.
+const CREATED_AT_ONCE: usize = 1_000;
 
 /// Opens a connection to the server without delays (`TCP_NODELAY`) and without pacing (BBR), which would make the load
 /// generator the bottleneck.
@@ -69,6 +71,20 @@ pub fn create(server: &MeasuredServer, topic: &str) -> Result<()> {
     let deadline = Instant::now() + PATIENCE;
     while connection.call(1, &request).topics[0].partitions[0].error_code != 0 {
         ensure!(Instant::now() < deadline, "{topic} has no leader");
+    }
+    Ok(())
+}
+
+/// Creates a topic with one partition for each of `names`, with few requests.
+pub fn create_many(connection: &mut Connection, names: &[String]) -> Result<()> {
+    let creatable = |name: &String| {
+        CreatableTopic::default().with_name(topic_name(name)).with_num_partitions(1).with_replication_factor(1)
+    };
+    for names in names.chunks(CREATED_AT_ONCE) {
+        let topics = names.iter().map(creatable).collect();
+        let response = connection.call(7, &CreateTopicsRequest::default().with_topics(topics).with_timeout_ms(60_000));
+        let refused = response.topics.iter().map(|topic| topic.error_code).find(|code| *code != 0);
+        ensure!(refused.is_none(), "a topic was not created: {}", error_name(refused.unwrap_or(0)));
     }
     Ok(())
 }

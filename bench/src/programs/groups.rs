@@ -4,6 +4,7 @@
 mod classic_members;
 mod consumer_members;
 mod costs;
+pub mod lag_scrape;
 mod offsets;
 mod table_row;
 

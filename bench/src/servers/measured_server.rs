@@ -169,10 +169,7 @@ impl MeasuredServer {
     /// it.
     pub fn metric(&self, name: &str) -> Result<Option<f64>> {
         let Some(address) = &self.metrics else { return Ok(None) };
-        let mut socket = TcpStream::connect(address)?;
-        socket.write_all(b"GET /metrics HTTP/1.1\r\nHost: bench\r\nConnection: close\r\n\r\n")?;
-        let mut text = String::new();
-        socket.read_to_string(&mut text)?;
+        let text = http_get(address, "/metrics")?;
         let is_it = |rest: &&str| rest.starts_with([' ', '{']);
         let lines = text.lines().filter_map(|line| line.strip_prefix(name)).filter(is_it);
         let figures: Vec<f64> = lines.filter_map(|rest| rest.rsplit(' ').next()?.parse().ok()).collect();
@@ -184,6 +181,18 @@ impl MeasuredServer {
         let line = status.lines().find_map(|line| line.strip_prefix(name)).context("the status has no such line")?;
         Ok(line.trim().trim_end_matches(" kB").parse::<u64>()? * 1024)
     }
+}
+
+/// Requests `path` from the HTTP server at `address` on a new connection, and returns the body. Fails unless the status
+/// is 200.
+pub fn http_get(address: &str, path: &str) -> Result<String> {
+    let mut socket = TcpStream::connect(address)?;
+    socket.write_all(format!("GET {path} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n").as_bytes())?;
+    let mut response = String::new();
+    socket.read_to_string(&mut response)?;
+    let (head, body) = response.split_once("\r\n\r\n").context("the response has no body")?;
+    ensure!(head.starts_with("HTTP/1.1 200"), "{path} has failed: {response}");
+    Ok(body.to_owned())
 }
 
 /// Raises this process's limit of open files to the allowed maximum, because every group member and producer in a

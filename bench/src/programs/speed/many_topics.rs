@@ -3,23 +3,21 @@
 use std::path::Path;
 use std::time::Instant;
 
-use anyhow::{Context as _, Result, ensure};
-use kafka_protocol::messages::create_topics_request::CreatableTopic;
+use anyhow::{Context as _, Result};
+use kafka_protocol::messages::MetadataRequest;
 use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
-use kafka_protocol::messages::{CreateTopicsRequest, MetadataRequest};
 use serde_json::json;
 
 use super::summary::Results;
 use crate::load::cpu_meter::{CpuMeter, RunResult};
+use crate::load::setup_requests::create_many;
 use crate::load::workload::Unit;
 use crate::protocol_client::calls::topic_name;
-use crate::protocol_client::raw::{Connection, error_name, framed};
+use crate::protocol_client::raw::{Connection, framed};
 use crate::servers::broker_process::{Broker, Setup};
 use crate::servers::measured_server::MeasuredServer;
 
 const VERSION: i16 = 12;
-/// The number of topics that one request creates. Apache Kafka creates at most 10,000 metadata records for a request.
-const CREATED_AT_ONCE: usize = 1_000;
 /// The numbers of Metadata requests to measure: those for all topics, and those for a single topic. A fifth as many
 /// precede the measurement to warm up the broker.
 const REQUESTS: [usize; 2] = [200, 5_000];
@@ -36,7 +34,7 @@ fn case(broker: &Broker, topics: usize, results: &mut Results) -> Result<()> {
     let target = MeasuredServer::of(broker)?;
     let names: Vec<String> = (0..topics).map(|n| format!("topic-{n}")).collect();
     let mut connection = Connection::to(&target.address);
-    names.chunks(CREATED_AT_ONCE).try_for_each(|names| create(&mut connection, names))?;
+    create_many(&mut connection, &names)?;
     let last = names.last().context("at least one topic")?;
     target.log_end_offsets(last, 1)?;
     let one = MetadataRequestTopic::default().with_name(Some(topic_name(last)));
@@ -59,16 +57,5 @@ fn case(broker: &Broker, topics: usize, results: &mut Results) -> Result<()> {
         let run = RunResult { figure, ..run }.noted("bytes", json!(bytes));
         results.add(&format!("metadata-{topics}-{requested}"), PER_REQUEST, &target, run);
     }
-    Ok(())
-}
-
-fn create(connection: &mut Connection, names: &[String]) -> Result<()> {
-    let creatable = |name: &String| {
-        CreatableTopic::default().with_name(topic_name(name)).with_num_partitions(1).with_replication_factor(1)
-    };
-    let topics = names.iter().map(creatable).collect();
-    let response = connection.call(7, &CreateTopicsRequest::default().with_topics(topics).with_timeout_ms(60_000));
-    let refused = response.topics.iter().find(|topic| topic.error_code != 0);
-    ensure!(refused.is_none(), "a topic was not created: {}", error_name(refused.map_or(0, |topic| topic.error_code)));
     Ok(())
 }

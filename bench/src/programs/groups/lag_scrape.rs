@@ -16,7 +16,7 @@ use crate::servers::measured_server::MeasuredServer;
 
 const COLUMNS: &[&str] = &["groups", "partitions each", "lag", "p50 ms", "max ms", "CPU ms", "unknown"];
 /// The number of groups that read the same topic, each at other offsets.
-const GROUPS_PER_TOPIC: usize = 100;
+pub const GROUPS_PER_TOPIC: usize = 100;
 const SCRAPES: usize = 5;
 /// The number of records in a batch. It is above [`SCRAPES`], so that no two groups ever have the same offset.
 const BATCH_RECORDS: usize = 10;
@@ -53,7 +53,7 @@ pub fn run(setup: &Setup, groups: usize, partitions: i32) -> Result<Report> {
 }
 
 /// Creates the topics, with one batch in each partition for each group of the topic.
-fn fill_topics(connection: &mut Connection, topics: usize, partitions: i32) -> Result<()> {
+pub fn fill_topics(connection: &mut Connection, topics: usize, partitions: i32) -> Result<()> {
     let batch = batch::encode(Identity::NONE, &vec![Record::of([0; 100]); BATCH_RECORDS]);
     for topic in (0..topics).map(|number| format!("t{number}")) {
         connection.create_topic(&topic, partitions);
@@ -65,7 +65,7 @@ fn fill_topics(connection: &mut Connection, topics: usize, partitions: i32) -> R
 }
 
 /// Commits for each group the offset of record number `step` in the group's own batch of each partition.
-fn commit_all(connection: &mut Connection, groups: usize, partitions: i32, step: usize) -> Result<()> {
+pub fn commit_all(connection: &mut Connection, groups: usize, partitions: i32, step: usize) -> Result<()> {
     for group in 0..groups {
         let (name, topic) = (format!("group-{group}"), format!("t{}", group / GROUPS_PER_TOPIC));
         let offset = (group % GROUPS_PER_TOPIC * BATCH_RECORDS + step) as i64;

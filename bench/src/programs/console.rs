@@ -1,0 +1,61 @@
+//! The program `console`: measures the pages of the web console, its searches, and what it costs while nobody uses it.
+
+mod figures;
+mod pages;
+mod search;
+mod start;
+
+use anyhow::Result;
+
+use crate::report::Report;
+use crate::servers::broker_process::Setup;
+
+/// A part of the program `console`.
+#[derive(Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+pub enum Measurement {
+    /// The time of each page with many topics and groups.
+    Pages,
+    /// The speed of searches, and their effect on a producer and a consumer.
+    Search,
+    /// The memory and the start of a broker with and without the console.
+    Start,
+}
+
+/// The parts and the sizes of the program `console`.
+#[derive(clap::Args)]
+pub struct Options {
+    /// Runs only these measurements. The default is all of them.
+    #[arg(long, value_enum, value_delimiter = ',')]
+    only: Vec<Measurement>,
+    /// The numbers of topics with which the pages are measured. There is one group for each ten topics.
+    #[arg(long, value_delimiter = ',', default_value = "1000,10000")]
+    topics: Vec<usize>,
+    /// The size of the searched topic, in MB.
+    #[arg(long, default_value_t = 1_000)]
+    megabytes: usize,
+    /// The duration in seconds of each measurement of latencies.
+    #[arg(long, default_value_t = 5)]
+    seconds: u64,
+    /// The number of starts with the console, and without it.
+    #[arg(long, default_value_t = 21)]
+    starts: usize,
+}
+
+/// Runs the measurements that `options` select.
+pub fn run(setup: &Setup, options: &Options) -> Result<Report> {
+    let mut report = figures::report();
+    let is_wanted = |measurement| options.only.is_empty() || options.only.contains(&measurement);
+    // The starts go first, because the disk is busy for a while after the other measurements.
+    if is_wanted(Measurement::Start) {
+        start::measure(setup, options.starts, &mut report)?;
+    }
+    if is_wanted(Measurement::Pages) {
+        options.topics.iter().try_for_each(|topics| pages::measure(setup, *topics, &mut report))?;
+    }
+    if is_wanted(Measurement::Search) {
+        for value_bytes in [100, 1_024] {
+            search::measure(setup, value_bytes, options.megabytes * 1_000_000, options.seconds, &mut report)?;
+        }
+    }
+    Ok(report)
+}

@@ -1,0 +1,45 @@
+//! Measures the start and the memory of a broker whose console nobody uses, beside one without a console.
+
+use std::thread::sleep;
+use std::time::{Duration, Instant};
+
+use anyhow::Result;
+
+use super::figures;
+use crate::programs::speed::startup::first_response;
+use crate::report::Report;
+use crate::report::rounds::Rounds;
+use crate::servers::broker_process::{Broker, Setup, free_address};
+use crate::servers::measured_server::http_get;
+
+/// The time after a start in which all threads of a broker begin their work.
+const SETTLING: Duration = Duration::from_millis(200);
+
+/// Starts each of the two brokers `starts` times, in turn, with the data of its first start.
+pub fn measure(setup: &Setup, starts: usize, report: &mut Report) -> Result<()> {
+    let console = free_address()?;
+    let mut cases = Vec::new();
+    for (case, address) in [("console off", "off"), ("console on", console.as_str())] {
+        let mut broker = Broker::start(setup, &["--console", address])?;
+        broker.stop()?;
+        cases.push((case, address, broker, Rounds::default()));
+    }
+    for _ in 0..starts {
+        for (_, address, broker, rounds) in &mut cases {
+            let begin = Instant::now();
+            broker.restart()?;
+            rounds.add("ms to the ready line", begin.elapsed().as_secs_f64() * 1e3);
+            rounds.add("ms to the first response", first_response(broker.bootstrap(), begin)?.as_secs_f64() * 1e3);
+            sleep(SETTLING);
+            rounds.add("resident MB", broker.resident_bytes()? as f64 / 1e6);
+            // The page also proves that the console runs.
+            if *address != "off" {
+                http_get(address, "/ui/")?;
+                rounds.add("resident MB after a page", broker.resident_bytes()? as f64 / 1e6);
+            }
+            broker.stop()?;
+        }
+    }
+    cases.iter().for_each(|(case, _, _, rounds)| figures::add(report, case, rounds));
+    Ok(())
+}
