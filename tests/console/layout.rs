@@ -91,11 +91,13 @@ fn previews(site: &Site, browser: &mut Browser, topic: &str) {
 }
 
 fn refreshing(site: &Site, browser: &mut Browser, topic: &str) {
-    browser.open("/ui/topics");
+    let add = |group: &str| site.ottla(&["group", "reset", group, "--topic", topic, "--to-earliest", "--execute"], b"");
+    let (first, second) = (unique("first"), unique("second"));
+    add(&first);
+    browser.open("/ui/groups");
     browser.press("/");
     browser.press("x");
-    let second = format!("{topic}-2");
-    site.ottla(&["topic", "create", &second], b"");
+    add(&second);
     browser.evaluate(REFRESH);
     browser.sees(&second);
     assert_eq!(browser.evaluate("document.activeElement.value"), "x", "the filter keeps its focus and its text");
@@ -119,6 +121,7 @@ fn refreshing(site: &Site, browser: &mut Browser, topic: &str) {
          document.body.append(time)",
     );
     assert_eq!(browser.evaluate("time.textContent"), "2026-11-22 01:30:00");
+    site.ottla(&["group", "delete", &first, &second], b"");
 }
 
 fn logging_out(browser: &mut Browser) {
