@@ -25,8 +25,8 @@ use ::record::Timestamp;
 use tokio::sync::{Notify, Semaphore, SemaphorePermit};
 use tokio::time::{Instant, timeout_at};
 
-use crate::Client;
 use crate::boxed_future::BoxedFuture;
+use crate::{Client, RequestError};
 use accumulator::{NewRecord, RecordAccumulator};
 use shared_state::SharedProducerState;
 
@@ -130,6 +130,17 @@ impl Producer {
             Some(delivery) => Ok(delivery),
             None => self.wait_and_send(&record).await,
         }
+    }
+
+    /// Requests the metadata of a topic and returns its number of partitions, by which later records are placed. The
+    /// broker creates a missing topic if its configuration allows that.
+    ///
+    /// # Errors
+    /// The topic does not exist, or the broker refused the request or did not respond.
+    pub async fn partition_count(&self, topic: &str) -> Result<usize, RequestError> {
+        let topic = self.shared.client.refresh_topic(topic, true).await?;
+        self.shared.queues().update_topic(&topic);
+        Ok(topic.partitions.len())
     }
 
     /// Takes a record if that needs no wait; returns `None` otherwise. It is neither `async` nor generic, so that the

@@ -18,7 +18,7 @@
 //! | `outbox` | the responses that wait to be sent |
 //! | `memory` | the memory budget, and the buffers that are charged to it |
 //! | [`outgoing`] | connections that this process opens, for the client library and between nodes |
-//! | [`http`] | the server for metrics and health checks |
+//! | [`http`] | the server for metrics and health checks, and for the console |
 //!
 //! # Memory
 //!

@@ -1,65 +1,107 @@
-//! Parsing of the head of an HTTP request: its method and its path.
+//! [`HttpRequest`]: a request whose head has arrived, and whose body is read only on demand.
 
-/// The outcome of parsing the head of an HTTP request.
-#[derive(Debug, PartialEq, Eq)]
-pub(super) enum Request {
-    /// A GET request for this path. The query behind the path is left out.
-    Get { path: String },
-    /// A HEAD request for this path. The query behind the path is left out.
-    Head { path: String },
-    /// A request with another method than GET and HEAD, which the server refuses.
-    OtherMethod,
-    /// A request whose head is longer than the server accepts.
-    TooLong,
-    /// The received bytes are no HTTP/1 request.
-    Invalid,
+use std::net::IpAddr;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use http::request::Parts;
+use http_body_util::BodyExt as _;
+use hyper::body::{Body as _, Incoming};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::time::{Instant, timeout};
+
+use super::activity::{Activity, Phase};
+use super::response::guarded;
+
+/// A request whose head has arrived.
+pub struct HttpRequest {
+    /// The method, the target and the headers.
+    pub head: Parts,
+    /// The address of the peer.
+    pub peer: IpAddr,
+    /// The peer's chain of certificates in DER, which the handshake has verified; empty without one.
+    pub certificates: Rc<[Vec<u8>]>,
+    /// The body, of which at most one buffer has been received.
+    pub body: RequestBody,
 }
 
-/// Returns the HTTP request if `head` is complete or can never become one; `None` if more bytes are needed.
-pub(super) fn parse(head: &[u8]) -> Option<Request> {
-    let Some(line_end) = head.windows(2).position(|pair| pair == b"\r\n") else {
-        // A method consists of upper-case letters.
-        return (!head.iter().take(3).all(u8::is_ascii_uppercase)).then_some(Request::Invalid);
-    };
-    let Some(line) = std::str::from_utf8(&head[..line_end]).ok().and_then(split) else {
-        return Some(Request::Invalid);
-    };
-    let is_complete = head.windows(4).any(|four| four == b"\r\n\r\n");
-    is_complete.then(|| {
-        let (method, target) = line;
-        let path = target.split(['?', '#']).next().unwrap_or_default().to_owned();
-        match method {
-            "GET" => Request::Get { path },
-            "HEAD" => Request::Head { path },
-            _ => Request::OtherMethod,
+/// The body of a request that has not been read yet.
+pub struct RequestBody {
+    pub(super) incoming: Incoming,
+    pub(super) activity: Rc<Activity>,
+    /// The memory for the bodies of all requests. A permit is a byte.
+    pub(super) budget: Arc<Semaphore>,
+    pub(super) deadline: Duration,
+}
+
+/// The error for a body that was not read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum BodyError {
+    /// The body has more bytes than this limit.
+    #[error("The body of the request is larger than {0} bytes.")]
+    TooLarge(usize),
+    /// The body did not arrive before [`HttpLimits::body_deadline`](super::HttpLimits::body_deadline).
+    #[error("The body of the request did not arrive in time.")]
+    TimedOut,
+    /// The bodies of other requests use all of [`HttpLimits::bodies_bytes_max`](super::HttpLimits::bodies_bytes_max).
+    #[error("Too many large requests are being served. Try again in a moment.")]
+    NoMemory,
+    /// The connection ended, or the chunks of the body are malformed.
+    #[error("The body of the request is incomplete or malformed.")]
+    Broken,
+}
+
+impl BodyError {
+    /// Returns the HTTP status that reports the error.
+    pub fn status(self) -> u16 {
+        match self {
+            BodyError::TooLarge(_) => 413,
+            BodyError::TimedOut => 408,
+            BodyError::NoMemory => 503,
+            BodyError::Broken => 400,
         }
-    })
+    }
 }
 
-/// Splits the first line of an HTTP request into its method and target; `None` if the line is invalid.
-fn split(line: &str) -> Option<(&str, &str)> {
-    let mut words = line.split(' ');
-    let (method, target, version) = (words.next()?, words.next()?, words.next()?);
-    let is_http = words.next().is_none() && version.starts_with("HTTP/1.") && !target.is_empty();
-    (is_http && method.bytes().all(|byte| byte.is_ascii_uppercase())).then_some((method, target))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn requests_are_parsed_and_other_bytes_are_rejected() {
-        let get = |path: &str| Some(Request::Get { path: path.to_owned() });
-        assert_eq!(parse(b"GET /metrics?x=1 HTTP/1.1\r\nHost: a\r\n\r\n"), get("/metrics"));
-        assert_eq!(parse(b"GET /metrics HTTP/1.1\r\nHost: a\r\n"), None, "the head is incomplete");
-        assert_eq!(parse(b"GE"), None);
-        assert_eq!(parse(b"HEAD / HTTP/1.0\r\n\r\n"), Some(Request::Head { path: "/".to_owned() }));
-        assert_eq!(parse(b"POST / HTTP/1.1\r\n\r\n"), Some(Request::OtherMethod));
-        for bad in
-            [&b"\0\0\0\x12"[..], b"GET /\r\n", b"GET / HTTP/2\r\n", b"get / HTTP/1.1\r\n", b"GET \xff HTTP/1.1\r\n"]
-        {
-            assert_eq!(parse(bad), Some(Request::Invalid), "{bad:?}");
+impl RequestBody {
+    /// Reads the whole body. Its memory is charged to the server's budget as the bytes arrive, until the last clone of
+    /// the result is dropped.
+    ///
+    /// # Errors
+    /// The body has more than `bytes_max` bytes, is late or broken, or the budget is used up.
+    pub async fn read(mut self, bytes_max: usize) -> Result<Bytes, BodyError> {
+        if self.incoming.size_hint().lower() > bytes_max as u64 {
+            return Err(BodyError::TooLarge(bytes_max));
         }
+        self.activity.enter(Phase::ReceiveBody(Instant::now()));
+        let body = timeout(self.deadline, self.collect(bytes_max)).await.unwrap_or(Err(BodyError::TimedOut));
+        self.activity.enter(Phase::Respond);
+        self.activity.has_unread_body.set(body.is_err());
+        body
+    }
+
+    async fn collect(&mut self, bytes_max: usize) -> Result<Bytes, BodyError> {
+        let (mut body, mut charges) = (Vec::new(), Vec::new());
+        while let Some(frame) = self.incoming.frame().await {
+            let Ok(piece) = frame.map_err(|_| BodyError::Broken)?.into_data() else { continue };
+            let len = body.len() + piece.len();
+            if len > bytes_max {
+                return Err(BodyError::TooLarge(bytes_max));
+            }
+            if len > body.capacity() {
+                let capacity = len.next_power_of_two().min(bytes_max);
+                charges.push(self.charge(capacity - body.capacity())?);
+                body.reserve_exact(capacity - body.len());
+            }
+            body.extend_from_slice(&piece);
+        }
+        Ok(guarded(body.into(), Box::new(charges)))
+    }
+
+    fn charge(&self, bytes: usize) -> Result<OwnedSemaphorePermit, BodyError> {
+        let bytes = u32::try_from(bytes).map_err(|_| BodyError::NoMemory)?;
+        Arc::clone(&self.budget).try_acquire_many_owned(bytes).map_err(|_| BodyError::NoMemory)
     }
 }

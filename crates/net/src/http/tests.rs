@@ -1,9 +1,13 @@
 //! The HTTP server responds to other clients while slow ones use all its connections.
 
-use std::io::Write as _;
-use std::net::TcpStream;
+mod keep_alive;
 
-use super::*;
+use std::io::{self, Write as _};
+use std::net::{TcpListener, TcpStream};
+use std::sync::Arc;
+
+use super::monitoring::{LARGE_RESPONSES_MAX, LIMITS};
+use super::{Handler, HttpResponse, HttpServer, get};
 
 /// The size of a response body that does not fit into the buffers of a socket, in bytes.
 const LARGE: usize = 32 << 20;
@@ -28,14 +32,14 @@ fn fill(server: &HttpServer, request: &str) -> Vec<TcpStream> {
         stream.write_all(request.as_bytes()).unwrap();
         stream
     };
-    (0..CONNECTIONS_MAX).map(connect).collect()
+    (0..LIMITS.connections_max).map(connect).collect()
 }
 
 #[test]
 fn a_peer_that_sends_no_whole_request_is_replaced_by_another() {
     let server = server();
     let silent = fill(&server, "GET /hea");
-    let response = get(server.local_addr(), "/health", READ_DEADLINE).unwrap();
+    let response = get(server.local_addr(), "/health", LIMITS.head_deadline).unwrap();
     assert_eq!(response, (200, "healthy".to_owned()));
     drop(silent);
 }
@@ -44,15 +48,15 @@ fn a_peer_that_sends_no_whole_request_is_replaced_by_another() {
 fn peers_that_do_not_read_their_responses_keep_no_other_waiting() {
     let server = server();
     let mut slow = fill(&server, "GET /large HTTP/1.1\r\n\r\n");
-    let response = get(server.local_addr(), "/health", WRITE_DEADLINE).unwrap();
+    let response = get(server.local_addr(), "/health", LIMITS.write_deadline).unwrap();
     assert_eq!(response, (200, "healthy".to_owned()));
     let mut statuses = Vec::new();
     for stream in &mut slow {
-        stream.set_read_timeout(Some(WRITE_DEADLINE)).unwrap();
+        stream.set_read_timeout(Some(LIMITS.write_deadline)).unwrap();
         let mut status = [0; 12];
         io::Read::read_exact(stream, &mut status).unwrap();
         statuses.push(String::from_utf8_lossy(&status[9..]).into_owned());
     }
     assert_eq!(statuses.iter().filter(|status| *status == "200").count(), LARGE_RESPONSES_MAX);
-    assert_eq!(statuses.iter().filter(|status| *status == "503").count(), CONNECTIONS_MAX - LARGE_RESPONSES_MAX);
+    assert_eq!(statuses.iter().filter(|status| *status == "503").count(), LIMITS.connections_max - LARGE_RESPONSES_MAX);
 }
