@@ -1,0 +1,123 @@
+//! Writes the records of a request, and reports what is known about each.
+
+use std::time::Duration;
+
+use client::{Delivered, Delivery, ErrorCode, Header, Producer, ProducerRecord, SendError};
+use tokio::time::{Instant, timeout_at};
+
+use super::error::{DENIED, RETRIABLE, RestError};
+use super::new_record::NewRecord;
+use crate::web::{Call, DELIVERY_DEADLINE, Problem, within};
+
+/// The longest time to find a topic, which includes its automatic creation.
+pub const METADATA_DEADLINE: Duration = Duration::from_secs(10);
+
+/// The error codes that one version of the API has for things that don't exist.
+pub struct NotFoundCodes {
+    /// The code for an unknown topic.
+    pub topic: u32,
+    /// The code for an unknown partition.
+    pub partition: u32,
+}
+
+/// Writes `records` to `topic`, and returns the result of each, in order. After an error none was written.
+pub async fn store(
+    call: &Call,
+    topic: &str,
+    records: &[NewRecord],
+    not_found: &NotFoundCodes,
+) -> Result<Vec<Result<Delivered, RestError>>, RestError> {
+    let producer = call.producer();
+    let count =
+        within(METADATA_DEADLINE, producer.partition_count(topic)).await.map_err(|problem| match problem.status {
+            404 => RestError::from(problem).with_code(not_found.topic),
+            _ => RestError::from(problem),
+        })?;
+    let mut named = records.iter().filter_map(|record| record.partition);
+    if let Some(missing) = named.find(|partition| !usize::try_from(partition.0).is_ok_and(|index| index < count)) {
+        let message = format!("Nothing was written, because topic `{topic}` has no partition {missing}.");
+        return Err(RestError::new(404, message).with_code(not_found.partition));
+    }
+    let deadline = Instant::now() + DELIVERY_DEADLINE;
+    let mut deliveries = Vec::with_capacity(records.len());
+    for record in records {
+        let blocked = SendError::Blocked { reason: "the producer is busy", after: DELIVERY_DEADLINE };
+        deliveries.push(timeout_at(deadline, send(producer, topic, record)).await.unwrap_or(Err(blocked)));
+    }
+    let mut results = Vec::with_capacity(records.len());
+    for delivery in deliveries {
+        // The producer ends each delivery by its own deadline.
+        results.push(match delivery {
+            Ok(delivery) => delivery.await.map_err(failure_of_sent),
+            Err(error) => Err(Problem::from(error).into()),
+        });
+    }
+    // A user who may not write gets the status that says so, and not a success with a list of errors.
+    let is_denied = results.iter().all(|result| result.as_ref().is_err_and(|error| error.error_code == DENIED));
+    match results.first() {
+        Some(Err(error)) if is_denied => Err(error.clone()),
+        _ => Ok(results),
+    }
+}
+
+async fn send(producer: &Producer, topic: &str, record: &NewRecord) -> Result<Delivery, SendError> {
+    let headers = record.headers.iter().map(|(name, value)| Header { key: name.as_bytes(), value: value.as_deref() });
+    let headers: Vec<Header<'_>> = headers.collect();
+    let (key, value) = (record.key.as_deref(), record.value.as_deref());
+    let NewRecord { partition, timestamp, .. } = *record;
+    producer.send(ProducerRecord { topic, partition, key, value, headers: &headers, timestamp }).await
+}
+
+/// Returns the error of a record that the producer had taken. The outcome is unknown unless no attempt can have stored
+/// the record: the last error says nothing about an earlier attempt whose response was lost.
+fn failure_of_sent(error: SendError) -> RestError {
+    let code = match &error {
+        SendError::Expired { .. } => return Problem::from(error).into(),
+        SendError::Request(error) => error.code(),
+        _ => None,
+    };
+    let problem = Problem::from(error);
+    match code {
+        Some(
+            ErrorCode::MESSAGE_TOO_LARGE
+            | ErrorCode::RECORD_LIST_TOO_LARGE
+            | ErrorCode::INVALID_RECORD
+            | ErrorCode::INVALID_TIMESTAMP
+            | ErrorCode::INVALID_TOPIC_EXCEPTION
+            | ErrorCode::TOPIC_AUTHORIZATION_FAILED
+            | ErrorCode::CLUSTER_AUTHORIZATION_FAILED,
+        ) => problem.into(),
+        _ => {
+            let message = format!("The outcome is unknown: the record may have been stored. {}", problem.message);
+            RestError::new(503, message).with_code(RETRIABLE)
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use client::{Refusal, RequestError};
+
+    use super::*;
+
+    #[test]
+    fn a_record_is_reported_as_not_stored_only_if_that_is_certain() {
+        let refused =
+            |code| SendError::from(RequestError::from(Refusal { subject: String::new(), code, message: None }));
+        for (error, error_code, is_unknown) in [
+            (refused(ErrorCode::MESSAGE_TOO_LARGE), 413, false),
+            (refused(ErrorCode::TOPIC_AUTHORIZATION_FAILED), DENIED, false),
+            (SendError::Expired { after: DELIVERY_DEADLINE }, RETRIABLE, false),
+            (refused(ErrorCode::NOT_ENOUGH_REPLICAS), RETRIABLE, true),
+            (refused(ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER), RETRIABLE, true),
+            (SendError::Closed, RETRIABLE, true),
+        ] {
+            let failure = failure_of_sent(error);
+            assert_eq!(
+                (failure.error_code, failure.message.contains("unknown")),
+                (error_code, is_unknown),
+                "{failure:?}"
+            );
+        }
+    }
+}

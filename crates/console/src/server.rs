@@ -1,0 +1,72 @@
+//! The way from a connection to a route: guards, logins, sessions and limits.
+//!
+//! `dispatch` takes each request through these steps:
+//!
+//! 1. `guards` refuses foreign hosts and origins, also where no login is needed.
+//! 2. `logins` finds the credentials, and `admissions` has the gate check them.
+//! 3. `routes` finds the route, and the request waits for one of its user's places.
+//! 4. Only then the body is read, and the route responds.
+
+mod admissions;
+mod assets;
+mod dispatch;
+mod expiring;
+mod failed_logins;
+mod guards;
+mod login_page;
+mod logins;
+mod options;
+mod page_frame;
+mod routes;
+mod sessions;
+
+use std::cell::LazyCell;
+use std::io;
+use std::net::SocketAddr;
+use std::rc::Rc;
+use std::time::Duration;
+
+use net::http::{HttpLimits, HttpListener, HttpOptions, HttpServer, Responder};
+
+use dispatch::Dispatcher;
+pub use options::{Admission, ConsoleOptions};
+
+const LIMITS: HttpLimits = HttpLimits {
+    keep_alive: true,
+    connections_max: 512,
+    connections_per_address_max: 128,
+    // Browsers send the cookies of all programs on localhost.
+    head_bytes_max: 64 << 10,
+    // Load balancers reuse an idle connection for up to a minute.
+    head_deadline: Duration::from_secs(75),
+    body_deadline: Duration::from_secs(30),
+    write_deadline: Duration::from_secs(30),
+    // Twice what the requests of one user can hold.
+    bodies_bytes_max: 128 << 20,
+};
+
+/// A running console. Dropping it closes its listener and all connections at once.
+#[derive(Debug)]
+pub struct Console(HttpServer);
+
+impl Console {
+    /// Starts the thread `console`, which serves `listener`.
+    ///
+    /// # Errors
+    /// The system refuses a thread, a runtime or the listener.
+    pub fn start(listener: HttpListener, options: ConsoleOptions) -> io::Result<Console> {
+        let http = HttpOptions { thread_name: "console", limits: LIMITS, tls: options.tls.clone() };
+        HttpServer::serve(listener, http, Box::new(|| responder(options))).map(Console)
+    }
+
+    /// Returns the address that the console listens on.
+    pub fn address(&self) -> SocketAddr {
+        self.0.local_addr()
+    }
+}
+
+fn responder(options: ConsoleOptions) -> Responder {
+    // Most consoles are never opened, so the first request builds the routes.
+    let dispatcher = LazyCell::new(move || Dispatcher::start(options));
+    Rc::new(move |request| Box::pin(Rc::clone(&*dispatcher).respond(request)))
+}

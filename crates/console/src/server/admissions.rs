@@ -1,0 +1,274 @@
+//! [`Admissions`]: the calls of the gate, the cache of its answers, and the clients of those whom it has let in.
+
+use std::cell::RefCell;
+use std::net::IpAddr;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+
+use base64::prelude::{BASE64_STANDARD, Engine as _};
+use tokio::time::Instant;
+
+use super::expiring::Expiring;
+use super::failed_logins::{FailedLogins, network_of};
+use crate::web::{Credentials, Gate, Identity, Permits, Problem, Secret, UserClients};
+
+/// The time after which the gate checks credentials again, so that a removed user is out within a minute.
+const RECHECK_AFTER: Duration = Duration::from_secs(55);
+/// The time for which credentials that were right don't count as a guess.
+const REMEMBER_FOR: Duration = Duration::from_secs(300);
+/// The largest number of credentials whose admission is cached.
+const ADMITTED_MAX: usize = 1024;
+/// The time after which the clients of a user are replaced, which closes the connections of users who have left.
+const CLIENTS_AGE_MAX: Duration = Duration::from_secs(600);
+/// The largest number of users and addresses whose clients are kept. Each has up to three connections to each node.
+const CLIENTS_MAX: usize = 64;
+/// The largest number of calls of the gate at a time. An address has one at a time.
+const CHECKS_MAX: usize = 4;
+/// The longest time that a request waits for its call of the gate to begin.
+const CHECK_PATIENCE: Duration = Duration::from_secs(15);
+
+/// The credentials of a request, and their source.
+pub struct Claim {
+    credentials: Credentials,
+    /// The address from which the credentials come.
+    pub peer: IpAddr,
+    source: Source,
+    /// The credentials as one text, by which the cache knows them.
+    proof: Secret,
+}
+
+/// The place from which credentials come.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Source {
+    /// The request itself brings the credentials, in a header or a certificate.
+    Request,
+    /// The login form brings the credentials.
+    Form,
+    /// A session has kept the credentials since its login.
+    Session,
+}
+
+impl Claim {
+    /// Creates the claim of a request from `peer`.
+    pub fn new(credentials: Credentials, peer: IpAddr, source: Source) -> Claim {
+        let proof = Secret::new(match &credentials {
+            Credentials::None => String::new(),
+            Credentials::Password { user, password } => format!("p{}:{user}{}", user.len(), password.reveal()),
+            Credentials::Bearer(token) => format!("b{token}"),
+            Credentials::Certificate(chain) => format!("c{}", BASE64_STANDARD.encode(chain.concat())),
+        });
+        Claim { credentials, peer, source, proof }
+    }
+
+    fn user_of_password(&self) -> Option<&str> {
+        match &self.credentials {
+            Credentials::Password { user, .. } => Some(user),
+            _ => None,
+        }
+    }
+
+    /// Returns whether both claims come from one address, and both or neither from a browser's login. The cache keeps
+    /// these two kinds apart, so that guesses in headers can't be tested against the admissions of sessions.
+    fn has_origin_of(&self, other: &Claim) -> bool {
+        self.peer == other.peer && (self.source == Source::Request) == (other.source == Source::Request)
+    }
+
+    fn is_same(&self, other: &Claim) -> bool {
+        self.has_origin_of(other) && self.proof.matches(other.proof.reveal())
+    }
+}
+
+/// The gate's consent to a claim.
+pub struct Admitted {
+    claim: Rc<Claim>,
+    /// The user for whom the claim stands.
+    pub identity: Identity,
+    checked: Instant,
+}
+
+impl Admitted {
+    /// Returns `limit`, or the time at which the identity expires if that is earlier.
+    fn valid_until(&self, limit: Instant) -> Instant {
+        let expires = self.identity.expires.and_then(|after| self.checked.checked_add(after));
+        expires.map_or(limit, |expires| expires.min(limit))
+    }
+}
+
+struct KeptClients {
+    user: Option<String>,
+    peer: IpAddr,
+    clients: Rc<UserClients>,
+}
+
+/// The access to the gate. A password is hashed once a minute, and not for each request.
+pub struct Admissions {
+    gate: Arc<dyn Gate>,
+    checks: Permits,
+    admitted: RefCell<Expiring<Rc<Admitted>>>,
+    failed: RefCell<FailedLogins>,
+    clients: RefCell<Expiring<KeptClients>>,
+}
+
+impl Admissions {
+    /// Creates the access to `gate`, with empty caches.
+    pub fn new(gate: Arc<dyn Gate>) -> Admissions {
+        Admissions {
+            gate,
+            checks: Permits::new(CHECKS_MAX, 1),
+            admitted: RefCell::new(Expiring::new(ADMITTED_MAX)),
+            failed: RefCell::new(FailedLogins::new()),
+            clients: RefCell::new(Expiring::new(CLIENTS_MAX)),
+        }
+    }
+
+    /// Returns the gate's consent to `claim`. Only the problem with status 401 says that the credentials are wrong.
+    pub async fn admit(&self, claim: &Rc<Claim>) -> Result<Rc<Admitted>, Problem> {
+        if let Some(admitted) = self.fresh(claim) {
+            return Ok(admitted);
+        }
+        let is_guess = self.is_guess(claim);
+        let is_counted = is_guess && self.forget_other_password(claim);
+        if is_counted {
+            self.failed.borrow_mut().begin(claim.peer, Instant::now())?;
+        }
+        let permit = self.checks.take(&network_of(claim.peer).to_string(), CHECK_PATIENCE).await;
+        let permit = permit.ok_or_else(|| Problem::new(503, "Too many logins are being checked. Try again."))?;
+        // Requests that arrive together with the same credentials need one check.
+        if let Some(admitted) = self.fresh(claim) {
+            return Ok(admitted);
+        }
+        if is_guess && !is_counted {
+            self.failed.borrow_mut().begin(claim.peer, Instant::now())?;
+        }
+        let (gate, credentials, peer) = (Arc::clone(&self.gate), claim.credentials.clone(), claim.peer);
+        let checked = Instant::now();
+        // The permit goes along, because the check runs on if the request is dropped.
+        let check = tokio::task::spawn_blocking(move || (gate.admit(&credentials, peer), permit));
+        let (verdict, _permit) = check.await.map_err(|_| Problem::new(500, "The check of the login has failed."))?;
+        self.admitted.borrow_mut().remove(|admitted| admitted.claim.is_same(claim));
+        let identity = verdict.map_err(|refused| Problem::new(401, refused.message))?;
+        if is_guess {
+            self.failed.borrow_mut().succeed(peer, Instant::now());
+        }
+        let admitted = Rc::new(Admitted { claim: Rc::clone(claim), identity, checked });
+        self.admitted.borrow_mut().insert(Rc::clone(&admitted), checked + REMEMBER_FOR);
+        Ok(admitted)
+    }
+
+    fn remembered(&self, claim: &Claim) -> Option<Rc<Admitted>> {
+        // Every login by the form reaches the gate, which counts and audits it.
+        if claim.source == Source::Form {
+            return None;
+        }
+        let mut admitted = self.admitted.borrow_mut();
+        admitted.find(Instant::now(), |admitted| admitted.claim.is_same(claim)).map(|entry| Rc::clone(&entry.value))
+    }
+
+    fn fresh(&self, claim: &Claim) -> Option<Rc<Admitted>> {
+        self.remembered(claim)
+            .filter(|admitted| Instant::now() < admitted.valid_until(admitted.checked + RECHECK_AFTER))
+    }
+
+    /// Returns whether the limit on failed logins applies. Users who are in stay in while their address is blocked.
+    fn is_guess(&self, claim: &Claim) -> bool {
+        let has_credentials = !matches!(claim.credentials, Credentials::None);
+        has_credentials && claim.source != Source::Session && self.remembered(claim).is_none()
+    }
+
+    /// Forgets the admission of another password of the same user, and returns whether there was one. Otherwise the
+    /// cache would confirm the right one among any number of guesses, past the limit on failed logins.
+    fn forget_other_password(&self, claim: &Claim) -> bool {
+        let Some(user) = claim.user_of_password().filter(|_| claim.source == Source::Request) else { return false };
+        let is_other = |other: &Claim| other.has_origin_of(claim) && other.user_of_password() == Some(user);
+        self.admitted.borrow_mut().remove(|admitted| is_other(&admitted.claim))
+    }
+
+    /// Returns the clients that all requests of the admitted user from one address share.
+    pub fn clients_of(&self, admitted: &Admitted) -> Rc<UserClients> {
+        let (user, peer, now) = (&admitted.identity.user, admitted.claim.peer, Instant::now());
+        let mut kept = self.clients.borrow_mut();
+        if let Some(entry) = kept.find(now, |kept| kept.peer == peer && kept.user == *user) {
+            return Rc::clone(&entry.value.clients);
+        }
+        let clients = Rc::new(UserClients::new(admitted.identity.connector.clone()));
+        let entry = KeptClients { user: user.clone(), peer, clients: Rc::clone(&clients) };
+        kept.insert(entry, admitted.valid_until(now + CLIENTS_AGE_MAX));
+        clients
+    }
+
+    /// Drops all that has expired: credentials, counts of failures, and clients with their connections.
+    pub fn sweep(&self, now: Instant) {
+        self.admitted.borrow_mut().sweep(now);
+        self.failed.borrow_mut().sweep(now);
+        self.clients.borrow_mut().sweep(now);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::Ipv4Addr;
+    use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
+
+    use client::Password;
+
+    use super::*;
+    use crate::web::{Connector, LoginRefused};
+
+    /// Accepts the password `right`, and counts its calls.
+    struct CountingGate {
+        calls: AtomicU32,
+        expires: Option<Duration>,
+    }
+
+    impl Gate for CountingGate {
+        fn admit(&self, credentials: &Credentials, _: IpAddr) -> Result<Identity, LoginRefused> {
+            self.calls.fetch_add(1, Relaxed);
+            match credentials {
+                Credentials::Password { user, password } if password.reveal() == "right" => {
+                    let connector = Connector::new(|| unreachable!("the tests need no client"));
+                    Ok(Identity { user: Some(user.clone()), connector, expires: self.expires })
+                }
+                _ => Err(LoginRefused { message: "wrong".to_owned() }),
+            }
+        }
+    }
+
+    fn admissions(expires: Option<Duration>) -> (Admissions, Arc<CountingGate>) {
+        let gate = Arc::new(CountingGate { calls: AtomicU32::new(0), expires });
+        (Admissions::new(gate.clone()), gate)
+    }
+
+    async fn status(admissions: &Admissions, user: &str, password: &str, source: Source) -> u16 {
+        let credentials = Credentials::Password { user: user.to_owned(), password: Password::new(password) };
+        let claim = Rc::new(Claim::new(credentials, Ipv4Addr::LOCALHOST.into(), source));
+        admissions.admit(&claim).await.map_or_else(|problem| problem.status, |_| 200)
+    }
+
+    #[tokio::test]
+    async fn requests_share_one_check_until_the_identity_expires() {
+        for (expires, calls) in [(None, 1), (Some(Duration::ZERO), 5)] {
+            let (admissions, gate) = admissions(expires);
+            let requests = (0..5).map(|_| status(&admissions, "a", "right", Source::Request));
+            assert_eq!(futures_util::future::join_all(requests).await, [200; 5]);
+            assert_eq!(gate.calls.load(Relaxed), calls);
+        }
+    }
+
+    #[tokio::test]
+    async fn a_blocked_address_learns_nothing_from_the_cache_and_others_stay_in() {
+        let (admissions, gate) = admissions(None);
+        for (user, source) in [("victim", Source::Request), ("victim", Source::Form), ("other", Source::Request)] {
+            assert_eq!(status(&admissions, user, "right", source).await, 200);
+        }
+        for attempt in 0..12 {
+            let expected = if attempt < 10 { 401 } else { 429 };
+            assert_eq!(status(&admissions, "victim", "wrong", Source::Request).await, expected);
+        }
+        assert_eq!(status(&admissions, "victim", "right", Source::Request).await, 429);
+        assert_eq!(status(&admissions, "victim", "right", Source::Form).await, 429);
+        assert_eq!(status(&admissions, "victim", "right", Source::Session).await, 200);
+        assert_eq!(status(&admissions, "other", "right", Source::Request).await, 200);
+        assert_eq!(gate.calls.load(Relaxed), 13);
+    }
+}

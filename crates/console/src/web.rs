@@ -1,0 +1,28 @@
+//! Requests, parameters, responses and errors: the terms in which all routes of the console are written.
+
+mod call;
+mod command;
+mod gate;
+mod param;
+mod part;
+mod permits;
+mod problem;
+mod reply;
+mod secret;
+mod url;
+mod values;
+mod visitor;
+
+pub use call::{Call, CallContext, CallRequest, LongWork};
+pub use command::Command;
+pub use gate::{Connector, Credentials, Gate, Identity, LoginRefused};
+pub use net::http::{BodySender, Gone};
+pub use param::{Param, ParamKind};
+pub use part::{PART_DEADLINE, Part, within};
+pub use permits::{Permit, Permits};
+pub use problem::{Problem, sentence};
+pub use reply::{EventSender, Reply};
+pub use secret::Secret;
+pub use url::Url;
+pub use values::{Fields, Values};
+pub use visitor::{DELIVERY_DEADLINE, UserClients, Visitor};

@@ -1,0 +1,72 @@
+//! [`Visitor`]: a user who is let in, with the clients that act as that user.
+
+use std::cell::OnceCell;
+use std::net::IpAddr;
+use std::rc::Rc;
+use std::time::Duration;
+
+use client::{Client, Producer, ProducerConfig};
+
+use super::gate::Connector;
+use super::secret::Secret;
+
+/// The longest time for which the console's producers try to store a record.
+pub const DELIVERY_DEADLINE: Duration = Duration::from_secs(15);
+
+/// A user who is let in, at one address.
+pub struct Visitor {
+    /// The name of the user; `None` for an anonymous one.
+    pub user: Option<String>,
+    /// The address of the user's browser or program.
+    pub peer: IpAddr,
+    /// The source of further clients that act as the user.
+    pub connector: Connector,
+    /// The clients that all requests of the user from this address share.
+    pub clients: Rc<UserClients>,
+    /// The token that the user's forms carry, and that pages of other sites can't know.
+    pub form_token: Secret,
+}
+
+impl Visitor {
+    /// Returns the name under which limits count the visitor's work. Anonymous visitors count by address.
+    pub fn holder(&self) -> String {
+        match &self.user {
+            Some(user) => format!("user {user}"),
+            None => format!("address {}", self.peer),
+        }
+    }
+}
+
+/// The clients that act as one user from one address. They connect with their first request.
+pub struct UserClients {
+    connector: Connector,
+    client: Client,
+    producer: OnceCell<Producer>,
+}
+
+impl UserClients {
+    /// Creates the clients of the user for whom `connector` stands.
+    pub fn new(connector: Connector) -> UserClients {
+        UserClients { client: connector.client(), connector, producer: OnceCell::new() }
+    }
+
+    /// Returns the client for requests that don't wait.
+    pub fn client(&self) -> &Client {
+        &self.client
+    }
+
+    /// Returns an idempotent producer with `acks=all`. Requests share it, because a partition remembers each producer
+    /// id for a day. The producer has its own connections, so that no page waits behind a slow write.
+    pub fn producer(&self) -> &Producer {
+        self.producer.get_or_init(|| {
+            self.connector.client().producer(ProducerConfig {
+                linger: Duration::ZERO,
+                // The limit on the memory of request bodies is reached first.
+                buffer_bytes: 128 << 20,
+                max_block: DELIVERY_DEADLINE,
+                delivery_timeout: DELIVERY_DEADLINE,
+                ..ProducerConfig::default()
+            })
+        })
+    }
+}
