@@ -31,6 +31,9 @@ mod raw;
 #[allow(dead_code, reason = "shared with the end-to-end tests, each of the two uses its part")]
 #[path = "../e2e/support/share_calls.rs"]
 mod share_calls;
+#[allow(dead_code, reason = "shared with the end-to-end tests, each of the two uses its part")]
+#[path = "../e2e/support/tools.rs"]
+mod tools;
 
 mod access;
 mod browser;

@@ -282,10 +282,16 @@ pub const MESSAGE_TYPES: &[MessageType] = subjects! { with_oracle {
     stage_replicas::StageReplicasResponse
     describe_clients::DescribeClientsRequest
     describe_clients::DescribeClientsResponse
+    describe_refusals::DescribeRefusalsRequest
+    describe_refusals::DescribeRefusalsResponse
+    describe_history::DescribeHistoryRequest
+    describe_history::DescribeHistoryResponse
     explain_group::ExplainGroupRequest
     explain_group::ExplainGroupResponse
     export_scram_credentials::ExportScramCredentialsRequest
     export_scram_credentials::ExportScramCredentialsResponse
+    impersonate::ImpersonateRequest
+    impersonate::ImpersonateResponse
     import_scram_credentials::ImportScramCredentialsRequest
     import_scram_credentials::ImportScramCredentialsResponse
     join_cluster::JoinClusterRequest

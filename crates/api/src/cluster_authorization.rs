@@ -37,6 +37,7 @@ const GUARDED: &[ClusterAclProtectedApi] = guarded! {
         describe_clients::DescribeClientsResponse
         describe_log_dirs::DescribeLogDirsResponse
         describe_quorum::DescribeQuorumResponse
+        describe_refusals::DescribeRefusalsResponse
         describe_user_scram_credentials::DescribeUserScramCredentialsResponse
         list_partition_reassignments::ListPartitionReassignmentsResponse
     }
@@ -64,6 +65,7 @@ const GUARDED: &[ClusterAclProtectedApi] = guarded! {
         export_scram_credentials::ExportScramCredentialsResponse
         fetch_snapshot::FetchSnapshotResponse
         find_first_records::FindFirstRecordsResponse
+        impersonate::ImpersonateResponse
         join_cluster::JoinClusterResponse
         node_state::NodeStateResponse
         quorum_messages::QuorumMessagesResponse

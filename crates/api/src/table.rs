@@ -172,6 +172,9 @@ pub const TABLE: &[Api] = &[
     api!(security::export_scram_credentials::ExportScramCredentialsRequest),
     api!(between nodes records::find_first_records::FindFirstRecordsRequest),
     api!(decided security::import_scram_credentials::ImportScramCredentialsRequest),
+    api!(security::impersonate::ImpersonateRequest),
+    api!(cluster::describe_history::DescribeHistoryRequest),
+    api!(everywhere clients::describe_refusals::DescribeRefusalsRequest),
 ];
 
 /// Returns the table's entry for the API and version of a request; `None` when the broker doesn't serve them.

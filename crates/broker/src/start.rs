@@ -53,7 +53,8 @@ use record::Uuid;
 use security::NodeSecurityState;
 use tokio::sync::watch;
 
-use crate::monitoring::{MonitoredNode, MonitoredServices, http_endpoints};
+use crate::console::ConsolePlan;
+use crate::monitoring::{MonitoredNode, MonitoredServices, history_sampler, http_endpoints};
 use crate::running_node::{CoordinatorThreads, RunningNode};
 use crate::threads::audit::{AuditThreads, UnstartedAuditLog};
 use crate::threads::hosting::LogHostingThread;
@@ -141,6 +142,7 @@ pub fn start(options: &ServeOptions) -> Result<RunningNode, StartError> {
     let loaded = Config::load(&sources(&disk, options)?)?;
     loaded.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
     let mut config = loaded.config;
+    ConsolePlan::before_start(&config, options.tls.as_ref())?;
     // First, because the locks keep a second process out before this one writes a file or binds a port.
     let mut directories = DataDirectories::take(&disk, &config, options.replaces_kafka)?;
     let (locks, data_dirs) = (std::mem::take(&mut directories.locks), config.log_dirs.clone());
@@ -183,6 +185,7 @@ pub fn start(options: &ServeOptions) -> Result<RunningNode, StartError> {
     insecure::warn(&node.config, &ListenerSecurityLevel::all(&node.config, &addresses, &protected));
     node.security.authentication.warn(node.partitions.published.load().image());
     tell_of_metadata(&node);
+    history_sampler::start(&node);
     observed.serve(serving(&node, &server, &protected));
     Ok(RunningNode {
         server,

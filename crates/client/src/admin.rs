@@ -41,6 +41,7 @@ pub use clients::{
     ConnectionFailure, ConnectionRates, ConnectionTotals, GroupLoad, NodeCoverage, TopicLoad, TopicRates, TopicUse,
     UnknownClients,
 };
+pub use clients::{RefusedAttempt, RefusedAttempts, RefusedStep};
 pub use configs::{Config, ConfigOrigin, ConfigResource};
 pub use delete_records::DeleteBefore;
 pub use deleted_topics::DeletedTopic;
@@ -51,6 +52,7 @@ pub use groups::{
     SharePartitionLag, StreamsApplication, StreamsMember, StreamsTask, Subtopology, UnreadRecords,
 };
 pub use log_sizes::{CachedLog, LogDescription, LogReads};
+pub use nodes::{HistoryStep, Latencies, NodeHistory};
 pub use nodes::{NodeDescription, NodeStatus, OverriddenSetting, RegisteredBroker, StopBlocker};
 pub use offset_lookup::{OffsetFound, OffsetSpec};
 pub use quorum::{Quorum, QuorumReplica};
@@ -142,10 +144,26 @@ impl Admin {
         &self,
         topics: &[NewTopic],
     ) -> Result<Outcomes<String, CreatedTopic>, RequestError> {
+        self.send_new_topics(topics, false).await
+    }
+
+    /// Returns what [`Admin::create_and_describe_topics`] would return, and creates nothing.
+    ///
+    /// # Errors
+    /// The broker did not respond.
+    pub async fn validate_topics(&self, topics: &[NewTopic]) -> Result<Outcomes<String, CreatedTopic>, RequestError> {
+        self.send_new_topics(topics, true).await
+    }
+
+    async fn send_new_topics(
+        &self,
+        topics: &[NewTopic],
+        validate_only: bool,
+    ) -> Result<Outcomes<String, CreatedTopic>, RequestError> {
         let request = CreateTopicsRequest {
             topics: topics.iter().map(creatable).collect(),
             timeout_ms: self.timeout_ms(),
-            validate_only: false,
+            validate_only,
         };
         // The request is not repeated when the connection ends, because the topics may exist already.
         let frame = self.client.any_connection().await?.call(&request).await?;

@@ -30,7 +30,8 @@
 //! [`Sasl::token_file`] read files, and the library never starts a runtime.
 //!
 //! In the source, `admin/`, `producer/`, `consumer/`, `group/`, `share/` and `transactions/` each hold one of these
-//! parts. `coordinator/` has the requests to coordinators, which several of them send.
+//! parts. `coordinator/` has the requests to coordinators, which several of them send. `survey/` reads
+//! the groups and transactions of a whole cluster at once.
 
 /// The manual `docs/client.md`, included so that its examples are compiled as doc tests.
 #[cfg(doctest)]
@@ -51,6 +52,7 @@ mod metadata;
 mod mutex_poison_recovery;
 mod producer;
 mod share;
+mod survey;
 mod topic_partition;
 mod transactions;
 
@@ -80,9 +82,13 @@ pub use admin::{
     UnknownClients,
 };
 pub use admin::{CopiedPartition, CopiedTopic, DeletedTopic, TopicCopy};
+pub use admin::{HistoryStep, Latencies, NodeHistory};
+pub use admin::{RefusedAttempt, RefusedAttempts, RefusedStep};
 pub use client::{Client, ClientError};
 pub use config::ClientConfig;
+pub use consumer::{BatchReader, BatchReaderConfig, BatchRequest, BatchSpan, PartitionBatches};
 pub use consumer::{Consumer, ConsumerConfig, ConsumerRecord, Damage, PollError, RecordFilter, Reset, Start};
+pub use consumer::{JsonField, JsonFieldError};
 pub use coordinator::CommittedOffset;
 pub use error::{Outcomes, Refusal, RequestError};
 pub use group::{Assignor, GroupConfig, GroupConsumer, GroupError, GroupEvent, GroupProtocol};
@@ -98,6 +104,7 @@ pub use record::{BrokerId, Compression, Header, LeaderEpoch, Offset, PartitionIn
 #[doc(inline)]
 pub use sasl::{Mechanism, Password, ScramHash};
 pub use share::{Acknowledgement, ShareConfig, ShareConsumer, ShareRecord};
+pub use survey::{FirstUnread, GroupScope, HeldPartition, PartitionProgress, Survey, SurveyGap, SurveyedGroup};
 pub use topic_partition::TopicPartition;
 pub use transactions::{Transaction, TransactionConfig, TransactionError, TransactionalProducer};
 pub use wire::ErrorCode;

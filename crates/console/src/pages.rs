@@ -4,8 +4,6 @@ mod access;
 mod clients;
 mod cluster;
 mod groups;
-mod overview;
-mod queues;
 mod records;
 mod topics;
 mod transactions;
@@ -15,15 +13,13 @@ use crate::route::Route;
 /// Returns the routes of all subjects.
 pub fn routes() -> Vec<Route> {
     let subjects = [
-        overview::routes(),
+        cluster::routes(),
         topics::routes(),
         records::routes(),
         groups::routes(),
-        queues::routes(),
         transactions::routes(),
         clients::routes(),
         access::routes(),
-        cluster::routes(),
     ];
     subjects.into_iter().flatten().collect()
 }

@@ -3,7 +3,18 @@
 //! Nothing here prints or renders. Modules ask a cluster through the client library, and return findings and plans as
 //! values.
 
+pub mod access;
+pub mod clients;
+pub mod cluster;
+pub mod config_keys;
 pub mod datetime;
 pub mod escape;
+pub mod follower_lag;
 pub mod formatting;
+pub mod groups;
 pub mod invalid_input;
+pub mod key_value;
+pub mod min_isr_warning;
+pub mod records;
+pub mod topics;
+pub mod transactions;

@@ -58,6 +58,11 @@ impl ApiKey {
     /// The lower bound of the keys for extensions of Ottla, which begin after it. Kafka has no keys from here on.
     pub const OWN_FROM: i16 = 20_000;
 
+    /// Returns the highest key of Ottla's own APIs.
+    pub fn last_own() -> ApiKey {
+        OWN_DEFINITIONS.last().expect("Ottla has APIs of its own").key
+    }
+
     fn definition(self) -> Option<&'static ApiDefinition> {
         match self.0 > Self::OWN_FROM {
             true => OWN_DEFINITIONS.iter().find(|definition| definition.key == self),
@@ -124,6 +129,9 @@ api_keys! { OWN_DEFINITIONS:
     20017 EXPORT_SCRAM_CREDENTIALS "ExportScramCredentials" 0..=0 0;
     20018 FIND_FIRST_RECORDS "FindFirstRecords" 0..=0 0;
     20019 IMPORT_SCRAM_CREDENTIALS "ImportScramCredentials" 0..=0 0;
+    20020 IMPERSONATE "Impersonate" 0..=0 0;
+    20021 DESCRIBE_HISTORY "DescribeHistory" 0..=0 0;
+    20022 DESCRIBE_REFUSALS "DescribeRefusals" 0..=0 0;
 }
 
 api_keys! { DEFINITIONS:

@@ -267,7 +267,9 @@ fn of_the_cluster() -> Vec<DeniedRequest> {
         denied!(CLUSTER: create_acls::CreateAclsRequest -> CreateAclsResponse, 3, creations: one(Default::default())),
         denied!(CLUSTER: delete_acls::DeleteAclsRequest -> DeleteAclsResponse, 3, filters: one(Default::default())),
         denied!(CLUSTER: check_access::CheckAccessRequest -> CheckAccessResponse, 0),
+        denied!(CLUSTER: describe_history::DescribeHistoryRequest -> DescribeHistoryResponse, 0, include_node: true),
         denied!(CLUSTER: describe_clients::DescribeClientsRequest -> DescribeClientsResponse, 0),
+        denied!(CLUSTER: describe_refusals::DescribeRefusalsRequest -> DescribeRefusalsResponse, 0),
         denied!(CLUSTER: alter_replica_log_dirs::AlterReplicaLogDirsRequest -> AlterReplicaLogDirsResponse, 2,
             dirs: one(m::alter_replica_log_dirs::AlterReplicaLogDir {
                 path: "/",
@@ -312,6 +314,7 @@ fn of_the_cluster() -> Vec<DeniedRequest> {
         denied!(TOPIC: restore_batches::RestoreBatchesRequest -> RestoreBatchesResponse, 0),
         denied!(CLUSTER: export_scram_credentials::ExportScramCredentialsRequest -> ExportScramCredentialsResponse, 0),
         denied!(CLUSTER: import_scram_credentials::ImportScramCredentialsRequest -> ImportScramCredentialsResponse, 0),
+        denied!(CLUSTER: impersonate::ImpersonateRequest -> ImpersonateResponse, 0, user: "admin", host: "127.0.0.1"),
         denied!(CLUSTER: report_logs::ReportLogsRequest -> ReportLogsResponse, 0),
         denied!(CLUSTER: report_sizes::ReportSizesRequest -> ReportSizesResponse, 0),
         denied!(CLUSTER: balancer::BalancerRequest -> BalancerResponse, 0),

@@ -138,6 +138,12 @@ structs! {
     describe_clients::ConnectionTopic<'static> { name, is_written, is_read, last_use_timestamp, total, in_window }
     describe_clients::TopicTotal<'static> { name, writers, readers, in_window }
     describe_clients::TopicCounts { records_written, bytes_written, bytes_read }
+    describe_refusals::DescribeRefusalsRequest { max_refusals }
+    describe_refusals::DescribeRefusalsResponse<'static> { throttle_time_ms, error_code, timestamp, refusals, omitted }
+    describe_refusals::DescribedRefusal<'static> {
+        kind, host, user, listener, api_key, operation, resource_type, resource_name, reason, is_cut, count,
+        first_timestamp, last_timestamp,
+    }
 
     report_logs::ReportLogsRequest<'static> { broker_id, broker_epoch, logs }
     report_logs::ReportedLog<'static> {
@@ -171,6 +177,19 @@ structs! {
     }
     import_scram_credentials::ImportScramCredentialsRequest<'static> { credentials, overwrite }
     import_scram_credentials::ImportScramCredentialsResponse<'static> { throttle_time_ms, error_code, error_message }
+
+    impersonate::ImpersonateRequest<'static> { user, host }
+    impersonate::ImpersonateResponse<'static> { throttle_time_ms, error_code, error_message }
+    describe_history::DescribeHistoryRequest<'static> { include_node, groups }
+    describe_history::DescribeHistoryResponse<'static> {
+        throttle_time_ms, error_code, step_ms, latency_bounds_us, steps, groups,
+    }
+    describe_history::HistoryStep<'static> {
+        timestamp, measured_ms, records_in, bytes_in, bytes_out, produce_latencies, commit_latencies, lag,
+        is_lag_partial,
+    }
+    describe_history::GroupLagHistory<'static> { error_code, error_message, points }
+    describe_history::LagPoint { timestamp, lag }
 
     explain_group::ExplainGroupRequest<'static> { group_id }
     explain_group::ExplainGroupResponse<'static> { error_code, entries }

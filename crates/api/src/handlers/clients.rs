@@ -4,5 +4,6 @@ pub mod alter_client_quotas;
 pub mod api_versions;
 pub mod describe_client_quotas;
 pub mod describe_clients;
+pub mod describe_refusals;
 pub mod get_telemetry_subscriptions;
 pub mod push_telemetry;

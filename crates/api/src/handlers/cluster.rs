@@ -4,6 +4,7 @@ pub mod broker_heartbeat;
 pub mod broker_registration;
 pub mod controller_registration;
 pub mod describe_cluster;
+pub mod describe_history;
 pub mod envelope;
 pub mod join_cluster;
 pub mod node_state;

@@ -12,6 +12,7 @@ pub mod describe_delegation_token;
 pub mod describe_user_scram_credentials;
 pub mod expire_delegation_token;
 pub mod export_scram_credentials;
+pub mod impersonate;
 pub mod import_scram_credentials;
 pub mod node_certificate;
 pub mod renew_delegation_token;
