@@ -176,7 +176,7 @@ fn actions_and_their_commands_move_replicas_and_leaders() {
     site.ottla(&["config", "alter", "--broker-defaults", "--set", "ottla.reassignment.bytes.per.second=1"], b"");
     site.ottla(&["topic", "create", "large", "-p", "2", "-r", "1"], b"");
     for partition in ["0", "1"] {
-        site.ottla(&["produce", "large", "--partition", partition], format!("{:600000}\n", "").repeat(6).as_bytes());
+        site.ottla(&["produce", "large", "--partition", partition], (" ".repeat(600_000) + "\n").repeat(6).as_bytes());
     }
     let moves = || http.json("/cluster")["moves"].clone();
     let node = json!({"node": 2});
