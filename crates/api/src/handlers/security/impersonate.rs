@@ -46,9 +46,11 @@ fn check_sender(call: &Call<'_>) -> Result<(), KafkaError> {
     let has_logins = node.security.authentication.at(connection.listener).is_some();
     let is_other_user = connection.is_other_user(node);
     // With ClusterAction, a client can send Envelope as a super user and grant itself any right. At a listener that
-    // doesn't serve Envelope, the sender must have that power in another way.
+    // leads to no controller, the sender must have that power in another way.
+    let leads_to_controller = node.config.cluster.roles.controller
+        && node.cluster.peer_admission.audience(connection.listener) == ListenerAudience::Everyone;
     let has_all_rights = || {
-        node.cluster.peer_admission.audience(connection.listener) == ListenerAudience::Everyone
+        leads_to_controller
             || (has_logins && !is_other_user)
             || call.authorization().may(Operation::Alter, Resource::CLUSTER)
     };
