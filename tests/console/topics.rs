@@ -21,7 +21,7 @@ pub fn tour(site: &Site, browser: &mut Browser) {
     browser.fill("Settings", "cleanup.policy=compact,delete");
     browser.apply("Create topic");
     browser.sees("No records");
-    site.ottla(&["produce", &name, "--key", "k"], b"a\nb\nc\n");
+    site.ottla(&["produce", &name, "--keys"], b"a:1\nb:2\nc:3\n");
     site.ottla(&["consume", &name, "--group", &unique("billing"), "--from", "beginning", "--count", "1"], b"");
     browser.click("Overview");
     browser.sees("Compaction keeps the last record of each key.");
@@ -29,7 +29,7 @@ pub fn tour(site: &Site, browser: &mut Browser) {
     browser.sees("billing");
 
     browser.click("Settings");
-    browser.click("Change settings");
+    browser.click("Change");
     browser.fill("Set", "retention.ms=3600000");
     browser.sees("Retention will delete records older than 1 hour.");
     browser.look("alter-topic");

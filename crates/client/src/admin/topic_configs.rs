@@ -6,10 +6,19 @@ use wire::messages::describe_configs::{
     DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResourceResult, DescribeConfigsResponse,
 };
 
-use super::{Admin, ConfigResource};
+use super::{Admin, Config, ConfigResource};
 use crate::{Outcomes, Refusal, RequestError};
 
 const TOPIC: i8 = 2;
+
+/// The topic configs whose default a broker also takes in a larger unit. Each entry has the key of the topic, that of
+/// the broker, and the unit in milliseconds. Of two entries for one config, the first takes precedence.
+const DEFAULTS_IN_LARGER_UNITS: [(&str, &str, i64); 4] = [
+    ("retention.ms", "log.retention.minutes", 60_000),
+    ("retention.ms", "log.retention.hours", 3_600_000),
+    ("segment.ms", "log.roll.hours", 3_600_000),
+    ("segment.jitter.ms", "log.roll.jitter.hours", 3_600_000),
+];
 
 /// A config of a topic with its present value.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -84,13 +93,21 @@ impl Admin {
         Ok(outcomes.collect())
     }
 
-    /// Returns the values that the configs of a topic would have after a reset, by key. A config is left out if the
-    /// broker tells no such value (KIP-226).
+    /// Returns the values that the configs `keys` of a topic would have after a reset. A config is left out if the
+    /// brokers don't tell that value. Some times, such as `retention.ms`, may need DescribeConfigs on the cluster.
     ///
     /// # Errors
     /// The broker refused or did not respond.
-    pub async fn describe_topic_defaults(&self, topic: &str) -> Result<BTreeMap<String, String>, RequestError> {
-        let resource = DescribeConfigsResource { resource_type: TOPIC, resource_name: topic, configuration_keys: None };
+    pub async fn describe_topic_defaults(
+        &self,
+        topic: &str,
+        keys: &[&str],
+    ) -> Result<BTreeMap<String, String>, RequestError> {
+        let resource = DescribeConfigsResource {
+            resource_type: TOPIC,
+            resource_name: topic,
+            configuration_keys: Some(keys.into()),
+        };
         let request =
             DescribeConfigsRequest { resources: vec![resource].into(), include_synonyms: true, ..Default::default() };
         let frame = self.client.any_connection().await?.call(&request).await?;
@@ -100,7 +117,23 @@ impl Admin {
             Refusal::check_with(result.error_code, result.error_message, || format!("topic `{topic}`"))?;
             defaults.extend(result.configs.iter().filter_map(|config| default_of(&config)));
         }
+        // The synonyms of a topic's config (KIP-226) lack the broker's keys in larger units.
+        let mut missing = DEFAULTS_IN_LARGER_UNITS.to_vec();
+        missing.retain(|(key, ..)| keys.contains(key) && !defaults.contains_key(*key));
+        let of_broker = if missing.is_empty() { Vec::new() } else { self.configs_of_any_broker().await };
+        for (key, broker_key, unit_ms) in missing {
+            let value = of_broker.iter().find(|config| config.key == broker_key).and_then(|one| one.value.as_deref());
+            if let Some(count) = value.and_then(|value| value.trim().parse::<i64>().ok()) {
+                defaults.entry(key.to_owned()).or_insert(count.saturating_mul(unit_ms).max(-1).to_string());
+            }
+        }
         Ok(defaults)
+    }
+
+    /// Returns the configs of one broker; none if the broker refuses or doesn't respond.
+    async fn configs_of_any_broker(&self) -> Vec<Config> {
+        let Some(broker) = self.describe_cluster().await.unwrap_or_default().brokers.pop() else { return Vec::new() };
+        self.describe_configs(&ConfigResource::Broker(broker.id)).await.unwrap_or_default()
     }
 
     /// Sets the configs of a topic that have a value in `changes`, and resets those with `None` to their defaults.
@@ -120,15 +153,7 @@ impl Admin {
 /// Returns the key of a config with the value of its first synonym that is not the topic's own.
 fn default_of(config: &DescribeConfigsResourceResult<'_>) -> Option<(String, String)> {
     let synonym = config.synonyms.iter().find(|one| ConfigSource::from_code(one.source) != ConfigSource::Topic)?;
-    let value = synonym.value?;
-    // Brokers also take some times in larger units, such as `log.retention.hours`.
-    let unit_ms = match synonym.name.rsplit('.').next() {
-        Some("hours") => 3_600_000,
-        Some("minutes") => 60_000,
-        _ => return Some((config.name.to_owned(), value.to_owned())),
-    };
-    let ms = value.trim().parse::<i64>().ok()?.saturating_mul(unit_ms).max(-1);
-    Some((config.name.to_owned(), ms.to_string()))
+    Some((config.name.to_owned(), synonym.value?.to_owned()))
 }
 
 fn by_key<'a>(configs: impl Iterator<Item = DescribeConfigsResourceResult<'a>>) -> Vec<TopicConfig> {

@@ -1,7 +1,5 @@
 //! The action that changes the settings of a topic.
 
-use std::collections::BTreeMap;
-
 use client::{
     Admin, ConfigResource, ConfigSource, ErrorCode, OffsetSpec, Timestamp, Topic, TopicConfig, UNFINISHED_RESTORE,
 };
@@ -75,10 +73,13 @@ impl Action for AlterTopic {
             ConfigKeyError::Request(error) => error.into(),
             unknown => Problem::invalid(&UNSET, sentence(&unknown.to_string())),
         })?;
-        let defaults = match unset.is_empty() {
-            true => BTreeMap::new(),
-            false => within(PART_DEADLINE, admin.describe_topic_defaults(&topic.name)).await?,
-        };
+        let mut defaults = Settings::new();
+        if !unset.is_empty() {
+            let keys: Vec<&str> = unset.iter().map(String::as_str).collect();
+            // A default that stays unknown gets a warning of its own.
+            defaults =
+                within(PART_DEADLINE, admin.describe_topic_defaults(&topic.name, &keys)).await.unwrap_or_default();
+        }
         let before = TopicConfigs(&configs);
         let change = |key: String, after: Option<String>, reset| TopicSettingChange {
             before: before.find(&key).and_then(|config| config.value.clone()),

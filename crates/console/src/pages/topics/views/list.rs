@@ -111,7 +111,9 @@ impl View for TopicList {
         let body = html! {
             @if self.topics_with_problems > 0 { (self.problems_callout(call)) }
             (self.unknown_reasons.callouts())
-            (ui::filters(call, &[NAME, ORDER, PROBLEMS, INTERNAL], "Filter"))
+            @if self.total_topics > 0 || !self.topics.is_empty() {
+                (ui::filters(call, &[NAME, ORDER, PROBLEMS, INTERNAL], "Filter"))
+            }
             @if !self.topics.is_empty() {
                 (ui::table("Topics", &columns(call), self.topics.iter().map(ListedTopic::row).collect()))
                 (ui::pager(call, &self.paging))
@@ -121,6 +123,7 @@ impl View for TopicList {
                 (ui::empty("No topics yet", html! {
                     p { "A topic stores records in order. Create the first one here, or in a terminal:" }
                     (ui::command(&call.command(&["topic", "create"]).arg("greetings")))
+                    @if call.user().is_some() { (ui::note("A topic is listed only with the right Describe on it.")) }
                 }))
             }
         };

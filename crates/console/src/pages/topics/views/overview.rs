@@ -158,7 +158,8 @@ impl View for TopicOverview {
 
 impl TopicOverview {
     fn how_to_begin(&self, call: &Call) -> Markup {
-        let command = call.command(&["produce"]).arg(&self.name).stdin("hello\n");
+        // A compacted topic refuses a record without a key.
+        let command = call.command(&["produce"]).arg(&self.name).flag("--keys", true).stdin("greeting:hello\n");
         let begin =
             html! { p { "Write the first one with the button Produce, or in a terminal:" } (ui::command(&command)) };
         ui::empty("No records", begin)

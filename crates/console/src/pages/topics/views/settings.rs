@@ -50,7 +50,7 @@ enum TopicSettingSource {
     StaticBroker,
     /// The value comes from a place that the console doesn't know.
     Unknown,
-    /// Nobody has set a value.
+    /// The value is a default, or comes from a broker's setting in a larger unit, such as `log.retention.hours`.
     Default,
 }
 
@@ -128,7 +128,6 @@ impl View for TopicSettings {
         };
         let body = html! { (ui::card("Changed", changed)) (ui::card("Defaults", table("Default settings", defaults))) };
         topic_page(&self.name, "Settings", body)
-            .actions(ui::button("Change settings", alter))
             .command(call.command(&["topic", "describe"]).arg(&self.name).flag("--configs", true))
     }
 }
