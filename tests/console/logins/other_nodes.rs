@@ -5,6 +5,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use wire::messages::export_scram_credentials::{ExportScramCredentialsRequest, ExportScramCredentialsResponse};
 use wire::messages::impersonate::{ImpersonateRequest, ImpersonateResponse};
 use wire::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 use wire::messages::sasl_handshake::SaslHandshakeRequest;
@@ -13,7 +14,7 @@ use wire::{Api as _, ErrorCode};
 use super::{BROWSER, await_audit_line, produce, revision};
 use crate::harness::{Broker, BrokerPlacement, ottla_binary, unused_address};
 use crate::raw::Connection;
-use crate::site::{ACLS, ADMIN, Http, Site, password_of};
+use crate::site::{ACLS, ADMIN, Http, Response, Site, password_of};
 
 /// Creates the topic `orders` with one replica of a partition on each of two nodes. Returns the partitions in the order
 /// of their nodes.
@@ -21,6 +22,22 @@ fn create_orders(site: &Site) -> [i64; 2] {
     site.ottla(&["topic", "create", "orders", "--partitions", "2", "--replication-factor", "1"], b"");
     let partitions = site.json(&["topic", "describe", "orders"])[0]["partitions"].as_array().unwrap().clone();
     [1, 2].map(|node| partitions.iter().position(|one| one["leader"] == node).expect("each node leads one") as i64)
+}
+
+/// Gives alice all rights that a producer needs before it sends its first batch to a leader of `orders`.
+fn let_alice_reach_leaders(site: &Site) {
+    site.ottla(&["acl", "add", "--user", "alice", "--topic", "orders", "--do", "describe"], b"");
+    site.ottla(&["acl", "add", "--user", "alice", "--cluster", "--do", "idempotent-write"], b"");
+}
+
+/// Produces one record to a partition of `orders`. Unlike the action, this route leaves all checks to the leader.
+fn post(http: &Http, partition: i64, value: &str) -> Response {
+    let (path, body) = (format!("/topics/orders/partitions/{partition}"), json!({"records": [{"value": value}]}));
+    http.send("POST", &path, &[("Content-Type", "application/vnd.kafka.text.v2+json")], body.to_string().as_bytes())
+}
+
+fn is_stored(response: &Response) -> bool {
+    response.status == 200 && response.json()["offsets"][0]["offset"].as_i64().is_some_and(|offset| offset >= 0)
 }
 
 /// Returns the fields of the line in the audit log for an `operation` that alice is denied.
@@ -34,23 +51,20 @@ fn acls_quotas_and_the_audit_log_see_the_user_and_the_browser_on_each_node() {
     let logs = ["1.log", "2.log"].map(|name| files.path().join(name));
     let mut site = Site::with_logins(0, &[]);
     for log in &logs {
-        let audit = format!("ottla.audit.log={}", log.display());
-        // The node logs in again on the user's connection, which must stay the user's.
-        site.add_node(&[&ACLS[..], &["--set", &audit, "--set", "connections.max.reauth.ms=1500"]].concat());
+        site.add_node(&[&ACLS[..], &["--set", &format!("ottla.audit.log={}", log.display())]].concat());
     }
     let partitions = create_orders(&site);
-    let allow = ["acl", "add", "--user", "alice", "--topic", "orders", "--do"];
-    site.ottla(&[&allow[..], &["describe"]].concat(), b"");
-    site.ottla(&[&allow[..], &["write", "--host", "127.0.0.2"]].concat(), b"");
+    let_alice_reach_leaders(&site);
+    site.ottla(&["acl", "add", "--user", "alice", "--topic", "orders", "--do", "write", "--host", "127.0.0.2"], b"");
     site.ottla(&["quota", "set", "--user", "alice", "producer_byte_rate=10000"], b"");
     // Last, because it waits for the metadata on all nodes.
     site.add_user("alice");
     let (allowed, elsewhere) = (site.http_as("alice").with_source(BROWSER), site.http_as("alice"));
 
     for (partition, log) in partitions.into_iter().zip(&logs) {
-        assert_eq!(produce(&elsewhere, "orders", partition, "denied").status, 403);
+        assert!(!is_stored(&post(&elsewhere, partition, "denied")));
         await_audit_line(log, &denial("127.0.0.1", "write"));
-        produce(&allowed, "orders", partition, &"x".repeat(105_000)).ok();
+        assert!(is_stored(&post(&allowed, partition, &"x".repeat(105_000))));
     }
     let handover =
         json!({"event": "login", "principal": "User:alice", "address": "127.0.0.2", "listener": "PLAINTEXT"});
@@ -62,8 +76,6 @@ fn acls_quotas_and_the_audit_log_see_the_user_and_the_browser_on_each_node() {
         assert!(is_throttled, "node {node}: {connections:?}");
     }
 
-    testkit::pass_time(Duration::from_millis(1500), "the login of the node expires");
-    assert_eq!(produce(&elsewhere, "orders", partitions[1], "denied").status, 403);
     // The second node forwards the request to the controller on the first one.
     let at_second = Http::new(&site.url_of(1)).with_password("alice", &password_of("alice"));
     assert_eq!(at_second.with_source(BROWSER).act("create-topic", json!({"topic": "other"})).status, 403);
@@ -79,16 +91,20 @@ fn call<'q>(connection: &mut Connection, version: i16, request: &(impl wire::Req
     connection.frame().expect("the node responds").to_vec()
 }
 
-/// Opens a connection to `address` on which `user` has logged in by PLAIN.
-fn logged_in(address: &str, user: &str) -> Connection {
-    let mut connection = Connection::to(address);
-    call(&mut connection, 1, &SaslHandshakeRequest { mechanism: "PLAIN" });
+/// Opens a connection to `node` on which `user` has logged in.
+fn logged_in(node: &Broker, user: &str) -> Connection {
+    let mut connection = Connection::open(node);
+    log_in(&mut connection, user);
+    connection
+}
+
+fn log_in(connection: &mut Connection, user: &str) {
+    call(connection, 1, &SaslHandshakeRequest { mechanism: "PLAIN" });
     let message = format!("\0{user}\0{}", password_of(user));
-    let frame = call(&mut connection, 1, &SaslAuthenticateRequest { auth_bytes: message.as_bytes() });
+    let frame = call(connection, 1, &SaslAuthenticateRequest { auth_bytes: message.as_bytes() });
     let (_, body) = wire::decode_response_header(&frame, SaslAuthenticateRequest::API_KEY, 1).unwrap();
     let response: SaslAuthenticateResponse<'_> = wire::decode_body(body, 1).unwrap();
     assert_eq!(response.error_code, ErrorCode::NONE);
-    connection
 }
 
 fn impersonate(connection: &mut Connection, user: &str, host: &str) -> ErrorCode {
@@ -98,29 +114,56 @@ fn impersonate(connection: &mut Connection, user: &str, host: &str) -> ErrorCode
     response.error_code
 }
 
-#[test]
-fn only_a_node_may_impersonate_and_only_once() {
-    const DENIED: ErrorCode = ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
+/// Returns whether the client of `connection` has ClusterAction.
+fn may_act_as_node(connection: &mut Connection) -> bool {
+    let frame = call(connection, 0, &ExportScramCredentialsRequest { after_name: "" });
+    let (_, body) = wire::decode_response_header(&frame, ExportScramCredentialsRequest::API_KEY, 0).unwrap();
+    let response: ExportScramCredentialsResponse<'_> = wire::decode_body(body, 0).unwrap();
+    response.error_code.is_none()
+}
+
+const DENIED: ErrorCode = ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
+
+/// Starts a controller, and a node that is only a broker. The admin and alice can log in by PLAIN at both.
+fn two_nodes_with_plain(options: &[&str]) -> Site {
     let jaas = format!(
         "listener.name.plaintext.plain.sasl.jaas.config=x.PlainLoginModule required user_alice=\"{}\";",
         password_of("alice")
     );
-    let plain = ["--set", "sasl.enabled.mechanisms=SCRAM-SHA-512,PLAIN", "--set", &jaas];
-    for acls in [&ACLS[..], &[]] {
-        let options = [acls, &plain].concat();
-        let mut site = Site::with_logins(1, &options);
-        let address = site.nodes[0].bootstrap().to_owned();
-        assert_eq!(impersonate(&mut logged_in(&address, ADMIN), "alice", "127.0.0.2"), DENIED, "no other node exists");
-        site.add_node(&options);
-        assert_eq!(impersonate(&mut logged_in(&address, "alice"), ADMIN, "127.0.0.2"), DENIED);
-        let mut node = logged_in(&address, ADMIN);
-        assert_eventually!(
-            impersonate(&mut node, ADMIN, "nowhere") == ErrorCode::INVALID_REQUEST,
-            "the node is refused"
-        );
-        assert_eq!(impersonate(&mut node, ADMIN, "127.0.0.2"), ErrorCode::NONE);
-        assert_eq!(impersonate(&mut node, "alice", "127.0.0.2"), DENIED);
-    }
+    let options = [options, &["--set", "sasl.enabled.mechanisms=SCRAM-SHA-512,PLAIN", "--set", &jaas]].concat();
+    let mut site = Site::with_logins(1, &options);
+    assert_eq!(impersonate(&mut logged_in(&site.nodes[0], ADMIN), "alice", "127.0.0.2"), DENIED, "it is alone");
+    site.add_node(&[&options[..], &["--set", "process.roles=broker"]].concat());
+    let mut node = logged_in(&site.nodes[0], ADMIN);
+    assert_eventually!(impersonate(&mut node, "alice", "nowhere") == ErrorCode::INVALID_REQUEST, "a node is refused");
+    site
+}
+
+#[test]
+fn impersonation_needs_the_power_of_a_node_and_cannot_be_undone() {
+    let site = two_nodes_with_plain(&[&ACLS[..], &["--set", "connections.max.reauth.ms=600000"]].concat());
+    let mut node = logged_in(&site.nodes[1], ADMIN);
+    assert!(may_act_as_node(&mut node));
+    assert_eq!(impersonate(&mut node, "bob", "127.0.0.2"), ErrorCode::NONE);
+    assert!(!may_act_as_node(&mut node));
+    testkit::pass_time(Duration::from_secs(1), "a client may log in only once a second");
+    log_in(&mut node, ADMIN);
+    assert!(!may_act_as_node(&mut node));
+
+    let [mut at_controller, mut at_broker] = [0, 1].map(|index| logged_in(&site.nodes[index], "alice"));
+    assert_eq!(impersonate(&mut at_controller, ADMIN, "127.0.0.2"), DENIED);
+    site.ottla(&["acl", "add", "--user", "alice", "--cluster", "--do", "cluster-action"], b"");
+    assert_eventually!(may_act_as_node(&mut at_controller) && may_act_as_node(&mut at_broker), "no ACL");
+    assert_eq!(impersonate(&mut at_broker, ADMIN, "127.0.0.2"), DENIED, "Envelope is of no use there");
+    assert_eq!(impersonate(&mut at_controller, ADMIN, "127.0.0.2"), ErrorCode::NONE);
+    assert_eq!(impersonate(&mut at_controller, "bob", "127.0.0.2"), DENIED, "once is all");
+}
+
+#[test]
+fn without_acls_only_the_user_of_the_nodes_may_impersonate() {
+    let site = two_nodes_with_plain(&[]);
+    assert_eq!(impersonate(&mut logged_in(&site.nodes[0], "alice"), "bob", "127.0.0.2"), DENIED);
+    assert_eq!(impersonate(&mut logged_in(&site.nodes[0], ADMIN), "bob", "127.0.0.2"), ErrorCode::NONE);
 }
 
 /// Starts `program` as the second node of `site`.
@@ -143,9 +186,9 @@ fn a_node_of_an_earlier_release_never_serves_a_user_with_the_rights_of_a_node() 
     let site = Site::with_logins(1, &ACLS);
     let _second = join(&site, &earlier, &ACLS);
     let [own, other] = create_orders(&site);
-    site.ottla(&["acl", "add", "--user", "alice", "--topic", "orders", "--do", "describe"], b"");
+    let_alice_reach_leaders(&site);
     site.add_user("alice");
-    assert_ne!(produce(&site.http_as("alice"), "orders", other, "denied").status, 200);
+    assert!(!is_stored(&post(&site.http_as("alice"), other, "denied")));
     assert_eq!(site.ottla(&["consume", "orders"], b""), "");
     produce(&site.http(), "orders", own, "allowed").ok();
     let response = produce(&site.http(), "orders", other, "allowed");
