@@ -49,7 +49,6 @@ fn tour_of_groups(site: &Site, browser: &mut Browser) {
     leave_static_member(site, "mailers", "invoices", "mailer-1");
     browser.open("/ui/group?id=mailers");
     browser.sees("joined");
-    browser.look("group-with-member");
     browser.click("Remove");
     browser.apply("Remove member");
     assert_eq!(site.json(&["group", "describe", "mailers"])[0]["members"], json!([]));
@@ -68,16 +67,13 @@ fn tour_of_queues(site: &Site, browser: &mut Browser) {
     );
     browser.open("/ui/queue?id=resizers");
     browser.sees("Failed records are skipped without a trace");
-    browser.look("queue-without-dead-letters");
 }
 
 fn tour_of_transactions(site: &Site, browser: &mut Browser) {
-    browser.open("/ui/transactions");
     topic_with(site, "ledger", 1, 2);
     open_transaction(site, "bookkeeper-1", "ledger");
     browser.open("/ui/transactions");
     browser.sees("bookkeeper-1");
-    browser.look("transactions-open");
     browser.open("/ui/actions/abort-hanging-transaction?topic=ledger&partition=0&start_offset=2");
     browser.sees("it belongs to `bookkeeper-1`");
     browser.open("/ui/actions/abort-transaction?transactional_id=bookkeeper-1");

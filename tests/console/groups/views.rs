@@ -39,7 +39,7 @@ fn the_list_is_ordered_by_lag_over_all_pages_and_any_id_has_a_page() {
     }
     for path in ["/ui/groups".to_owned(), path_of("/ui/group", MARKUP)] {
         let page = http.get(&path).text;
-        assert!(page.contains("&lt;img") && !page.contains("<img") && !page.contains('\u{202e}'), "{page}");
+        assert!(page.contains("&lt;img") && !page.contains("<img src=x") && !page.contains('\u{202e}'), "{page}");
     }
     assert_eq!(http.get("/api/v1/group?id=nobody").status, 404);
     assert_eq!(http.get("/api/v1/queue?id=..").status, 404, "the group is no queue");

@@ -142,7 +142,7 @@ fn restless(facts: &GroupFacts<'_>) -> Option<GroupFinding> {
         return None;
     }
     let mentions = |words: &str| recent().any(|event| event.text.contains(words));
-    let advice = if mentions("rebalance timeout") || mentions("poll") {
+    let advice = if mentions("rebalance timeout") || mentions("poll timeout") || mentions("max.poll") {
         "Members need too long between two polls. Lower max.poll.records, or raise max.poll.interval.ms."
     } else if mentions("session timeout") {
         "Members stop without leaving. Look for crashes, long pauses and network faults, or raise session.timeout.ms."

@@ -119,10 +119,9 @@ impl GroupDetail {
     fn subtitle(&self) -> Markup {
         let group = &self.summary;
         html! {
-            (group.state_badge())
-            span { (ui::name(group.kind())) " group" }
-            @if !self.assignor.is_empty() { span { "assignor " (ui::name(&self.assignor)) } }
-            span { "coordinator " (ui::link(&format!("node {}", group.coordinator), links::node(group.coordinator))) }
+            (group.state_badge()) " " (ui::name(group.kind())) " group"
+            @if !self.assignor.is_empty() { " · assignor " (ui::name(&self.assignor)) }
+            " · coordinated by " (ui::link(&format!("node {}", group.coordinator), links::node(group.coordinator)))
         }
     }
 

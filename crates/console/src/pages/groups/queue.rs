@@ -70,7 +70,9 @@ impl View for QueueView {
         let letters = async {
             let topic =
                 configs.as_ref().map_err(Clone::clone)?.iter().find(|config| config.key == dead_letters::TOPIC_KEY);
-            match topic.and_then(|config| config.value.as_deref()).filter(|topic| !topic.is_empty()) {
+            let topic = topic
+                .ok_or_else(|| Problem::new(501, "This cluster has no dead letters. Kafka has them from 4.4 on."))?;
+            match topic.value.as_deref().filter(|topic| !topic.is_empty()) {
                 Some(topic) => Ok::<_, Problem>(Some(DeadLetters::load(call, id, topic).await)),
                 None => Ok(None),
             }
