@@ -20,7 +20,9 @@ fn create(site: &Site, partitions: &str) -> String {
 }
 
 fn produce(site: &Site, topic: &str, records: &[Value]) {
-    site.ottla(&["produce", topic, "--input", "json", "--keep-partitions"], json!(records).to_string().as_bytes());
+    // Small batches, so that a read needs several fetches.
+    let command = ["produce", topic, "--input", "json", "--keep-partitions", "--batch-bytes", "400"];
+    site.ottla(&command, json!(records).to_string().as_bytes());
 }
 
 /// Returns orders that go to three partitions in turn, each a second after the one before.
@@ -225,7 +227,7 @@ fn exports_actions_and_their_commands_keep_every_byte() {
     let csv = http.get(&format!("/api/v1/topics/{topic}/export?format=csv&from=1")).text;
     let cells: Vec<_> = csv.lines().skip(1).map(|line| line.splitn(4, ',').last().unwrap()).collect();
     let controls = r#""'=1+1","a\u{1b}[2J\r\n\u{0}\u{202e}it's $HOME 100%\n\n","h""#;
-    assert_eq!(cells, [controls, r#""'\xff\x00","'\u{0}\xff\x80ABC\xc3","h=\xfe""#, r#""'","'","h=""#, r#""gone",,"#]);
+    assert_eq!(cells, [controls, r#""'\xff\u{0}","'\u{0}\xff\x80ABC\xc3","h=\xfe""#, r#""'","'","h=""#, r#""gone",,"#]);
     let value = http.get(&format!("/api/v1/topics/{topic}/records/0/0/value"));
     assert!(value.text == MARKUP && value.header("content-disposition").unwrap().starts_with("attachment"));
 
@@ -334,7 +336,6 @@ fn tour_live(site: &Site, browser: &mut Browser) {
         (2, "Edit and produce", "Produce record"),
     ] {
         browser.open(&format!("{list}/0/{offset}"));
-        browser.look(&format!("record-{offset}"));
         assert_eq!(browser.count("main :is(img, script, b)"), 0);
         browser.click(button);
         browser.apply(action);

@@ -98,6 +98,8 @@ pub struct PartitionScan {
     given_back: Option<Offset>,
     /// The worst key of a time that the partition has had.
     time: i64,
+    /// `true` once the position has passed a batch. A gap doesn't count: each step begins with a small window, so steps
+    /// that end within a long gap would cross it only a few offsets at a time.
     has_advanced: bool,
     window: FetchWindow,
 }
@@ -266,7 +268,7 @@ impl<'f> Scan<'f> {
             if self.scanned_bytes >= work_end || !self.search_batch(index, fetched, batch, scratch) {
                 return;
             }
-            self.partitions[index].advance(batch.offsets.end, ReadOrder::Oldest);
+            self.partitions[index].pass_batch(batch.offsets.end, ReadOrder::Oldest);
         }
         self.partitions[index].advance(fetched.next, ReadOrder::Oldest);
     }
@@ -278,9 +280,10 @@ impl<'f> Scan<'f> {
             if self.scanned_bytes >= work_end || !self.search_batch(index, fetched, batch, scratch) {
                 return;
             }
-            self.partitions[index].advance(batch.offsets.start, ReadOrder::Newest);
+            self.partitions[index].pass_batch(batch.offsets.start, ReadOrder::Newest);
         }
         self.partitions[index].advance(window_start, ReadOrder::Newest);
+        self.partitions[index].has_advanced |= window_start < from;
     }
 
     /// Returns `false` if the batches of a partition are known to have neither a match nor damage.
@@ -385,11 +388,17 @@ impl<'f> Scan<'f> {
 }
 
 impl PartitionScan {
+    /// Notes that a batch is read, which ends at `to` in the direction `order`.
+    fn pass_batch(&mut self, to: Offset, order: ReadOrder) {
+        let before = self.unread.clone();
+        self.advance(to, order);
+        self.has_advanced |= self.unread != before;
+    }
+
     /// Notes that all offsets before `to`, in the direction `order`, are read.
     fn advance(&mut self, to: Offset, order: ReadOrder) {
         let to = to.clamp(self.unread.start, self.unread.end);
         let position = if order == ReadOrder::Oldest { &mut self.unread.start } else { &mut self.unread.end };
-        self.has_advanced |= *position != to;
         *position = to;
     }
 

@@ -255,7 +255,7 @@ impl RecordList {
             let open = "Records of an open transaction appear when it commits.";
             ui::empty(
                 "No records yet",
-                html! { p { "Produce one here or in a terminal. " (open) } (ui::command(&first)) (produce) },
+                html! { p { "Produce one here or in a terminal." br; (open) } (ui::command(&first)) (produce) },
             )
         } else if params::is_search(call) {
             ui::empty(

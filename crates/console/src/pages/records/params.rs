@@ -38,7 +38,7 @@ pub(super) const FROM: Param = Param::new(
     "The first record: an offset, a time such as 2026-11-21T14:00 (UTC without a zone), @ and milliseconds since 1970, \
      -N for N offsets before the end of each partition, beginning, or end.",
 )
-.example("offset or time");
+.example("offset, or time in UTC");
 pub(super) const ORDER: Param = Param::new(
     "order",
     "Order",
@@ -54,7 +54,8 @@ pub(super) const UNCOMMITTED: Param = Param::new(
 pub(super) const CURSOR: Param = Param::new(
     "cursor",
     "Cursor",
-    ParamKind::Text,
+    // Only this kind may be as long as the cursor for thousands of partitions.
+    ParamKind::Multiline,
     "The cursor of an earlier response, to continue behind it. The other parameters must be repeated.",
 );
 /// The partition of a single record.

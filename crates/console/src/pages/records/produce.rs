@@ -65,7 +65,7 @@ impl Action for ProduceRecord {
     const SUMMARY: &'static str = "Appends one record to a topic, and waits until all in-sync replicas have it.";
     const SECTION: Section = Section::Topics;
     const PARAMS: &'static [Param] =
-        &[TOPIC, KEY, VALUE, TOMBSTONE, HEADERS, PARTITION, KEY_ENCODING, VALUE_ENCODING, HEADERS_ENCODING];
+        &[TOPIC, KEY, KEY_ENCODING, VALUE, VALUE_ENCODING, TOMBSTONE, HEADERS, HEADERS_ENCODING, PARTITION];
 
     async fn prefill(call: &Call) -> Result<Vec<(&'static str, String)>, Problem> {
         // The link "Edit and produce" names the record. The two names are no fields of the form.

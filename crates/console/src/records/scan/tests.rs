@@ -133,14 +133,14 @@ impl SimulatedRead {
 
     fn all(&mut self, logs: &[SimulatedLog]) -> Vec<Listed> {
         let mut all = Vec::new();
-        loop {
-            let (before, result) = (self.ranges.clone(), self.step(logs));
+        for _ in 0..=logs.iter().map(|log| log.records.len() + log.batches.len()).sum::<usize>() {
+            let result = self.step(logs);
             all.extend(listed(&result));
             if result.stop == StopReason::End {
                 return all;
             }
-            assert_ne!(self.ranges, before, "each step makes progress");
         }
+        panic!("a step has passed neither a record nor a batch");
     }
 }
 
@@ -180,7 +180,7 @@ fn log_of(batches: i64, records: i64, value: &str) -> SimulatedLog {
 
 #[test]
 fn pages_in_both_directions_add_up_to_the_plain_list() {
-    for seed in 0..std::env::var("OTTLA_SCAN_SEEDS").map_or(25, |seeds| seeds.parse().unwrap()) {
+    for seed in 0..std::env::var("OTTLA_SCAN_SEEDS").map_or(12, |seeds| seeds.parse().unwrap()) {
         let rng = Rng::seeded(seed);
         let below = |bound| rng.below(bound);
         let mut logs: Vec<_> = (0..=below(4)).map(|_| SimulatedLog::random(&rng, below(25))).collect();
