@@ -22,7 +22,7 @@ pub fn tour(site: &Site, browser: &mut Browser) {
     browser.apply("Create topic");
     browser.sees("No records");
     site.ottla(&["produce", &name, "--keys"], b"a:1\nb:2\nc:3\n");
-    site.ottla(&["consume", &name, "--group", &unique("billing"), "--from", "beginning", "--count", "1"], b"");
+    site.ottla(&["consume", &name, "--group", &unique("billing"), "--from", "beginning", "-n", "1"], b"");
     browser.click("Overview");
     browser.sees("Compaction keeps the last record of each key.");
     browser.click("Clients");
