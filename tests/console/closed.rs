@@ -241,6 +241,7 @@ fn limits_get_clear_refusals_and_the_port_of_the_metrics_has_no_console() {
     assert!(http.get("/ui/nothing").text.contains("<h1>Not found</h1>"));
     assert_eq!(http.send("DELETE", "/api/v1/topics/t", &[], b"").header("Allow"), Some("GET, HEAD"));
     assert_eq!(http.get("/api/v1/topics?misspelled=1").status, 400);
+    assert_eq!(http.get(&format!("/api/v1/group?id={}", "x".repeat(1 << 15))).status, 400);
     let tag = http.get("/ui/assets/console.css").header("ETag").unwrap().to_owned();
     assert_eq!(http.send("GET", "/ui/assets/console.css", &[("If-None-Match", &tag)], b"").status, 304);
 

@@ -172,8 +172,9 @@ impl Admissions {
 
     /// Returns whether the limit on failed logins applies. Users who are in stay in while their address is blocked.
     fn is_guess(&self, claim: &Claim) -> bool {
-        let has_credentials = !matches!(claim.credentials, Credentials::None);
-        has_credentials && claim.source != Source::Session && self.remembered(claim).is_none()
+        // A handshake has verified a certificate, which a browser also offers to a gate that wants a password.
+        let is_secret = matches!(claim.credentials, Credentials::Password { .. } | Credentials::Bearer(_));
+        is_secret && claim.source != Source::Session && self.remembered(claim).is_none()
     }
 
     /// Forgets the admission of another password of the same user, and returns whether there was one. Otherwise the

@@ -24,7 +24,7 @@ pub struct Param {
 pub enum ParamKind {
     /// One line of text.
     Text,
-    /// Text of several lines.
+    /// Text of several lines, or of any length. The values of all other kinds have at most 32,000 bytes.
     Multiline,
     /// A list: one item on each line in a form, an array of strings in JSON, a repeated name in a query.
     Lines,

@@ -10,6 +10,9 @@ use super::problem::Problem;
 
 /// The largest number of fields in a query or a form, and of items in all lists of a request.
 const ITEMS_MAX: usize = 20_000;
+/// The size of the longest value that isn't of the kind `Multiline`, in bytes. Values become strings in Kafka's
+/// requests, which can't be encoded with more than 32,767 bytes.
+const VALUE_BYTES_MAX: usize = 32_000;
 
 /// The decoded names and values of a path, a query or a form, in their order.
 #[derive(Clone, Default)]
@@ -92,6 +95,9 @@ impl Values {
     fn push(&mut self, param: &Param, text: String) -> Result<(), Problem> {
         if self.0.len() == ITEMS_MAX {
             return Err(too_many());
+        }
+        if text.len() > VALUE_BYTES_MAX && !matches!(param.kind, ParamKind::Multiline) {
+            return Err(Problem::invalid(param, format!("{} is longer than {VALUE_BYTES_MAX} bytes.", param.label)));
         }
         if !matches!(param.kind, ParamKind::Lines) && self.0.iter().any(|(name, _)| *name == param.name) {
             return Err(Problem::invalid(param, format!("{} is given more than once.", param.label)));
@@ -251,6 +257,13 @@ mod tests {
             let problem = Values::of_json(ALL, body.as_bytes()).and_then(|values| values.check(ALL)).unwrap_err();
             assert_eq!((problem.status, problem.parameter), (400, parameter), "{body}");
         }
+    }
+
+    #[test]
+    fn only_multiline_text_may_be_longer_than_a_string_of_kafka() {
+        let long = |name: &str| Fields(vec![(name.to_owned(), "x".repeat(1 << 15))]);
+        let is_taken = |name| Values::of_query(ALL, &long(name)).is_ok();
+        assert_eq!(["group", "items", "note"].map(is_taken), [false, false, true]);
     }
 
     #[test]
