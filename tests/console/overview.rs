@@ -47,7 +47,7 @@ pub fn tour(site: &Site, browser: &mut Browser) {
     site.ottla(&["cluster", "balance", "--apply"], b"");
     browser.open("/ui/cluster");
     browser.click("Balance");
-    browser.sees("The cluster is balanced");
+    browser.sees("Preferred leaders");
     browser.open("/ui/actions/elect-preferred-leaders");
     browser.apply("Elect preferred leaders");
     assert_eq!(site.json(&["cluster", "balance"])[0]["elections"], 0);
@@ -219,7 +219,7 @@ fn check_elections(site: &Site, http: &Http) {
             true => run_shown(site, http, "elect-preferred-leaders", json!({})),
             false => assert_eq!(http.act("elect-preferred-leaders", json!({})).ok()["plan"]["elections"], 2),
         }
-        wait_until("the cluster is balanced", || http.json("/cluster/balance")["is_balanced"] == true);
+        wait_until("both leaders are the preferred ones", || elections() == 0);
         for address in site.client().bootstrap() {
             wait_until("each node knows the new leaders", || {
                 let told = site.block_on(admin.at(address).describe_topics(&["led"])).unwrap().remove(0).1.unwrap();

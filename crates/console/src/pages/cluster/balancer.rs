@@ -73,7 +73,8 @@ impl BalancerState {
             _ => Tone::Neutral,
         };
         let state = html! {
-            (ui::badge(tone, &self.state)) @if let Some(reason) = &self.reason { " " (ui::text(&sentence(reason))) }
+            (nodes::state_badge(tone, &self.state))
+            @if let Some(reason) = &self.reason { " " (ui::text(&sentence(reason))) }
         };
         let mut facts = vec![("State", state), ("Balances", ui::text(mode_words(&self.mode)))];
         if self.running_moves + self.planned_moves > 0 {

@@ -74,7 +74,7 @@ impl BrokerLogDir {
     fn row(&self, node: i32) -> Vec<Markup> {
         vec![
             nodes::link(node),
-            html! { (ui::name(&self.path)) @if self.is_cordoned { " " (ui::badge(Tone::Warning, "cordoned")) } },
+            html! { (ui::name(&self.path)) @if self.is_cordoned { " " (ui::badge(Tone::Warning, "Cordoned")) } },
             ui::meter(1.0 - self.free_bytes as f64 / self.total_bytes as f64, self.tone),
             ui::size(self.free_bytes),
             ui::size(self.total_bytes),

@@ -43,7 +43,7 @@ pub async fn load(status: &ClusterStatus) -> Result<Vec<ClusterFeature>, Problem
 /// Shows the features in a table, and the command that tries to raise them.
 pub fn show(features: &[ClusterFeature], call: &Call) -> Markup {
     let row = |feature: &ClusterFeature| {
-        let level = if feature.level == 0 { ui::badge(Tone::Neutral, "off") } else { ui::count(feature.level) };
+        let level = if feature.level == 0 { ui::badge(Tone::Neutral, "Off") } else { ui::count(feature.level) };
         vec![ui::name(&feature.name), level, ui::count(feature.highest), ui::nodes(&feature.limited_by)]
     };
     let columns =

@@ -116,7 +116,7 @@ impl ClusterFinding {
             None => html! {},
         };
         vec![
-            ui::badge(self.tone, if self.tone == Tone::Bad { "outage" } else { "warning" }),
+            ui::badge(self.tone, if self.tone == Tone::Bad { "Outage" } else { "Warning" }),
             html! { div { strong { (ui::text(&self.message)) } } div { (prose(&self.advice)) } },
             button,
         ]
@@ -153,7 +153,6 @@ fn healthy(overview: &ClusterOverview) -> String {
     };
     match overview.partitions() {
         0 => format!("The cluster is healthy: {nodes}."),
-        1 => format!("The cluster is healthy: {nodes}, and its partition is in sync."),
-        all => format!("The cluster is healthy: {nodes}, and all {} are in sync.", plural(all as u64, "partition")),
+        _ => format!("The cluster is healthy: {nodes}, and all partitions are in sync."),
     }
 }

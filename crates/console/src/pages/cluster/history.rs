@@ -78,6 +78,7 @@ impl LastHour {
         let Some(step) = histories.iter().find_map(|(_, history)| Some(history.as_ref()?.step)) else {
             return Err(match unknown_nodes.pop() {
                 Some(absence) if absence.unknown.status != 501 => absence.unknown,
+                Some(_) if brokers.len() == 1 => Problem::only_ottla(&format!("the last hour of node {}", brokers[0])),
                 Some(_) => Problem::only_ottla("its last hour"),
                 None => Problem::new(503, "No broker is in service."),
             });
@@ -120,15 +121,18 @@ impl LastHour {
     /// Returns a sentence for each node that is missing from sums, and for lag that is incomplete.
     fn gaps(&self) -> Vec<String> {
         let time = |points: usize| duration(std::time::Duration::from_millis(points as u64 * self.step_ms as u64));
-        let of_unknown =
-            |absence: &HistoryAbsence| format!("The sums lack node {}: {}", absence.node, absence.unknown.message);
+        let of_unknown = |HistoryAbsence { node, unknown }: &HistoryAbsence| match unknown.status {
+            501 => format!("The sums lack node {node}, which runs Apache Kafka or an older release."),
+            503 | 504 => format!("The sums lack node {node}, which is out of service or doesn't answer."),
+            _ => format!("The sums lack node {node}. {}", unknown.message),
+        };
         let mut sentences: Vec<String> = self.unknown_nodes.iter().map(of_unknown).collect();
         let sums = || self.points.iter().filter(|point| point.bytes_in_per_second.is_some());
         let mut missing: Vec<i32> = sums().flat_map(|point| point.missing_nodes.iter().copied()).collect();
         missing.retain(|id| self.unknown_nodes.iter().all(|absence| absence.node != *id));
         missing.sort_unstable();
         sentences.extend(missing.chunk_by(|one, next| one == next).map(|same| {
-            format!("The sums lack node {} for {}, which it has no figures of.", same[0], time(same.len()))
+            format!("The sums lack node {} for {}: it has no figures from that time.", same[0], time(same.len()))
         }));
         let partial = sums().filter(|point| point.is_lag_partial).count();
         sentences.extend((partial > 0).then(|| format!("The lag of some groups was unknown for {}.", time(partial))));

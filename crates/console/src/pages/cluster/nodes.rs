@@ -9,6 +9,7 @@ use tooling::cluster::status_poll::ClusterStatus;
 
 use crate::links;
 use crate::ui::{self, Column, Tone};
+use crate::web::sentence;
 
 /// A broker or controller. Its numbers of partitions are null for a user who may not describe the cluster, and
 /// without a quorum.
@@ -73,10 +74,15 @@ impl ClusterNode {
     /// Shows the state, and whether the node is cordoned.
     pub fn badges(&self) -> Markup {
         html! {
-            (ui::badge(self.tone, self.state))
-            @if self.is_cordoned { " " (ui::badge(Tone::Warning, "cordoned")) }
+            (state_badge(self.tone, self.state))
+            @if self.is_cordoned { " " (ui::badge(Tone::Warning, "Cordoned")) }
         }
     }
+}
+
+/// Shows a state that JSON has in lower case, such as `running`.
+pub fn state_badge(tone: Tone, state: &str) -> Markup {
+    ui::badge(tone, sentence(state).trim_end_matches('.'))
 }
 
 /// Shows a number that may be unknown.

@@ -37,12 +37,12 @@ pub struct Overview {
     history: Part<LastHour>,
 }
 
-/// The numbers of topics and partitions.
+/// The numbers of topics and partitions. Those of unhealthy partitions include internal topics.
 #[derive(Serialize, JsonSchema)]
 struct OverviewTopics {
     /// The number of topics, without internal ones.
     count: u64,
-    /// The number of partitions, including those of internal topics.
+    /// The number of partitions, without those of internal topics.
     partitions: u64,
     /// The number of partitions without a leader.
     partitions_without_leader: u64,
@@ -158,9 +158,10 @@ impl OverviewTopics {
     fn of(overview: &ClusterOverview) -> Result<OverviewTopics, Problem> {
         let outdated = || Problem::new(503, "Without a quorum, the state of the partitions is unknown.");
         let health = overview.health.ok_or_else(outdated)?;
+        let topics = || overview.topics.iter().filter(|topic| !topic.is_internal);
         Ok(OverviewTopics {
-            count: overview.topics.iter().filter(|topic| !topic.is_internal).count() as u64,
-            partitions: overview.partitions() as u64,
+            count: topics().count() as u64,
+            partitions: topics().map(|topic| topic.partitions.len() as u64).sum(),
             partitions_without_leader: health.without_leader as u64,
             partitions_under_replicated: health.under_replicated as u64,
             partitions_with_too_few_in_sync: health.too_few_in_sync as u64,

@@ -181,9 +181,10 @@ impl View for BalanceView {
             (ui::card("Shares", self.plan.show_shares()))
             @if self.plan.total_moves > 0 { (ui::card("Planned moves", self.plan.show_moves())) }
         };
+        let run = Url::action("set-balancer-mode").with("mode", "continuous");
         let buttons = html! {
             @if self.plan.total_moves > 0 && self.has_balancer {
-                (ui::primary_button("Let the balancer run", Url::action("set-balancer-mode").with("mode", "continuous")))
+                (ui::primary_button("Let the balancer run", run))
             }
             @if self.needs_only_elections && self.elections > 0 {
                 (ui::primary_button("Elect preferred leaders", Url::action("elect-preferred-leaders")))

@@ -84,7 +84,6 @@ impl View for ClusterSummary {
             (ui::columns(cards))
         };
         Page::new("Cluster", body)
-            .subtitle(ui::name(&self.cluster_id))
             .tabs(tabs("State"))
             .command(call.command(&["cluster"]))
             .refreshing(Duration::from_secs(10))
