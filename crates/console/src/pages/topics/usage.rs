@@ -10,7 +10,7 @@ use serde::Serialize;
 
 use super::findings::{self, UnknownFigures};
 use crate::links;
-use crate::ui::{self, Column};
+use crate::ui::{self, Column, Tone};
 use crate::web::{Call, PART_DEADLINE, Problem, sentence, within};
 
 /// The largest number of groups that a preview shows.
@@ -61,7 +61,8 @@ pub fn groups_table(groups: &[TopicGroup]) -> Markup {
     ];
     let row = |group: &TopicGroup| {
         let (members, lag) = (findings::count(group.members), findings::count(group.lag));
-        vec![group.link(), ui::text(&group.group_type), ui::text(&group.state), members, lag]
+        let state = ui::badge(if group.state == "Stable" { Tone::Good } else { Tone::Neutral }, &group.state);
+        vec![group.link(), ui::text(&group.group_type), state, members, lag]
     };
     ui::table("Groups that read the topic", &columns, groups.iter().map(row).collect())
 }

@@ -20,7 +20,7 @@ use crate::web::{Call, Command, PART_DEADLINE, Param, ParamKind, Problem, senten
 const PARTITION: Param =
     Param::new("partition", "Partition", ParamKind::Integer, "The number of the partition.").required();
 const BEFORE: Param =
-    Param::new("before", "Before", ParamKind::Text, "The first offset to keep, or `end` to delete all records.")
+    Param::new("before", "Before", ParamKind::Text, "The first offset to keep, or the word end to delete all records.")
         .required();
 
 /// The plan to delete the oldest records of a partition.

@@ -124,10 +124,10 @@ impl View for TopicOverview {
     }
 
     fn page(&self, call: &Call) -> Page {
-        let settings = ui::button("Change", links::topic_settings(&self.name));
-        let retention = ui::part(&self.retention, |retention| html! { p { (retention.text) } });
+        let settings = ui::button("Change retention", links::topic_settings(&self.name));
+        let retention = ui::part(&self.retention, |retention| ui::text(&retention.text));
         let storage = ui::facts(vec![
-            ("One replica", findings::size(self.size_bytes)),
+            ("Retention", retention),
             ("All replicas", findings::size(self.all_replicas_bytes)),
             ("Topic id", ui::code(&self.id)),
         ]);
@@ -142,8 +142,7 @@ impl View for TopicOverview {
             ]))
             @if self.records == Some(0) && !self.internal { (self.how_to_begin(call)) }
             (ui::columns(html! {
-                (ui::card_with("Retention", settings, retention))
-                (ui::card("Storage", storage))
+                (ui::card_with("Storage", settings, storage))
                 (ui::card("Page cache", ui::part(&self.page_cache, |cache| cache.show(self.partitions))))
                 @if let Some(compaction) = &self.compaction {
                     (ui::card("Compaction", ui::part(compaction, |compaction| compaction.show(call.now().0))))

@@ -9,7 +9,7 @@ use tooling::topics::configs::{description, in_units};
 use super::frame::topic_page;
 use crate::pages::topics::lookup::{self, TOPIC, action_url};
 use crate::route::View;
-use crate::ui::{self, Column, Page, Section};
+use crate::ui::{self, Column, Page, Section, Tone};
 use crate::web::{Call, Param, Problem, Url};
 
 /// The settings of a topic: its own first, then those from the brokers' settings, then the defaults.
@@ -57,7 +57,7 @@ enum TopicSettingSource {
 impl TopicSettingSource {
     fn words(self) -> &'static str {
         match self {
-            TopicSettingSource::Topic => "This topic",
+            TopicSettingSource::Topic => "Topic",
             TopicSettingSource::DynamicBroker => "Broker, at run time",
             TopicSettingSource::StaticBroker => "Broker, at its start",
             TopicSettingSource::Unknown => "Unknown",
@@ -88,15 +88,20 @@ impl TopicSetting {
             }
             (ui::button("Change", alter.clone().with("set", format!("{}={value}", self.key))))
         };
-        vec![
+        let mut cells = vec![
             html! { (ui::code(&self.key)) @if let Some(description) = self.description { (ui::note(description)) } },
             html! {
                 @if value.is_empty() { (ui::dash()) } @else { (ui::code(value)) }
                 @if let Some(words) = &self.value_text { (ui::note(words)) }
             },
-            ui::text(self.source.words()),
-            buttons,
-        ]
+        ];
+        cells.extend(self.is_changed().then(|| ui::badge(Tone::Neutral, self.source.words())));
+        cells.push(buttons);
+        cells
+    }
+
+    fn is_changed(&self) -> bool {
+        self.source != TopicSettingSource::Default
     }
 }
 
@@ -117,10 +122,12 @@ impl View for TopicSettings {
     fn page(&self, call: &Call) -> Page {
         let alter = action_url("alter-topic", &self.name, &self.id);
         let table = |caption: &str, settings: &[TopicSetting]| {
-            let columns = [Column::text("Setting"), Column::text("Value"), Column::text("From"), Column::buttons()];
+            let mut columns = vec![Column::text("Setting"), Column::text("Value")];
+            columns.extend(settings.iter().any(TopicSetting::is_changed).then(|| Column::text("From")));
+            columns.push(Column::buttons());
             ui::table(caption, &columns, settings.iter().map(|setting| setting.row(&alter)).collect())
         };
-        let changed = self.settings.partition_point(|setting| setting.source != TopicSettingSource::Default);
+        let changed = self.settings.partition_point(TopicSetting::is_changed);
         let (changed, defaults) = self.settings.split_at(changed);
         let changed = match changed {
             [] => ui::note("All settings have their defaults."),
