@@ -334,6 +334,7 @@
     systemIsDark.addEventListener('change', () => showTheme(root.dataset.theme))
     onClick('[data-theme-switch]', switchTheme)
     onClick('[data-copy]', copy)
+    onClick('[data-back]', () => (history.length > 1 ? history.back() : location.assign('/ui/')))
     document.addEventListener('keydown', pressKey)
     document.addEventListener('pointermove', point)
     document.addEventListener('pointerdown', point)

@@ -25,7 +25,7 @@ pub use forms::{ActionForm, action_form, field, filters};
 pub use frame::{Frame, document};
 pub use inline::{
     ago, badge, button, code, code_block, command, count, danger_button, dash, duration, link, meter, name, nodes,
-    offset, optional, primary_button, rate, size, text, time, unknown,
+    offset, optional, primary_button, prose, rate, size, text, time, unknown,
 };
 pub use page::{Page, Section, Tab, topic_tabs};
 pub use paging::{LIMIT, PAGE, Paging, paged, pager};

@@ -15,7 +15,6 @@ mod node;
 mod nodes;
 mod overview;
 mod plan;
-mod prose;
 mod quorum;
 mod summary;
 mod survey;

@@ -2,7 +2,7 @@
 
 use maud::{Markup, Render, html};
 
-use super::inline::{code, text};
+use super::inline::{code, prose, text};
 use super::tone::Tone;
 use crate::web::{Part, Problem};
 
@@ -87,5 +87,5 @@ pub fn problem(problem: &Problem) -> Markup {
 fn explained(tone: Tone, problem: &Problem) -> Markup {
     let error_name = problem.code.as_deref().filter(|name| !problem.message.contains(name));
     let message = html! { (text(&problem.message)) @if let Some(name) = error_name { " " (code(name)) } };
-    rendered_callout(tone, message, problem.advice.as_deref().map(text))
+    rendered_callout(tone, message, problem.advice.as_deref().map(prose))
 }

@@ -45,10 +45,11 @@ pub fn chart(title: &str, unit: Unit, range_ms: Range<i64>, series: &[Series<'_>
                     (plot.grid(unit, &levels, largest.is_some()))
                     svg viewBox="0 0 100 100" preserveAspectRatio="none" {
                         @for (index, one) in series.iter().enumerate().rev() {
-                            @let (line, area) = plot.paths(one);
+                            @let Paths { line, dots, area } = plot.paths(one);
                             g class=(class_of(index)) {
                                 @if index == 0 { path.area d=(area) {} }
                                 path.line d=(line) {}
+                                path.line.dots d=(dots) {}
                             }
                         }
                     }
@@ -91,6 +92,15 @@ fn legend(unit: Unit, series: &[Series<'_>]) -> Markup {
     }
 }
 
+/// The SVG paths of a series.
+struct Paths {
+    line: String,
+    /// The values between two gaps.
+    dots: String,
+    /// The area below the line.
+    area: String,
+}
+
 /// The area in which lines are drawn. Places are percentages of its width and its height.
 struct Plot {
     range_ms: Range<i64>,
@@ -123,20 +133,20 @@ impl Plot {
         }
     }
 
-    /// Returns the SVG paths of the line and of the area below it. A value between two gaps becomes a dot.
-    fn paths(&self, series: &Series<'_>) -> (String, String) {
-        let (mut line, mut area) = (String::new(), String::new());
+    fn paths(&self, series: &Series<'_>) -> Paths {
+        let (mut line, mut dots, mut area) = (String::new(), String::new(), String::new());
         for run in series.points.split(|(_, value)| value.is_none()) {
             let (Some((first, _)), Some((last, _))) = (run.first(), run.last()) else { continue };
             let place = |(ms, value): &(i64, Option<f64>)| {
                 format!("{:.2},{:.1}", self.x(*ms), self.y(value.unwrap_or_default()))
             };
             let places = run.iter().map(place).collect::<Vec<_>>().join(" ");
-            write!(line, "M{places}h0").expect("a string takes all text");
+            let path = if run.len() == 1 { &mut dots } else { &mut line };
+            write!(path, "M{places}h0").expect("a string takes all text");
             write!(area, "M{:.2},100 {places} {:.2},100z", self.x(*first), self.x(*last))
                 .expect("a string takes all text");
         }
-        (line, area)
+        Paths { line, dots, area }
     }
 
     /// Returns the values that the script shows under the pointer, as JSON: the labels of the series, and for each time

@@ -69,7 +69,8 @@ fn outcome(form: &ActionForm<'_>) -> Markup {
             }
             footer.buttons {
                 @for (key, value) in &form.hidden { input type="hidden" name=(key) value=(value); }
-                // Enter in a field presses the first button of a form, so that button must not apply.
+                button.quiet.scripted type="button" data-back { "Back" }
+                // Enter in a field presses the first button that submits, so that button must not apply.
                 button name="step" value="preview" { "Preview" }
                 button.primary.danger[form.is_destructive] name="step" value="apply" disabled[!can_apply] {
                     (form.title)

@@ -17,6 +17,8 @@ const NAME_CHARS_MAX: usize = 300;
 /// The length from which a block of code may need a scroll bar, which the keyboard has to reach.
 const LONG_CODE_BYTES: usize = 400;
 const LONG_CODE_LINES: usize = 12;
+/// The length from which a word of a command may be broken although it looks like an option.
+const OPTION_BYTES_MAX: usize = 28;
 
 /// Shows a name that a client has chosen. Control characters and those that reverse the direction become escapes.
 pub fn name(name: &str) -> Markup {
@@ -35,6 +37,15 @@ pub(super) fn shown_name(name: &str) -> Cow<'_, str> {
 /// Shows a sentence that may contain foreign text, with control characters as escapes.
 pub fn text(sentence: &str) -> Markup {
     html! { (on_one_line(sentence)) }
+}
+
+/// Shows a sentence that the command line prints too, with the parts between backticks as code.
+pub fn prose(sentence: &str) -> Markup {
+    html! {
+        @for (index, part) in sentence.split('`').enumerate() {
+            @if index % 2 == 0 { (text(part)) } @else { (code(part)) }
+        }
+    }
 }
 
 /// Returns a link whose label is shown as by [`name`].
@@ -64,9 +75,18 @@ pub fn badge(tone: Tone, state: &str) -> Markup {
 
 /// Shows a command line with a button that copies it.
 pub fn command(command: &Command) -> Markup {
+    let line = command.to_string();
+    let line = escaped(line.as_bytes(), KeptControlChars::Layout);
+    // A browser would break the line between the hyphens of an option and its name.
+    let words = html! {
+        @for (index, word) in line.split(' ').enumerate() {
+            @if index > 0 { " " }
+            @if word.starts_with("--") && word.len() < OPTION_BYTES_MAX { (figure(word)) } @else { (word) }
+        }
+    };
     html! {
         div.command {
-            (code_block(&command.to_string()))
+            (preformatted(&line, words))
             button.quiet.scripted type="button" data-copy title="Copy" { (icons::COPY) span.unseen { "Copy" } }
         }
     }
@@ -79,12 +99,12 @@ pub fn code(code: &str) -> Markup {
 
 /// Shows text of several lines with its layout. Other control characters become escapes.
 pub fn code_block(code: &str) -> Markup {
+    preformatted(code, html! { (escaped(code.as_bytes(), KeptControlChars::Layout)) })
+}
+
+fn preformatted(code: &str, shown: Markup) -> Markup {
     let is_long = code.len() > LONG_CODE_BYTES || code.lines().count() > LONG_CODE_LINES;
-    html! {
-        pre.long[is_long] tabindex=[is_long.then_some("0")] {
-            code { (escaped(code.as_bytes(), KeptControlChars::Layout)) }
-        }
-    }
+    html! { pre.long[is_long] tabindex=[is_long.then_some("0")] { code { (shown) } } }
 }
 
 /// Shows that there is no value.

@@ -24,6 +24,7 @@ fn foreign_text_stays_text() {
     let parts = [
         name(HOSTILE),
         text(HOSTILE),
+        prose(&format!("`{HOSTILE}`")),
         link(HOSTILE, Url::page("/")),
         badge(Tone::Good, HOSTILE),
         code(HOSTILE),
@@ -79,7 +80,7 @@ fn enter_previews_and_nothing_can_be_applied_without_a_preview() {
         problem: None,
     };
     let html = action_form(&form).into_string();
-    let buttons: Vec<&str> = html.split("<button").skip(1).collect();
+    let buttons: Vec<&str> = html.split(r#"name="step""#).skip(1).collect();
     assert!(buttons[0].contains(r#"value="preview""#), "{html}");
     assert!(buttons[1].contains(r#"value="apply" disabled"#), "{html}");
 }

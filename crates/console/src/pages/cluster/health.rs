@@ -8,7 +8,6 @@ use tooling::cluster::overview::ClusterOverview;
 use tooling::cluster::status_poll::{ClusterStatus, QuorumState};
 use tooling::formatting::plural;
 
-use super::prose::prose;
 use super::survey;
 use crate::links;
 use crate::ui::{self, Tone};
@@ -75,7 +74,7 @@ impl ClusterHealth {
     /// Shows the sentence, and below it the problems with their remedies.
     pub fn show(&self) -> Markup {
         let incomplete = self.incomplete.as_ref().map(|reason| {
-            html! { (ui::text(&reason.message)) @if let Some(advice) = &reason.advice { " " (prose(advice)) } }
+            html! { (ui::text(&reason.message)) @if let Some(advice) = &reason.advice { " " (ui::prose(advice)) } }
         });
         let rows = self.problems.iter().map(ClusterFinding::row).collect();
         let columns =
@@ -88,7 +87,7 @@ impl ClusterHealth {
 
     /// Shows the advice that is no problem.
     pub fn show_notes(&self) -> Markup {
-        html! { @for note in &self.notes { (ui::callout(Tone::Neutral, prose(note), None)) } }
+        html! { @for note in &self.notes { (ui::callout(Tone::Neutral, ui::prose(note), None)) } }
     }
 }
 
@@ -106,7 +105,7 @@ impl ClusterFinding {
 
     /// Shows the finding as a message of its own.
     pub fn show(&self) -> Markup {
-        ui::callout(self.tone, ui::text(&self.message), Some(prose(&self.advice)))
+        ui::callout(self.tone, ui::text(&self.message), Some(ui::prose(&self.advice)))
     }
 
     fn row(&self) -> Vec<Markup> {
@@ -117,7 +116,7 @@ impl ClusterFinding {
         };
         vec![
             ui::badge(self.tone, if self.tone == Tone::Bad { "Outage" } else { "Warning" }),
-            html! { div { strong { (ui::text(&self.message)) } } div { (prose(&self.advice)) } },
+            html! { div { strong { (ui::text(&self.message)) } } div { (ui::prose(&self.advice)) } },
             button,
         ]
     }

@@ -9,7 +9,6 @@ use tooling::cluster::status_poll::ClusterStatus;
 use tooling::formatting::plural;
 
 use super::moves::{self, LISTED_MAX};
-use super::prose::prose;
 use super::tabs::tabs;
 use super::{nodes, survey};
 use crate::route::View;
@@ -100,7 +99,7 @@ impl MovePlan {
 
     /// Shows the warnings.
     pub fn show_warnings(&self) -> Markup {
-        html! { @for warning in &self.warnings { (ui::callout(Tone::Warning, prose(warning), None)) } }
+        html! { @for warning in &self.warnings { (ui::callout(Tone::Warning, ui::prose(warning), None)) } }
     }
 
     /// Shows the shares of the brokers before and after the moves.

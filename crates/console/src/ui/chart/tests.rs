@@ -29,7 +29,7 @@ fn a_missing_value_is_a_gap_and_never_zero() {
     let points =
         vec![(-5, Some(9.0)), (0, Some(1.0)), (25, Some(2.0)), (50, None), (75, Some(4.0)), (100, Some(f64::NAN))];
     let html = chart("Lag", Unit::Count, 0..100, &[Series { label: "billing", points }]).into_string();
-    assert!(html.contains(r#"d="M0.00,75.0 25.00,50.0h0M75.00,0.0h0""#), "{html}");
+    assert!(html.contains(r#"d="M0.00,75.0 25.00,50.0h0""#) && html.contains(r#"d="M75.00,0.0h0""#), "{html}");
     assert!(html.contains("<strong>–</strong>") && html.contains("max 4"), "{html}");
 }
 
