@@ -79,7 +79,7 @@ impl GroupDetail {
         Ok(GroupDetail { summary, lag_ms, assignor, findings, members, topic_lags, partitions, paging, events, gaps })
     }
 
-    /// Returns the page of the group. The cards `own` stand between the lag by topic and the members.
+    /// Returns the page of the group. The cards `own` stand before the members, and for a queue after the partitions.
     pub fn page(&self, call: &Call, own: Markup) -> Page {
         let group = &self.summary;
         let (parent, list, members) = match group.is_queue() {
@@ -100,15 +100,15 @@ impl GroupDetail {
             @if !self.topic_lags.is_empty() {
                 (ui::card("Topics", lag::topic_table(call, group, &self.topic_lags, TOPIC.name)))
             }
-            (own)
+            @if !group.is_queue() { (own) }
             (ui::card(members, ui::part(&self.members, |members| self.members_card(members))))
             @if !self.topic_lags.is_empty() { (self.partitions_card(call)) }
+            @if group.is_queue() { (own) }
             (ui::card("Rebalances and other events", ui::part(&self.events, |events| events::table(events))))
         };
-        let page =
-            Page::new(&group.id, body).parent(parent, list).subtitle(self.subtitle()).actions(self.buttons()).command(
-                call.command(&["group", if group.has_other_protocol() { "describe" } else { "lag" }]).arg(&group.id),
-            );
+        let command = call.command(&["group", if group.has_other_protocol() { "describe" } else { "lag" }]);
+        let page = Page::new(&group.id, body).parent(parent, list).subtitle(self.subtitle());
+        let page = page.actions(self.buttons()).command(command.arg(&group.id));
         match &self.events {
             // Apache Kafka logs an error for each request for the events.
             Part::Unknown { unknown } if unknown.status == 501 => page,

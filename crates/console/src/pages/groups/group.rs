@@ -12,7 +12,8 @@ use crate::route::View;
 use crate::ui::{self, Page, Section, Series, Tone, Unit};
 use crate::web::{Call, PART_DEADLINE, Param, Part, Problem, within};
 
-const HOUR_MS: i64 = 3_600_000;
+/// The shortest time that the chart covers. A young group would hardly show in a whole hour.
+const CHART_MS_MIN: i64 = 120_000;
 
 /// A group of any type.
 #[derive(Serialize, JsonSchema)]
@@ -72,6 +73,7 @@ impl View for GroupView {
 }
 
 fn chart(points: &[GroupLagPoint], now_ms: i64) -> Markup {
+    let start_ms = points.first().map_or(now_ms, |point| point.time_ms).min(now_ms - CHART_MS_MIN);
     let points = points.iter().map(|point| (point.time_ms, point.lag_records.map(|lag| lag as f64))).collect();
-    ui::chart("Lag in the last hour", Unit::Count, now_ms - HOUR_MS..now_ms, &[Series { label: "Records", points }])
+    ui::chart("Lag", Unit::Count, start_ms..now_ms, &[Series { label: "Records", points }])
 }
