@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 
-use client::{Admin, Operation, ScramHash, ScramUser};
+use client::{Admin, Operation, ScramUser};
 use serde_json::json;
 use tooling::access::users::{self, mechanisms};
 
@@ -89,7 +89,7 @@ async fn add(args: &UserAddArgs, connect: &ConnectionArgs, output: OutputFormat)
     {
         warn_of(users::warnings(&admin, None, &[&args.name]).await);
     }
-    admin.set_scram_password(&args.name, &ScramHash::ALL, &password).await?;
+    users::set_password(&admin, &args.name, &password).await?;
     let mechanisms = users::new_mechanisms();
     let people = format!("user `{}` can log in by {}", args.name, mechanisms.join(" and "));
     Ok(output.line(&people, &json!({"name": args.name, "mechanisms": mechanisms}))?)

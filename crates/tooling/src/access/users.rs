@@ -1,6 +1,6 @@
 //! The checks and the warnings for changes of the users who log in by SCRAM.
 
-use client::{Admin, Mechanism, RequestError, ScramHash, ScramUser};
+use client::{Admin, ErrorCode, Mechanism, Password, RequestError, ScramHash, ScramUser};
 
 use super::lockouts::Connected;
 use crate::invalid_input::InvalidInput;
@@ -23,6 +23,14 @@ pub fn check_text(what: &str, text: &str) -> Result<(), InvalidInput> {
     sasl::check_text(text).map_err(|error| InvalidInput::new(format!("the {what} can't be used: {error}")))
 }
 
+/// Sets the password of the user `name` for all of [`new_mechanisms`]. Adds the user if there is none.
+///
+/// # Errors
+/// The name or the password can't be used, or the broker refused or did not respond.
+pub async fn set_password(admin: &Admin, name: &str, password: &Password) -> Result<(), RequestError> {
+    change_credentials(admin, name, &ScramHash::ALL, Some(password)).await
+}
+
 /// Removes all credentials of `user`.
 ///
 /// # Errors
@@ -33,7 +41,30 @@ pub async fn remove(admin: &Admin, user: &ScramUser) -> Result<(), RequestError>
         _ => None,
     };
     let hashes: Vec<ScramHash> = user.credentials.iter().filter_map(|credential| hash(credential.mechanism)).collect();
-    admin.remove_scram_credentials(&user.name, &hashes).await
+    change_credentials(admin, &user.name, &hashes, None).await
+}
+
+/// Sets the credentials of a user for `hashes` to `password`, or removes them with `None`. Ottla changes all at once.
+/// Apache Kafka refuses a request that names a user twice, so it gets one request for each credential.
+async fn change_credentials(
+    admin: &Admin,
+    name: &str,
+    hashes: &[ScramHash],
+    password: Option<&Password>,
+) -> Result<(), RequestError> {
+    let change = async |hashes: &[ScramHash]| match password {
+        Some(password) => admin.set_scram_password(name, hashes, password).await,
+        None => admin.remove_scram_credentials(name, hashes).await,
+    };
+    match change(hashes).await {
+        Err(error) if error.code() == Some(ErrorCode::DUPLICATE_RESOURCE) => {
+            for hash in hashes.chunks(1) {
+                change(hash).await?;
+            }
+            Ok(())
+        }
+        changed => changed,
+    }
 }
 
 /// Returns a sentence for each of the users `names` whose password the author of a change or the nodes depend on. The

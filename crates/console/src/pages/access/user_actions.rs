@@ -1,6 +1,6 @@
 //! The actions that add a user, set a password and remove a user. No plan contains a password.
 
-use client::{AclFilter, Password, ScramHash, ScramUser};
+use client::{AclFilter, Password, ScramUser};
 use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -200,7 +200,7 @@ async fn count_acls(call: &Call, name: &str) -> Result<Option<u64>, Problem> {
 
 async fn set_password(call: &Call, name: &str) -> Result<(), Problem> {
     let (admin, password) = (call.admin(), Password::new(call.required(&PASSWORD)));
-    within(CHANGE_DEADLINE, admin.set_scram_password(name, &ScramHash::ALL, &password)).await?;
+    within(CHANGE_DEADLINE, users::set_password(&admin, name, &password)).await?;
     shared::until_visible(async || Ok(admin.list_scram_users().await?.iter().any(|user| user.name == name))).await;
     Ok(())
 }
