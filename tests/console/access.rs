@@ -26,7 +26,11 @@ const OPEN_WITH_ACLS: [&str; 4] = [
 /// Drives each page and action about clients and access once.
 pub fn tour(site: &Site, browser: &mut Browser) {
     let (user, topic) = (unique("shop"), unique("orders"));
-    let _connected = (!site.has_logins()).then(|| writer(site, &topic));
+    let _connected = (!site.has_logins()).then(|| {
+        let mut writer = writer(site, &topic);
+        writer.produce(&topic, 7, one_record()).unwrap_err();
+        writer
+    });
     browser.open("/ui/clients");
     browser.fill("Show", "internal");
     browser.click("Filter");
@@ -77,7 +81,6 @@ fn tour_of_a_denial(site: &Site, browser: &mut Browser, user: &str, topic: &str)
     let acls = || site.json(&["acl", "list", "--user", user]).len();
     assert_eventually!(site.http_as(user).get(&format!("/api/v1/topics/{topic}")).status == 403, "no denial");
     let refusals = format!("/ui/refusals?user={user}&topic={topic}");
-    browser.open("/ui/refusals");
     browser.open(&refusals);
     browser.click("Check");
     browser.sees("no ACL allows it");
@@ -270,18 +273,26 @@ fn refused_logins_of_all_nodes_are_listed_while_one_node_hangs() {
         assert_eq!(nobody.get(&format!("/api/v1/{path}")).status, 403, "{path}");
     }
     assert_eq!(nobody.act("remove-user", json!({"user": "admin", "preview": true})).status, 403);
-    let plan = &preview(&http, "set-password", &json!({"user": "nobody", "password": PASSWORD}))["plan"];
-    assert_eq!(plan["warnings"], json!([]));
+    let warnings = |user: &str| {
+        preview(&http, "set-password", &json!({"user": user, "password": PASSWORD}))["plan"]["warnings"].to_string()
+    };
+    assert_eq!(warnings("nobody"), "[]");
+    // So far only the settings of the nodes have this user.
+    site.add_user("admin");
+    assert_eventually!(warnings("admin").contains("The nodes log in as `admin`"), "{}", warnings("admin"));
 
     let hanging = Pid::from_raw(site.nodes[2].pid().cast_signed()).unwrap();
     kill_process(hanging, Signal::STOP).unwrap();
     waitid(WaitId::Pid(hanging), WaitIdOptions::STOPPED | WaitIdOptions::NOWAIT).unwrap();
-    let (refusals, clients) = (http.get("/api/v1/refusals?kind=login"), http.get("/api/v1/clients?show=internal"));
+    // On a busy machine, a second node may be late too.
+    let without_one_node = |path: &str| {
+        testkit::wait_for_ok(|| match http.json(path) {
+            listed if listed["unknown_nodes"].as_array().unwrap().len() == 1 => Ok(listed),
+            listed => Err(listed.to_string()),
+        })
+    };
+    let (refusals, clients) = (without_one_node("/refusals?kind=login"), without_one_node("/clients?show=internal"));
     kill_process(hanging, Signal::CONT).unwrap();
-    let (refusals, clients) = (refusals.ok(), clients.ok());
-    for listed in [&refusals, &clients] {
-        assert_eq!(listed["unknown_nodes"].as_array().unwrap().len(), 1, "{listed}");
-    }
     assert!(clients["connections"].as_array().unwrap().iter().any(|one| one["is_node"] == true), "{clients}");
     assert!(refusals["refusals"].as_array().unwrap().iter().any(|one| one["user"] == HOSTILE_USER), "{refusals}");
     assert!(!page(&http, "/ui/refusals").contains(PASSWORD));

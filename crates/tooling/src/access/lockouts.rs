@@ -184,6 +184,21 @@ mod tests {
     }
 
     #[test]
+    fn nodes_at_several_addresses_that_lose_cluster_action_give_one_warning() {
+        let need = |host: [u8; 4]| AccessQuestion {
+            principal: "User:node".to_owned(),
+            host: host.into(),
+            operation: Operation::ClusterAction,
+            resource_type: ResourceType::Cluster,
+            resource_name: Some(CLUSTER_NAME.to_owned()),
+        };
+        let (needs, own) = ([[10, 0, 0, 1], [10, 0, 0, 2]].map(need), [acl(Permission::Allow, "node", Operation::All)]);
+        let now = needs.each_ref().map(|need| by_acls(own.iter(), need));
+        assert!(losses(&needs, &now, &own).is_empty());
+        assert!(matches!(&losses(&needs, &now, &[])[..], [only] if only.starts_with("You lock the nodes out")));
+    }
+
+    #[test]
     fn unknown_nodes_may_be_any_principal_that_loses_cluster_action() {
         let before =
             [acl(Permission::Allow, "node", Operation::ClusterAction), acl(Permission::Allow, "a", Operation::Alter)];

@@ -54,8 +54,8 @@ impl AclRow {
                 principal => ui::name(short_principal(principal).unwrap_or(principal)),
             },
             match acl.permission {
-                Permission::Allow => ui::badge(Tone::Good, "may"),
-                Permission::Deny => ui::badge(Tone::Bad, "may not"),
+                Permission::Allow => ui::badge(Tone::Good, "May"),
+                Permission::Deny => ui::badge(Tone::Bad, "May not"),
             },
             html! { @if self.operation == "all" { "do anything with" } @else { span.figure { (self.operation) } } },
             html! {

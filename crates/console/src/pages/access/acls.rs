@@ -74,7 +74,10 @@ impl View for AclsView {
     fn page(&self, call: &Call) -> Page {
         let question = "Who may do what";
         if !self.has_authorizer {
-            return shared::page("ACLs", question, shared::open_cluster(call, Some(false)));
+            let purpose = html! { p { "With an authorizer, each ACL allows or denies a user one operation." } };
+            let body =
+                html! { (shared::open_cluster(call, Some(false))) (ui::empty("ACLs are switched off", purpose)) };
+            return shared::page("ACLs", question, body);
         }
         let has_filter = FILTERS.iter().any(|param| call.text(param).is_some());
         let body = html! {

@@ -45,18 +45,21 @@ pub fn open_cluster(call: &Call, has_authorizer: Option<bool>) -> Markup {
     let (message, advice, options) = match call.user() {
         Some(user) => (
             "Everybody who can log in may do everything, because the cluster has no authorizer.",
-            "To decide by ACLs, restart all nodes with these options. The user of the nodes must be a super user too.",
+            "Restart all nodes with these options. The user of the nodes must be among the super users too.",
             format!("{authorizer} \\\n--set 'super.users=User:{}'", user.replace('\'', r"'\''")),
         ),
         None => (
             "Everybody who can connect may do everything: there is no login here, and no authorizer.",
-            "To demand logins and decide by ACLs, restart all nodes with these options. admin.txt holds a password.",
+            "Write a password into admin.txt, and restart all nodes with these options.",
             format!(
                 "--tls --login --as admin --password-file admin.txt \\\n{authorizer} \\\n--set super.users=User:admin"
             ),
         ),
     };
-    ui::callout(Tone::Warning, message, Some(html! { p { (advice) } (ui::code_block(&options)) }))
+    let how = html! {
+        details { summary { "How to change that" } div.stack { p { (advice) } (ui::code_block(&options)) } }
+    };
+    ui::callout(Tone::Warning, message, Some(how))
 }
 
 /// Returns the problem of a change of ACLs on a cluster without an authorizer.

@@ -17,7 +17,7 @@ use crate::web::{Call, PART_DEADLINE, Param, ParamKind, Problem, Url, within};
 
 const SEARCH: Param = Param::new("search", "Search", ParamKind::Text, "Only the users whose names contain this text.");
 
-/// The users who have a password in the cluster metadata, or whom an ACL names.
+/// The users who have a password in the cluster metadata, those whom an ACL names, and the user of the request.
 #[derive(Serialize, JsonSchema)]
 pub struct UsersView {
     /// `false` if the cluster has no authorizer, so that everybody may do everything.
@@ -33,7 +33,7 @@ pub struct UsersView {
 struct UserRow {
     /// The name of the user.
     name: String,
-    /// The SCRAM mechanisms by which the user can log in; empty for a user whom only ACLs name.
+    /// The SCRAM mechanisms by which the user can log in; empty without a password in the cluster metadata.
     mechanisms: Vec<&'static str>,
     /// The number of ACLs that name the user.
     acls: u64,
@@ -57,6 +57,10 @@ impl View for UsersView {
         for name in principals.filter_map(|principal| principal.strip_prefix("User:")) {
             by_name.entry(name).or_default().acls += 1;
         }
+        // The first administrator is often only in the settings of the nodes.
+        if let Some(own) = call.user() {
+            by_name.entry(own).or_default();
+        }
         let search = call.text(&SEARCH).unwrap_or_default().to_lowercase();
         let found = by_name.into_iter().filter(|(name, _)| name.to_lowercase().contains(&search));
         let (users, paging) =
@@ -66,7 +70,7 @@ impl View for UsersView {
 
     fn page(&self, call: &Call) -> Page {
         let (search, add) = (call.text(&SEARCH), Url::action("add-user"));
-        let columns = [Column::text("User"), Column::text("Password for"), Column::number("ACLs"), Column::buttons()];
+        let columns = [Column::text("User"), Column::text("Password"), Column::number("ACLs"), Column::buttons()];
         let body = html! {
             (shared::open_cluster(call, Some(self.has_authorizer)))
             @if self.has_authorizer && call.user().is_none() { (without_login()) }
@@ -82,7 +86,7 @@ impl View for UsersView {
                     (ui::button("Add the first user", add.clone()))
                 }))
             }
-            (ui::note("Users of certificates, tokens and PLAIN appear here once an ACL names them."))
+            (ui::note("Users of certificates, tokens and node settings appear here once an ACL names them."))
         };
         let page = shared::page("Users", "Who can log in", body);
         page.actions(ui::primary_button("Add user", add)).command(call.command(&["user", "list"]))
@@ -99,7 +103,9 @@ impl UserRow {
                 (ui::name(&self.name))
                 @if call.user() == Some(self.name.as_str()) { " " (ui::badge(Tone::Neutral, "You")) }
             },
-            html! { @if self.mechanisms.is_empty() { span.muted { "none" } } @else { (self.mechanisms.join(", ")) } },
+            html! {
+                @if self.mechanisms.is_empty() { span.muted { "not stored" } } @else { (self.mechanisms.join(", ")) }
+            },
             html! { @if self.acls == 0 { (ui::dash()) } @else { (ui::link(&self.acls.to_string(), acls)) } },
             html! {
                 (ui::button("Connections", links::clients().with("user", &principal)))

@@ -18,8 +18,8 @@ use crate::web::{Call, Command, Param, ParamKind, Problem, within};
 
 /// The time for which the choices with closed connections list them.
 const CLOSED_WITHIN: Duration = Duration::from_secs(60 * 60);
-/// The most topics or groups in one cell of the table. The JSON has all.
-const NAMES_MAX: usize = 3;
+/// The most written topics, read topics or groups in one row of the table. The JSON has all.
+const NAMES_MAX: usize = 2;
 
 const CLIENT_ID: Param = Param::new("client_id", "Client id", ParamKind::Text, "Only clients with this client id.");
 const SHOW: Param = Param::new(
@@ -69,7 +69,7 @@ struct ClientConnectionRow {
     listener: String,
     /// The IP address from which the client has connected.
     host: IpAddr,
-    /// The port from which the client has connected.
+    /// The port from which the client has connected; 0 for a user of a node's console.
     port: u16,
     /// The user as whom the client has logged in; `ANONYMOUS` without a login.
     user: String,
@@ -205,11 +205,10 @@ impl ClientsView {
             Column::text("Client"),
             Column::text("User"),
             Column::text("Address"),
-            Column::text("Does"),
+            Column::text("Activity"),
             Column::number("In"),
             Column::number("Out"),
-            Column::number("Requests/s"),
-            Column::text("Problems"),
+            Column::number("Requests"),
         ];
         html! {
             (ui::table("Connections", &columns, self.connections.iter().map(|row| row.cells(call)).collect()))
@@ -273,6 +272,10 @@ impl ClientConnectionRow {
         let now_ms = call.now().0;
         let only = |param: &Param, value: &str| ui::link(value, call.url().without(PAGE.name).with(param.name, value));
         let software = format!("{} {}", self.software_name, self.software_version);
+        let activity = html! { (self.purposes()) (self.problems(now_ms)) };
+        // The connections of a node's console have the address of the browser, and no port.
+        let address =
+            if self.port == 0 { self.host.to_string() } else { SocketAddr::new(self.host, self.port).to_string() };
         vec![
             html! {
                 @if self.client_id.is_empty() { (ui::name("")) } @else { (only(&CLIENT_ID, &self.client_id)) }
@@ -282,23 +285,26 @@ impl ClientConnectionRow {
             html! {
                 (only(&USER, self.refused_user.as_deref().unwrap_or(&self.user)))
                 @if self.refused_user.is_some() { " " (ui::badge(Tone::Bad, "Refused")) }
-                (ui::note(ui::name(&self.listener)))
+                (ui::note(html! { (ui::name(&self.listener)) " " span.figure { "at node " (self.node) } }))
             },
             html! {
-                span.figure { (SocketAddr::new(self.host, self.port).to_string()) }
+                span.figure { (address) }
                 (ui::note(html! {
-                    span.figure { "node " (self.node) ", " }
-                    @match self.closed_ms {
-                        Some(closed_ms) => { "closed " (ui::ago(now_ms, closed_ms)) }
-                        None => { "opened " (ui::ago(now_ms, self.opened_ms)) }
+                    span.figure {
+                        @match self.closed_ms {
+                            Some(closed_ms) => { "closed " (ui::ago(now_ms, closed_ms)) }
+                            None => { "opened " (ui::ago(now_ms, self.opened_ms)) }
+                        }
                     }
                 }))
             },
-            self.purposes(),
+            if activity.0.is_empty() { ui::dash() } else { activity },
             html! { (ui::rate(self.bytes_in_per_second)) (ui::note(ui::size(self.in_bytes))) },
             html! { (ui::rate(self.bytes_out_per_second)) (ui::note(ui::size(self.out_bytes))) },
-            html! { span.figure { (format!("{:.1}", self.requests_per_second)) } (ui::note(ui::count(self.requests))) },
-            self.problems(now_ms),
+            html! {
+                span.figure { (format!("{:.1}/s", self.requests_per_second)) }
+                (ui::note(ui::count(self.requests)))
+            },
         ]
     }
 
@@ -307,46 +313,35 @@ impl ClientConnectionRow {
         let topics = |is_meant: fn(&&ClientTopicUse) -> bool| -> Vec<Markup> {
             self.topics.iter().filter(is_meant).map(|used| ui::link(&used.topic, links::topic(&used.topic))).collect()
         };
-        let groups: Vec<Markup> = self.groups.iter().map(|group| ui::link(group, links::group(group))).collect();
-        let lines = [
-            ("writes", topics(|used| used.writes), ", "),
-            ("reads", topics(|used| used.reads), ", "),
-            ("group", groups, if self.groups_inferred { " or " } else { ", " }),
-        ];
+        let is_ambiguous = self.groups_inferred && self.groups.len() > 1;
+        let groups = self.groups.iter().filter(|_| !is_ambiguous).map(|group| ui::link(group, links::group(group)));
+        let lines =
+            [("writes", topics(|used| used.writes)), ("reads", topics(|used| used.reads)), ("group", groups.collect())];
         html! {
-            @for (verb, names, separator) in lines.iter().filter(|(_, names, _)| !names.is_empty()) {
-                div {
-                    span.muted { (verb) " " }
-                    @for (index, name) in names.iter().take(NAMES_MAX).enumerate() {
-                        @if index > 0 { (separator) }
-                        (name)
-                    }
-                    @if names.len() > NAMES_MAX { span.muted { " and " (names.len() - NAMES_MAX) " more" } }
-                }
+            @for (verb, names) in &lines {
+                @for name in names.iter().take(NAMES_MAX) { p { span.figure { span.muted { (verb) " " } (name) } } }
+                @if names.len() > NAMES_MAX { (ui::note(html! { "and " (names.len() - NAMES_MAX) " more" })) }
             }
-            @if self.topics.is_empty() && self.groups.is_empty() { (ui::dash()) }
+            @if is_ambiguous { (ui::note(html! { span.figure { "one of " (self.groups.len()) " groups" } })) }
         }
     }
 
     /// Returns the throttling and the last error, each with a link to its cause.
     fn problems(&self, now_ms: i64) -> Markup {
-        let is_throttled = self.throttled_share > 0.0;
         html! {
-            @if is_throttled {
+            @if self.throttled_share > 0.0 {
                 div {
                     (ui::badge(Tone::Warning, &format!("Throttled {:.0}%", (self.throttled_share * 100.0).ceil())))
                     " " (ui::link("Quotas", links::quotas()))
                 }
             }
             @if let Some(error) = &self.last_error {
-                div { (ui::name(&error.message)) }
+                div { (ui::badge(Tone::Bad, "Error")) " " (ui::text(&error.message)) }
                 (ui::note(html! {
                     (ui::ago(now_ms, error.time_ms))
                     @if self.errors > 1 { ", " (plural(self.errors, "error")) " in all" }
                     @if error.is_refusal { " · " (ui::link("Why?", links::refusals().with(HOST.name, self.host))) }
                 }))
-            } @else if !is_throttled {
-                (ui::dash())
             }
         }
     }

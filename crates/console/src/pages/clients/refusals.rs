@@ -103,6 +103,8 @@ impl View for RefusalsView {
 
     fn page(&self, call: &Call) -> Page {
         let has_filter = FILTERS.iter().any(|param| call.text(param).is_some());
+        // Without the rarely used last field, the filters fit on one line.
+        let fields = if call.text(&NODE).is_some() { &FILTERS[..] } else { &FILTERS[..FILTERS.len() - 1] };
         let body = html! {
             @if self.knows_nothing {
                 (ui::empty("This cluster doesn't keep its refusals", html! {
@@ -110,7 +112,7 @@ impl View for RefusalsView {
                     (ui::button("Check access", links::access_check()))
                 }))
             } @else {
-                @if has_filter || !self.refusals.is_empty() { (ui::filters(call, &FILTERS, "Filter")) }
+                @if has_filter || !self.refusals.is_empty() { (ui::filters(call, fields, "Filter")) }
                 (shared::unknown_nodes("refusals", &self.unknown_nodes))
                 @if !self.refusals.is_empty() {
                     (self.list(call))
@@ -130,7 +132,7 @@ impl View for RefusalsView {
         };
         let command = shared::command(call).flag("--refused", true);
         let page = Page::new("Clients", body).tabs(shared::tabs("Refusals")).command(command);
-        let page = page.subtitle(html! { "Who was turned away, and why" });
+        let page = page.subtitle(html! { "Who was refused, and why" });
         if self.knows_nothing { page } else { page.refreshing(Duration::from_secs(10)) }
     }
 }
@@ -180,20 +182,21 @@ impl RefusalRow {
 
     fn cells(&self, call: &Call) -> Vec<Markup> {
         let now_ms = call.now().0;
-        let only = |param: &Param, value: &str| ui::link(value, call.url().without(PAGE.name).with(param.name, value));
+        let of_user = |user: &str| ui::link(user, call.url().without(PAGE.name).with(USER.name, user));
         let (badge, verb) = match self.kind {
             "request" => (ui::badge(Tone::Warning, "Denied"), ""),
             "login" => (ui::badge(Tone::Bad, "Login"), "log in"),
             _ => (ui::badge(Tone::Bad, "TLS"), "connect by TLS"),
         };
+        let at_node = html! { span.figure { "at node " (self.node) } };
         let tried = html! {
             @if let Some(request) = &self.request {
                 (request.operation) " " span.muted { (request.resource_type) }
                 @if request.resource_type != "cluster" { " " (ui::name(&request.resource)) }
-                (ui::note(html! { (request.api) " at node " (self.node) }))
+                (ui::note(html! { (request.api) " " (at_node) }))
             } @else {
                 (verb)
-                (ui::note(html! { (ui::name(self.listener.as_deref().unwrap_or_default())) " at node " (self.node) }))
+                (ui::note(html! { (ui::name(self.listener.as_deref().unwrap_or_default())) " " (at_node) }))
             }
         };
         vec![
@@ -203,8 +206,8 @@ impl RefusalRow {
             },
             badge,
             html! {
-                (ui::optional(self.user.as_deref(), |user| only(&USER, user)))
-                (ui::note(only(&HOST, &self.host.to_string())))
+                (ui::optional(self.user.as_deref(), of_user))
+                (ui::note(html! { span.figure { (self.host.to_string()) } }))
             },
             tried,
             ui::text(&self.reason),
