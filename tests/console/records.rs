@@ -121,9 +121,12 @@ fn pages_and_searches_find_what_the_command_finds() {
     for wrong in ["?limit=0", "?limit=1001", "?from=soon", "?field=a..b", "?key_hex=f", "?cursor=AQ", "/0/x"] {
         assert_eq!(status(wrong), 400, "{wrong}");
     }
-    for missing in ["?partition=3", "?partition=-1", "/0/20", "/0/-1", "/0/9223372036854775807", "/3/0"] {
+    for missing in
+        ["?partition=3", "?partition=-1", "?partition=1&from=21", "/0/20", "/0/-1", "/0/9223372036854775807", "/3/0"]
+    {
         assert_eq!(status(missing), 404, "{missing}");
     }
+    assert_eq!([status("?partition=1&from=20"), status("?from=21")], [200, 200]);
     site.block_on(site.client().admin().delete_topics(&[&topic])).unwrap();
     site.ottla(&["topic", "create", &topic, "--partitions", "3"], b"");
     assert_eq!(status(&format!("?partition=1&from=17&cursor={}", step["cursor"].as_str().unwrap())), 409);
@@ -148,6 +151,7 @@ fn transactions_deleted_records_and_damage_are_told_apart() {
     assert_eq!(values(&read_all(&http, &topic, "limit=1").0), ["second", "first"]);
     assert_eq!(values(&read_all(&http, &topic, "limit=1&order=oldest").0), ["first", "second"]);
     assert_eq!(values(&read_all(&http, &topic, "uncommitted=true").0), ["open", "second", "aborted", "first"]);
+    assert!(read_all(&http, &topic, "from=7").0.is_empty(), "an offset in an open transaction is not beyond the end");
     let is_committed = |offset| http.json(&format!("/topics/{topic}/records/0/{offset}"))["is_committed"].clone();
     assert_eq!([0, 2, 6].map(is_committed), [true, false, false]);
     assert!(http.get(&format!("/api/v1/topics/{topic}/records/0/1")).text.contains("transaction marker"));
@@ -283,6 +287,29 @@ fn records_need_the_right_to_read_and_a_dead_partition_is_named() {
     let dead = &step["unread"][0]["partition"];
     assert!(dead.is_number() && step["records"].as_array().unwrap().iter().all(|one| one["partition"] != *dead));
     assert_eq!(http.get(&format!("/api/v1/topics/{topic}/records?partition={dead}")).status, 503);
+
+    let events = format!("/api/v1/topics/{topic}/events");
+    let mut lines = http.lines(&events, &[]);
+    let (_, id, _) = std::iter::repeat_with(|| next_event(&mut lines)).find(|event| event.0 == "position").unwrap();
+    site.nodes[2].start_again_there();
+    produce(&site, &topic, &[json!({"partition": dead, "value": "late"})]);
+    let mut resumed = http.lines(&events, &[("Last-Event-ID", &id)]);
+    for lines in [&mut resumed, &mut lines] {
+        let (.., record) =
+            std::iter::repeat_with(|| next_event(&mut *lines)).find(|event| event.0 == "record").unwrap();
+        assert_eq!(record["value"], "late", "a stream gets the new records of a partition that it reaches late");
+    }
+}
+
+#[test]
+fn a_used_up_quota_is_not_taken_for_a_dead_node() {
+    let site = Site::single();
+    let (topic, http) = (create(&site, "1"), site.http());
+    site.ottla(&["produce", &topic], &vec![b'x'; 500_000]);
+    site.ottla(&["quota", "set", "--client-id", "*", "consumer_byte_rate=1024"], b"");
+    let path = format!("/api/v1/topics/{topic}/records?contains=y");
+    let refused = testkit::poll(PATIENCE, || Some(http.get(&path)).filter(|response| response.status != 200)).unwrap();
+    assert_eq!(refused.status, 429, "{}", refused.text);
 }
 
 pub fn tour(site: &Site, browser: &mut Browser) {

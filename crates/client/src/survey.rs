@@ -58,22 +58,43 @@ impl Survey {
     }
 
     /// Returns the brokers to ask for the state that the internal topic `name` stores. Records a gap for each broker
-    /// that has a partition of that topic without a leader, because no broker reports the state in such a partition.
+    /// that has, or may have, a partition of that topic without a leader, because no broker reports the state in it.
     async fn coordinators(&mut self, name: &str) -> Result<Vec<(BrokerId, Broker)>, RequestError> {
         // A request that names the internal topic would be audited as a denial for most users.
         self.load_topics(None).await?;
-        let partitions = self.topics.get(name).into_iter().flat_map(|topic| &topic.partitions);
-        let leaderless = partitions.filter(|partition| partition.leader == BrokerId::NONE);
-        let mut offline: Vec<BrokerId> =
-            leaderless.filter_map(|partition| partition.replicas.first().copied()).collect();
+        let (mut offline, message): (Vec<BrokerId>, String) = if let Some(topic) = self.topics.get(name) {
+            let leaderless = topic.partitions.iter().filter(|partition| partition.leader == BrokerId::NONE);
+            let replicas = leaderless.filter_map(|partition| partition.replicas.first().copied());
+            (replicas.collect(), format!("its partitions of {name} have no leader"))
+        } else {
+            let fenced = self.requests.in_time("the cluster's brokers", self.fenced_if_hidden(name)).await?;
+            (fenced, format!("it is out of service, and may have partitions of {name} without a leader"))
+        };
         offline.sort_unstable();
         offline.dedup();
         for broker in offline {
-            let message = Some(format!("its partitions of {name} have no leader"));
-            let refusal =
-                Refusal { subject: format!("node {broker}"), code: ErrorCode::COORDINATOR_NOT_AVAILABLE, message };
+            let (subject, message) = (format!("node {broker}"), Some(message.clone()));
+            let refusal = Refusal { subject, code: ErrorCode::COORDINATOR_NOT_AVAILABLE, message };
             self.requests.gaps.push(SurveyGap { broker, is_coordinator: true, error: refusal.into() });
         }
         Ok(self.brokers.iter().map(|broker| (broker.id, broker.clone())).collect())
+    }
+
+    /// Returns the fenced brokers, unless the internal topic `name`, which the metadata lacks, is known not to exist.
+    async fn fenced_if_hidden(&self, name: &str) -> Result<Vec<BrokerId>, RequestError> {
+        let client = &self.requests.client;
+        let described = client.admin().describe_node().await?;
+        let former = described.status.map(|status| status.former_brokers).unwrap_or_default();
+        let mut fenced: Vec<BrokerId> =
+            described.brokers.iter().filter(|one| one.is_fenced).map(|one| one.broker.id).collect();
+        fenced.retain(|id| !former.contains(id));
+        if fenced.is_empty() {
+            return Ok(fenced);
+        }
+        let names = [name];
+        let answered = client.metadata(Some(&names), false).await?;
+        let is_unknown = |refusal: &Refusal| refusal.code == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
+        let is_absent = answered.topics.iter().any(|(_, topic)| topic.as_ref().is_err_and(is_unknown));
+        Ok(if is_absent { Vec::new() } else { fenced })
     }
 }

@@ -4,11 +4,24 @@
 //! running transaction of that producer in that partition. The partitions are asked before the coordinators, so that a
 //! transaction that begins in between is not seen. They are asked again afterwards, because a coordinator also forgets
 //! a transaction that has just ended.
+//!
+//! Coordinators silently leave out the transactional ids that a client may not describe. So only a client that may
+//! describe all of them can tell that a transaction is hanging.
 
 use std::collections::HashMap;
 use std::time::Duration;
 
-use client::{Client, Offset, OpenTransaction, RequestError, TopicPartition, TransactionDescription};
+use client::{
+    Acl, AclFilter, Admin, Client, ErrorCode, Offset, OpenTransaction, Pattern, RequestError, ResourceType,
+    TopicPartition, TransactionDescription,
+};
+
+use crate::access::acls;
+
+/// A transactional id, or the end of one, that no ACL is expected to name.
+const UNNAMED_ID: &str = "(any transactional id)";
+/// The number of transactional ids in one question about rights. It bounds the denials that a check causes.
+const IDS_PER_QUESTION: usize = 100;
 
 /// The transactional ids with a running transaction, by their producer ids.
 pub struct TransactionOwners<'a>(HashMap<i64, &'a (String, TransactionDescription)>);
@@ -32,8 +45,38 @@ pub fn is_still_open(open: &OpenTransaction, later: &[OpenTransaction]) -> bool 
     later.iter().any(|later| (&later.partition, later.producer_id, later.start_offset) == identity)
 }
 
-/// Returns the open transactions of a topic, each with its transactional id. Those without one are hanging. Each
-/// coordinator has the time `patience` to respond.
+/// Returns whether the client is known to have the right to describe every transactional id. That takes the right to
+/// list the ACLs, because each of them may hide some ids.
+///
+/// # Errors
+/// A broker did not respond.
+pub async fn sees_all_ids(admin: &Admin) -> Result<bool, RequestError> {
+    if !admin.may_describe_transactions(&[UNNAMED_ID.to_owned()]).await? {
+        return Ok(false);
+    }
+    let filter = AclFilter { resource_type: Some(ResourceType::TransactionalId), ..AclFilter::default() };
+    let listed = match acls::list(admin, &filter).await {
+        Err(error) if error.code() == Some(ErrorCode::CLUSTER_AUTHORIZATION_FAILED) => return Ok(false),
+        listed => listed?.unwrap_or_default(),
+    };
+    // The same ACLs apply to any transactional id as to one of these examples.
+    let mut examples: Vec<String> = listed.iter().map(example_id).collect();
+    examples.dedup();
+    for ids in examples.chunks(IDS_PER_QUESTION) {
+        if !admin.may_describe_transactions(ids).await? {
+            return Ok(false);
+        }
+    }
+    Ok(true)
+}
+
+/// Returns a transactional id to which `acl` applies, and no ACL with a narrower pattern.
+fn example_id(acl: &Acl) -> String {
+    format!("{}{}", acl.resource_name, if acl.pattern == Pattern::Literal { "" } else { UNNAMED_ID })
+}
+
+/// Returns the open transactions of a topic, each with its transactional id. Those without one are hanging, if
+/// [`sees_all_ids`] holds. Each coordinator has the time `patience` to respond.
 ///
 /// # Errors
 /// A broker refused or did not respond. Without a coordinator's answer, its transactions would seem to be hanging.
@@ -78,12 +121,18 @@ pub enum NotHanging {
     /// The transaction belongs to this transactional id. An abort in only one partition would tear it apart.
     #[error("the transaction isn't hanging, it belongs to `{0}`")]
     Owned(String),
+    /// The client may not describe all transactional ids, or may not list the ACLs that would tell.
+    #[error(
+        "the transaction may belong to a transactional id that you may not describe: only a user with Describe on all \
+         transactional ids and on the cluster can tell that it is hanging"
+    )]
+    MaybeHidden,
 }
 
 /// Returns the hanging transaction that begins at the offset `start` of `partition`.
 ///
 /// # Errors
-/// No transaction begins there, a coordinator knows it, or a broker did not respond within `patience`.
+/// No transaction begins there, a coordinator knows it or may hide it, or a broker did not respond within `patience`.
 pub async fn hanging_at(
     partition: &TopicPartition,
     start: Offset,
@@ -94,6 +143,6 @@ pub async fn hanging_at(
     match all.into_iter().find(|(open, _)| open.partition == *partition && open.start_offset == start) {
         None => Err(NotHanging::NotOpen(partition.clone(), start)),
         Some((_, Some(id))) => Err(NotHanging::Owned(id)),
-        Some((open, None)) => Ok(open),
+        Some((open, None)) => sees_all_ids(&client.admin()).await?.then_some(open).ok_or(NotHanging::MaybeHidden),
     }
 }

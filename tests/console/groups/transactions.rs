@@ -5,7 +5,8 @@ use std::fs;
 use serde_json::json;
 
 use super::fixtures::{column, open_transaction, topic_with};
-use crate::site::Site;
+use crate::harness::ottla_binary;
+use crate::site::{ACLS, Site, password_of};
 
 /// Gives the first partition of each topic in `to` the records of `from`. Open transactions are hanging in the copies.
 fn copy_log(site: &mut Site, from: &str, to: &[&str]) {
@@ -57,4 +58,36 @@ fn open_and_hanging_transactions_are_told_apart_and_aborted() {
     site.shell(open("<i>a/b", true).ok()["command"].as_str().unwrap());
     assert_eq!(http.json("/transactions")["transactions"], json!([]));
     assert_eq!((open("younger", false).status, open("never", false).status), (409, 404));
+}
+
+#[test]
+fn a_hidden_id_or_a_hidden_dead_coordinator_makes_no_transaction_hanging() {
+    let mut site = Site::with_logins(1, &ACLS);
+    topic_with(&site, "ledger", 1, 0);
+    open_transaction(&site, "pay-1", "ledger");
+    site.add_user("ops");
+    let acl = |options: &[&str]| site.ottla(&[&["acl", "add", "--user", "ops"], options].concat(), b"");
+    acl(&["--do", "describe", "--transactional-id", "*"]);
+    acl(&["--deny", "--do", "describe", "--transactional-id", "pay-", "--prefix"]);
+    acl(&["--do", "alter", "--cluster"]);
+    acl(&["--do", "read", "--topic", "ledger"]);
+    let ops = site.http_as("ops");
+    let statuses = || column(&ops.json("/transactions")["transactions"], "status");
+    testkit::wait_until("the ACLs are in force", || statuses() != json!([]));
+    assert_eq!(statuses(), json!(["unknown"]));
+    let place = json!({"topic": "ledger", "partition": 0, "start_offset": 0});
+    assert_eq!(ops.act("abort-hanging-transaction", place).status, 403);
+    let mut abort = site.command(ottla_binary());
+    abort.env("OTTLA_USER", "ops").env("OTTLA_PASSWORD", password_of("ops"));
+    abort.args(["txn", "abort", "--topic", "ledger", "--partition", "0", "--start-offset", "0", "--yes"]);
+    assert!(String::from_utf8_lossy(&abort.output().unwrap().stderr).contains("may not describe"));
+
+    assert_eq!(ops.json("/groups")["gaps"], json!([]));
+    site.add_node(&ACLS);
+    assert!(site.nodes[1].stop().success());
+    for path in ["/transactions", "/groups"] {
+        let is_named = || ops.json(path)["gaps"].to_string().contains("node 2 did not answer: it is out of service");
+        testkit::wait_until("the fenced node is a gap for a user who can't see the internal topics", is_named);
+    }
+    assert_eq!(site.http().json("/groups")["gaps"], json!([]), "the cluster has no topic for groups yet");
 }

@@ -107,6 +107,21 @@ impl Admin {
         Ok(TransactionDescription { coordinator: coordinator.find().await?.id, ..described })
     }
 
+    /// Returns whether the client may describe each of `transactional_ids`, which need not exist.
+    ///
+    /// # Errors
+    /// No broker responded.
+    pub async fn may_describe_transactions(&self, transactional_ids: &[String]) -> Result<bool, RequestError> {
+        let request =
+            DescribeTransactionsRequest { transactional_ids: transactional_ids.iter().map(String::as_str).collect() };
+        // Any broker can tell, because it checks the right before it looks whether it is the coordinator.
+        let frame = self.client.call_any(&request).await?;
+        let response = frame.read::<DescribeTransactionsResponse<'_>>()?;
+        let denied = ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
+        let is_allowed = response.transaction_states.iter().all(|state| state.error_code != denied);
+        Ok(is_allowed)
+    }
+
     /// Returns the open transactions in all partitions of a topic, by partition and offset. The first one of a
     /// partition holds back its last stable offset.
     ///

@@ -81,7 +81,7 @@ struct PartitionLeader {
     client: Client,
     id: BrokerId,
     topic: Arc<Topic>,
-    isolation: Isolation,
+    config: BatchReaderConfig,
 }
 
 /// The results of one request to a leader, by partition.
@@ -131,6 +131,16 @@ impl BatchReader {
         Box::pin(self.ask(questions, list_offsets))
     }
 
+    /// Looks up the high watermark of each of `partitions`, which must differ, whatever the isolation level is. Returns
+    /// the results in their order.
+    pub fn high_watermarks<'a>(
+        &'a mut self,
+        partitions: &'a [PartitionIndex],
+    ) -> BoxedFuture<'a, Vec<Result<Option<Offset>, Refusal>>> {
+        let questions = partitions.iter().map(|&partition| (partition, OffsetSpec::Latest)).collect();
+        Box::pin(self.ask(questions, list_uncommitted_offsets))
+    }
+
     /// Fetches batches of different partitions, and returns the results in the order of `wanted`. The result for an
     /// offset below the log start offset has no batches, and continues at the log start offset.
     pub fn fetch<'a>(
@@ -172,7 +182,7 @@ impl BatchReader {
             for (id, asked) in by_leader {
                 let (client, topic) = (self.client.clone(), Arc::clone(&self.topic));
                 let partitions: Vec<_> = asked.iter().map(|(partition, _)| *partition).collect();
-                let leader = PartitionLeader { client, id, topic, isolation: self.config.isolation };
+                let leader = PartitionLeader { client, id, topic, config: self.config };
                 let response = timeout(self.config.timeout, call(leader, asked));
                 calls.spawn(async move { (id, partitions, response.await) });
             }
@@ -220,7 +230,12 @@ fn timed_out(subject: String) -> RequestError {
 
 /// Returns whether a retry may overcome `refusal`. Kafka counts damage as temporary, but a log keeps it for long.
 fn is_temporary(refusal: &Refusal) -> bool {
-    refusal.code.is_retriable() && refusal.code != ErrorCode::CORRUPT_MESSAGE
+    match refusal.code {
+        ErrorCode::CORRUPT_MESSAGE => false,
+        // Only a pause that outlasts the timeout has a message.
+        ErrorCode::THROTTLING_QUOTA_EXCEEDED => refusal.message.is_none(),
+        code => code.is_retriable(),
+    }
 }
 
 fn refusal(topic: &Topic, partition: PartitionIndex, code: ErrorCode, message: Option<String>) -> Refusal {
@@ -247,9 +262,18 @@ fn list_offsets(
     Box::pin(async move {
         let named = |(partition, spec)| (TopicPartition { topic: leader.topic.name.clone(), partition }, spec);
         let wanted: Vec<_> = wanted.into_iter().map(named).collect();
-        let found = leader.client.admin().ask_leader(leader.id, &Vec::from_iter(&wanted), leader.isolation).await?;
+        let found =
+            leader.client.admin().ask_leader(leader.id, &Vec::from_iter(&wanted), leader.config.isolation).await?;
         Ok(found.into_iter().map(|(named, found)| (named.partition, found.map(|found| found.offset))).collect())
     })
+}
+
+fn list_uncommitted_offsets(
+    mut leader: PartitionLeader,
+    wanted: Vec<(PartitionIndex, OffsetSpec)>,
+) -> BoxedFuture<'static, LeaderResults<Option<Offset>>> {
+    leader.config.isolation = Isolation::ReadUncommitted;
+    list_offsets(leader, wanted)
 }
 
 fn fetch(
@@ -268,7 +292,7 @@ fn fetch(
         };
         let partitions = wanted.iter().map(partition).collect();
         let request = FetchRequest {
-            isolation_level: leader.isolation.code(),
+            isolation_level: leader.config.isolation.code(),
             topics: vec![FetchTopic { topic: &topic.name, topic_id: topic.id, partitions }].into(),
             ..FetchRequest::default()
         };
@@ -287,6 +311,13 @@ fn read_response(
     let response = frame.read::<FetchResponse<'_>>()?;
     Refusal::check(response.error_code, || format!("broker {}", leader.id))?;
     let all: Vec<PartitionData<'_>> = response.responses.iter().flat_map(|topic| topic.partitions.to_vec()).collect();
+    let pause = Duration::from_millis(u64::try_from(response.throttle_time_ms).unwrap_or(0));
+    // The broker doesn't read the connection during the pause, so a retry would time out as if the broker were down.
+    if all.is_empty() && pause >= leader.config.timeout {
+        let (subject, code) = (format!("broker {}", leader.id), ErrorCode::THROTTLING_QUOTA_EXCEEDED);
+        let message = Some(format!("a quota pauses this client's reads for {} s", pause.as_secs()));
+        return Err(Refusal { subject, code, message }.into());
+    }
     let first_with_bytes = all.iter().position(|data| !records_of(data).is_empty());
     let mut results = HashMap::new();
     for (position, data) in all.iter().enumerate() {
@@ -302,7 +333,7 @@ fn read_response(
             }
             ErrorCode::NONE if first_with_bytes.is_some() => Ok(PartitionBatches { needs_more_bytes: true, ..read }),
             ErrorCode::NONE => {
-                let is_committed = leader.isolation == Isolation::ReadCommitted;
+                let is_committed = leader.config.isolation == Isolation::ReadCommitted;
                 let end = if is_committed { data.last_stable_offset } else { data.high_watermark };
                 read.next = read.next.max(Offset(end));
                 Ok(read)

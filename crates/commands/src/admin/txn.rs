@@ -7,7 +7,7 @@ use client::{
 };
 use serde_json::json;
 use tooling::formatting::{duration, time};
-use tooling::transactions::{NotHanging, hanging_at, open_in_topic};
+use tooling::transactions::{NotHanging, hanging_at, open_in_topic, sees_all_ids};
 
 use crate::command_error::CommandError;
 use crate::connection::options::ConnectionArgs;
@@ -39,10 +39,11 @@ pub enum TxnCommand {
 Examples:
   ottla txn list
   ottla txn list --topic orders
-  ottla txn list --topic orders --json | jq 'select(.transactional_id == null)'
+  ottla txn list --topic orders --json | jq 'select(.hanging)'
 
 A consumer with isolation.level=read_committed waits at the first open transaction of a partition. An open transaction without a
-transactional id is hanging: its coordinator doesn't know it and will not end it.")]
+transactional id is hanging: its coordinator doesn't know it and will not end it. Only a user with Describe
+on all transactional ids and on the cluster can tell that.")]
 pub struct TxnListArgs {
     /// Show the open transactions in the partitions of this topic, with the time of their last records
     #[arg(long, value_name = "TOPIC")]
@@ -119,7 +120,11 @@ async fn list(admin: &Admin, output: OutputFormat) -> Result<(), CommandError> {
 /// Lists the open transactions of a topic, each with its transactional id if a coordinator knows it.
 async fn list_open(topic: &str, client: &Client, output: OutputFormat) -> Result<(), CommandError> {
     let mut table = table(&["PARTITION", "START OFFSET", "LAST RECORD", "PRODUCER", "TRANSACTIONAL ID"], &[0, 1, 3]);
-    for (open, transactional_id) in open_in_topic(topic, client, PATIENCE).await? {
+    let found = open_in_topic(topic, client, PATIENCE).await?;
+    let is_certain = found.iter().all(|(_, id)| id.is_some()) || sees_all_ids(&client.admin()).await?;
+    let without_id = if is_certain { "none: it is hanging" } else { "unknown: it may be hidden from you" };
+    for (open, transactional_id) in found {
+        let is_hanging = if transactional_id.is_some() { Some(false) } else { is_certain.then_some(true) };
         let OpenTransaction { partition, start_offset, last_write, producer_id, .. } = open;
         if output.json {
             let line = json!({
@@ -129,6 +134,7 @@ async fn list_open(topic: &str, client: &Client, output: OutputFormat) -> Result
                 "last_record": last_write.0,
                 "producer": producer_id,
                 "transactional_id": transactional_id,
+                "hanging": is_hanging,
             });
             output.line("", &line)?;
         }
@@ -137,7 +143,7 @@ async fn list_open(topic: &str, client: &Client, output: OutputFormat) -> Result
             start_offset.to_string(),
             time(last_write),
             producer_id.to_string(),
-            transactional_id.unwrap_or_else(|| "none: it is hanging".to_owned()),
+            transactional_id.unwrap_or_else(|| without_id.to_owned()),
         ]);
     }
     if output.json { Ok(()) } else { Ok(output.table(&table)?) }
@@ -191,7 +197,7 @@ async fn abort(args: TxnAbortArgs, client: &Client, output: OutputFormat) -> Res
             let place = TopicPartition { topic: topic.clone(), partition: PartitionIndex(partition) };
             let open = hanging_at(&place, Offset(offset), client, PATIENCE).await.map_err(|error| match &error {
                 NotHanging::Request(error) => CommandError::from(error),
-                NotHanging::NotOpen(..) => CommandError::failed(&error),
+                NotHanging::NotOpen(..) | NotHanging::MaybeHidden => CommandError::failed(&error),
                 NotHanging::Owned(id) => CommandError::failed(format!("{error}: run `ottla txn abort {id}`")),
             })?;
             confirm(yes, &format!("abort the transaction in {place}?"), "nothing was aborted")?;

@@ -1,16 +1,17 @@
 //! Cursors: the position of a read in each partition, as text for a URL.
 //!
 //! ```text
-//! format u8 | topic id, 16 bytes | order u8 | partition i32, or -1 for all | count | positions
+//! format u8 | topic id, 16 bytes | order u8 | partition i32, or -1 for all | count | positions | [time]
 //! ```
 //!
 //! Count and positions are varints, and the whole is URL-safe base64. A position is written as its difference from the
 //! one before, because the partitions of a topic mostly have similar offsets. A difference of 0 is followed by the
-//! number of its repetitions, so that idle partitions cost nothing.
+//! number of its repetitions, so that idle partitions cost nothing. Only if a partition has no position, the time at
+//! which the read began follows as a varint.
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use client::{Offset, PartitionIndex, TopicId};
+use client::{Offset, PartitionIndex, Timestamp, TopicId};
 
 use super::order::ReadOrder;
 
@@ -29,6 +30,15 @@ pub struct CursorScope {
     pub partition: Option<PartitionIndex>,
 }
 
+/// The content of a cursor.
+#[derive(Debug, PartialEq, Eq)]
+pub struct CursorContent {
+    /// The position in each partition; `None` for one that the read hasn't reached.
+    pub positions: Vec<Option<Offset>>,
+    /// The time at which the read began; `None` if it has reached all partitions.
+    pub began: Option<Timestamp>,
+}
+
 /// The reason why a cursor is refused.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CursorError {
@@ -44,8 +54,8 @@ pub enum CursorError {
 }
 
 impl CursorScope {
-    /// Returns the cursor with `positions`, one for each partition that is read.
-    pub fn encode(&self, positions: &[Option<Offset>]) -> String {
+    /// Returns the cursor with `positions`, one for each partition that is read, of a read from the time `began`.
+    pub fn encode(&self, positions: &[Option<Offset>], began: Timestamp) -> String {
         let mut bytes = [&[FORMAT][..], &self.topic_id.0, &self.read()].concat();
         put_varint(&mut bytes, positions.len() as i64);
         let mut previous = NO_POSITION;
@@ -62,11 +72,14 @@ impl CursorScope {
             }
             previous = position;
         }
+        if positions.contains(&None) {
+            put_varint(&mut bytes, began.0);
+        }
         URL_SAFE_NO_PAD.encode(bytes)
     }
 
-    /// Returns the positions in `cursor`, which may be fewer than `partitions` because a topic can grow.
-    pub fn decode(&self, cursor: &str, partitions: usize) -> Result<Vec<Option<Offset>>, CursorError> {
+    /// Returns the content of `cursor`, which may have fewer positions than `partitions` because a topic can grow.
+    pub fn decode(&self, cursor: &str, partitions: usize) -> Result<CursorContent, CursorError> {
         let bytes = URL_SAFE_NO_PAD.decode(cursor).map_err(|_| CursorError::Malformed)?;
         let parts = bytes.strip_prefix(&[FORMAT]).and_then(|rest| rest.split_first_chunk::<16>());
         let (topic_id, rest) = parts.ok_or(CursorError::Malformed)?;
@@ -77,7 +90,7 @@ impl CursorScope {
         if *read != self.read() {
             return Err(CursorError::OtherRead);
         }
-        positions(rest, partitions).ok_or(CursorError::Malformed)
+        content(rest, partitions).ok_or(CursorError::Malformed)
     }
 
     fn read(&self) -> [u8; 5] {
@@ -86,7 +99,7 @@ impl CursorScope {
     }
 }
 
-fn positions(mut bytes: &[u8], count_max: usize) -> Option<Vec<Option<Offset>>> {
+fn content(mut bytes: &[u8], count_max: usize) -> Option<CursorContent> {
     let count = usize::try_from(take_varint(&mut bytes)?).ok().filter(|&count| count <= count_max)?;
     let (mut positions, mut position) = (Vec::new(), NO_POSITION);
     while positions.len() < count {
@@ -96,7 +109,8 @@ fn positions(mut bytes: &[u8], count_max: usize) -> Option<Vec<Option<Offset>>> 
         let len = positions.len().checked_add(run).filter(|&len| len <= count)?;
         positions.resize(len, (position != NO_POSITION).then_some(Offset(position)));
     }
-    bytes.is_empty().then_some(positions)
+    let began = if positions.contains(&None) { Some(Timestamp(take_varint(&mut bytes)?)) } else { None };
+    bytes.is_empty().then_some(CursorContent { positions, began })
 }
 
 fn put_varint(bytes: &mut Vec<u8>, number: i64) {
@@ -124,6 +138,7 @@ fn take_varint(bytes: &mut &[u8]) -> Option<i64> {
 mod tests {
     use super::*;
 
+    const BEGAN: Timestamp = Timestamp(1_800_000_000_000);
     const SCOPE: CursorScope =
         CursorScope { topic_id: record::Uuid([7; 16]), order: ReadOrder::Newest, partition: None };
 
@@ -131,8 +146,8 @@ mod tests {
     fn positions_come_back_and_no_part_of_a_cursor_is_taken() {
         let positions = [None, None, Some(i64::MAX), Some(0), Some(0), Some(0), None, Some(5), Some(4), Some(4)];
         let positions = positions.map(|position| position.map(Offset));
-        let cursor = SCOPE.encode(&positions);
-        assert_eq!(SCOPE.decode(&cursor, 12), Ok(positions.to_vec()));
+        let cursor = SCOPE.encode(&positions, BEGAN);
+        assert_eq!(SCOPE.decode(&cursor, 12), Ok(CursorContent { positions: positions.to_vec(), began: Some(BEGAN) }));
         assert_eq!(SCOPE.decode(&cursor, 9), Err(CursorError::Malformed));
         (0..cursor.len()).for_each(|len| assert_eq!(SCOPE.decode(&cursor[..len], 12), Err(CursorError::Malformed)));
         let decode = |scope: CursorScope| scope.decode(&cursor, 12).unwrap_err();
@@ -145,7 +160,7 @@ mod tests {
     fn a_cursor_for_many_partitions_fits_a_url() {
         let busy: Vec<_> =
             (0..1000).map(|index| Some(Offset(5_000_000_000 + index * 7_919_113 % 100_000_000))).collect();
-        assert!(SCOPE.encode(&busy).len() < 6000);
-        assert!(SCOPE.encode(&vec![Some(Offset(0)); 10_000]).len() < 50);
+        assert!(SCOPE.encode(&busy, BEGAN).len() < 6000);
+        assert!(SCOPE.encode(&vec![Some(Offset(0)); 10_000], BEGAN).len() < 50);
     }
 }

@@ -7,12 +7,13 @@ use client::{
     BatchReader, BatchReaderConfig, BatchRequest, Client, ConsumerRecord, ErrorCode, Offset, OffsetSpec,
     PartitionIndex, Refusal, Start, Timestamp,
 };
+use host::Clock;
 use schemars::JsonSchema;
 use serde::Serialize;
 use tokio::time::{Instant, sleep};
 use tooling::records::start_position::StartPosition;
 
-use super::cursor::{CursorError, CursorScope};
+use super::cursor::{CursorContent, CursorError, CursorScope};
 use super::order::ReadOrder;
 use super::query::RecordQuery;
 use super::scan::{Scan, ScanLimits, ScanResult, StopReason};
@@ -41,6 +42,8 @@ pub struct Reading {
     query: RecordQuery,
     reader: BatchReader,
     refreshed: Instant,
+    /// The time at which the read began, before any cursor. It tells where a partition ended that was reached later.
+    began: Timestamp,
 }
 
 /// A partition that could not be read, or not to its end.
@@ -81,6 +84,7 @@ impl Reading {
             Patience::Long => (Duration::from_secs(30), Duration::from_secs(15)),
         };
         let config = BatchReaderConfig { isolation: query.isolation, timeout, retry_time };
+        let began = Timestamp(Clock::real().now_ms());
         let reader = client.batch_reader(&query.topic, config).await?;
         let count = reader.topic().partitions.len();
         if let Some(missing) = query.partition.filter(|&partition| reader.topic().partition(partition).is_none()) {
@@ -88,13 +92,14 @@ impl Reading {
             return Err(problem.advice(format!("Its partitions have the numbers 0 to {}.", count.saturating_sub(1))));
         }
         let (unread, deleted, places) = (Vec::new(), Vec::new(), Vec::new());
-        let mut reading = Reading { unread, deleted, places, query, reader, refreshed: Instant::now() };
-        let positions = match &reading.query.cursor {
+        let mut reading = Reading { unread, deleted, places, query, reader, refreshed: Instant::now(), began };
+        let content = match &reading.query.cursor {
             Some(cursor) => reading.scope(reading.query.order).decode(cursor, count).map_err(refused_cursor)?,
-            None => vec![None; count],
+            None => CursorContent { positions: vec![None; count], began: None },
         };
-        reading.add_partitions(&positions);
-        reading.look_up().await?;
+        reading.began = content.began.unwrap_or(began);
+        reading.add_partitions(&content.positions);
+        reading.look_up(content.began).await?;
         Ok(reading)
     }
 
@@ -130,7 +135,7 @@ impl Reading {
 
     /// Returns the cursor that continues at `positions` in the direction `order`.
     pub fn cursor(&self, order: ReadOrder, positions: &[Option<Offset>]) -> String {
-        self.scope(order).encode(positions)
+        self.scope(order).encode(positions, self.began)
     }
 
     /// Returns the offsets that are left to read, for each partition that has some and hasn't failed.
@@ -196,7 +201,7 @@ impl Reading {
             return Err(error.into());
         }
         self.add_partitions(&[]);
-        self.look_up().await?;
+        self.look_up(Some(self.began)).await?;
         self.refreshed = Instant::now();
         Ok(())
     }
@@ -216,8 +221,9 @@ impl Reading {
         }
     }
 
-    /// Looks up both ends of all partitions, and the position in those that have none.
-    async fn look_up(&mut self) -> Result<(), Problem> {
+    /// Looks up both ends of all partitions, and the position in those that have none. `began` is the start of
+    /// the read, unless that is now.
+    async fn look_up(&mut self, began: Option<Timestamp>) -> Result<(), Problem> {
         self.places.iter_mut().for_each(|place| place.has_failed = false);
         for (index, start) in self.offsets(OffsetSpec::Earliest, |_| true).await? {
             self.places[index].log.start = start.unwrap_or_default();
@@ -225,11 +231,18 @@ impl Reading {
         self.look_up_ends().await?;
         // A backward read begins behind the record that `from` names.
         let behind = i64::from(self.query.order == ReadOrder::Newest);
-        if let StartPosition::At(Start::Timestamp(time)) = self.query.from {
-            let spec = OffsetSpec::At(Timestamp(time.0.saturating_add(behind)));
-            for (index, found) in self.offsets(spec, |place| place.position.is_none()).await? {
+        let (time, back) = match self.query.from {
+            StartPosition::At(Start::Timestamp(time)) => (Some(Timestamp(time.0.saturating_add(behind))), 0),
+            // The present end of a partition that is reached late lies behind the records that have arrived meanwhile.
+            StartPosition::At(Start::End) if behind == 0 => (began, 0),
+            StartPosition::Last(count) if behind == 0 => (began, count),
+            _ => (None, 0),
+        };
+        if let Some(time) = time {
+            for (index, found) in self.offsets(OffsetSpec::At(time), |place| place.position.is_none()).await? {
                 let place = &mut self.places[index];
-                place.position = Some(found.map_or(place.log.end, |found| found.min(place.log.end)));
+                let found = found.map_or(place.log.end, |found| found.min(place.log.end));
+                place.position = Some(Offset(found.0.saturating_sub(back)).max(place.log.start));
             }
         }
         for place in self.places.iter_mut().filter(|place| !place.has_failed && place.position.is_none()) {
@@ -241,6 +254,37 @@ impl Reading {
                 StartPosition::At(_) => end,
                 StartPosition::Last(count) => Offset(end.0.saturating_sub(count)).max(start),
             });
+        }
+        self.fail_beyond_ends().await
+    }
+
+    /// Fails each partition in which a forward read is beyond the high watermark, as after a truncation. The read would
+    /// seem complete, and then skip the records that arrive below its position.
+    async fn fail_beyond_ends(&mut self) -> Result<(), Problem> {
+        if self.query.order == ReadOrder::Newest {
+            return Ok(());
+        }
+        // One offset for several partitions is a lower bound, which some of them need not have reached.
+        let bound = match self.query.from {
+            StartPosition::At(Start::Offset(offset)) if self.places.len() > 1 => Some(offset),
+            _ => None,
+        };
+        let beyond = |place: &PartitionPlace| {
+            let position = place.position.filter(|_| !place.has_failed)?;
+            (position > place.log.end && Some(position) != bound).then_some((place.partition, position))
+        };
+        let (partitions, positions): (Vec<PartitionIndex>, Vec<Offset>) = self.places.iter().filter_map(beyond).unzip();
+        let ends = self.reader.high_watermarks(&partitions).await;
+        for ((partition, position), end) in partitions.into_iter().zip(positions).zip(ends) {
+            match end {
+                Ok(Some(end)) if position > end => {
+                    let subject = format!("partition {partition} of topic `{}`", self.query.topic);
+                    let message = Some(format!("there is no offset {position}, its next record will get offset {end}"));
+                    self.fail(partition, Refusal { subject, code: ErrorCode::OFFSET_OUT_OF_RANGE, message })?;
+                }
+                Ok(_) => {}
+                Err(refusal) => self.fail(partition, refusal)?,
+            }
         }
         Ok(())
     }
@@ -321,6 +365,8 @@ impl Reading {
             problem if code == ErrorCode::MESSAGE_TOO_LARGE => {
                 Problem { status: 500, ..problem }.advice("Use `ottla consume`, or choose an offset beyond it.")
             }
+            problem if code == ErrorCode::OFFSET_OUT_OF_RANGE => Problem { status: 404, ..problem }
+                .advice("Begin again at an earlier offset. The log may have been truncated or created again."),
             problem => problem,
         };
         let index = self.index_of(partition);

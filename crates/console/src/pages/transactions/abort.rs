@@ -7,7 +7,6 @@ use serde::Serialize;
 use tooling::formatting::plural;
 use tooling::transactions::{NotHanging, hanging_at};
 
-use super::open::check_sees_all_ids;
 use crate::links;
 use crate::route::{Action, Done};
 use crate::ui::{self, Section, Tone};
@@ -126,7 +125,6 @@ impl Action for AbortHangingTransaction {
         let place = TopicPartition { topic: topic.clone(), partition: PartitionIndex(partition) };
         let open =
             within(PART_DEADLINE * 2, hanging_at(&place, Offset(start_offset), call.client(), PART_DEADLINE)).await?;
-        check_sees_all_ids(call).await?;
         let (producer_id, last_record_ms) = (open.producer_id, open.last_write.0);
         Ok(AbortHangingTransaction { topic, partition, start_offset, producer_id, last_record_ms, open })
     }
@@ -164,6 +162,13 @@ impl From<NotHanging> for Problem {
             }
             NotHanging::Owned(id) => Problem::new(409, format!("The transaction isn't hanging: it belongs to `{id}`."))
                 .advice("Abort it by its transactional id, so that it ends in all its partitions."),
+            NotHanging::MaybeHidden => Problem::new(
+                403,
+                "The transaction may belong to a transactional id that you may not describe.",
+            )
+            .advice(
+                "Only a user with Describe on all transactional ids and on the cluster can tell that it is hanging.",
+            ),
         }
     }
 }

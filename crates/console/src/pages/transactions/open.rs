@@ -3,10 +3,10 @@
 
 use std::collections::HashMap;
 
-use client::{ErrorCode, HeldPartition, OpenTransaction, Survey, TopicPartition, TransactionDescription};
+use client::{HeldPartition, OpenTransaction, Survey, TopicPartition, TransactionDescription};
 use schemars::JsonSchema;
 use serde::Serialize;
-use tooling::transactions::{TransactionOwners, is_still_open};
+use tooling::transactions::{NotHanging, TransactionOwners, is_still_open, sees_all_ids};
 
 use crate::web::{Call, PART_DEADLINE, Problem, within};
 
@@ -136,25 +136,11 @@ async fn confirm(
     } else if survey.misses_coordinator() || later.values().any(Result::is_err) {
         Some(Problem::new(503, "A node that may know the transaction did not answer."))
     } else {
-        check_sees_all_ids(call).await.err()
-    };
-    (ownerless, doubt)
-}
-
-/// Fails unless the user may describe any transactional id. Brokers silently leave out the ids that a user may not
-/// describe, whose transactions would then seem to be hanging.
-pub async fn check_sees_all_ids(call: &Call) -> Result<(), Problem> {
-    let probe = async {
-        match call.admin().describe_transaction("any transactional id").await {
-            Err(error) if error.code() == Some(ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED) => {
-                Err(Problem::new(403, "The transaction may belong to a transactional id that you may not describe.")
-                    .advice(
-                        "Only a user with Describe on all transactional ids can tell that a transaction is hanging.",
-                    ))
-            }
-            Err(error) if error.code() != Some(ErrorCode::TRANSACTIONAL_ID_NOT_FOUND) => Err(Problem::from(error)),
-            _ => Ok(()),
+        match within(PART_DEADLINE, sees_all_ids(&call.admin())).await {
+            Ok(true) => None,
+            Ok(false) => Some(Problem::from(NotHanging::MaybeHidden)),
+            Err(problem) => Some(problem),
         }
     };
-    within(PART_DEADLINE, probe).await
+    (ownerless, doubt)
 }
