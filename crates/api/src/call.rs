@@ -172,7 +172,8 @@ impl Connection {
     /// node logs in at others.
     pub fn is_other_user(&self, node: &Node) -> bool {
         let logins = node.security.authentication.at(self.listener);
-        self.is_impersonated || logins.is_some_and(|logins| !logins.is_user_of_node(self.principal.borrow().name()))
+        self.is_impersonated
+            || logins.is_some_and(|logins| logins.user_of_node() != Some(self.principal.borrow().name()))
     }
 
     /// Stores the user who has logged in with the latest message of the client, if that was the last one. A node that

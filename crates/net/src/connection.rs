@@ -45,7 +45,7 @@ use crate::socket::task_yield::yield_to_others;
 use crate::socket::tls_error::{HandshakeFailure, TlsError};
 use crate::socket::tls_stream::TlsStream;
 use crate::{
-    CloseReason, Config, ConnectedClient, ConnectionEnd, DeferredResponse, Outbox, PendingResponse,
+    CloseReason, Config, ConnectedClient, ConnectionEnd, DeferredResponse, NewClient, Outbox, PendingResponse,
     RequestHandlingResult, Service, Timer,
 };
 
@@ -595,10 +595,27 @@ impl<'r, S: Service> Connection<'r, S> {
                 self.linger().await;
                 Err(ConnectionEndReason::Refused(reason))
             }
+            Some(DeferredResponse::ChangeClient(client)) => {
+                let Err(reason) = self.change_client(*client) else { return Ok(()) };
+                self.flush().await?;
+                Err(ConnectionEndReason::Refused(reason))
+            }
             Some(DeferredResponse::None) => Ok(()),
             Some(DeferredResponse::Close(reason)) => Err(reason.into()),
             None => Err(closed_by_peer()),
         }
+    }
+
+    /// Counts the connection for another client from now on, and writes the response. Fails if a limit is reached.
+    #[cold]
+    fn change_client(&mut self, NewClient { address, listener, write }: NewClient) -> Result<(), CloseReason> {
+        let limits = self.service.connection_limits();
+        let mut permit = self.registration.permit.take().expect("a connection has its permit until it moves");
+        let reached_limit = permit.transfer(address, listener, &limits).err().map(|limit| limit.to_string());
+        self.registration.permit.set(Some(permit));
+        let refusal = reached_limit.clone().map(CloseReason::from);
+        self.write_deferred(Box::new(move |outbox| write(outbox, reached_limit.as_deref())));
+        refusal.map_or(Ok(()), Err)
     }
 
     /// Lets the peer close the connection first, for a short time. A client that learns of the end together with the

@@ -73,7 +73,9 @@ pub use sd_notify::notify;
 pub use server::Server;
 pub use server::local_connections::LocalConnections;
 pub use server::loop_observer::{EventLoopObserver, LoopObservers};
-pub use service::{ConnectedClient, ConnectionEnd, DeferredResponse, PendingResponse, RequestHandlingResult, Service};
+pub use service::{
+    ConnectedClient, ConnectionEnd, DeferredResponse, NewClient, PendingResponse, RequestHandlingResult, Service,
+};
 pub use socket::tls_error::HandshakeFailure;
 pub use timer::Timer;
 pub use yield_pace::YieldPace;

@@ -117,11 +117,27 @@ pub enum DeferredResponse {
     Write(Box<dyn FnOnce(&mut Outbox)>),
     /// The function writes the response to the outbox, and the connection closes after the response has left.
     WriteAndClose(Box<dyn FnOnce(&mut Outbox)>, CloseReason),
+    /// The connection continues for another client, if the limits on open connections have room for that client.
+    ChangeClient(Box<NewClient>),
     /// The request has no response, such as a produce request with `acks=0`.
     None,
     /// The connection closes without a response to this request.
     Close(CloseReason),
 }
+
+/// A client that takes over an open connection. The limits on open connections then count it for this client.
+pub struct NewClient {
+    /// The address of the client.
+    pub address: IpAddr,
+    /// The index of the listener whose limits apply to the client.
+    pub listener: usize,
+    /// The function that writes the response to the parked request.
+    pub write: WriteAdmission,
+}
+
+/// A function that writes a response. It gets the limit that the client would exceed, in words, or `None` if the client
+/// is admitted. After a refusal the connection closes.
+type WriteAdmission = Box<dyn FnOnce(&mut Outbox, Option<&str>)>;
 
 impl DeferredResponse {
     /// Creates a response to a parked request. `write` writes it to the outbox.

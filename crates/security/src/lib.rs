@@ -21,6 +21,9 @@ pub mod security_protocol;
 
 use std::sync::Arc;
 
+use access::Principal;
+use config::Config;
+
 /// A node's state for authentication, encryption, auditing and quotas.
 pub struct NodeSecurityState {
     /// The logins of clients at the listeners with SASL.
@@ -31,4 +34,23 @@ pub struct NodeSecurityState {
     pub audit: Option<Arc<audit::AuditLog>>,
     /// The allowances of clients, by the quotas of the cluster.
     pub quotas: quotas::Quotas,
+}
+
+impl NodeSecurityState {
+    /// Returns the principal that this node has at other brokers, if their listener between brokers is set up like its
+    /// own. Returns `None` if they would refuse the node: it has no login, or no rule maps its certificate to a name.
+    pub fn principal_at_brokers(&self, config: &Config) -> Option<Principal> {
+        let name = &config.cluster.listener_between_brokers;
+        let index = config.listeners.iter().position(|listener| listener.name == *name)?;
+        if let Some(logins) = self.authentication.at(index) {
+            return logins.user_of_node().map(Principal::user);
+        }
+        let encrypted = self.certificates.listeners.iter().find(|listener| listener.name == *name);
+        let Some(listener) = encrypted.filter(|listener| listener.asks_for_client_certificate) else {
+            return Some(Principal::anonymous());
+        };
+        let server = listener.tls.current();
+        let user = server.principals.name(&server.certificates.first()?.subject).ok()?;
+        Some(Principal::user(&user))
+    }
 }

@@ -1,21 +1,66 @@
 //! Tests of a console with TLS: the certificate of its listener, and users who have one.
 
+use std::io::{Read, Write};
+use std::net::TcpStream;
 use std::path::Path;
 use std::process::Command;
+use std::sync::Arc;
 
 use host::Disk;
 use serde_json::json;
 use tls::Settings;
+use tls::rustls::pki_types::ServerName;
+use tls::rustls::{ClientConfig, ClientConnection, StreamOwned};
+use wire::messages::impersonate::{ImpersonateRequest, ImpersonateResponse};
+use wire::{Api as _, ErrorCode};
 
-use crate::harness::{Broker, ottla_binary};
+use crate::harness::{Broker, PATIENCE, ottla_binary};
 use crate::site::{ACLS, Http, console_url};
 use crate::tools::output_of;
 
 /// Returns a client that trusts the private authority of `node`, and has the certificate in the file `own`.
 pub fn https(url: &str, node: &Broker, own: Option<&Path>) -> Http {
+    Http::new(url).with_tls(client_config(node, own))
+}
+
+fn client_config(node: &Broker, own: Option<&Path>) -> Arc<ClientConfig> {
     let truststore_location = Some(node.data_dir().join("tls/ca.pem"));
     let settings = Settings { truststore_location, keystore_location: own.map(Path::to_owned), ..Settings::default() };
-    Http::new(url).with_tls(tls::client(&settings, &Disk::real()).unwrap().0)
+    tls::client(&settings, &Disk::real()).unwrap().0
+}
+
+/// Sends Impersonate to `node` with the certificate in the file `own`, and returns the error code of the response.
+fn impersonate(node: &Broker, own: Option<&Path>) -> ErrorCode {
+    let socket = TcpStream::connect(node.bootstrap()).unwrap();
+    socket.set_read_timeout(Some(PATIENCE)).unwrap();
+    let name = ServerName::from(socket.peer_addr().unwrap().ip());
+    let mut stream = StreamOwned::new(ClientConnection::new(client_config(node, own), name).unwrap(), socket);
+    let (mut request, mut size) = (Vec::new(), [0; 4]);
+    wire::encode_request(&mut request, 1, Some("test"), 0, &ImpersonateRequest { user: "CN=bob", host: "127.0.0.2" });
+    stream.write_all(&request).unwrap();
+    stream.read_exact(&mut size).unwrap();
+    let mut frame = vec![0; u32::from_be_bytes(size) as usize];
+    stream.read_exact(&mut frame).unwrap();
+    let (_, body) = wire::decode_response_header(&frame, ImpersonateRequest::API_KEY, 0).unwrap();
+    let response: ImpersonateResponse<'_> = wire::decode_body(body, 0).unwrap();
+    response.error_code
+}
+
+#[test]
+fn without_acls_only_the_certificate_of_a_node_may_impersonate() {
+    let options = ["--tls", "--set", "ssl.client.auth=requested"];
+    let first = Broker::own(&[&options[..], &["--cluster"]].concat());
+    for words in [&["node"][..], &["client", "alice"]] {
+        let mut sign = Command::new(ottla_binary());
+        output_of(sign.current_dir(first.home()).arg("cert").args(words).arg("--data").arg(first.data_dir()), b"");
+    }
+    let [invitation, alice] = ["node.pem", "alice.pem"].map(|name| first.home().join(name));
+    let join = ["--join", first.bootstrap(), "--cert", invitation.to_str().unwrap()];
+    let _second = Broker::own(&[&options[..], &join[..]].concat());
+    let of_node = first.data_dir().join("tls/server.pem");
+    assert_eventually!(impersonate(&first, Some(&of_node)) == ErrorCode::NONE, "a node is refused");
+    assert_eq!(impersonate(&first, Some(&alice)), ErrorCode::CLUSTER_AUTHORIZATION_FAILED);
+    assert_eq!(impersonate(&first, None), ErrorCode::CLUSTER_AUTHORIZATION_FAILED);
 }
 
 #[test]

@@ -14,7 +14,8 @@ use wire::{Api as _, ErrorCode};
 use super::{BROWSER, await_audit_line, produce, revision};
 use crate::harness::{Broker, BrokerPlacement, ottla_binary, unused_address};
 use crate::raw::Connection;
-use crate::site::{ACLS, ADMIN, Http, Response, Site, password_of};
+use crate::site::{ACLS, ADMIN, Http, Response, Site, console_url, password_of};
+use crate::tools::output_of;
 
 /// Creates the topic `orders` with one replica of a partition on each of two nodes. Returns the partitions in the order
 /// of their nodes.
@@ -164,6 +165,59 @@ fn without_acls_only_the_user_of_the_nodes_may_impersonate() {
     let site = two_nodes_with_plain(&[]);
     assert_eq!(impersonate(&mut logged_in(&site.nodes[0], "alice"), "bob", "127.0.0.2"), DENIED);
     assert_eq!(impersonate(&mut logged_in(&site.nodes[0], ADMIN), "bob", "127.0.0.2"), ErrorCode::NONE);
+}
+
+#[test]
+fn a_connection_that_is_handed_over_counts_for_the_address_of_the_user() {
+    let mut site = Site::single_with(&["--set", "max.connections.per.ip.overrides=127.0.0.2:1"]);
+    site.add_node(&[]);
+    let [mut first, mut second, mut third] = [(); 3].map(|()| Connection::open(&site.nodes[0]));
+    assert_eventually!(impersonate(&mut first, "bob", "127.0.0.2") == ErrorCode::NONE, "a node is refused");
+    assert_eq!(impersonate(&mut second, "bob", "127.0.0.2"), ErrorCode::THROTTLING_QUOTA_EXCEEDED);
+    assert!(second.frame().is_none(), "the connection stays open");
+    assert_eq!(impersonate(&mut third, "bob", "127.0.0.3"), ErrorCode::NONE);
+}
+
+#[test]
+fn users_take_no_connections_of_the_listener_between_brokers() {
+    let (home, address) = (tempfile::tempdir().unwrap(), unused_address());
+    let settings: [&str; 5] = [
+        &format!("listeners=CLIENT://{address},INTERNAL://{}", unused_address()),
+        "listener.security.protocol.map=CLIENT:PLAINTEXT,INTERNAL:PLAINTEXT",
+        "inter.broker.listener.name=INTERNAL",
+        "ottla.console.listener.name=CLIENT",
+        "listener.name.internal.max.connections=0",
+    ];
+    let mut command = Command::new(ottla_binary());
+    command.args(["serve", "--console", "0", "--data"]).arg(home.path().join("data"));
+    command.args(settings.into_iter().flat_map(|setting| ["--set", setting]));
+    let mut node = Broker::of_program(&command, address, home, BrokerPlacement::default());
+    node.start_again_there();
+    Http::new(&console_url(&node)).act("create-topic", json!({"topic": "orders"})).ok();
+}
+
+#[test]
+fn the_count_of_lag_asks_for_no_topic_that_the_nodes_may_not_describe() {
+    let open = ["--set", "allow.everyone.if.no.acl.found=true", "--set", "super.users=User:alice"];
+    let site = Site::with_logins(2, &[&ACLS[..2], &open[..]].concat());
+    for partition in create_orders(&site) {
+        site.ottla(&["produce", "orders", "--partition", &partition.to_string()], b"unread\n");
+    }
+    site.ottla(&["topic", "create", "payments", "--partitions", "2", "--replication-factor", "1"], b"");
+    site.ottla(&["acl", "add", "--user", "alice", "--topic", "payments", "--do", "read"], b"");
+    // Last, because it waits for the metadata on all nodes.
+    site.add_user("alice");
+    let mut reset = site.command(ottla_binary());
+    reset.env("OTTLA_USER", "alice").env("OTTLA_PASSWORD", password_of("alice"));
+    reset.args(["group", "reset", "readers", "--topic", "orders", "--topic", "payments", "--to-earliest", "--execute"]);
+    output_of(&mut reset, b"");
+
+    // The history has only the topics that the caller may describe.
+    let admin = site.client().admin();
+    let lag = || site.block_on(admin.lag_history("readers")).ok()?.last()?.1;
+    assert_eventually!(lag() == Some(2), "the lag in orders is not counted");
+    let refusals = site.http().json("/refusals").to_string();
+    assert!(!refusals.contains("payments"), "{refusals}");
 }
 
 /// Starts `program` as the second node of `site`.

@@ -22,12 +22,12 @@ const CONSOLE: &str = "console";
 pub struct ConsoleUsers {
     pub(crate) node: Arc<Node>,
     pub(crate) local: LocalConnections,
-    /// The index of the listener whose users the console lets in.
+    /// The index of the listener whose users the console lets in. Its limits count their connections.
     pub(crate) listener: usize,
     pub(crate) needs_login: bool,
     /// The certificates of that listener; `None` if it is not encrypted.
     pub(crate) certificates: Option<Arc<tls::Listener>>,
-    /// The index of the listener between brokers. The users' connections count as its clients, so that they learn the
+    /// The index of the listener between brokers. The users are served as its clients, so that they learn the
     /// addresses at which this node reaches the others.
     pub(crate) between_brokers: usize,
     /// The address that this node advertises at the listener between brokers.
@@ -125,11 +125,11 @@ impl ConsoleUsers {
     }
 
     fn user(&self, name: Option<String>, lifetime: Option<Duration>, address: IpAddr) -> ConsoleUser {
-        let (node, local, listener) = (Arc::clone(&self.node), self.local.clone(), self.between_brokers);
-        let user = name.clone();
+        let (node, local, user) = (Arc::clone(&self.node), self.local.clone(), name.clone());
+        let (between_brokers, listener) = (self.between_brokers, self.listener);
         let open_local = Box::new(move || {
             let limits = node.clients.connection_limits.of(&node.config, node.view().image());
-            local.open(user.as_deref(), address, listener, &limits)
+            local.open(user.as_deref(), address, between_brokers, listener, &limits)
         });
         let impersonation = Impersonation {
             user: name.clone().unwrap_or_else(|| Principal::anonymous().name().to_owned()),

@@ -1,16 +1,19 @@
 //! Fills the history of the node from its counters. The task runs on the thread `queues`, and wakes no other thread.
 
+use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 use std::time::Duration;
 
+use access::{Client, Operation, Resource};
 use api::clients::activity::registry::ConnectionRegistry;
 use api::clients::activity::traffic;
 use api::node::Node;
-use coordinator_runtime::group_lag::record_counts::{CountedLag, LagCounter};
+use coordinator_runtime::group_lag::record_counts::{CountedLag, LagCounter, MayDescribe};
 use metrics::Metrics;
 use metrics::histogram::HistogramSnapshot;
 use metrics::history::group_lags::{self, LagMeasurement};
 use metrics::history::steps::{LatencyCounts, STEP_MS, Step, TotalLag};
+use partitions::view::View;
 use wire::ApiKey;
 
 /// The time between the first samples, in milliseconds, so that a new node has something to show at once.
@@ -27,11 +30,29 @@ pub fn start(node: &Node) {
     let sampler = HistorySampler {
         metrics: Arc::clone(&node.metrics),
         connections: Arc::clone(&node.clients.connections),
-        lag_counter: (node.config.lag_series_max > 0).then(|| LagCounter::new(&node.coordinators)),
+        lag_counter: (node.config.lag_series_max > 0).then(|| LagCounter::new(&node.coordinators, may_describe(node))),
         lag: None,
         skipped_lag_step: None,
     };
     node.coordinators.background.runtime().spawn(sampler.run());
+}
+
+/// Returns a function that predicts whether other brokers let `node` describe a topic. All nodes have the same ACLs.
+fn may_describe(node: &Node) -> MayDescribe {
+    let principal = node.security.principal_at_brokers(&node.config);
+    let view = node.view();
+    let listener = &node.config.cluster.listener_between_brokers;
+    let endpoint = view.image().broker(node.config.node_id).and_then(|own| own.endpoint(listener));
+    // If the node advertises a name, its address is unknown, and only the ACLs for all hosts count.
+    let advertised = endpoint.and_then(|endpoint| endpoint.host.parse::<IpAddr>().ok());
+    let host = advertised.unwrap_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED)).to_canonical();
+    Box::new(move |view: &View, topic: &str| {
+        let Some(authorizer) = view.authorizer() else { return true };
+        principal.as_ref().is_some_and(|principal| {
+            let client = Client { principal: principal.as_str(), host };
+            authorizer.decide(&client, Operation::Describe, Resource::topic(topic)).is_allowed()
+        })
+    })
 }
 
 struct HistorySampler {

@@ -11,6 +11,7 @@ use metadata::Topic;
 use metrics::history::group_lags::{LagMeasurement, MeasuredLag};
 use net::YieldPace;
 use partitions::partition::ReadUpperBound;
+use partitions::view::View;
 use record::{Offset, PartitionIndex, TopicId};
 
 use super::commits::{self, TopicCommits};
@@ -21,7 +22,13 @@ use crate::leader_offsets::LeaderOffsets;
 const LEADER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The source of the lag in the history of one node.
-pub struct LagCounter(LeaderOffsets);
+pub struct LagCounter {
+    leaders: LeaderOffsets,
+    may_describe: MayDescribe,
+}
+
+/// A function that returns whether other brokers let this node describe a topic, by the ACLs of a view.
+pub type MayDescribe = Box<dyn Fn(&View, &str) -> bool + Send + Sync>;
 
 /// The result of one count.
 pub struct CountedLag {
@@ -41,16 +48,18 @@ struct TopicBounds {
 }
 
 impl LagCounter {
-    /// Creates a counter for the groups of `coordinators`.
-    pub fn new(coordinators: &Coordinators) -> LagCounter {
+    /// Creates a counter for the groups of `coordinators`. It asks other brokers only about the topics for which
+    /// `may_describe` holds, because they would count and log a denial each time.
+    pub fn new(coordinators: &Coordinators, may_describe: MayDescribe) -> LagCounter {
         let Coordinators { groups, background, .. } = coordinators;
-        LagCounter(LeaderOffsets { groups: Arc::clone(groups), background: Arc::clone(background) })
+        let leaders = LeaderOffsets { groups: Arc::clone(groups), background: Arc::clone(background) };
+        LagCounter { leaders, may_describe }
     }
 
     /// Returns the lag of the groups that this node coordinates. Waits at most two seconds for other brokers; the lag
     /// that depends on a missing response is unknown.
     pub async fn count(&self) -> CountedLag {
-        let (commits, unread_shards) = commits::of_all_shards(&self.0.groups).await;
+        let (commits, unread_shards) = commits::of_all_shards(&self.leaders.groups).await;
         let topics = self.bounds(&commits).await;
         // Added up once for each topic, because many groups may each have committed in few of its partitions.
         let totals: HashMap<TopicId, _> = topics.iter().map(|(id, bounds)| (*id, bounds.all_records())).collect();
@@ -71,10 +80,10 @@ impl LagCounter {
             let bounds = topics.entry(topic.id).or_insert_with(|| TopicBounds::unknown(topic));
             bounds.needs_starts |= offsets.len() < topic.partitions.len();
         }
-        let (view, mut pace) = (self.0.groups.context().published.load_full(), YieldPace::default());
+        let (view, mut pace) = (self.leaders.groups.context().published.load_full(), YieldPace::default());
         let (mut other_starts, mut other_ends) = (Vec::new(), Vec::new());
         for (id, TopicBounds { topic, needs_starts, starts, ends }) in &mut topics {
-            let hosted = view.topic_by_id(*id);
+            let (hosted, may_ask) = (view.topic_by_id(*id), (self.may_describe)(&view, &topic.name));
             for at in 0..topic.partitions.len() {
                 let index = PartitionIndex(at as i32);
                 match hosted.and_then(|hosted| hosted.open_partition(index)).filter(|open| open.is_led_here()) {
@@ -82,18 +91,21 @@ impl LagCounter {
                         starts[at] = Some(led.log_start_offset());
                         ends[at] = led.latest_offset(ReadUpperBound::HighWatermark).ok();
                     }
-                    None => {
+                    None if may_ask => {
                         other_starts.extend(needs_starts.then_some((*id, index.0)));
                         other_ends.push((*id, index.0));
                     }
+                    None => {}
                 }
                 pace.after(1).await;
             }
         }
         // The view keeps the logs of deleted topics open.
         drop(view);
-        let (starts, ends) =
-            tokio::join!(self.0.earliest(other_starts, LEADER_TIMEOUT), self.0.latest(other_ends, LEADER_TIMEOUT));
+        let (starts, ends) = tokio::join!(
+            self.leaders.earliest(other_starts, LEADER_TIMEOUT),
+            self.leaders.latest(other_ends, LEADER_TIMEOUT)
+        );
         for ((id, index), start) in starts {
             topics.entry(id).and_modify(|bounds| bounds.starts[index as usize] = start.ok());
         }

@@ -101,23 +101,9 @@ impl ConnectionCounter {
         listener: usize,
         limits: &ConnectionLimits,
     ) -> Result<ConnectionPermit, ConnectionLimitReached> {
-        let (mut counts, own) = (self.counts(), limits.at(listener));
-        // Clients that use up `max.connections` must not lock the other nodes out.
-        if counts.total >= limits.max && !own.is_only_for_nodes {
-            return Err(ConnectionLimitReached::Total);
-        }
-        let from_ip = counts.by_ip.get(&ip).copied().unwrap_or(0);
-        if from_ip >= limits.max_from(ip) {
-            return Err(ConnectionLimitReached::PerIp);
-        }
-        let here = counts.at_listener.entry(listener).or_default();
-        if own.max.is_some_and(|max| here.open >= max) {
-            return Err(ConnectionLimitReached::Listener);
-        }
-        // Nothing is counted before all limits are checked, so a refusal has nothing to undo.
-        here.open += 1;
-        counts.by_ip.insert(ip, from_ip + 1);
-        counts.total += 1;
+        let mut counts = self.counts();
+        counts.check(ip, listener, limits)?;
+        counts.add(ip, listener);
         Ok(ConnectionPermit { connections: Arc::clone(self), ip, listener })
     }
 
@@ -138,20 +124,69 @@ impl ConnectionRateLimiter {
     }
 }
 
-impl Drop for ConnectionPermit {
-    fn drop(&mut self) {
-        let mut counts = self.connections.counts();
-        counts.total -= 1;
-        if let Some(here) = counts.at_listener.get_mut(&self.listener) {
+impl ConnectionCounts {
+    /// Checks that the `limits` have room for another connection from `ip` at the listener with this index.
+    fn check(&self, ip: IpAddr, listener: usize, limits: &ConnectionLimits) -> Result<(), ConnectionLimitReached> {
+        let own = limits.at(listener);
+        // Clients that use up `max.connections` must not lock the other nodes out.
+        if self.total >= limits.max && !own.is_only_for_nodes {
+            return Err(ConnectionLimitReached::Total);
+        }
+        if self.by_ip.get(&ip).copied().unwrap_or(0) >= limits.max_from(ip) {
+            return Err(ConnectionLimitReached::PerIp);
+        }
+        let open = self.at_listener.get(&listener).map_or(0, |here| here.open);
+        if own.max.is_some_and(|max| open >= max) {
+            return Err(ConnectionLimitReached::Listener);
+        }
+        Ok(())
+    }
+
+    fn add(&mut self, ip: IpAddr, listener: usize) {
+        self.total += 1;
+        self.at_listener.entry(listener).or_default().open += 1;
+        *self.by_ip.entry(ip).or_default() += 1;
+    }
+
+    fn remove(&mut self, ip: IpAddr, listener: usize) {
+        self.total -= 1;
+        if let Some(here) = self.at_listener.get_mut(&listener) {
             here.open -= 1;
         }
-        if let Some(from_ip) = counts.by_ip.get_mut(&self.ip) {
+        if let Some(from_ip) = self.by_ip.get_mut(&ip) {
             *from_ip -= 1;
             // Otherwise the map would grow with every address that ever connected.
             if *from_ip == 0 {
-                counts.by_ip.remove(&self.ip);
+                self.by_ip.remove(&ip);
             }
         }
+    }
+}
+
+impl ConnectionPermit {
+    /// Counts the connection as one from `ip` at the listener with this index. If one of the `limits` is reached there,
+    /// the connection counts as before.
+    pub fn transfer(
+        &mut self,
+        ip: IpAddr,
+        listener: usize,
+        limits: &ConnectionLimits,
+    ) -> Result<(), ConnectionLimitReached> {
+        let mut counts = self.connections.counts();
+        // First, so that the connection is not in its own way.
+        counts.remove(self.ip, self.listener);
+        let checked = counts.check(ip, listener, limits);
+        if checked.is_ok() {
+            (self.ip, self.listener) = (ip, listener);
+        }
+        counts.add(self.ip, self.listener);
+        checked
+    }
+}
+
+impl Drop for ConnectionPermit {
+    fn drop(&mut self) {
+        self.connections.counts().remove(self.ip, self.listener);
     }
 }
 

@@ -4,6 +4,7 @@ use std::io;
 use std::net::IpAddr;
 use std::os::unix::net::UnixStream;
 
+use wire::ErrorCode;
 use wire::messages::impersonate::{ImpersonateRequest, ImpersonateResponse};
 
 use super::address::Address;
@@ -40,7 +41,10 @@ impl Impersonation {
         let connection = Connection::open(address, options).await?;
         match self.impersonate(&connection).await {
             Ok(()) => Ok(connection),
-            Err(_) if self.is_optional => Connection::open(address, options).await,
+            // A user at a limit on connections must not get one in the name of the node.
+            Err(error) if self.is_optional && error.kind() != io::ErrorKind::QuotaExceeded => {
+                Connection::open(address, options).await
+            }
             // The connection ends here, because it has the rights of the node.
             Err(source) => Err(failed(source)),
         }
@@ -61,9 +65,13 @@ impl Impersonation {
             error => io::Error::other(error),
         })?;
         let response = frame.read::<ImpersonateResponse<'_>>().map_err(io::Error::other)?;
-        match response.error_code.is_none() {
-            true => Ok(()),
-            false => Err(refused(response.error_message.unwrap_or("this node lacks ClusterAction on the cluster"))),
+        match response.error_code {
+            ErrorCode::NONE => Ok(()),
+            ErrorCode::THROTTLING_QUOTA_EXCEEDED => {
+                let limit = response.error_message.unwrap_or("a limit on connections is reached");
+                Err(io::Error::new(io::ErrorKind::QuotaExceeded, limit))
+            }
+            _ => Err(refused(response.error_message.unwrap_or("this node lacks ClusterAction on the cluster"))),
         }
     }
 }

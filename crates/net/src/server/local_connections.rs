@@ -23,7 +23,8 @@ pub struct LocalConnections {
 
 impl LocalConnections {
     /// Opens a connection and returns its non-blocking socket. The server treats it as one of `user` from `address`, at
-    /// the listener with the index `listener`. Without a user the client is anonymous.
+    /// the listener with the index `listener`. Without a user the client is anonymous. The limits count the connection
+    /// at the listener with the index `counted_listener`.
     ///
     /// # Errors
     /// One of the `limits` on open connections is reached, or the system has no further sockets.
@@ -32,9 +33,10 @@ impl LocalConnections {
         user: Option<&str>,
         address: IpAddr,
         listener: usize,
+        counted_listener: usize,
         limits: &ConnectionLimits,
     ) -> io::Result<UnixStream> {
-        let permit = self.connections.admit(address, listener, limits).map_err(io::Error::other)?;
+        let permit = self.connections.admit(address, counted_listener, limits).map_err(io::Error::other)?;
         let (client, server) = UnixStream::pair()?;
         client.set_nonblocking(true)?;
         server.set_nonblocking(true)?;

@@ -165,9 +165,9 @@ impl SaslListener {
         counts.map(|(mechanism, (done, failed))| (*mechanism, done.load(Relaxed), failed.load(Relaxed)))
     }
 
-    /// Returns whether this node logs in as `user` at the same listener of other nodes.
-    pub fn is_user_of_node(&self, user: &str) -> bool {
-        self.accounts.is_node(user)
+    /// Returns the user as whom this node logs in at the same listener of other nodes; `None` if it has no login.
+    pub fn user_of_node(&self) -> Option<&str> {
+        self.accounts.user_of_node()
     }
 
     /// Returns the names of the mechanisms, for the response to SaslHandshake.

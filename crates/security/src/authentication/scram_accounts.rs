@@ -45,9 +45,9 @@ impl ScramAccounts {
         self.node.is_some()
     }
 
-    /// Returns whether nodes log in as `user`.
-    pub fn is_node(&self, user: &str) -> bool {
-        self.node.as_ref().is_some_and(|node| node.user == user)
+    /// Returns the user as whom this node logs in; `None` if it has no login.
+    pub fn user_of_node(&self) -> Option<&str> {
+        self.node.as_ref().map(|node| node.user.as_str())
     }
 
     /// Returns the account of a user, and one that looks like it for a user who doesn't exist. Both cost the same work,

@@ -41,6 +41,8 @@ pub struct EncryptedListener {
     pub failed_replacements: AtomicU64,
     /// `true` if clients without a trusted certificate are refused.
     pub needs_client_certificate: bool,
+    /// `true` if the listener asks clients for a certificate, whether or not they need one.
+    pub asks_for_client_certificate: bool,
     source: CertificateSource,
     latest: Mutex<TlsReloadAttempt>,
 }
@@ -131,6 +133,7 @@ impl Encryption {
             tls: Arc::new(tls),
             failed_replacements: AtomicU64::new(0),
             needs_client_certificate: settings.client_auth == ClientAuth::Required,
+            asks_for_client_certificate: settings.client_auth != ClientAuth::None,
             source,
             latest: Mutex::new(TlsReloadAttempt { settings, failure: None }),
         })

@@ -3,7 +3,8 @@
 use std::net::IpAddr;
 
 use access::{Operation, Principal, Resource};
-use net::Outbox;
+use config::Config;
+use net::{DeferredResponse, NewClient, Outbox};
 use security::audit::AuditedClient;
 use security::listeners::audience::ListenerAudience;
 use wire::messages::impersonate::{ImpersonateRequest, ImpersonateResponse};
@@ -31,20 +32,33 @@ pub fn handle(call: &Call<'_>, request: ImpersonateRequest<'_>, outbox: &mut Out
         audit.logged_in(who, listener, Ok(&format!("the console of {node} at {address}")));
     }
     connection.tracker.note_node_request();
+    let (address, listener) = (user.address, counted_listener(&call.node.config, connection.listener));
     connection.next_user.set(Some(Box::new(user)));
     call.exempt_node();
     let responder = call.responder();
+    let write = Box::new(move |outbox: &mut Outbox, reached_limit: Option<&str>| {
+        let error_code = if reached_limit.is_some() { ErrorCode::THROTTLING_QUOTA_EXCEEDED } else { ErrorCode::NONE };
+        let response = ImpersonateResponse { error_code, error_message: reached_limit, ..Default::default() };
+        responder.respond(outbox, &response);
+    });
     // A deferred response ends the turn, so that no further request is served with the rights of the node.
-    HandlerResult::later(async move {
-        move |outbox: &mut Outbox| responder.respond(outbox, &ImpersonateResponse::default())
-    })
+    let response = DeferredResponse::ChangeClient(Box::new(NewClient { address, listener, write }));
+    HandlerResult::Later(Box::pin(std::future::ready(response)))
+}
+
+/// Returns the index of the listener whose limits count the connection of a user, which has come to the listener
+/// `between_brokers`. If that one is only for nodes, the first listener for clients stands in.
+fn counted_listener(config: &Config, between_brokers: usize) -> usize {
+    let is_for_clients = |index: &usize| !config.is_only_for_nodes(&config.listeners[*index].name);
+    std::iter::once(between_brokers).chain(0..config.listeners.len()).find(is_for_clients).unwrap_or(between_brokers)
 }
 
 /// Refuses a sender that would gain something by the request which it can't get otherwise.
 fn check_sender(call: &Call<'_>) -> Result<(), KafkaError> {
     let Call { node, connection, view, .. } = *call;
     let has_logins = node.security.authentication.at(connection.listener).is_some();
-    let is_other_user = connection.is_other_user(node);
+    let own_principal = node.security.principal_at_brokers(&node.config);
+    let is_other_user = own_principal.is_none_or(|own| own != *connection.principal.borrow());
     // With ClusterAction, a client can send Envelope as a super user and grant itself any right. At a listener that
     // leads to no controller, the sender must have that power in another way.
     let leads_to_controller = node.config.cluster.roles.controller
@@ -62,7 +76,7 @@ fn check_sender(call: &Call<'_>) -> Result<(), KafkaError> {
         "the cluster has no other broker"
     } else if view.authorizer().is_none() && is_other_user {
         // Without ACLs everybody has ClusterAction, and could escape from a quota or forge the audit log.
-        "without ACLs, all nodes must log in as the same user"
+        "without ACLs, all nodes must be the same user, by their login or by the name in their certificate"
     } else if !has_all_rights() {
         "the node needs Alter on the cluster, beside ClusterAction"
     } else {

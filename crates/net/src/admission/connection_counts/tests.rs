@@ -58,6 +58,22 @@ fn clients_lock_no_node_out() {
 }
 
 #[test]
+fn a_transferred_connection_leaves_its_place_to_nodes_and_loses_their_exemption() {
+    let [node, browser] = [1, 2].map(|last| IpAddr::from(Ipv4Addr::new(10, 0, 0, last)));
+    let of_nodes = ListenerLimits { max: Some(1), is_only_for_nodes: true, ..ListenerLimits::default() };
+    let at_listeners = vec![ListenerLimits::default(), of_nodes];
+    let limits = ConnectionLimits { max: 1, max_per_ip: 1, at_listeners, ..ConnectionLimits::default() };
+    let connections = Arc::<ConnectionCounter>::default();
+    let mut first = connections.admit(node, 1, &limits).unwrap();
+    assert_eq!(first.transfer(browser, 0, &limits), Ok(()));
+    let mut second = connections.admit(node, 1, &limits).unwrap();
+    assert_eq!(second.transfer(browser, 0, &limits), Err(ConnectionLimitReached::Total));
+    drop((first, second));
+    let counts = connections.counts();
+    assert!(counts.total == 0 && counts.by_ip.is_empty() && counts.at_listener.values().all(|here| here.open == 0));
+}
+
+#[test]
 fn new_connections_come_at_a_limited_rate_after_a_burst() {
     let limits = |rate| ConnectionLimits { rate, ..ConnectionLimits::default() };
     let (connections, now) = (ConnectionCounter::default(), Instant::now());
