@@ -215,6 +215,8 @@ fn previews_tell_what_is_lost_and_change_nothing() {
     let facts = json!([plan["records"], plan["groups"][0]["id"], plan["connections"], plan["kept_for_ms"]]);
     assert_eq!(facts, json!([5, "g", 1, 7_200_000]));
     assert_eq!(site.json(&["topic", "describe", "--configs"]), before);
+    http.act("produce", json!({"topic": "t", "value": "v"})).ok();
+    assert_eq!(preview(&http, "delete-topic", json!({"topic": "t"}))["plan"]["connections"], 1, "not the console's");
 }
 
 #[test]
@@ -282,6 +284,9 @@ fn a_missing_right_or_a_frozen_node_hides_only_its_part() {
         json!([seen["size_bytes"], seen["unknown_reasons"][0]["status"], seen["retention"]["unknown"]["status"]]);
     assert_eq!(parts, json!([null, 403, 403]), "{seen}");
     assert_eq!(nobody.act("delete-topic", json!({"topic": "single"})).status, 403);
+    let plan = &preview(&nobody, "delete-topic", json!({"topic": "single"}))["plan"];
+    assert!(plan["connections"].is_null() && plan["unknown_reasons"].to_string().contains("are left out"), "{plan}");
+    assert!(!nobody.get("/ui/topics/single/clients").text.contains("No group reads"));
 
     kill_process(Pid::from_raw(site.nodes[2].pid() as i32).unwrap(), Signal::STOP).unwrap();
     let seen = http.json("/topics/single/partitions");

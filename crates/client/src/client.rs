@@ -238,6 +238,11 @@ impl Client {
         &self.shared.bootstrap
     }
 
+    /// Returns the client id that the requests of this client carry.
+    pub fn client_id(&self) -> &str {
+        &self.shared.config.client_id
+    }
+
     /// Returns a client with the same connections, for which "any broker" is the one at `address`.
     pub(crate) fn pinned(&self, address: &Address) -> Client {
         Client { shared: Arc::clone(&self.shared), pinned: Some(Arc::new(address.clone())) }

@@ -28,13 +28,21 @@ pub struct Survey {
     topics: HashMap<String, Topic>,
     /// `true` if `topics` has all topics that the client may describe.
     has_all_topics: bool,
+    /// `true` if a group was listed whose offsets the client may not read.
+    has_denied_groups: bool,
 }
 
 impl Client {
     /// Begins a survey, in which each broker has the time `patience` for each question.
     pub fn survey(&self, patience: Duration) -> Survey {
         let requests = BrokerRequests::new(self.clone(), patience);
-        Survey { requests, brokers: Vec::new(), topics: HashMap::new(), has_all_topics: false }
+        Survey {
+            requests,
+            brokers: Vec::new(),
+            topics: HashMap::new(),
+            has_all_topics: false,
+            has_denied_groups: false,
+        }
     }
 }
 

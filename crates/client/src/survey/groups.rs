@@ -144,6 +144,8 @@ impl Survey {
         groups.sort_by(|a, b| a.listing.group_id.cmp(&b.listing.group_id));
         // Two brokers may list a group while it moves.
         groups.dedup_by(|a, b| a.listing.group_id == b.listing.group_id);
+        let is_denied = |refusal: &Refusal| refusal.code == ErrorCode::GROUP_AUTHORIZATION_FAILED;
+        self.has_denied_groups |= groups.iter().any(|group| group.partitions.as_ref().is_err_and(is_denied));
         let only = if let GroupScope::Topic(topic) = scope { Some(topic) } else { None };
         groups.iter_mut().for_each(|group| group.complete(&self.topics, only));
         if let Some(topic) = only {
@@ -154,6 +156,12 @@ impl Survey {
         }
         self.measure(&mut groups).await;
         Ok(groups)
+    }
+
+    /// Returns whether [`Survey::groups`] has found a group whose offsets the client may not read. Such a group is
+    /// missing from the groups of a topic.
+    pub fn has_denied_groups(&self) -> bool {
+        self.has_denied_groups
     }
 
     /// Returns one group of any type.

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::time::Duration;
 
-use client::{ClientConnection, ClientFilter, GroupScope, SurveyedGroup};
+use client::{ClientConnection, ClientFilter, GroupScope, Operation, SurveyedGroup};
 use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -75,9 +75,20 @@ pub fn first_groups(groups: &[TopicGroup]) -> Markup {
 /// Returns the groups that read `topic`, the largest lag first, and the reasons why some may be missing.
 pub async fn groups(call: &Call, topic: &str) -> (Vec<SurveyedGroup>, UnknownFigures) {
     let (mut survey, mut unknown) = (call.client().survey(PART_DEADLINE), UnknownFigures::default());
-    let surveyed = survey.groups(GroupScope::Topic(topic)).await;
+    let admin = call.admin();
+    // Without Describe on the cluster, brokers list only the groups that the user may describe.
+    let (surveyed, is_list_partial) = tokio::join!(
+        survey.groups(GroupScope::Topic(topic)),
+        within(PART_DEADLINE, admin.is_unauthorized_on_cluster(Operation::Describe)),
+    );
     let mut groups = unknown.note(surveyed.map_err(Problem::from)).unwrap_or_default();
     groups.sort_by_cached_key(|group| Reverse(group.known_lag()));
+    if unknown.note(is_list_partial) == Some(true) || survey.has_denied_groups() {
+        unknown.add(
+            Problem::new(403, "Groups that you may not describe are left out, and may read the topic too.")
+                .advice("A user with Describe on the cluster and on all groups sees them."),
+        );
+    }
     for gap in survey.into_gaps() {
         let missing = if gap.is_coordinator { "Groups may be missing" } else { "The lag is incomplete" };
         unknown.add(Problem {

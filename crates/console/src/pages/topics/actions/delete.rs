@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use client::{Admin, Operation, Topic};
+use client::{Admin, ClientConnection, Operation, Topic};
 use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -41,8 +41,9 @@ pub struct DeleteTopic {
     size_bytes: Option<u64>,
     /// The groups that lose their offsets in the topic.
     groups: Vec<TopicGroup>,
-    /// The number of open connections that have used the topic, as far as the nodes report them.
-    connections: u64,
+    /// The number of open connections that have used the topic, without those of consoles; null if none was found
+    /// and some may be missing.
+    connections: Option<u64>,
     /// `true` if the user wants nothing to be kept for an undelete.
     keep_nothing: bool,
     /// The time for which the topic can be undeleted, unless a disk gets short; 0 if the deletion is final.
@@ -80,6 +81,10 @@ impl Action for DeleteTopic {
             within(PART_DEADLINE, admin.unauthorized_topics(&names, Operation::Delete)),
         );
         let ((groups, mut unknown), (connections, unknown_connections)) = (groups, connections);
+        // A console keeps its connections after a request, and nobody can stop them.
+        let is_client = |one: &&ClientConnection| one.client.client_id != call.client().client_id();
+        let open = connections.iter().filter(|one| one.closed.is_none()).filter(is_client).count() as u64;
+        let connections = (open > 0 || unknown_connections.is_empty()).then_some(open);
         unknown.extend(unknown_connections);
         let mut plan = DeleteTopic {
             topic: topic.name.clone(),
@@ -88,7 +93,7 @@ impl Action for DeleteTopic {
             records: unknown.note(bounds.records(&partitions)),
             size_bytes: unknown.note(replicas.size(&partitions)),
             groups: groups.iter().map(TopicGroup::of).collect(),
-            connections: connections.iter().filter(|connection| connection.closed.is_none()).count() as u64,
+            connections,
             keep_nothing,
             kept_for_ms: unknown.note(kept_for).map(|time| u64::try_from(time.as_millis()).unwrap_or(u64::MAX)),
             warnings: Vec::new(),
@@ -159,8 +164,8 @@ impl DeleteTopic {
             let message = "The brokers keep the state of groups or transactions in this internal topic.";
             warnings.insert(0, TopicFinding::new(Tone::Bad, message));
         }
-        if self.connections > 0 {
-            let message = format!("The topic is in use on {}.", plural(self.connections, "open connection"));
+        if let Some(connections @ 1..) = self.connections {
+            let message = format!("The topic is in use on {}.", plural(connections, "open connection"));
             let advice = "Stop these clients first. With auto.create.topics.enable they create the topic anew.";
             warnings.push(TopicFinding::warning(&message).advice(advice));
         }
