@@ -49,7 +49,7 @@ fn impersonate(node: &Broker, own: Option<&Path>) -> ErrorCode {
 #[test]
 fn without_acls_only_the_certificate_of_a_node_may_impersonate() {
     let options = ["--tls", "--set", "ssl.client.auth=requested"];
-    let first = Broker::own(&[&options[..], &["--cluster"]].concat());
+    let first = Broker::own(&options);
     for words in [&["node"][..], &["client", "alice"]] {
         let mut sign = Command::new(ottla_binary());
         output_of(sign.current_dir(first.home()).arg("cert").args(words).arg("--data").arg(first.data_dir()), b"");
