@@ -3,7 +3,8 @@
 mod operations;
 mod schema;
 
-use std::net::Ipv4Addr;
+use std::io::Write as _;
+use std::net::{Ipv4Addr, TcpStream};
 
 use serde_json::{Value, json};
 
@@ -217,7 +218,9 @@ fn a_session_lasts_until_the_logout_and_guesses_are_limited() {
     assert_eq!(log_out("guess").status, 403);
     assert_eq!(log_out(&form_token(&browser, &[cookie])).status, 303);
     assert_eq!(browser.send("GET", "/api/v1/topics", &[cookie], b"").status, 401);
-    assert!(events.take(8).count() < 8, "the stream ends with its session");
+    let lines: Vec<String> = events.take(16).collect();
+    assert!(lines.len() < 16, "the stream ends with its session");
+    assert!(lines.windows(2).any(|pair| pair[0] == "event: end" && pair[1].contains("401")), "{lines:?}");
 }
 
 #[test]
@@ -228,6 +231,10 @@ fn limits_get_clear_refusals_and_the_port_of_the_metrics_has_no_console() {
     let large = http.send("POST", "/api/v1/actions/produce", &[], &vec![b' '; (8 << 20) + 1]);
     assert_eq!(large.json()["error"]["status"], 413);
     assert_eq!(http.send("GET", "/ui/", &[("X-Large", &"x".repeat(64 << 10))], b"").status, 431);
+
+    let mut old = TcpStream::connect(site.url().replace("http://", "")).unwrap();
+    old.write_all(b"GET /api/v1/topics/t/export HTTP/1.0\r\nHost: localhost\r\n\r\n").unwrap();
+    assert!(std::io::read_to_string(old).unwrap().starts_with("HTTP/1.0 505"), "a failure would pass for the end");
 
     let streams: Vec<_> = (0..8).map(|_| http.lines("/api/v1/topics/t/events", &[])).collect();
     assert_eq!(http.get("/api/v1/topics/t/events").status, 429);

@@ -21,7 +21,7 @@ mod tone;
 pub use assets::{ASSETS, Asset};
 pub use blocks::{callout, card, card_with, columns, empty, facts, note, part, problem, stats};
 pub use chart::{Series, Unit, chart};
-pub use forms::{ActionForm, action_form, field, filters};
+pub use forms::{ActionForm, action_form, field, filters, login_field};
 pub use frame::{Frame, document};
 pub use inline::{
     ago, badge, button, code, code_block, command, count, danger_button, dash, duration, link, meter, name, nodes,

@@ -21,8 +21,8 @@ pub use limits::HttpLimits;
 pub use listener::HttpListener;
 pub use monitoring::{Handler, HttpResponse, get};
 pub use request::{BodyError, HttpRequest, RequestBody};
-pub use response::{BodySender, Gone, ResponseBody};
-pub use server::{HttpOptions, HttpServer};
+pub use response::{BodySender, Gone, ResponseBody, guarded};
+pub use server::{HttpOptions, HttpServer, network_of};
 
 #[cfg(test)]
 mod tests;

@@ -27,8 +27,8 @@ Examples:
   ottla console --profile production --read-only
   ottla console --listen 0.0.0.0:9081 --tls-cert fullchain.pem --tls-key privkey.pem --host-name console.example
 
-The cluster may be one of Apache Kafka. The printed address has a token, which is new at each start. Whoever has it acts
-with the login of this command. Ctrl-C or SIGTERM ends the console.";
+The cluster may be one of Apache Kafka. The printed address has a token, which is new at each start.
+Whoever has it acts with the login of this command. Ctrl-C or SIGTERM ends the console.";
 
 /// The address of the console if nobody chooses one. The console of a node on the same machine has the port before.
 const DEFAULT_ADDRESS: &str = "127.0.0.1:9081";

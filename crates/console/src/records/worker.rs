@@ -3,12 +3,16 @@
 
 use std::any::Any;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use client::Client;
+use net::http::guarded;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep};
 
+use super::output::Output;
 use crate::web::{Call, LongWork, Permit, Problem};
 
 /// The longest time that a read waits for others to end before it is refused.
@@ -21,8 +25,10 @@ type AnyResult = Box<dyn Any + Send>;
 type Job = Box<dyn FnOnce(Client) -> Work<AnyResult> + Send>;
 
 /// The output of a job that goes on while its response is sent. Dropping the value ends the job.
-pub struct Pieces<T> {
-    pieces: mpsc::Receiver<T>,
+pub struct Pieces {
+    pieces: mpsc::Receiver<Bytes>,
+    /// The place of the stream. Each piece shares it, so that it is taken until the reader has all of them.
+    permit: Arc<Permit>,
     result: oneshot::Receiver<Result<AnyResult, Problem>>,
 }
 
@@ -32,25 +38,24 @@ pub async fn search<T: Send + 'static>(
     job: impl FnOnce(Client) -> Work<T> + Send + 'static,
 ) -> Result<T, Problem> {
     let job: Job = Box::new(|client| Box::pin(async { Ok(Box::new(job(client).await?) as AnyResult) }));
-    let result = start(call, wait_for_permit(call).await?, job)?.await.map_err(|_| crashed())??;
+    let result = start(call, Arc::new(wait_for_permit(call).await?), job)?.await.map_err(|_| crashed())??;
     Ok(*result.downcast::<T>().expect("the job returns a T"))
 }
 
-/// Starts a job without an end in time. The job waits while a piece is not taken, so a slow reader costs no memory.
-pub fn stream<T: Send + 'static>(
-    call: &Call,
-    job: impl FnOnce(Client, mpsc::Sender<T>) -> Work<()> + Send + 'static,
-) -> Result<Pieces<T>, Problem> {
+/// Starts a job without an end in time. The job waits while a piece is not taken.
+pub fn stream(call: &Call, job: impl FnOnce(Client, Output) -> Work<()> + Send + 'static) -> Result<Pieces, Problem> {
     let (sender, pieces) = mpsc::channel(1);
-    let job: Job = Box::new(|client| Box::pin(async { job(client, sender).await.map(|()| Box::new(()) as AnyResult) }));
-    Ok(Pieces { pieces, result: start(call, call.begin(LongWork::Stream)?, job)? })
+    let job: Job =
+        Box::new(|client| Box::pin(async { job(client, Output(sender)).await.map(|()| Box::new(()) as AnyResult) }));
+    let permit = Arc::new(call.begin(LongWork::Stream)?);
+    Ok(Pieces { pieces, result: start(call, Arc::clone(&permit), job)?, permit })
 }
 
-impl<T> Pieces<T> {
-    /// Returns the next piece; `None`, once, when the job has succeeded. Safe to cancel.
-    pub async fn next(&mut self) -> Result<Option<T>, Problem> {
+impl Pieces {
+    /// Returns the next piece, which may be empty; `None`, once, when the job has succeeded. Safe to cancel.
+    pub async fn next(&mut self) -> Result<Option<Bytes>, Problem> {
         match self.pieces.recv().await {
-            Some(piece) => Ok(Some(piece)),
+            Some(piece) => Ok(Some(guarded(piece, Box::new(Arc::clone(&self.permit))))),
             None => (&mut self.result).await.map_err(|_| crashed())?.map(|_| None),
         }
     }
@@ -67,7 +72,7 @@ async fn wait_for_permit(call: &Call) -> Result<Permit, Problem> {
     }
 }
 
-fn start(call: &Call, permit: Permit, job: Job) -> Result<oneshot::Receiver<Result<AnyResult, Problem>>, Problem> {
+fn start(call: &Call, permit: Arc<Permit>, job: Job) -> Result<oneshot::Receiver<Result<AnyResult, Problem>>, Problem> {
     let (mut sender, result) = oneshot::channel();
     let connector = call.connector();
     let run = move || {
@@ -85,7 +90,7 @@ fn start(call: &Call, permit: Permit, job: Job) -> Result<oneshot::Receiver<Resu
         // Before the result is known, so that the caller's next request finds the place free.
         drop(permit);
         if let Some(result) = result {
-            let _ = sender.send(result);
+            let _ = sender.send(result.map_err(|problem| problem.needing("Read on the topic")));
         }
         // A lookup of a host name may still block.
         runtime.shutdown_background();
@@ -100,4 +105,23 @@ fn no_thread(error: &std::io::Error) -> Problem {
 
 fn crashed() -> Problem {
     Problem::new(500, "The thread that read the records has ended unexpectedly.").advice("The log has the reason.")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::web::Permits;
+
+    #[tokio::test]
+    async fn an_unread_piece_keeps_the_place_of_its_stream() {
+        let (permits, (sender, pieces)) = (Permits::new(1, 1), mpsc::channel(1));
+        let permit = Arc::new(permits.try_take("a").unwrap());
+        sender.send(Bytes::from_static(b"last")).await.unwrap();
+        let mut pieces = Pieces { pieces, permit, result: oneshot::channel().1 };
+        let piece = pieces.next().await.unwrap();
+        drop(pieces);
+        assert!(permits.try_take("a").is_none());
+        drop(piece);
+        assert!(permits.try_take("a").is_some());
+    }
 }

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use client::{Delivered, Delivery, ErrorCode, Header, Producer, ProducerRecord, SendError};
+use client::{Delivered, Delivery, Header, Producer, ProducerRecord, SendError};
 use tokio::time::{Instant, timeout_at};
 
-use super::error::{DENIED, RETRIABLE, RestError};
+use super::error::{DENIED, RestError};
 use super::new_record::NewRecord;
 use crate::web::{Call, DELIVERY_DEADLINE, Problem, within};
 
@@ -31,7 +31,7 @@ pub async fn store(
     let count =
         within(METADATA_DEADLINE, producer.partition_count(topic)).await.map_err(|problem| match problem.status {
             404 => RestError::from(problem).with_code(not_found.topic),
-            _ => RestError::from(problem),
+            _ => failure_of_lookup(problem),
         })?;
     let mut named = records.iter().filter_map(|record| record.partition);
     if let Some(missing) = named.find(|partition| !usize::try_from(partition.0).is_ok_and(|index| index < count)) {
@@ -48,7 +48,7 @@ pub async fn store(
     for delivery in deliveries {
         // The producer ends each delivery by its own deadline.
         results.push(match delivery {
-            Ok(delivery) => delivery.await.map_err(failure_of_sent),
+            Ok(delivery) => delivery.await.map_err(|error| RestError::from(Problem::of_sent(error))),
             Err(error) => Err(Problem::from(error).into()),
         });
     }
@@ -68,37 +68,27 @@ async fn send(producer: &Producer, topic: &str, record: &NewRecord) -> Result<De
     producer.send(ProducerRecord { topic, partition, key, value, headers: &headers, timestamp }).await
 }
 
-/// Returns the error of a record that the producer had taken. The outcome is unknown unless no attempt can have stored
-/// the record: the last error says nothing about an earlier attempt whose response was lost.
-fn failure_of_sent(error: SendError) -> RestError {
-    let code = match &error {
-        SendError::Expired { .. } => return Problem::from(error).into(),
-        SendError::Request(error) => error.code(),
-        _ => None,
-    };
-    let problem = Problem::from(error);
-    match code {
-        Some(
-            ErrorCode::MESSAGE_TOO_LARGE
-            | ErrorCode::RECORD_LIST_TOO_LARGE
-            | ErrorCode::INVALID_RECORD
-            | ErrorCode::INVALID_TIMESTAMP
-            | ErrorCode::INVALID_TOPIC_EXCEPTION
-            | ErrorCode::TOPIC_AUTHORIZATION_FAILED
-            | ErrorCode::CLUSTER_AUTHORIZATION_FAILED,
-        ) => problem.into(),
-        _ => {
-            let message = format!("The outcome is unknown: the record may have been stored. {}", problem.message);
-            RestError::new(503, message).with_code(RETRIABLE)
-        }
+/// Returns the error of a request that has failed before its first record was sent. The status 504 would say that the
+/// outcome is unknown.
+pub fn failure_of_lookup(problem: Problem) -> RestError {
+    if !matches!(problem.status, 503 | 504) {
+        return problem.needing("Write on the topic").into();
     }
+    Problem { status: 503, message: format!("Nothing was written. {}", problem.message), ..problem }.into()
 }
 
 #[cfg(test)]
 mod tests {
-    use client::{Refusal, RequestError};
+    use client::{ErrorCode, Refusal, RequestError};
 
     use super::*;
+    use crate::rest::error::RETRIABLE;
+
+    #[test]
+    fn a_lookup_that_times_out_has_written_nothing() {
+        let failure = failure_of_lookup(Problem::new(504, "Late."));
+        assert_eq!((failure.status, failure.message.as_str()), (503, "Nothing was written. Late."));
+    }
 
     #[test]
     fn a_record_is_reported_as_not_stored_only_if_that_is_certain() {
@@ -112,7 +102,7 @@ mod tests {
             (refused(ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER), RETRIABLE, true),
             (SendError::Closed, RETRIABLE, true),
         ] {
-            let failure = failure_of_sent(error);
+            let failure = RestError::from(Problem::of_sent(error));
             assert_eq!(
                 (failure.error_code, failure.message.contains("unknown")),
                 (error_code, is_unknown),

@@ -16,6 +16,9 @@ pub const RECORDS_MAX: usize = 10_000;
 /// The reason for the refusal of a record or a media type that needs a schema.
 pub const NO_SCHEMAS: &str = "schemas are not supported; serialize the data in the client, and send it as binary";
 
+/// The name and the value of a header.
+pub type NewHeader = (String, Option<Vec<u8>>);
+
 /// A record of a request, with its bytes decoded.
 pub struct NewRecord {
     /// The partition that the request names.
@@ -25,7 +28,7 @@ pub struct NewRecord {
     /// The value; `None` is a tombstone.
     pub value: Option<Vec<u8>>,
     /// The names and values of the headers.
-    pub headers: Vec<(String, Option<Vec<u8>>)>,
+    pub headers: Vec<NewHeader>,
     /// The time of the record; `None` for the present time.
     pub timestamp: Option<Timestamp>,
 }
@@ -66,7 +69,7 @@ pub struct JsonHeader {
 }
 
 /// Returns the names and the decoded values of `headers`.
-pub fn decode_headers(headers: Option<Vec<JsonHeader>>) -> Result<Vec<(String, Option<Vec<u8>>)>, InvalidInput> {
+pub fn decode_headers(headers: Option<Vec<JsonHeader>>) -> Result<Vec<NewHeader>, InvalidInput> {
     let mut decoded = Vec::new();
     for JsonHeader { name, value } in headers.unwrap_or_default() {
         decoded.push((name, value.map(|value| from_base64("the value of a header", &value)).transpose()?));

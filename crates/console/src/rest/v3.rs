@@ -109,7 +109,7 @@ async fn produce(call: &Call) -> Result<Reply, RestError> {
     }
     let (records, sizes) = parse(call.body())?;
     let (cluster, topic) = (call.required(&CLUSTER), call.required(&TOPIC));
-    if cluster != cluster_id(call).await? {
+    if cluster != cluster_id(call).await.map_err(delivery::failure_of_lookup)? {
         return Err(RestError::new(404, format!("There is no cluster `{cluster}`. GET /v3/clusters returns the id.")));
     }
     let results = delivery::store(call, topic, &records, &NOT_FOUND).await?;

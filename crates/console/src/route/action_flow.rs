@@ -36,7 +36,7 @@ impl ActionRoute {
     pub async fn open_form(&self, call: &Call) -> Result<Outcome, Problem> {
         let mut linked = call.request().query.clone();
         linked.0.retain(|(name, _)| !self.params.iter().any(|param| param.name == name && is_password(param)));
-        let mut call = self.with_fields(call, &linked)?;
+        let mut call = self.with_fields(&call.with_own_client(), &linked)?;
         if call.values().check_kinds(self.params).is_ok() {
             let prefilled = (self.prefill)(&call).await?.into_iter().map(|(name, value)| (name.to_owned(), value));
             call = self.with_fields(&call, &linked.or(&Fields(prefilled.collect())))?;
@@ -53,7 +53,7 @@ impl ActionRoute {
         if wants_to_apply && call.is_read_only() {
             return Err(Problem::read_only());
         }
-        let call = self.with_fields(call, &self.completed(call, &posted))?;
+        let call = self.with_fields(&call.with_own_client(), &self.completed(call, &posted))?;
         if !wants_to_apply {
             return Ok(self.form(&call, 200, self.preview(&call).await));
         }
@@ -64,7 +64,7 @@ impl ActionRoute {
                     .advice("Check this preview, and confirm again.");
             return Ok(self.form(&call, 409, FormState { problem: state.problem.or(Some(changed)), ..state }));
         }
-        let applied = async { self.checked_plan(&call).await?.carry_out(&call).await };
+        let applied = async { self.checked_plan(&call).await?.carry_out(&call).await.map_err(Problem::of_change) };
         Ok(match applied.await {
             Ok(Done { message, next }) => Outcome::Notice { message, next },
             Err(problem) => self.form(&call, problem.status, FormState { preview: None, problem: Some(problem) }),
@@ -80,7 +80,8 @@ impl ActionRoute {
         if !call.request().query.0.is_empty() {
             return Err(Problem::new(400, "An action takes its values in the body, not in the query."));
         }
-        let call = call.with_values(Values::of_json(&[self.params, &[PREVIEW]].concat(), call.body())?);
+        let values = Values::of_json(&[self.params, &[PREVIEW]].concat(), call.body())?;
+        let call = call.with_own_client().with_values(values);
         call.values().check_kinds(&[PREVIEW])?;
         let applied = !call.flag(&PREVIEW);
         if applied && call.is_read_only() {
@@ -88,7 +89,8 @@ impl ActionRoute {
         }
         let plan = self.checked_plan(&call).await?;
         let (json, command) = (RawValue::from_string(plan.json()).expect("a plan is JSON"), plan.same_command(&call));
-        let message = if applied { Some(plan.carry_out(&call).await?.message) } else { None };
+        let message =
+            if applied { Some(plan.carry_out(&call).await.map_err(Problem::of_change)?.message) } else { None };
         Ok(Outcome::Reply(Reply::json(200, &ActionResponse { applied, plan: json, command, message })))
     }
 

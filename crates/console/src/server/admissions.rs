@@ -7,10 +7,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
+use net::http::network_of;
 use tokio::time::Instant;
 
 use super::expiring::Expiring;
-use super::failed_logins::{FailedLogins, network_of};
+use super::failed_logins::FailedLogins;
 use crate::web::{Credentials, Gate, Identity, Permits, Problem, Secret, UserClients};
 
 /// The time after which the gate checks credentials again, so that a removed user is out within a minute.
@@ -21,8 +22,8 @@ const REMEMBER_FOR: Duration = Duration::from_secs(300);
 const ADMITTED_MAX: usize = 1024;
 /// The time after which the clients of a user are replaced, which closes the connections of users who have left.
 const CLIENTS_AGE_MAX: Duration = Duration::from_secs(600);
-/// The largest number of users and addresses whose clients are kept. Each has up to three connections to each node.
-const CLIENTS_MAX: usize = 64;
+/// The largest number of users and addresses whose clients are kept. Clients connect only to nodes that they use.
+const CLIENTS_MAX: usize = 1024;
 /// The largest number of calls of the gate at a time. An address has one at a time.
 const CHECKS_MAX: usize = 4;
 /// The longest time that a request waits for its call of the gate to begin.
@@ -59,6 +60,18 @@ impl Claim {
             Credentials::Certificate(chain) => format!("c{}", BASE64_STANDARD.encode(chain.concat())),
         });
         Claim { credentials, peer, source, proof }
+    }
+
+    /// Returns the options with which a command logs in as the user. They have no secret, but stand-ins for its file.
+    pub fn login_options(&self) -> Vec<String> {
+        match &self.credentials {
+            Credentials::None => Vec::new(),
+            // As a word of its own, the name would be taken for another option.
+            Credentials::Password { user, .. } if user.starts_with('-') => vec![format!("--as={user}")],
+            Credentials::Password { user, .. } => vec!["--as".to_owned(), user.clone()],
+            Credentials::Bearer(_) => vec!["--token-file".to_owned(), "token.txt".to_owned()],
+            Credentials::Certificate(_) => vec!["--cert".to_owned(), "client.pem".to_owned()],
+        }
     }
 
     fn user_of_password(&self) -> Option<&str> {
@@ -192,7 +205,12 @@ impl Admissions {
         if let Some(entry) = kept.find(now, |kept| kept.peer == peer && kept.user == *user) {
             return Rc::clone(&entry.value.clients);
         }
-        let clients = Rc::new(UserClients::new(admitted.identity.connector.clone()));
+        // Dropping the clients of another user would give each request a new producer id while users take turns.
+        let is_kept = kept.has_room(now);
+        let clients = Rc::new(UserClients::new(admitted.identity.connector.clone(), is_kept));
+        if !is_kept {
+            return clients;
+        }
         let entry = KeptClients { user: user.clone(), peer, clients: Rc::clone(&clients) };
         kept.insert(entry, admitted.valid_until(now + CLIENTS_AGE_MAX));
         clients
@@ -244,6 +262,25 @@ mod tests {
         let credentials = Credentials::Password { user: user.to_owned(), password: Password::new(password) };
         let claim = Rc::new(Claim::new(credentials, Ipv4Addr::LOCALHOST.into(), source));
         admissions.admit(&claim).await.map_or_else(|problem| problem.status, |_| 200)
+    }
+
+    #[tokio::test]
+    async fn further_senders_displace_no_clients_and_take_no_producer_id() {
+        let (admissions, _) = admissions(None);
+        let credentials = Credentials::Password { user: "a".to_owned(), password: Password::new("right") };
+        let claim =
+            |index: u32| Rc::new(Claim::new(credentials.clone(), Ipv4Addr::from(index).into(), Source::Request));
+        let identity = admissions.admit(&claim(0)).await.unwrap().identity.clone();
+        let clients_of = |index: u32| {
+            admissions.clients_of(&Admitted {
+                claim: claim(index),
+                identity: identity.clone(),
+                checked: Instant::now(),
+            })
+        };
+        let kept: Vec<_> = (0..CLIENTS_MAX as u32).map(clients_of).collect();
+        assert!(!clients_of(u32::MAX).producer_config().idempotence);
+        assert!(Rc::ptr_eq(&kept[0], &clients_of(0)) && kept[0].producer_config().idempotence);
     }
 
     #[tokio::test]

@@ -1,6 +1,7 @@
 //! [`Dispatcher`]: takes a request through the guards, the login and the limits to its route.
 
 use std::rc::Rc;
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -8,7 +9,7 @@ use http::header::{ALLOW, AUTHORIZATION, CONTENT_ENCODING, COOKIE, SET_COOKIE, W
 use http::{HeaderMap, Response};
 use net::http::{HttpRequest, RequestBody, ResponseBody};
 use serde_json::json;
-use tokio::sync::watch;
+use tokio::sync::{Semaphore, watch};
 use tokio::task::spawn_local;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -25,6 +26,10 @@ use crate::web::{Call, CallContext, CallRequest, Fields, Permit, Permits, Proble
 
 /// The size of the largest body of a request, in bytes.
 const BODY_BYTES_MAX: usize = 8 << 20;
+/// The size above which the response to a GET request counts as large, in bytes.
+const LARGE_RESPONSE_BYTES: usize = 1 << 20;
+/// The most memory for large responses that wait for their readers, in bytes. It holds the JSON of the largest record.
+const LARGE_RESPONSES_BYTES_MAX: usize = 256 << 20;
 /// The largest number of requests that are served at a time.
 const REQUESTS_MAX: usize = 64;
 /// The largest number of GET requests of one user that are served at a time. POST requests have as many places.
@@ -73,6 +78,8 @@ pub struct Dispatcher {
     logins: Rc<Logins>,
     routes: Routes,
     places: Permits,
+    /// The memory for large responses. A permit is a byte.
+    response_budget: Arc<Semaphore>,
     frame: PageFrame,
     context: Rc<CallContext>,
 }
@@ -94,6 +101,7 @@ impl Dispatcher {
             logins,
             routes: Routes::new(),
             places: Permits::new(REQUESTS_MAX, REQUESTS_PER_USER_MAX),
+            response_budget: Arc::new(Semaphore::new(LARGE_RESPONSES_BYTES_MAX)),
             frame: PageFrame::new(options.cluster),
             context: Rc::new(CallContext::new(options.is_read_only, options.command_options)),
         })
@@ -155,6 +163,7 @@ impl Dispatcher {
         let mut parts = CallRequest {
             context: Rc::clone(&self.context),
             visitor: Rc::new(visitor),
+            version: head.version,
             path: head.uri.path().to_owned(),
             path_fields: path_fields.unwrap_or_default(),
             query,
@@ -179,15 +188,16 @@ impl Dispatcher {
             true => (within(RESPONSE_DEADLINE, self.routes.respond(&target, &call, true)).await, Some(place)),
             false => self.change(target, call.clone(), place).await,
         };
-        let reply = match outcome {
-            Ok(outcome) => self.reply_for(outcome, &call, section, &login),
-            Err(problem) => self.failure(&call, section, &problem),
-        };
+        let reply = outcome
+            .map(|outcome| self.reply_for(outcome, &call, section, &login))
+            // The response to a change must not be replaced by a refusal.
+            .and_then(|reply| if only_reads { charged(reply, &self.response_budget) } else { Ok(reply) })
+            .unwrap_or_else(|problem| self.failure(&call, section, &problem));
         drop(call);
         if !alive.is_closed() {
             spawn_local(Rc::clone(&self.logins).watch(login, alive));
         }
-        // A response that its user doesn't read keeps that user's place, which bounds the memory of all responses.
+        // A response that its user doesn't read keeps that user's place, which bounds the number of responses.
         reply.holding(place)
     }
 
@@ -247,6 +257,15 @@ impl Dispatcher {
     }
 }
 
+/// Returns `reply`, which takes its bytes from `budget` until it is sent if it is large.
+fn charged(reply: Reply, budget: &Arc<Semaphore>) -> Result<Reply, Problem> {
+    let Some(len) = reply.whole_len().filter(|&len| len > LARGE_RESPONSE_BYTES) else { return Ok(reply) };
+    match Arc::clone(budget).try_acquire_many_owned(len.min(LARGE_RESPONSES_BYTES_MAX) as u32) {
+        Ok(charge) => Ok(reply.holding(charge)),
+        Err(_) => Err(Problem::new(503, "Too many large responses are being sent.").advice("Try again in a moment.")),
+    }
+}
+
 fn no_route() -> Problem {
     Problem::not_found("There is nothing at this address.")
         .advice("The pages begin at /ui/, and /api/v1/openapi.json describes the API.")
@@ -256,5 +275,20 @@ fn check_encoding(headers: &HeaderMap) -> Result<(), Problem> {
     match headers.get(CONTENT_ENCODING).is_none_or(|encoding| encoding == "identity") {
         true => Ok(()),
         false => Err(Problem::new(415, "The body must not be compressed.")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_large_responses_share_a_budget() {
+        let budget = Arc::new(Semaphore::new(LARGE_RESPONSE_BYTES + 1));
+        let respond = |len: usize| charged(Reply::bytes(200, "text/plain", vec![0_u8; len]), &budget);
+        let unread = respond(LARGE_RESPONSE_BYTES + 1).unwrap();
+        assert!(respond(LARGE_RESPONSE_BYTES + 1).is_err() && respond(LARGE_RESPONSE_BYTES).is_ok());
+        drop(unread);
+        assert!(respond(LARGE_RESPONSE_BYTES + 1).is_ok());
     }
 }

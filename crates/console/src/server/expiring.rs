@@ -27,6 +27,11 @@ impl<T> Expiring<T> {
         self.entries.iter_mut().find(|entry| entry.expires > now && matches(&entry.value))
     }
 
+    /// Returns whether the list takes a further entry without dropping one that is valid at `now`.
+    pub fn has_room(&self, now: Instant) -> bool {
+        self.entries.len() < self.len_max || self.entries.iter().any(|entry| entry.expires <= now)
+    }
+
     /// Adds `value`. A full list drops the entry that expires first.
     pub fn insert(&mut self, value: T, expires: Instant) {
         self.make_room(self.len_max, |_| true);

@@ -1,8 +1,9 @@
 //! [`FailedLogins`]: the limit on wrong credentials from one address.
 
-use std::net::{IpAddr, Ipv6Addr};
+use std::net::IpAddr;
 use std::time::Duration;
 
+use net::http::network_of;
 use tokio::time::Instant;
 
 use super::expiring::Expiring;
@@ -52,14 +53,6 @@ impl FailedLogins {
     /// Forgets the addresses whose window has passed.
     pub fn sweep(&mut self, now: Instant) {
         self.0.sweep(now);
-    }
-}
-
-/// Returns the address under which the logins of `peer` count. A machine with IPv6 has all addresses of a /64 network.
-pub fn network_of(peer: IpAddr) -> IpAddr {
-    match peer {
-        IpAddr::V4(_) => peer,
-        IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() & (u128::MAX << 64)).into(),
     }
 }
 

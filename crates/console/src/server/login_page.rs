@@ -96,7 +96,8 @@ fn page(logins: &Logins, next: &str, user: &str, problem: Option<&Problem>) -> P
         @if matches!(logins.admission, Admission::Token(_)) {
             (form(ui::field(&OWN_TOKEN, "", None), "Log in"))
         } @else {
-            (form(html! { (ui::field(&USER, user, None)) (ui::field(&PASSWORD, "", None)) }, "Log in"))
+            @let password = ui::login_field(&PASSWORD, "", "current-password");
+            (form(html! { (ui::login_field(&USER, user, "username")) (password) }, "Log in"))
             details {
                 summary { "Use a token instead" }
                 (form(ui::field(&BEARER_TOKEN, "", None), "Log in with the token"))

@@ -58,6 +58,7 @@ impl Logins {
             form_token: Secret::new(format!("{high:016x}{low:016x}")),
             user,
             peer: request.peer,
+            login_options: login.claim.login_options(),
             connector: admitted.identity.connector.clone(),
             clients: self.admissions.clients_of(&admitted),
         };

@@ -82,9 +82,19 @@ fn outcome(form: &ActionForm<'_>) -> Markup {
 
 /// Returns the field for a parameter with its label, its help and its `error`. A password is never filled in.
 pub fn field(param: &Param, value: &str, error: Option<&str>) -> Markup {
+    field_with(param, value, error, None)
+}
+
+/// Returns a field that a password manager may fill. `autocomplete` says with what, such as `username`.
+pub fn login_field(param: &Param, value: &str, autocomplete: &'static str) -> Markup {
+    field_with(param, value, None, Some(autocomplete))
+}
+
+fn field_with(param: &Param, value: &str, error: Option<&str>, autocomplete: Option<&'static str>) -> Markup {
     let id = id_of(param);
     let described_by = format!("{id}-error {id}-help");
-    let control = control(param, value, Place::Form { described_by: &described_by, is_invalid: error.is_some() });
+    let control =
+        control(param, value, Place::Form { described_by: &described_by, is_invalid: error.is_some(), autocomplete });
     html! {
         div.field.flag[matches!(param.kind, ParamKind::Flag)] {
             @match param.kind {
@@ -133,7 +143,7 @@ fn id_of(param: &Param) -> String {
 #[derive(Clone, Copy)]
 enum Place<'a> {
     /// The help and the error are below the control, in the elements with the ids `described_by`.
-    Form { described_by: &'a str, is_invalid: bool },
+    Form { described_by: &'a str, is_invalid: bool, autocomplete: Option<&'static str> },
     /// The help is a tool tip.
     Filter,
 }
@@ -142,7 +152,9 @@ fn control(param: &Param, value: &str, place: Place<'_>) -> Markup {
     let (id, key, is_required) = (id_of(param), param.name, param.is_required && param.default.is_none());
     let placeholder = param.default.or(param.example);
     let (described_by, invalid, tip, no_choice) = match place {
-        Place::Form { described_by, is_invalid } => (Some(described_by), is_invalid.then_some("true"), None, "Not set"),
+        Place::Form { described_by, is_invalid, .. } => {
+            (Some(described_by), is_invalid.then_some("true"), None, "Not set")
+        }
         Place::Filter => (None, None, Some(param.help), "Any"),
     };
     let rows = match (place, param.kind) {
@@ -151,6 +163,7 @@ fn control(param: &Param, value: &str, place: Place<'_>) -> Markup {
         _ => 3,
     };
     let is_password = matches!(param.kind, ParamKind::Password);
+    let autocomplete = if let Place::Form { autocomplete, .. } = place { autocomplete } else { None };
     html! {
         @match param.kind {
             ParamKind::Fixed => { input type="hidden" name=(key) value=(value); }
@@ -177,7 +190,8 @@ fn control(param: &Param, value: &str, place: Place<'_>) -> Markup {
             ParamKind::Text | ParamKind::Integer | ParamKind::Number | ParamKind::Password => {
                 input type=(if is_password { "password" } else { "text" }) id=(id) name=(key) required[is_required]
                     value=[(!is_password).then_some(value)] placeholder=[placeholder] title=[tip] spellcheck="false"
-                    autocapitalize="none" aria-describedby=[described_by] aria-invalid=[invalid];
+                    autocapitalize="none" autocomplete=[autocomplete] aria-describedby=[described_by]
+                    aria-invalid=[invalid];
             }
         }
     }

@@ -23,6 +23,8 @@ use super::visitor::Visitor;
 pub struct Call {
     request: Rc<CallRequest>,
     values: Rc<Values>,
+    /// The client of this call alone; `None` for the one that the user's requests share.
+    own_client: Option<Client>,
 }
 
 /// The parts of a request that don't depend on the parameters of its route.
@@ -31,6 +33,8 @@ pub struct CallRequest {
     pub context: Rc<CallContext>,
     /// The user who has sent the request.
     pub visitor: Rc<Visitor>,
+    /// The version of HTTP.
+    pub version: http::Version,
     /// The encoded path.
     pub path: String,
     /// The values in the path, under the names that the route gives them.
@@ -72,12 +76,18 @@ pub enum LongWork {
 impl Call {
     /// Creates a call that has no values yet.
     pub fn new(request: CallRequest) -> Call {
-        Call { request: Rc::new(request), values: Rc::default() }
+        Call { request: Rc::new(request), values: Rc::default(), own_client: None }
     }
 
     /// Returns the same request with `values` for its parameters.
     pub fn with_values(&self, values: Values) -> Call {
-        Call { request: Rc::clone(&self.request), values: Rc::new(values) }
+        Call { values: Rc::new(values), ..self.clone() }
+    }
+
+    /// Returns the same request with a client that has its own connections. A node responds in order, so a change that
+    /// waits for a quorum would otherwise hold all pages of its user.
+    pub fn with_own_client(&self) -> Call {
+        Call { own_client: Some(self.connector().client()), ..self.clone() }
     }
 
     /// Returns the same request with the checked values that its path and its query give for `params`.
@@ -98,9 +108,9 @@ impl Call {
         &self.values
     }
 
-    /// Returns a client that acts as the user, from the browser's address. It is kept between requests.
+    /// Returns a client that acts as the user, from the browser's address.
     pub fn client(&self) -> &Client {
-        self.request.visitor.clients.client()
+        self.own_client.as_ref().unwrap_or_else(|| self.request.visitor.clients.client())
     }
 
     /// Returns a client for administration that acts as the user.
@@ -195,9 +205,10 @@ impl Call {
         }
     }
 
-    /// Returns the command `ottla WORDS...`, with the options by which it reaches this cluster.
+    /// Returns the command `ottla WORDS...`, with the options by which it reaches this cluster as the user.
     pub fn command(&self, words: &[&str]) -> Command {
-        Command::new(words, &self.request.context.command_options)
+        let CallRequest { context, visitor, .. } = &*self.request;
+        Command::new(words, &[context.command_options.as_slice(), visitor.login_options.as_slice()].concat())
     }
 
     /// Takes a place for long work. Refuses with 429 if the user, or all users together, have too much of it.

@@ -5,7 +5,7 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::problem::Problem;
+use super::problem::{ADVICE_AFTER_TIMEOUT, Problem};
 
 /// The longest time that a page waits for one of its parts.
 pub const PART_DEADLINE: Duration = Duration::from_secs(3);
@@ -64,5 +64,5 @@ pub async fn within<T, E: Into<Problem>>(
 
 fn too_late(limit: Duration) -> Problem {
     Problem::new(504, format!("The cluster did not respond within {} s.", limit.as_secs_f32()))
-        .advice("A node may be down or busy. The overview shows which one.")
+        .advice(ADVICE_AFTER_TIMEOUT)
 }

@@ -1,6 +1,8 @@
 //! [`Problem`]: the reason why a request failed, and how the errors of the client library become one.
 
-use client::{CallError, ErrorCode, PollError, Refusal, RequestError, SendError};
+use std::io::ErrorKind;
+
+use client::{CallError, ConnectError, ErrorCode, PollError, Refusal, RequestError, SendError};
 use net::http::BodyError;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -8,6 +10,11 @@ use serde::Serialize;
 use super::param::Param;
 
 const ADVICE_WHILE_UNAVAILABLE: &str = "Try again in a moment. The overview shows whether a node is down.";
+/// The advice for a request without a response. A node stops reading the requests of a user who is over a quota.
+pub(super) const ADVICE_AFTER_TIMEOUT: &str =
+    "A node may be down or busy, which the overview shows, or a quota may delay your requests. Try again in a moment.";
+const ADVICE_AFTER_REFUSED_LOGIN: &str =
+    "The console's own login may be outdated. If `ottla console` serves this, start it again with the new credentials.";
 
 /// The reason why a request failed, and what to do about it.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
@@ -52,6 +59,55 @@ impl Problem {
             .advice("Use the command line or a Kafka client instead.")
     }
 
+    /// Creates the problem of a record that a producer had taken. The outcome is unknown unless no attempt can have
+    /// stored the record: the last error says nothing about an earlier attempt whose response was lost.
+    pub fn of_sent(error: SendError) -> Problem {
+        let is_not_stored = match &error {
+            SendError::Expired { .. } => true,
+            SendError::Request(error) => matches!(
+                error.code(),
+                Some(
+                    ErrorCode::MESSAGE_TOO_LARGE
+                        | ErrorCode::RECORD_LIST_TOO_LARGE
+                        | ErrorCode::INVALID_RECORD
+                        | ErrorCode::INVALID_TIMESTAMP
+                        | ErrorCode::INVALID_TOPIC_EXCEPTION
+                        | ErrorCode::TOPIC_AUTHORIZATION_FAILED
+                        | ErrorCode::CLUSTER_AUTHORIZATION_FAILED
+                )
+            ),
+            _ => false,
+        };
+        let problem = Problem::from(error).needing("Write on the topic");
+        if is_not_stored {
+            return problem;
+        }
+        let message = format!("The outcome is unknown: the record may have been stored. {}", problem.message);
+        let problem = Problem { status: 504, message, ..problem };
+        match problem.advice.as_deref() {
+            Some(ADVICE_AFTER_REFUSED_LOGIN) => problem,
+            _ => problem.advice("Look at the records before you repeat it."),
+        }
+    }
+
+    /// Returns the problem of a change that has begun: without a clear response, the change may have been made.
+    pub fn of_change(problem: Problem) -> Problem {
+        if !matches!(problem.advice.as_deref(), Some(ADVICE_WHILE_UNAVAILABLE | ADVICE_AFTER_TIMEOUT)) {
+            return problem;
+        }
+        Problem { message: format!("The outcome is unknown. {}", problem.message), ..problem }.advice(
+            "Look at the result before you repeat the request. The overview shows whether the cluster has a quorum.",
+        )
+    }
+
+    /// Names the right, such as "Read on the topic", in the advice of a denial. Leaves other problems as they are.
+    pub fn needing(self, right: &str) -> Problem {
+        match self.is_denied() {
+            true => self.advice(format!("Ask an administrator for the right {right}. `ottla acl add` grants it.")),
+            false => self,
+        }
+    }
+
     /// Sets the next step that may solve the problem.
     pub fn advice(self, text: impl Into<String>) -> Problem {
         Problem { advice: Some(text.into()), ..self }
@@ -85,7 +141,8 @@ impl From<&Refusal> for Problem {
         let advice = match status {
             403 => Some("Ask an administrator for the right. `ottla acl add` grants one."),
             429 => Some("A quota limits these requests. Try again in a moment."),
-            503 | 504 => Some(ADVICE_WHILE_UNAVAILABLE),
+            503 => Some(ADVICE_WHILE_UNAVAILABLE),
+            504 => Some(ADVICE_AFTER_TIMEOUT),
             _ => None,
         };
         Problem {
@@ -110,7 +167,12 @@ impl From<&RequestError> for Problem {
             RequestError::Call(CallError::Unsupported { .. }) => {
                 failed(501).advice("The node runs Apache Kafka or an older release of Ottla, which lacks this part.")
             }
-            RequestError::Call(CallError::TimedOut { .. }) => failed(504).advice(ADVICE_WHILE_UNAVAILABLE),
+            RequestError::Call(CallError::TimedOut { .. }) => failed(504).advice(ADVICE_AFTER_TIMEOUT),
+            RequestError::Call(CallError::Connect(ConnectError::Io { source, .. }))
+                if source.kind() == ErrorKind::PermissionDenied =>
+            {
+                failed(503).advice(ADVICE_AFTER_REFUSED_LOGIN)
+            }
             RequestError::Call(CallError::Connect(_) | CallError::Closed { .. }) => {
                 failed(503).advice(ADVICE_WHILE_UNAVAILABLE)
             }
@@ -200,4 +262,32 @@ pub fn sentence(text: &str) -> String {
         sentence.push('.');
     }
     sentence
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn refused(code: ErrorCode) -> RequestError {
+        Refusal { subject: "topic `t`".to_owned(), code, message: None }.into()
+    }
+
+    #[test]
+    fn nobody_is_told_to_repeat_a_change_that_may_have_been_made() {
+        let timed_out = || refused(ErrorCode::REQUEST_TIMED_OUT);
+        assert!(Problem::from(timed_out()).whole_text().contains("quota"));
+        for problem in [Problem::from(timed_out()), Problem::of_sent(timed_out().into())] {
+            let text = Problem::of_change(problem).whole_text();
+            assert!(text.matches("outcome is unknown").count() == 1 && !text.contains("Try again"), "{text}");
+        }
+        assert!(!Problem::of_change(refused(ErrorCode::TOPIC_ALREADY_EXISTS).into()).message.contains("unknown"));
+    }
+
+    #[test]
+    fn a_refused_login_blames_no_node() {
+        let address = client::Address { host: "a".to_owned(), port: 1 };
+        let error = ConnectError::Io { address, source: ErrorKind::PermissionDenied.into() };
+        let problem = Problem::from(RequestError::Call(CallError::Connect(error)));
+        assert_eq!(problem.advice.as_deref(), Some(ADVICE_AFTER_REFUSED_LOGIN));
+    }
 }

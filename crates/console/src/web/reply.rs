@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use http::header::{CONTENT_DISPOSITION, CONTENT_TYPE, LOCATION};
 use http::{HeaderName, HeaderValue, Response, StatusCode};
-use net::http::{BodySender, Gone, ResponseBody};
+use net::http::{BodySender, ResponseBody};
 use serde::Serialize;
 
 use super::url::Url;
@@ -51,16 +51,21 @@ impl Reply {
     }
 
     /// Creates a response of server-sent events. The response ends when the sender is dropped.
-    pub fn events() -> (Reply, EventSender) {
+    pub fn events() -> (Reply, BodySender) {
         let (reply, sender) = Reply::stream("text/event-stream");
         // Without the header, nginx holds events back until its buffer is full.
-        (reply.header(HeaderName::from_static("x-accel-buffering"), "no"), EventSender(sender))
+        (reply.header(HeaderName::from_static("x-accel-buffering"), "no"), sender)
     }
 
     /// Sets a header. The value must contain no control characters.
     pub fn header(mut self, name: HeaderName, value: &str) -> Reply {
         self.0.headers_mut().insert(name, HeaderValue::from_str(value).expect("the console encodes header values"));
         self
+    }
+
+    /// Returns the length of a whole body; `None` for a stream.
+    pub fn whole_len(&self) -> Option<usize> {
+        self.0.body().whole_len()
     }
 
     /// Keeps `guard` until a whole body has been sent. A stream drops `guard` at once.
@@ -71,48 +76,5 @@ impl Reply {
     /// Returns the response for the HTTP server.
     pub fn into_response(self) -> Response<ResponseBody> {
         *self.0
-    }
-}
-
-/// The sender of server-sent events. Few events wait in memory; after that the sender waits for the reader.
-pub struct EventSender(BodySender);
-
-impl EventSender {
-    /// Sends an event of the type `event`. A reader that reconnects returns the last `id` as `Last-Event-ID`.
-    pub async fn send(&self, event: &str, id: Option<&str>, data: &str) -> Result<(), Gone> {
-        self.0.send(event_text(event, id, data).into()).await
-    }
-
-    /// Sends a comment, so that proxies keep a quiet stream open.
-    pub async fn keep_alive(&self) -> Result<(), Gone> {
-        self.0.send(Bytes::from_static(b":\n\n")).await
-    }
-
-    /// Waits until the reader has left.
-    pub async fn closed(&self) {
-        self.0.closed().await;
-    }
-}
-
-/// Returns the text of a server-sent event. Each line of `data` is a field, so that data can't begin another event.
-fn event_text(event: &str, id: Option<&str>, data: &str) -> String {
-    let mut text = format!("event: {event}\n");
-    if let Some(id) = id {
-        text.extend(["id: ", &id.replace(['\r', '\n'], ""), "\n"]);
-    }
-    for line in data.replace("\r\n", "\n").split(['\r', '\n']) {
-        text.extend(["data: ", line, "\n"]);
-    }
-    text + "\n"
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn line_breaks_in_data_begin_no_event() {
-        let text = event_text("record", Some("0:1"), "a\r\n\revent: end");
-        assert_eq!(text, "event: record\nid: 0:1\ndata: a\ndata: \ndata: event: end\n\n");
     }
 }

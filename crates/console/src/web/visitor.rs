@@ -6,6 +6,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use client::{Client, Producer, ProducerConfig};
+use net::http::network_of;
 
 use super::gate::Connector;
 use super::secret::Secret;
@@ -19,6 +20,8 @@ pub struct Visitor {
     pub user: Option<String>,
     /// The address of the user's browser or program.
     pub peer: IpAddr,
+    /// The options with which a command logs in as the user, such as `["--as", "alice"]`.
+    pub login_options: Vec<String>,
     /// The source of further clients that act as the user.
     pub connector: Connector,
     /// The clients that all requests of the user from this address share.
@@ -32,7 +35,7 @@ impl Visitor {
     pub fn holder(&self) -> String {
         match &self.user {
             Some(user) => format!("user {user}"),
-            None => format!("address {}", self.peer),
+            None => format!("address {}", network_of(self.peer)),
         }
     }
 }
@@ -40,33 +43,40 @@ impl Visitor {
 /// The clients that act as one user from one address. They connect with their first request.
 pub struct UserClients {
     connector: Connector,
-    client: Client,
+    is_kept: bool,
+    client: OnceCell<Client>,
     producer: OnceCell<Producer>,
 }
 
 impl UserClients {
-    /// Creates the clients of the user for whom `connector` stands.
-    pub fn new(connector: Connector) -> UserClients {
-        UserClients { client: connector.client(), connector, producer: OnceCell::new() }
+    /// Creates the clients of the user for whom `connector` stands. `is_kept` is `false` if they serve one request.
+    pub fn new(connector: Connector, is_kept: bool) -> UserClients {
+        UserClients { connector, is_kept, client: OnceCell::new(), producer: OnceCell::new() }
     }
 
     /// Returns the client for requests that don't wait.
     pub fn client(&self) -> &Client {
-        &self.client
+        self.client.get_or_init(|| self.connector.client())
     }
 
-    /// Returns an idempotent producer with `acks=all`. Requests share it, because a partition remembers each producer
-    /// id for a day. The producer has its own connections, so that no page waits behind a slow write.
+    /// Returns a producer with `acks=all`. It has its own connections, so that no page waits behind a slow write.
     pub fn producer(&self) -> &Producer {
-        self.producer.get_or_init(|| {
-            self.connector.client().producer(ProducerConfig {
-                linger: Duration::ZERO,
-                // The limit on the memory of request bodies is reached first.
-                buffer_bytes: 128 << 20,
-                max_block: DELIVERY_DEADLINE,
-                delivery_timeout: DELIVERY_DEADLINE,
-                ..ProducerConfig::default()
-            })
-        })
+        self.producer.get_or_init(|| self.connector.client().producer(self.producer_config()))
+    }
+
+    /// Returns the settings of the producer. Only one that requests share is idempotent, because a partition remembers
+    /// each producer id for a day.
+    pub fn producer_config(&self) -> ProducerConfig {
+        let default = ProducerConfig::default();
+        ProducerConfig {
+            idempotence: self.is_kept,
+            max_in_flight: if self.is_kept { default.max_in_flight } else { 1 },
+            linger: Duration::ZERO,
+            // The limit on the memory of request bodies is reached first.
+            buffer_bytes: 128 << 20,
+            max_block: DELIVERY_DEADLINE,
+            delivery_timeout: DELIVERY_DEADLINE,
+            ..default
+        }
     }
 }

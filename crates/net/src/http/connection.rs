@@ -137,6 +137,8 @@ fn protocol(limits: &HttpLimits) -> http1::Builder {
         .keep_alive(limits.keep_alive)
         // A probe such as `nc` closes its side after the request. A browser that does so has left.
         .half_close(!limits.keep_alive)
+        // Probes are often written by hand. Without a next request, an ignored header can't hide where that begins.
+        .ignore_invalid_headers(!limits.keep_alive)
         .max_header_size(limits.head_bytes_max)
         .max_buf_size(BUFFER_BYTES_MAX)
         .title_case_headers(true)

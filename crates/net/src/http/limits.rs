@@ -10,7 +10,7 @@ pub struct HttpLimits {
     pub keep_alive: bool,
     /// The largest number of open connections. A further one replaces the oldest whose peer is idle or slow.
     pub connections_max: usize,
-    /// The largest number of open connections from one address.
+    /// The largest number of open connections from one address, or from one /64 network of IPv6.
     pub connections_per_address_max: usize,
     /// The size above which the head of a request, its first line and its headers, is refused, in bytes.
     pub head_bytes_max: usize,

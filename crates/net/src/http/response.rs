@@ -44,6 +44,14 @@ impl ResponseBody {
         (body, BodySender { pieces: sender, has_failed })
     }
 
+    /// Returns the length of a whole body; `None` for a stream.
+    pub fn whole_len(&self) -> Option<usize> {
+        match &self.0 {
+            Content::Whole(bytes) => Some(bytes.len()),
+            Content::Stream { .. } => None,
+        }
+    }
+
     /// Keeps `guard` for as long as a whole body is in memory, which a peer that doesn't read prolongs. A stream drops
     /// `guard` at once.
     pub fn holding(self, guard: Box<dyn Send>) -> ResponseBody {
@@ -55,7 +63,7 @@ impl ResponseBody {
 }
 
 /// Returns `bytes`, whose last clone drops `guard`.
-pub(super) fn guarded(bytes: Bytes, guard: Box<dyn Send>) -> Bytes {
+pub fn guarded(bytes: Bytes, guard: Box<dyn Send>) -> Bytes {
     struct Guarded {
         bytes: Bytes,
         _guard: Box<dyn Send>,
@@ -97,7 +105,7 @@ impl BodySender {
         self.pieces.send(bytes).await.map_err(|_| Gone)
     }
 
-    /// Breaks the response off, so that the reader can't take it for whole.
+    /// Breaks the response off, so that the reader can't take it for whole. A reader with HTTP/1.0 can't tell.
     pub async fn fail(self) {
         self.has_failed.store(true, Ordering::Release);
     }

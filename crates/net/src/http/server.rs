@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 use std::io;
-use std::net::{IpAddr, SocketAddr};
+use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::thread;
@@ -151,15 +151,24 @@ async fn accept_forever(listener: TcpListener, server: ServerParts) {
 /// order of age. An address that has reached its own limit closes none of another address.
 fn make_room(open: &mut Vec<OpenConnection>, peer: IpAddr, limits: &HttpLimits) -> Result<(), ReachedLimit> {
     open.retain(|connection| !connection.task.is_finished());
-    let limit = match open.iter().filter(|connection| connection.peer == peer).count() {
+    let is_of_peer = |connection: &OpenConnection| network_of(connection.peer) == network_of(peer);
+    let limit = match open.iter().filter(|connection| is_of_peer(connection)).count() {
         of_peer if of_peer >= limits.connections_per_address_max => ReachedLimit::OfAddress,
         _ if open.len() >= limits.connections_max => ReachedLimit::OfServer,
         _ => return Ok(()),
     };
-    let may_close = |connection: &OpenConnection| limit == ReachedLimit::OfServer || connection.peer == peer;
+    let may_close = |connection: &OpenConnection| limit == ReachedLimit::OfServer || is_of_peer(connection);
     let slow = open.iter().position(|connection| may_close(connection) && connection.activity.is_slow());
     open.remove(slow.ok_or(limit)?).task.abort();
     Ok(())
+}
+
+/// Returns the address under which limits count `peer`. A machine with IPv6 has all addresses of a /64 network.
+pub fn network_of(peer: IpAddr) -> IpAddr {
+    match peer {
+        IpAddr::V4(_) => peer,
+        IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() & (u128::MAX << 64)).into(),
+    }
 }
 
 /// Returns the parts for a connection whose only request gets the refusal for `limit`.
@@ -174,4 +183,30 @@ fn refusing(server: &ServerParts, limit: ReachedLimit) -> ServerParts {
         Box::pin(async { response })
     });
     ServerParts { responder, limits: HttpLimits { keep_alive: false, ..server.limits }, ..server.clone() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::http::activity::Phase;
+
+    #[tokio::test]
+    async fn the_addresses_of_an_ipv6_network_share_one_limit() {
+        let [peer, neighbour, other]: [IpAddr; 3] = ["fd00::1", "fd00::2", "fd01::1"].map(|text| text.parse().unwrap());
+        let activity = Rc::new(Activity::new());
+        activity.enter(Phase::Respond);
+        let mut open = vec![OpenConnection { peer, activity, task: tokio::spawn(std::future::pending()) }];
+        let limits = HttpLimits {
+            keep_alive: true,
+            connections_max: 2,
+            connections_per_address_max: 1,
+            head_bytes_max: 0,
+            head_deadline: Duration::ZERO,
+            body_deadline: Duration::ZERO,
+            write_deadline: Duration::ZERO,
+            bodies_bytes_max: 0,
+        };
+        assert!(make_room(&mut open, neighbour, &limits) == Err(ReachedLimit::OfAddress));
+        assert!(make_room(&mut open, other, &limits).is_ok());
+    }
 }

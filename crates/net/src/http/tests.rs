@@ -36,6 +36,14 @@ fn fill(server: &HttpServer, request: &str) -> Vec<TcpStream> {
 }
 
 #[test]
+fn a_probe_with_a_malformed_header_gets_its_response() {
+    let server = server();
+    let mut probe = TcpStream::connect(server.local_addr()).unwrap();
+    probe.write_all(b"GET /health HTTP/1.1\r\nHost : a\r\n\r\n").unwrap();
+    assert!(io::read_to_string(probe).unwrap().starts_with("HTTP/1.1 200 OK"));
+}
+
+#[test]
 fn a_peer_that_sends_no_whole_request_is_replaced_by_another() {
     let server = server();
     let silent = fill(&server, "GET /hea");

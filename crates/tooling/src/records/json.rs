@@ -5,7 +5,7 @@
 
 use std::io::{self, Write};
 
-use base64::Engine;
+use base64::display::Base64Display;
 use base64::engine::general_purpose::STANDARD;
 use client::ConsumerRecord;
 
@@ -69,6 +69,6 @@ fn write_bytes(out: &mut impl Write, name: &str, bytes: Option<&[u8]>, is_hex: b
             write!(out, "\"{name}\":")?;
             Ok(serde_json::to_writer(out, text)?)
         }
-        Err(_) => write!(out, "\"{name}_base64\":\"{}\"", STANDARD.encode(bytes)),
+        Err(_) => write!(out, "\"{name}_base64\":\"{}\"", Base64Display::new(bytes, &STANDARD)),
     }
 }

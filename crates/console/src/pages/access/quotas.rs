@@ -61,7 +61,7 @@ impl View for QuotasView {
         let (listed, acls) =
             tokio::join!(within(PART_DEADLINE, admin.list_quotas()), shared::list_acls(call, &of_cluster));
         let mut rows = Vec::new();
-        for of_owner in listed? {
+        for of_owner in listed.map_err(|problem| problem.needing("DescribeConfigs on the cluster"))? {
             let property = |kind: &str| quotas::property(&of_owner.owner, kind).map(str::to_owned);
             rows.extend(of_owner.limits.iter().map(|(quota, limit)| QuotaRow {
                 user: property(USER),

@@ -32,7 +32,8 @@ pub fn page(tab: &str, question: &str, body: Markup) -> Page {
 
 /// Returns the ACLs that match `filter`; `None` if the cluster has no authorizer.
 pub async fn list_acls(call: &Call, filter: &AclFilter) -> Result<Option<Vec<Acl>>, Problem> {
-    within(PART_DEADLINE, acls::list(&call.admin(), filter)).await
+    let acls = within(PART_DEADLINE, acls::list(&call.admin(), filter)).await;
+    acls.map_err(|problem| problem.needing("Describe on the cluster"))
 }
 
 /// Returns the notice that everybody may do everything, with the way to change that; nothing for a cluster that has an

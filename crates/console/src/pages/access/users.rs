@@ -48,7 +48,8 @@ impl View for UsersView {
     async fn load(call: &Call) -> Result<UsersView, Problem> {
         let (admin, every_acl) = (call.admin(), AclFilter::default());
         let (with_passwords, acls) =
-            tokio::try_join!(within(PART_DEADLINE, admin.list_scram_users()), shared::list_acls(call, &every_acl))?;
+            tokio::try_join!(within(PART_DEADLINE, admin.list_scram_users()), shared::list_acls(call, &every_acl))
+                .map_err(|problem| problem.needing("Describe on the cluster"))?;
         let mut by_name: BTreeMap<&str, UserRow> = BTreeMap::new();
         for user in &with_passwords {
             by_name.entry(&user.name).or_default().mechanisms = users::mechanisms(user);

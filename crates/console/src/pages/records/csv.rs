@@ -3,6 +3,8 @@
 //! A spreadsheet runs a cell that begins like a formula, rounds long numbers, and turns many short texts into dates. An
 //! apostrophe before the cell prevents all three. The format is for people: JSON lines keep the exact bytes.
 
+use std::io::{self, Write};
+
 use client::ConsumerRecord;
 use tooling::escape::{KeptControlChars, escaped};
 use tooling::formatting::time;
@@ -11,11 +13,13 @@ use tooling::formatting::time;
 pub(super) const HEADING: &str = "\u{feff}partition,offset,time,key,value,headers\r\n";
 /// The first number that a spreadsheet rounds.
 const EXACT_NUMBERS_END: i64 = 1_000_000_000_000_000;
+/// The number of bytes that are escaped at a time. The escapes of a whole value could take six times its memory.
+const SLICE_BYTES: usize = 8 << 10;
 
-/// Appends the line for `record` to `out`.
-pub(super) fn append(out: &mut Vec<u8>, record: &ConsumerRecord) {
+/// Writes the line for `record`.
+pub(super) fn write(out: &mut dyn Write, record: &ConsumerRecord) -> io::Result<()> {
     let mark = if record.offset.0 < EXACT_NUMBERS_END { "" } else { "'" };
-    out.extend(format!("{},{mark}{},{}", record.partition, record.offset, time(record.timestamp)).bytes());
+    write!(out, "{},{mark}{},{}", record.partition, record.offset, time(record.timestamp))?;
     let header = |(name, value): &(bytes::Bytes, Option<bytes::Bytes>)| match value {
         Some(value) => [&name[..], &value[..]].join(&b'='),
         None => name.to_vec(),
@@ -23,26 +27,37 @@ pub(super) fn append(out: &mut Vec<u8>, record: &ConsumerRecord) {
     let headers = record.headers.iter().map(header).collect::<Vec<_>>().join(&b", "[..]);
     for bytes in [record.key.as_deref(), record.value.as_deref(), (!record.headers.is_empty()).then_some(&headers[..])]
     {
-        out.push(b',');
+        out.write_all(b",")?;
         // Null is a cell without any character.
-        out.extend(bytes.map(cell).unwrap_or_default().bytes());
+        if let Some(bytes) = bytes {
+            write_cell(out, bytes)?;
+        }
     }
-    out.extend(b"\r\n");
+    out.write_all(b"\r\n")
 }
 
-fn cell(bytes: &[u8]) -> String {
-    let text = escaped(bytes, KeptControlChars::Nothing);
-    let mut cell = String::from(if stays_text(&text) { "\"" } else { "\"'" });
+fn write_cell(out: &mut dyn Write, bytes: &[u8]) -> io::Result<()> {
+    let start = escaped(&bytes[..bytes.len().min(32)], KeptControlChars::Nothing);
+    out.write_all(if stays_text(&start) { "\"" } else { "\"'" }.as_bytes())?;
     // Where the semicolon separates cells, a spreadsheet ignores these quotes and begins a cell after each semicolon.
-    for (index, part) in text.split(';').enumerate() {
+    for (index, mut part) in bytes.split(|&byte| byte == b';').enumerate() {
         if index > 0 {
-            let is_formula = part.trim_start_matches([' ', '"']).starts_with(['=', '+', '-', '@']);
-            cell.push_str(if is_formula { ";'" } else { ";" });
+            let is_formula = part.iter().find(|byte| !b" \"".contains(byte)).is_some_and(|byte| b"=+-@".contains(byte));
+            out.write_all(if is_formula { ";'" } else { ";" }.as_bytes())?;
         }
-        cell.push_str(&part.replace('"', "\"\""));
+        while !part.is_empty() {
+            let (slice, rest) = part.split_at(slice_len(part));
+            out.write_all(escaped(slice, KeptControlChars::Nothing).replace('"', "\"\"").as_bytes())?;
+            part = rest;
+        }
     }
-    cell.push('"');
-    cell
+    out.write_all(b"\"")
+}
+
+/// Returns the length of the next slice of `bytes`: [`SLICE_BYTES`], and the rest of a character of UTF-8 that it cuts.
+fn slice_len(bytes: &[u8]) -> usize {
+    let len = bytes.len().min(SLICE_BYTES);
+    len + bytes[len..].iter().take(3).take_while(|&&byte| byte & 0xc0 == 0x80).count()
 }
 
 /// Returns whether a spreadsheet takes `text` as it is.
@@ -57,6 +72,20 @@ fn stays_text(text: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn cell(bytes: &[u8]) -> String {
+        let mut cell = Vec::new();
+        write_cell(&mut cell, bytes).unwrap();
+        String::from_utf8(cell).unwrap()
+    }
+
+    #[test]
+    fn a_long_cell_keeps_its_characters_whole() {
+        for start in ["a", "ab", "abc", "abcd"] {
+            let text = format!("{start}{}", "\u{1f600}".repeat(SLICE_BYTES));
+            assert!(cell(text.as_bytes()) == format!("\"{text}\""), "after {start}");
+        }
+    }
 
     #[test]
     fn no_cell_becomes_a_formula_a_number_or_a_further_line() {

@@ -1,21 +1,20 @@
 //! Exports all records that a query finds, as a stream: partition by partition, and oldest first, so that producing
 //! them again keeps the order of each key. An export that fails breaks its response off.
 
+use std::io::{self, Write};
+
 use bytes::Bytes;
-use client::Client;
-use tokio::sync::mpsc::Sender;
+use client::{Client, ConsumerRecord};
 
 use super::params::{
     self, CONTAINS, FIELD, FROM, HEADER, IGNORE_CASE, KEY, KEY_HEX, ORDER, PARTITION, TOPIC, UNCOMMITTED,
 };
 use super::{csv, json};
-use crate::records::{self, Patience, Pieces, Reading, RecordQuery, ScanLimits};
+use crate::records::{self, Output, Patience, Pieces, Reading, RecordQuery, ScanLimits};
 use crate::route::Endpoint;
 use crate::web::{BodySender, Call, Param, ParamKind, Problem, Reply};
 
 const STEP_LIMITS: ScanLimits = ScanLimits { records: 50_000, ..ScanLimits::PAGE };
-/// The size from which on lines are handed to the response, in bytes.
-const PIECE_BYTES: usize = 256 << 10;
 
 const FORMAT: Param = Param::new(
     "format",
@@ -36,6 +35,10 @@ pub(super) const EXPORT: Endpoint = Endpoint {
 };
 
 async fn export(call: &Call) -> Result<Reply, Problem> {
+    if call.request().version < http::Version::HTTP_11 {
+        return Err(Problem::new(505, "An export needs HTTP/1.1, because with HTTP/1.0 a failed one looks whole.")
+            .advice("If nginx is the proxy, set `proxy_http_version 1.1`."));
+    }
     let (query, format) = (params::query(call)?, call.required(&FORMAT));
     let (is_csv, file_name) = (format == "csv", format!("{}.{format}", query.topic));
     let mut pieces = records::stream(call, move |client, out| Box::pin(write(client, query, is_csv, out)))?;
@@ -57,7 +60,7 @@ async fn export(call: &Call) -> Result<Reply, Problem> {
 }
 
 /// Sends all pieces, and returns whether the export is whole.
-async fn forward(mut piece: Bytes, mut pieces: Pieces<Bytes>, sender: &BodySender) -> bool {
+async fn forward(mut piece: Bytes, mut pieces: Pieces, sender: &BodySender) -> bool {
     while piece.is_empty() || sender.send(piece).await.is_ok() {
         piece = match pieces.next().await {
             Ok(Some(next)) => next,
@@ -71,33 +74,28 @@ async fn forward(mut piece: Bytes, mut pieces: Pieces<Bytes>, sender: &BodySende
     false
 }
 
-async fn write(client: Client, query: RecordQuery, is_csv: bool, out: Sender<Bytes>) -> Result<(), Problem> {
+async fn write(client: Client, query: RecordQuery, is_csv: bool, out: Output) -> Result<(), Problem> {
     let mut reading = Reading::open(&client, query, Patience::Long).await?;
     if let Some(unread) = reading.unread.pop() {
         return Err(unread.problem);
     }
     reading.check_right().await?;
-    // Without a reader, the worker ends this job at its next wait.
-    let send = async |lines: &mut Vec<u8>| drop(out.send(std::mem::take(lines).into()).await);
-    let mut lines = if is_csv { csv::HEADING.into() } else { Vec::new() };
-    send(&mut lines).await;
+    out.send(move |out| out.write_all(if is_csv { csv::HEADING } else { "" }.as_bytes())).await?;
     for (partition, mut unread) in reading.remaining() {
         while !unread.is_empty() {
-            for record in reading.step_through(partition, &mut unread, STEP_LIMITS).await? {
-                if is_csv {
-                    csv::append(&mut lines, &record);
-                } else {
-                    json::append(&mut lines, &record);
-                    lines.push(b'\n');
-                }
-                if lines.len() >= PIECE_BYTES {
-                    send(&mut lines).await;
-                }
-            }
+            let records = reading.step_through(partition, &mut unread, STEP_LIMITS).await?;
             // Records that retention removes during an export are no longer part of the topic.
             reading.deleted.clear();
-            send(&mut lines).await;
+            out.send(move |out| records.iter().try_for_each(|record| write_line(out, record, is_csv))).await?;
         }
     }
     Ok(())
+}
+
+fn write_line(out: &mut dyn Write, record: &ConsumerRecord, is_csv: bool) -> io::Result<()> {
+    if is_csv {
+        return csv::write(out, record);
+    }
+    json::write(out, record)?;
+    out.write_all(b"\n")
 }

@@ -1,6 +1,7 @@
 //! [`RecordJson`]: a record in the JSON of `ottla consume --json`.
 
 use std::borrow::Cow;
+use std::io::{self, Write};
 
 use client::ConsumerRecord;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
@@ -16,7 +17,9 @@ pub struct RecordJson(Box<RawValue>);
 impl RecordJson {
     /// Returns the JSON with all fields of `record`.
     pub(super) fn whole(record: &ConsumerRecord) -> RecordJson {
-        RecordJson::of(line(record))
+        let mut json = Vec::new();
+        write(&mut json, record).expect("memory takes all bytes");
+        RecordJson::of(String::from_utf8(json).expect("JSON is UTF-8"))
     }
 
     /// Returns the JSON with only the key, the value and the headers of `record`.
@@ -36,16 +39,9 @@ impl RecordJson {
     }
 }
 
-/// Appends the JSON with all fields of `record` to `out`.
-pub(super) fn append(out: &mut Vec<u8>, record: &ConsumerRecord) {
-    write_record(out, record, None, HexParts::default()).expect("memory takes all bytes");
-}
-
-/// Returns the JSON with all fields of `record`, on one line.
-pub(super) fn line(record: &ConsumerRecord) -> String {
-    let mut json = Vec::new();
-    append(&mut json, record);
-    String::from_utf8(json).expect("JSON is UTF-8")
+/// Writes the JSON with all fields of `record`, on one line and without a line end.
+pub(super) fn write(mut out: &mut dyn Write, record: &ConsumerRecord) -> io::Result<()> {
+    write_record(&mut out, record, None, HexParts::default())
 }
 
 impl JsonSchema for RecordJson {

@@ -5,13 +5,12 @@ use std::time::Duration;
 
 use client::Client;
 use maud::html;
-use tokio::sync::mpsc::Sender;
 use tooling::formatting::plural;
 
-use super::events::{Event, respond};
+use super::events::{Event, respond, send};
 use super::params::{self, CONTAINS, CURSOR, FIELD, HEADER, IGNORE_CASE, KEY, KEY_HEX, PARTITION, TOPIC, UNCOMMITTED};
 use super::rows;
-use crate::records::{self, Patience, ReadOrder, Reading, RecordQuery, ScanLimits};
+use crate::records::{self, Output, Patience, ReadOrder, Reading, RecordQuery, ScanLimits};
 use crate::route::Endpoint;
 use crate::web::{Call, Problem, Reply};
 
@@ -32,7 +31,7 @@ async fn live(call: &Call) -> Result<Reply, Problem> {
     respond(call, records::stream(call, move |client, out| Box::pin(watch(client, query, out)))?).await
 }
 
-async fn watch(client: Client, query: RecordQuery, out: Sender<Vec<Event>>) -> Result<(), Problem> {
+async fn watch(client: Client, query: RecordQuery, out: Output) -> Result<(), Problem> {
     let mut reading = Reading::open(&client, query, Patience::Short).await?;
     reading.check_right().await?;
     let (mut told, mut told_unread) = (Vec::new(), None);
@@ -42,7 +41,7 @@ async fn watch(client: Client, query: RecordQuery, out: Sender<Vec<Event>>) -> R
         // A partition that still fails is reported again after each attempt.
         let (unread, failed) = (std::mem::take(&mut reading.unread), reading.failed_count());
         if !unread.is_empty() || told_unread.is_none_or(|told| told > 0 && failed == 0) {
-            events.push(Event { name: "notices", id: None, data: html! { div { (rows::notices(&unread, &[])) } }.0 });
+            events.push(Event::new("notices", None, html! { div { (rows::notices(&unread, &[])) } }.0));
             told_unread = Some(failed);
         }
         if positions != told {
@@ -54,12 +53,10 @@ async fn watch(client: Client, query: RecordQuery, out: Sender<Vec<Event>>) -> R
                     }
                 }
             };
-            events.push(Event { name: "rows", id: Some(reading.cursor(ReadOrder::Oldest, &positions)), data: rows.0 });
+            events.push(Event::new("rows", Some(reading.cursor(ReadOrder::Oldest, &positions)), rows.0));
             told = positions;
         }
-        if !events.is_empty() && out.send(events).await.is_err() {
-            return Ok(());
-        }
+        send(&out, events).await?;
         reading.poll(PAUSE).await?;
     }
 }

@@ -116,7 +116,7 @@ impl Action for ProduceRecord {
             headers: &headers,
             ..ProducerRecord::to(topic)
         };
-        let delivered = call.producer().send(record).await?.await?;
+        let delivered = call.producer().send(record).await?.await.map_err(Problem::of_sent)?;
         let partition = delivered.partition.0;
         Ok(match delivered.offset {
             Some(offset) => Done {
@@ -166,7 +166,7 @@ impl ProduceRecord {
             return Ok(self);
         }
         let (subject, code) = (format!("writing to topic `{}`", self.topic), ErrorCode::TOPIC_AUTHORIZATION_FAILED);
-        Err(Refusal { subject, code, message: None }.into())
+        Err(Problem::from(Refusal { subject, code, message: None }).needing("Write on the topic"))
     }
 }
 

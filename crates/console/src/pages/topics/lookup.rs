@@ -102,7 +102,12 @@ impl From<KeptTopicError> for Problem {
 pub async fn configs(admin: &Admin, name: &str) -> Result<Vec<TopicConfig>, Problem> {
     let described = within(PART_DEADLINE, admin.describe_topic_configs(&[name])).await?.pop();
     let (_, configs) = described.ok_or_else(left_out)?;
-    Ok(configs?)
+    configs.map_err(unknown_configs)
+}
+
+/// Returns the problem of a topic whose configs the broker has refused.
+pub fn unknown_configs(refusal: client::Refusal) -> Problem {
+    Problem::from(refusal).needing("DescribeConfigs on the topic")
 }
 
 /// Returns the problem of a response without the topic that the request has named.

@@ -14,6 +14,7 @@ use tooling::topics::replication::{Moves, replication_factor};
 use crate::links;
 use crate::pages::topics::findings::{self, UnknownFigures};
 use crate::pages::topics::health::{self, Evidence, TopicHealth};
+use crate::pages::topics::lookup;
 use crate::pages::topics::reports::{Bounds, NamedPartition, Replicas, partitions_of};
 use crate::route::View;
 use crate::ui::{self, Column, LIMIT, Order, PAGE, Page, Paging, Section, Tone};
@@ -196,7 +197,8 @@ async fn describe(admin: &Admin, topics: &[&Topic], moves: &Moves, unknown: &mut
         unknown.note(configs).into_iter().flatten().collect();
     let listed = |topic: &&Topic| {
         let partitions = partitions_of(topic);
-        let configs = configs.remove(&topic.name).and_then(|configs| unknown.note(configs.map_err(Problem::from)));
+        let configs =
+            configs.remove(&topic.name).and_then(|configs| unknown.note(configs.map_err(lookup::unknown_configs)));
         let configs = configs.as_deref().map(TopicConfigs);
         ListedTopic {
             name: topic.name.clone(),
