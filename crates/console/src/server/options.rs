@@ -29,7 +29,7 @@ pub struct ConsoleOptions {
 pub enum Admission {
     /// None. The gate gets [`Credentials::None`](crate::Credentials::None).
     Anonymous,
-    /// This token, which must be too long to guess: once as `?token=` in a browser, or as a bearer token. The gate then
+    /// A token, which must be too long to guess: once as `?token=` in a browser, or as a bearer token. The gate then
     /// gets [`Credentials::None`](crate::Credentials::None).
     Token(String),
     /// A password, a bearer token or a certificate, which the gate checks.

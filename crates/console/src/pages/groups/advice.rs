@@ -1,4 +1,4 @@
-//! What is wrong with a group, and what to do about it. This file sends no requests.
+//! Finds the problems of a group, and their remedies. This file sends no requests.
 
 use std::collections::BTreeSet;
 
@@ -25,11 +25,11 @@ const RESTLESS_MINUTES: usize = 4;
 pub struct GroupFinding {
     /// The kind of the finding, for programs, such as `no_members` or `repeated_rebalances`.
     pub kind: &'static str,
-    /// How much the finding matters.
+    /// The severity of the finding.
     pub tone: Tone,
     /// A sentence that says what was found.
     pub message: String,
-    /// What to do about the finding.
+    /// The remedy for the finding.
     pub advice: &'static str,
 }
 

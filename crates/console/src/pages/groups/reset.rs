@@ -63,7 +63,7 @@ pub struct ResetOffsets {
     skipped_records: i64,
     /// The offsets that the group will read again.
     repeated_records: i64,
-    /// What to know before the reset, such as that its target moves.
+    /// The warnings before the reset, such as that its target moves.
     warnings: Vec<&'static str>,
     #[serde(skip)]
     stored: StoredOffsets,

@@ -15,7 +15,7 @@ use crate::web::{Call, PART_DEADLINE, Problem, within};
 pub struct TransactionRow {
     /// The transactional id; null if no coordinator has reported the transaction.
     pub transactional_id: Option<String>,
-    /// Whether and how the transaction will end.
+    /// The status of the transaction, which says whether and how it will end.
     pub status: TransactionStatus,
     /// The id of the producer; null if the user may not read the topic.
     pub producer_id: Option<i64>,
