@@ -72,9 +72,19 @@ pub(crate) fn spawn(test: &Test, captures: bool) -> io::Result<Outcome> {
         Some(reason) => Outcome::CannotRun { reason: reason.to_owned() },
         None if report == PASSED && status.success() => Outcome::Passed,
         None => {
-            let output = fs::read(output).unwrap_or_default();
-            Outcome::Failed { output: format!("{}the test ended with {status}", String::from_utf8_lossy(&output)) }
+            let output = String::from_utf8_lossy(&fs::read(output).unwrap_or_default()).into_owned();
+            Outcome::Failed { output: format!("{output}the test ended with {status}{}", first_panic(&output)) }
         }
+    })
+}
+
+/// Returns the place and the message of the first panic in `output`, to be repeated at its end: the logs of brokers
+/// follow a panic, and a service for CI may show only the last lines.
+fn first_panic(output: &str) -> String {
+    let mut lines = output.lines().skip_while(|line| !line.contains(" panicked at "));
+    let place = lines.next().and_then(|line| line.split_once(" panicked at "));
+    place.map_or_else(String::new, |(_, place)| {
+        format!(", after a panic at {place} {:.600}", lines.next().unwrap_or_default())
     })
 }
 

@@ -72,7 +72,8 @@ fn a_test_that_cannot_run_does_not_pass_and_fails_in_ci() {
 
 #[test]
 fn a_test_fails_if_it_panics_or_exits_early() {
-    check("samples::quick", &[(BEHAVIOUR, "panics")], false, &["1 failed", "the sample's message"]);
+    let repeated = ["exit status: 1, after a panic at tests/testkit/tests/reports.rs:", ": the sample's message"];
+    check("samples::quick", &[(BEHAVIOUR, "panics")], false, &[&["1 failed"], &repeated[..]].concat());
     check("samples::quick", &[(BEHAVIOUR, "exits")], false, &["1 failed"]);
 }
 
