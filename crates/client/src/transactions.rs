@@ -5,6 +5,7 @@
 //! producer requests it.
 
 mod error;
+mod next_epoch;
 mod requests;
 
 use std::sync::Arc;
@@ -24,7 +25,8 @@ pub use error::TransactionError;
 pub struct TransactionConfig {
     /// The settings for the records. Transactions always use `acks=all` and idempotence.
     pub producer: ProducerConfig,
-    /// The time after which the broker aborts a transaction that is still open (`transaction.timeout.ms`).
+    /// The time after which the broker aborts a transaction that is still open (`transaction.timeout.ms`). In clusters
+    /// without KIP-890, all transactions but the first get one millisecond less.
     pub timeout: Duration,
 }
 
@@ -106,6 +108,11 @@ impl TransactionalProducer {
 
     /// Does what is left from the last transaction. Safe to cancel: the next call goes on.
     async fn finish(&mut self) -> Result<(), RequestError> {
+        self.send_pending_end().await?;
+        self.request_pending_epoch().await
+    }
+
+    async fn send_pending_end(&mut self) -> Result<(), RequestError> {
         if let PendingTransactionStep::End { committed } = self.pending_step {
             if let Some(last) = &self.last {
                 // A partition that is added after EndTxn would begin a new transaction.
@@ -116,8 +123,12 @@ impl TransactionalProducer {
                 None => self.pending_step = PendingTransactionStep::RequestEpoch,
             }
         }
+        Ok(())
+    }
+
+    async fn request_pending_epoch(&mut self) -> Result<(), RequestError> {
         if self.pending_step == PendingTransactionStep::RequestEpoch {
-            self.identity = requests::init(&self.coordinator, self.config.timeout, Some(self.identity)).await?;
+            next_epoch::advance(&self.coordinator, self.config.timeout, &mut self.identity).await?;
             self.pending_step = PendingTransactionStep::Nothing;
         }
         Ok(())
@@ -218,7 +229,9 @@ impl Transaction<'_> {
         if std::mem::take(self.has_begun.get_mut()) {
             // Stored before the request, so that after a cancellation the next `begin` ends it in the same way.
             self.producer.pending_step = PendingTransactionStep::End { committed };
-            self.producer.finish().await?;
+            self.producer.send_pending_end().await?;
+            // The transaction has ended, and an error would deny that. The next `begin` asks again, and reports it.
+            let _ = self.producer.request_pending_epoch().await;
         }
         Ok(())
     }

@@ -14,7 +14,7 @@ const RECORDS: u32 = 10_000;
 const FAULTS: u32 = 20;
 
 /// Starts a broker that advertises the address of `proxy` as its own, so that clients connect through the proxy.
-fn behind(proxy: &Proxy) -> Broker {
+pub(super) fn behind(proxy: &Proxy) -> Broker {
     Broker::own(&["--set", &format!("advertised.listeners=PLAINTEXT://{}", proxy.address())])
 }
 

@@ -26,8 +26,8 @@ pub enum Fault {
     Late,
     /// The proxy keeps the connection open, but passes no more of the broker's responses to the client.
     Silent,
-    /// The proxy responds to a request to end a transaction with this error code, and doesn't pass it on. No other
-    /// request may be under way.
+    /// The proxy responds to EndTxn or InitProducerId with this error code, and doesn't pass it on. No other request
+    /// may be under way.
     Refused(ErrorCode),
     /// The proxy overwrites an error code in the response with `code`. The code begins `from_end` bytes before the end.
     ErrorCodeAt { from_end: usize, code: ErrorCode },
@@ -54,6 +54,11 @@ impl Faults {
     /// the choice, and each request is chosen with a probability of 1 in `one_in`.
     pub fn seeded(seed: u64, one_in: u64, count: u32) -> Faults {
         Faults { api: PRODUCE, seed, one_in, left: count, always: None, done: Vec::new(), seen: Vec::new() }
+    }
+
+    /// Returns a choice that causes no fault.
+    pub fn none() -> Faults {
+        Faults::seeded(0, 1, 0)
     }
 
     /// Returns a choice that causes `fault` at every Produce request.
@@ -201,7 +206,8 @@ fn requests(
     }
 }
 
-/// Returns the response with the error `code` to an EndTxn request of version 5.
+/// Returns the response with the error `code` to an EndTxn request of version 5. That to InitProducerId has
+/// the same fields.
 fn refusal(request: &[u8], code: ErrorCode) -> Vec<u8> {
     const SIZE: [u8; 4] = [0, 0, 0, 22];
     const HEADER_END: [u8; 1] = [0];

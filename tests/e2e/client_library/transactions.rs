@@ -1,30 +1,50 @@
 //! Tests of the client library's transactions, on clusters with KIP-890 and without.
 
+use std::sync::{Arc, Mutex};
+
 use client::{
-    Client, ConsumerConfig, GroupConfig, Isolation, NewTopic, ProducerRecord, Reset, Start, Transaction,
+    Client, ConsumerConfig, ErrorCode, GroupConfig, Isolation, NewTopic, ProducerRecord, Reset, Start, Transaction,
     TransactionConfig, TransactionError, TransactionalProducer,
 };
 use kafka_protocol::messages::UpdateFeaturesRequest;
 use kafka_protocol::messages::update_features_request::FeatureUpdateKey;
 use kafka_protocol::protocol::StrBytes;
 
+use super::faults::behind;
+use super::proxy::{Fault, Faults, Proxy};
 use super::{block_on, connect, topic, try_read_rest};
 use crate::harness::{Broker, PATIENCE, unique};
 use crate::raw::{Connection, error_name};
+
+const INIT_PRODUCER_ID: i16 = 22;
 
 /// Runs `test` on a broker whose transactions have epochs of their own, and on one that serves them as before KIP-890.
 fn with_both_versions(test: impl AsyncFn(Client)) {
     for level in [2, 0] {
         let broker = Broker::own(&["--set", "group.initial.rebalance.delay.ms=0"]);
-        let update = FeatureUpdateKey::default()
-            .with_feature(StrBytes::from_static_str("transaction.version"))
-            .with_max_version_level(level)
-            .with_upgrade_type(if level == 2 { 1 } else { 2 });
-        let updated =
-            Connection::open(&broker).call(1, &UpdateFeaturesRequest::default().with_feature_updates(vec![update]));
-        assert_eq!(error_name(updated.error_code), "None");
+        set_transaction_version(&broker, level);
         block_on(async { test(connect(broker.bootstrap()).await).await });
     }
+}
+
+fn set_transaction_version(broker: &Broker, level: i16) {
+    let update = FeatureUpdateKey::default()
+        .with_feature(StrBytes::from_static_str("transaction.version"))
+        .with_max_version_level(level)
+        .with_upgrade_type(if level == 2 { 1 } else { 2 });
+    let updated =
+        Connection::open(broker).call(1, &UpdateFeaturesRequest::default().with_feature_updates(vec![update]));
+    assert_eq!(error_name(updated.error_code), "None");
+}
+
+/// Starts a broker that serves transactions as before KIP-890, behind a proxy. Returns it with the address of the proxy
+/// and its faults, which are none yet.
+fn without_epochs_behind_proxy() -> (Broker, String, Arc<Mutex<Faults>>) {
+    let proxy = Proxy::bind();
+    let (address, broker) = (proxy.address(), behind(&proxy));
+    set_transaction_version(&broker, 0);
+    let faults = proxy.serve(broker.bootstrap(), Faults::none());
+    (broker, address, faults)
 }
 
 async fn producer(client: &Client) -> TransactionalProducer {
@@ -139,5 +159,56 @@ fn a_transaction_with_a_refused_record_is_aborted() {
         write(&transaction, &topic, &["next"]).await;
         transaction.commit().await.unwrap();
         assert_eq!(committed(&client, &topic).await, ["next"]);
+    });
+}
+
+async fn commit(writer: &mut TransactionalProducer, topic: &str, value: &str) -> Result<(), TransactionError> {
+    let transaction = writer.begin().await?;
+    write(&transaction, topic, &[value]).await;
+    transaction.commit().await
+}
+
+/// The coordinator raises the epoch and dies before the producer has the response. After its restart it no longer knows
+/// who has asked.
+#[test]
+fn a_producer_goes_on_if_its_next_epoch_is_lost_with_the_coordinator() {
+    let (mut broker, address, faults) = without_epochs_behind_proxy();
+    block_on(async {
+        let (client, observer) = (connect(&address).await, connect(&address).await);
+        let topic = topic(&client, "lost-epoch", 1).await;
+        let mut writer = producer(&client).await;
+        let epoch = async || observer.admin().describe_transaction("writer").await.unwrap().producer_epoch;
+        let first = epoch().await;
+        *faults.lock().unwrap() = Faults::first(u32::MAX, INIT_PRODUCER_ID, Fault::Unanswered);
+        tokio::select! {
+            ended = commit(&mut writer, &topic, "before") => panic!("the epoch was never raised: {ended:?}"),
+            () = async { while epoch().await == first {} } => {}
+        }
+        broker.kill();
+        broker.start_again_there();
+        *faults.lock().unwrap() = Faults::none();
+        commit(&mut writer, &topic, "after").await.unwrap();
+        assert_eq!(committed(&client, &topic).await, ["before", "after"]);
+    });
+}
+
+/// The successor has the very epoch that the lost request would have caused.
+#[test]
+fn a_producer_whose_request_for_an_epoch_is_lost_does_not_fence_its_successor() {
+    let (_broker, address, faults) = without_epochs_behind_proxy();
+    block_on(async {
+        let client = connect(&address).await;
+        let topic = topic(&client, "successor", 1).await;
+        let mut writer = producer(&client).await;
+        let refusal = Fault::Refused(ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
+        *faults.lock().unwrap() = Faults::first(1, INIT_PRODUCER_ID, refusal);
+        commit(&mut writer, &topic, "before").await.expect("a committed transaction is reported as such");
+        assert_eq!(faults.lock().unwrap().done, [refusal]);
+
+        let mut successor = producer(&client).await;
+        let error = commit(&mut writer, &topic, "of a zombie").await.unwrap_err();
+        assert!(error.is_fenced(), "{error}");
+        commit(&mut successor, &topic, "of the successor").await.unwrap();
+        assert_eq!(committed(&client, &topic).await, ["before", "of the successor"]);
     });
 }

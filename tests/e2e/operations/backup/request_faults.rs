@@ -25,7 +25,7 @@ fn broker_behind_proxy() -> (Broker, String, Arc<Mutex<Faults>>) {
     let proxy = Proxy::bind();
     let address = proxy.address();
     let broker = broker_with(&[&format!("advertised.listeners=PLAINTEXT://{address}")]);
-    let faults = proxy.serve(broker.bootstrap(), Faults::seeded(0, 1, 0));
+    let faults = proxy.serve(broker.bootstrap(), Faults::none());
     ["jobs", "orders"].into_iter().for_each(|topic| Connection::open(&broker).create_topic(topic, 1));
     objects(
         &broker,
