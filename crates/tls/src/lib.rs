@@ -49,6 +49,7 @@ pub use authority::signing_request::{
 pub use authority::{Authority, AuthorityError, ClientCertificate};
 pub use certificate::{Certificate, Fingerprint, SubjectAltName};
 pub use client_config::client;
+pub use keystore::store_files::check_key_pair;
 pub use listener::in_memory_handshake::handshake;
 pub use listener::{Listener, TlsReloadError};
 pub use principal_mapper::{MappingRuleError, PrincipalError, PrincipalMapper};

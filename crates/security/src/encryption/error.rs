@@ -34,6 +34,16 @@ pub enum EncryptionError {
         /// The error with which reading the file failed.
         source: io::Error,
     },
+    /// The files of `--tls-cert` and `--tls-key` are damaged, or don't belong together.
+    #[error("the keystore of --tls-cert {certificate} and --tls-key {key}: {source}")]
+    KeyPair {
+        /// The path of the file with the certificate.
+        certificate: PathBuf,
+        /// The path of the file with the private key.
+        key: PathBuf,
+        /// The fault of the two files.
+        source: tls::StoreError,
+    },
     /// The private certificate authority of `--tls` cannot be opened or made.
     #[error(transparent)]
     Authority(#[from] tls::AuthorityError),

@@ -43,14 +43,19 @@ impl CertificateFiles {
     /// Reads the certificate and the private key, and returns the listener's settings with both.
     pub fn read(&self, disk: &Disk) -> Result<Settings, EncryptionError> {
         let read = |path: &Path| match disk.read(path) {
-            Ok(bytes) => Ok(Some(Secret::new(String::from_utf8_lossy(&bytes)))),
+            Ok(bytes) => Ok(Secret::new(String::from_utf8_lossy(&bytes))),
             Err(source) => Err(EncryptionError::File { path: path.to_owned(), source }),
         };
+        let (chain, key) = (read(&self.certificate)?, read(&self.key)?);
+        // A later error would name `ssl.*` settings that the operator hasn't set.
+        tls::check_key_pair(&key, &chain, self.settings.key_password.as_ref()).map_err(|source| {
+            EncryptionError::KeyPair { certificate: self.certificate.clone(), key: self.key.clone(), source }
+        })?;
         Ok(Settings {
             keystore_location: None,
             keystore_password: None,
-            keystore_certificate_chain: read(&self.certificate)?,
-            keystore_key: read(&self.key)?,
+            keystore_certificate_chain: Some(chain),
+            keystore_key: Some(key),
             // The operator chose the new files, so other names in them are no accident.
             allow_dn_changes: true,
             allow_san_changes: true,

@@ -116,6 +116,18 @@ fn a_listener_without_a_certificate_is_refused_with_the_key_to_set() {
 }
 
 #[test]
+fn a_damaged_file_of_the_command_line_is_refused_by_its_option() {
+    let serve = ServeCertificateOptions::Files { certificate: "/cert.pem".into(), key: "/key.pem".into() };
+    for damaged in ["/cert.pem", "/key.pem"] {
+        let disk = disk();
+        write_certificate(&disk, "one.example.org");
+        disk.write_atomic(Path::new(damaged), b"broken").unwrap();
+        let error = open(&disk, "", Some(&serve), &["127.0.0.1:9092"]).err().expect("it is refused").to_string();
+        assert!(error.contains("--tls-cert /cert.pem and --tls-key /key.pem") && !error.contains("ssl."), "{error}");
+    }
+}
+
+#[test]
 fn changed_files_are_used_and_broken_ones_are_counted_once() {
     let disk = disk();
     write_certificate(&disk, "one.example.org");

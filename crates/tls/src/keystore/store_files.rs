@@ -7,6 +7,7 @@ use host::Disk;
 
 use crate::certificate::Certificate;
 use crate::keystore::Keystore;
+use crate::secret::Secret;
 use crate::settings::Settings;
 use crate::settings::config_error::ConfigError;
 use crate::store_formats::entries::KeystorePasswords;
@@ -48,7 +49,7 @@ impl KeystoreFiles {
     /// Reads the bytes of the keystore and the truststore that `settings` name.
     pub(crate) fn read(settings: &Settings, disk: &Disk) -> Result<KeystoreFiles, ConfigError> {
         let key = match (&settings.keystore_key, &settings.keystore_certificate_chain) {
-            (Some(key), Some(chain)) => Some([key.reveal(), "\n", chain.reveal()].concat()),
+            (Some(key), Some(chain)) => Some(joined(key, chain)),
             (None, None) => None,
             (Some(_), None) => return Err(ConfigError::Missing(KEY, CHAIN)),
             (None, Some(_)) => return Err(ConfigError::Missing(CHAIN, KEY)),
@@ -88,6 +89,15 @@ impl KeystoreFiles {
             self.truststore.as_ref().map(|source| source.open(|bytes| Keystore::read_truststore(bytes, passwords)));
         trusted.transpose()
     }
+}
+
+/// Checks that a private key and a chain of certificates, both in PEM, make a keystore. `password` is that of the key.
+pub fn check_key_pair(key: &Secret, chain: &Secret, password: Option<&Secret>) -> Result<(), StoreError> {
+    Keystore::read_keystore(joined(key, chain).as_bytes(), KeystorePasswords { store: None, key: password }).map(drop)
+}
+
+fn joined(key: &Secret, chain: &Secret) -> String {
+    [key.reveal(), "\n", chain.reveal()].concat()
 }
 
 /// Returns the certificates of the public authorities that the system trusts.
