@@ -8,6 +8,7 @@ mod controllers;
 mod default_replicas;
 pub mod features;
 mod joining;
+mod metadata_fetches;
 mod node_certificates;
 mod rejected_nodes;
 mod status;

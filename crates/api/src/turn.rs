@@ -367,7 +367,7 @@ impl<'f> TurnState<'_, 'f> {
         outbox: &mut Outbox,
     ) -> Result<HandlerResult, CloseReason> {
         let header = call.header;
-        if api.is_some_and(|api| api.is_decision && !api.is_prepared) && !self.node.cluster.quorum.borrow().is_active {
+        if api.is_some_and(|api| api.is_decision && !api.is_prepared) && !self.node.cluster.quorum.state().is_active {
             // The active controller authorizes the request, with the client's principal from the envelope (KIP-590).
             return Ok(forward(call, frame));
         }

@@ -30,7 +30,7 @@ use api::thread_pools::ThreadPools;
 use api::turn::RequestService;
 use arc_swap::ArcSwap;
 use cluster::Cluster;
-use cluster::control::ControllerThread;
+use cluster::control::{ControllerThread, QuorumWatch};
 use cluster::features;
 use cluster::log_dir_moves::LogDirMoves;
 use cluster::membership::advertised_addresses::endpoints;
@@ -318,7 +318,7 @@ fn begin_lifecycle(
     }
     node.cluster.peers.set_lifecycle(lifecycle);
     // Nodes that the settings name may know that this one is an old backup.
-    if node.cluster.quorum.borrow().is_alone() && !names_others { Ok(()) } else { node.cluster.peers.start() }
+    if node.cluster.quorum.state().is_alone() && !names_others { Ok(()) } else { node.cluster.peers.start() }
 }
 
 /// Waits until the logs of the node are open, and until its broker is in service as the process with the id
@@ -411,7 +411,7 @@ fn prepare(bound: BoundNode<'_>, observed: &MonitoredNode, options: &ServeOption
         log_dir_moves: LogDirMoves::new(&started.log_dirs, &published, started.source.control.clone())
             .map_err(StartError::Threads)?,
         control: started.source.control,
-        quorum: started.quorum,
+        quorum: QuorumWatch::new(started.quorum),
         metadata_log: started.source.metadata_log,
         peers: started.peers,
         peer_admission,

@@ -8,6 +8,7 @@ mod controller_inbox;
 mod controller_thread;
 mod error;
 mod hosting_inbox;
+mod quorum_watch;
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -30,6 +31,7 @@ pub use controller_thread::{ControllerDriver, ControllerThread, QuorumState};
 pub use error::ControllerCommandError;
 use error::ControllerReply;
 pub use hosting_inbox::{MetadataApplierInbox, MetadataApplierOrders, MetadataApplierReceiver};
+pub use quorum_watch::QuorumWatch;
 
 /// A handle that sends orders to the threads which change the cluster metadata and host its partitions. A clone sends
 /// to the same threads.

@@ -17,11 +17,8 @@ pub mod membership;
 pub mod peers;
 pub mod producer_ids;
 
-use std::sync::Arc;
-
 use controller::MetadataLogReader;
 use record::Uuid;
-use tokio::sync::watch;
 
 /// The cluster, as one of its nodes takes part in it.
 pub struct Cluster {
@@ -32,7 +29,7 @@ pub struct Cluster {
     /// The handle that sends changes of the cluster metadata to the thread `controller`.
     pub control: control::MetadataControlHandle,
     /// The state of the metadata quorum: its leader, its voters and their progress.
-    pub quorum: watch::Receiver<Arc<control::QuorumState>>,
+    pub quorum: control::QuorumWatch,
     /// The readable metadata log, which other nodes fetch from the active controller.
     pub metadata_log: MetadataLogReader,
     /// The connections to the other nodes.

@@ -50,7 +50,7 @@ pub fn handle(call: &Call<'_>, request: DescribeClusterRequest, outbox: &mut Out
         ..Default::default()
     };
     if served == CONTROLLERS {
-        let status = &call.node.cluster.quorum.borrow().clone().status;
+        let status = &call.node.cluster.quorum.state().status;
         let brokers = controllers(status, &call.node.config.listeners[listener].name);
         let is_known = |id: &i32| brokers.iter().any(|node| node.broker_id == *id);
         let controller_id = status.leader.map(|leader| leader.0).filter(is_known).unwrap_or(-1);

@@ -19,7 +19,7 @@ use crate::cluster_authorization;
 pub fn handle(call: &Call<'_>, request: EnvelopeRequest<'_>, outbox: &mut Outbox) -> HandlerResult {
     let responder = call.responder();
     // An envelope is never forwarded again: its sender looks for the active controller.
-    if !call.node.cluster.quorum.borrow().is_active {
+    if !call.node.cluster.quorum.state().is_active {
         return refuse(responder, ErrorCode::NOT_CONTROLLER, outbox);
     }
     let Ok((header, body)) = wire::decode_request_header(request.request_data) else {

@@ -67,7 +67,7 @@ pub fn handle(call: &Call<'_>, request: JoinClusterRequest<'_>, outbox: &mut Out
         members_log_in: node.cluster.peers.log_in(),
         protocol_version: request.protocol_version,
     };
-    let quorum = node.cluster.quorum.borrow().clone();
+    let quorum = node.cluster.quorum.state();
     let id = match node.cluster.pending_nodes.admit(&joining, call.view.image(), &quorum.status, node.clock.monotonic())
     {
         Ok(id) => id,
@@ -88,7 +88,7 @@ pub fn handle(call: &Call<'_>, request: JoinClusterRequest<'_>, outbox: &mut Out
                     JoinClusterResponse { error_code, error_message, is_retriable: true, ..Default::default() };
                 return responder.respond(outbox, &refusal);
             }
-            let quorum = node.cluster.quorum.borrow().clone();
+            let quorum = node.cluster.quorum.state();
             let response = JoinClusterResponse {
                 cluster_id: node.cluster.id,
                 node_id: id.0,

@@ -49,7 +49,7 @@ pub fn handle(call: &Call<'_>, request: NodeStateRequest<'_>, outbox: &mut Outbo
         }
         roster = roster_exchange.roster().encode();
     }
-    let quorum = node.cluster.quorum.borrow().clone();
+    let quorum = node.cluster.quorum.state();
     let response = NodeStateResponse {
         min_protocol_version: *PROTOCOL_VERSIONS.start(),
         max_protocol_version: *PROTOCOL_VERSIONS.end(),

@@ -22,7 +22,7 @@ pub fn warn_of_overridden(node: &Node) {
 /// Logs the features that are off although all brokers support them, with the command that switches them on.
 pub fn tell_of_unused_features(node: &Node) {
     // Under controllers of Apache Kafka the levels must stay as they are, for the way back.
-    let (view, quorum) = (node.view(), node.cluster.quorum.borrow().clone());
+    let (view, quorum) = (node.view(), node.cluster.quorum.state());
     let has_own_controllers = !quorum.status.voters.is_empty()
         || quorum.status.leader.is_some_and(|leader| view.image().has_self_healing_controller(leader));
     let unused = cluster::features::unused(view.image()).join(" ");

@@ -42,7 +42,7 @@ pub fn handle(call: &Call<'_>, request: UnregisterBrokerRequest, outbox: &mut Ou
 /// Removes the node from the members of the metadata quorum, unless it votes. A failure does no harm: the member only
 /// gets metadata.
 async fn stop_replicating_to(node: &Node, id: BrokerId) {
-    let quorum = node.cluster.quorum.borrow().clone();
+    let quorum = node.cluster.quorum.state();
     for learner in quorum.status.learners.iter().filter(|learner| learner.member.node == id) {
         if let Err(error) =
             node.cluster.control.change_members(MembershipChange::Remove(MemberId::from(&learner.member))).await

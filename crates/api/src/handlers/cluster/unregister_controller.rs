@@ -30,7 +30,7 @@ pub fn handle(call: &Call<'_>, request: UnregisterControllerRequest, _outbox: &m
 
 async fn unregister(node: &Node, id: BrokerId) -> Result<(), KafkaError> {
     // A controller registers only when it starts, and the others need its features until it has left.
-    let is_voter = node.cluster.quorum.borrow().status.voters.iter().any(|voter| voter.member.node == id);
+    let is_voter = node.cluster.quorum.state().status.voters.iter().any(|voter| voter.member.node == id);
     if is_voter {
         let text = format!("Controller ID {id} is a voter of the quorum and cannot be unregistered");
         return Err(KafkaError::new(ErrorCode::INVALID_REQUEST, text));

@@ -22,7 +22,7 @@ pub fn handle(call: &Call<'_>, request: UpdateFeaturesRequest<'_>, _outbox: &mut
         level: update.max_version_level,
         upgrade_type: upgrade_type(version, &update),
     });
-    let quorum = Arc::clone(&call.node.cluster.quorum.borrow());
+    let quorum = call.node.cluster.quorum.state();
     let update = UpdateFeatures {
         updates: updates.collect(),
         validate_only: request.validate_only,

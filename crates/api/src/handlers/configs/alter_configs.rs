@@ -189,7 +189,7 @@ impl ConfigAlteration {
         if self.for_controller.resources.is_empty() {
             return Ok(Vec::new());
         }
-        if !self.node.cluster.quorum.borrow().is_active {
+        if !self.node.cluster.quorum.state().is_active {
             return self.node.cluster.peers.alter_configs(&self.for_controller, &self.client).await;
         }
         let decided = self.node.cluster.control.alter_configs(self.for_controller.clone()).await;

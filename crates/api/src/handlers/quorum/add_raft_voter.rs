@@ -16,7 +16,7 @@ use crate::call::{Call, HandlerResult};
 /// up.
 pub fn handle(call: &Call<'_>, request: AddRaftVoterRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
     let (node, responder) = (Arc::clone(call.node), call.responder());
-    let quorum = node.cluster.quorum.borrow().clone();
+    let quorum = node.cluster.quorum.state();
     let voter = voter_changes::check_cluster(&node, request.cluster_id)
         .and_then(|()| new_voter(&quorum.status, call.view.image(), &request));
     HandlerResult::later(async move {

@@ -1,8 +1,6 @@
 //! DescribeQuorum (key 55), versions 0-2: the voters of the metadata log (KIP-595). v1 the times of their latest
 //! fetches (KIP-836), v2 directory ids and endpoints (KIP-853).
 
-use std::sync::Arc;
-
 use metadata::Voter;
 use net::Outbox;
 use quorum::{QuorumReplica, QuorumStatus};
@@ -26,7 +24,7 @@ pub fn handle(call: &Call<'_>, request: DescribeQuorumRequest<'_>, outbox: &mut 
         call.respond(outbox, &DescribeQuorumResponse { topics, error_message: NO_ERROR, ..Default::default() });
         return HandlerResult::Done;
     }
-    let state = Arc::clone(&call.node.cluster.quorum.borrow());
+    let state = call.node.cluster.quorum.state();
     let (status, now) = (&state.status, call.node.clock.now_ms());
     let heard = |node| match node == call.node.config.node_id {
         true => Some(now),

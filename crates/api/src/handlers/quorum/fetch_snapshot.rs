@@ -44,7 +44,7 @@ fn part(
     wanted: &request::PartitionSnapshot,
     max_bytes: u32,
 ) -> (PartitionSnapshot<'static>, Option<FileSlice>) {
-    let state = call.node.cluster.quorum.borrow();
+    let state = call.node.cluster.quorum.state();
     let mut partition = PartitionSnapshot {
         snapshot_id: wanted.snapshot_id.clone(),
         current_leader: LeaderIdAndEpoch {

@@ -17,7 +17,7 @@ use crate::node::Node;
 /// can't leave: it hands over to another voter, to which the client sends the request again.
 pub fn handle(call: &Call<'_>, request: RemoveRaftVoterRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
     let (node, responder) = (Arc::clone(call.node), call.responder());
-    let quorum = node.cluster.quorum.borrow().clone();
+    let quorum = node.cluster.quorum.state();
     let voter = voter_changes::check_cluster(&node, request.cluster_id).and_then(|()| {
         let RemoveRaftVoterRequest { voter_id, voter_directory_id, .. } = request;
         let voter = voter_changes::find(&quorum.status.voters, voter_id, voter_directory_id, call.view.image());

@@ -15,7 +15,7 @@ use crate::call::{Call, HandlerResult};
 /// Replaces the addresses of the member, which has started with others.
 pub fn handle(call: &Call<'_>, request: UpdateRaftVoterRequest<'_>, _outbox: &mut Outbox) -> HandlerResult {
     let (node, responder) = (Arc::clone(call.node), call.responder());
-    let status = node.cluster.quorum.borrow().status.clone();
+    let status = node.cluster.quorum.state().status.clone();
     let (id, directory) = (request.voter_id, request.voter_directory_id);
     let find = |replicas| voter_changes::find(replicas, id, directory, call.view.image());
     let found = find(&status.voters).or_else(|| find(&status.learners));

@@ -51,7 +51,7 @@ async fn sign(node: &Node, request: String, is_passed_on: bool) -> Result<Signed
     match checked.map_err(|error| CertificateSigningError::Unavailable(error.to_string()))?? {
         Some(pending) => {
             let Some((old, to_holder)) = pending.renewed() else { return pending.sign(false, now_ms) };
-            let addresses = candidates(old, node.view().image(), &node.cluster.quorum.borrow().status);
+            let addresses = candidates(old, node.view().image(), &node.cluster.quorum.state().status);
             pending.sign(is_presented(addresses, to_holder).await, now_ms)
         }
         None if is_passed_on => Err(CertificateSigningError::Unavailable(

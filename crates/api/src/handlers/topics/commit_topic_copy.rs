@@ -54,7 +54,7 @@ pub fn config_overrides(configs: &Array<'_, CopyConfig<'_>>) -> Vec<(String, Str
 /// # Errors
 /// The controller has refused the topic. After NOT_CONTROLLER it is unknown whether the topic was created.
 pub async fn commit(node: &Node, intent: &CopyTopic) -> Result<(), KafkaError> {
-    let is_active = node.cluster.quorum.borrow().is_active;
+    let is_active = node.cluster.quorum.state().is_active;
     if is_active {
         return decide(node, intent.clone()).await;
     }

@@ -55,7 +55,7 @@ fn check_controller(call: &Call<'_>, request: &DiscardDeletedTopicRequest) -> Re
     if image.deleted_topics().by_id(request.topic_id).is_none() {
         return Err(refusal_error(&refusal));
     }
-    let quorum = call.node.cluster.quorum.borrow();
+    let quorum = call.node.cluster.quorum.state();
     match quorum.status.leader {
         Some(node) if !quorum.is_active && !image.has_controller_of_level(node, BALANCE_AND_RESTORE) => {
             let reason = format!(

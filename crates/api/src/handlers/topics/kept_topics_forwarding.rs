@@ -18,7 +18,7 @@ pub fn forward_to_active<'q, Q: Request + Message<'q>>(
     request: &Q,
     refuse: fn(&Responder, &KafkaError, &mut Outbox),
 ) -> Option<HandlerResult> {
-    if call.is_forwarded || call.node.cluster.quorum.borrow().is_active {
+    if call.is_forwarded || call.node.cluster.quorum.state().is_active {
         return None;
     }
     let mut frame = Vec::new();

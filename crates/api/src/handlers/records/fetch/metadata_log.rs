@@ -49,8 +49,7 @@ pub fn handle(
         return HandlerResult::Done;
     }
     HandlerResult::later(async move {
-        let mut quorum = fetch.node.cluster.quorum.clone();
-        let grown = quorum.wait_for(|_| !fetch.is_at_end());
+        let grown = fetch.node.cluster.quorum.wait_until(|| !fetch.is_at_end());
         // Without new records the response is empty, which tells the follower that the controller is alive.
         let _ = tokio::time::timeout(wait, grown).await;
         move |outbox: &mut Outbox| fetch.respond(outbox)
@@ -72,7 +71,7 @@ impl MetadataFetch {
     }
 
     fn error(&self) -> Option<ErrorCode> {
-        let state = self.node.cluster.quorum.borrow();
+        let state = self.node.cluster.quorum.state();
         match LeaderEpoch(self.partition.current_leader_epoch).cmp(&state.status.epoch) {
             std::cmp::Ordering::Less => Some(ErrorCode::FENCED_LEADER_EPOCH),
             std::cmp::Ordering::Greater => Some(ErrorCode::UNKNOWN_LEADER_EPOCH),
@@ -82,7 +81,7 @@ impl MetadataFetch {
     }
 
     fn respond(&self, outbox: &mut Outbox) {
-        let state = Arc::clone(&self.node.cluster.quorum.borrow());
+        let state = self.node.cluster.quorum.state();
         let leader = state.status.leader;
         let mut data = PartitionData {
             error_code: self.error().unwrap_or(ErrorCode::NONE),
