@@ -23,6 +23,7 @@ mod member_state;
 mod member_state_lock;
 mod member_task;
 mod offset_committer;
+mod pending_work;
 pub(crate) mod poll_interval;
 
 use std::collections::BTreeMap;

@@ -22,10 +22,11 @@ use super::assignment_diff::{AssignmentDiff, diff};
 use super::assignor::{Assignments, SubscribedMember};
 use super::config::{Assignor, GroupConfig, Subscription};
 use super::coordinator_connection::{
-    CoordinatorConnection, LeaveGroupCause, fail, is_fenced, lose, settled, subscribed, until_heartbeat, with_committed,
+    CoordinatorConnection, LeaveGroupCause, fail, is_fenced, lose, settled, subscribed, with_committed,
 };
 use super::member_state::AssignmentChange;
 use super::member_state_lock::SharedMemberState;
+use super::pending_work::PendingWork;
 use crate::coordinator::consumer_protocol::{self, MemberSubscription};
 use crate::coordinator::error_action::{CoordinatorErrorAction, GroupRequestKind, action_for};
 use crate::coordinator::offsets::CommitMemberIdentity;
@@ -176,12 +177,13 @@ impl ClassicMember {
     /// Waits for `doing` and sends heartbeats meanwhile. If the group rebalances, `doing` is cancelled; with `finish`,
     /// it runs to its end before the member joins again.
     async fn with_heartbeats<T>(&mut self, doing: impl Future<Output = T>, finish: bool) -> Result<T, LeaveGroupCause> {
-        let mut doing = pin!(doing);
+        let doing = pin!(doing);
+        let mut doing = PendingWork::new(doing);
         loop {
-            if let Some(done) = until_heartbeat(&self.shared, self.next_heartbeat, doing.as_mut()).await? {
+            if let Some(done) = doing.until_heartbeat(&self.shared, self.next_heartbeat).await? {
                 return Ok(done);
             }
-            match self.send_heartbeat().await {
+            match doing.during(self.send_heartbeat()).await {
                 Err(LeaveGroupCause::Rejoin) if finish => self.must_rejoin = true,
                 beat => beat?,
             }

@@ -19,10 +19,11 @@ use wire::messages::consumer_group_heartbeat::{
 use super::assignment_diff::{AssignmentDiff, diff};
 use super::config::{GroupConfig, Subscription};
 use super::coordinator_connection::{
-    CoordinatorConnection, LeaveGroupCause, fail, is_fenced, lose, settled, subscribed, until_heartbeat, with_committed,
+    CoordinatorConnection, LeaveGroupCause, fail, is_fenced, lose, settled, subscribed, with_committed,
 };
 use super::member_state::{AssignmentChange, MemberState};
 use super::member_state_lock::SharedMemberState;
+use super::pending_work::PendingWork;
 use crate::coordinator::error_action::{CoordinatorErrorAction, GroupRequestKind, action_for};
 use crate::coordinator::offsets::{CommitMemberIdentity, CommittedOffset};
 use crate::coordinator::random_member_id;
@@ -171,12 +172,13 @@ impl ConsumerProtocolMember {
 
     /// Waits for `doing` and returns its result. Sends heartbeats meanwhile, so that the member stays in the group.
     async fn with_heartbeats<T>(&mut self, doing: impl Future<Output = T>) -> Result<T, LeaveGroupCause> {
-        let mut doing = pin!(doing);
+        let doing = pin!(doing);
+        let mut doing = PendingWork::new(doing);
         loop {
-            if let Some(done) = until_heartbeat(&self.shared, self.next_heartbeat, doing.as_mut()).await? {
+            if let Some(done) = doing.until_heartbeat(&self.shared, self.next_heartbeat).await? {
                 return Ok(done);
             }
-            self.send_heartbeat().await?;
+            doing.during(self.send_heartbeat()).await?;
         }
     }
 
@@ -194,9 +196,10 @@ impl ConsumerProtocolMember {
     /// broker has replaced the target assignment before.
     async fn assign(&mut self, added: AssignedPartitions, target: &PartitionsById) -> Result<bool, LeaveGroupCause> {
         self.shared.update(|state| state.announce(AssignmentChange::Assign(added)));
-        let mut settled = pin!(settled(Arc::clone(&self.shared)));
-        while until_heartbeat(&self.shared, self.next_heartbeat, settled.as_mut()).await?.is_none() {
-            self.send_heartbeat().await?;
+        let settled = pin!(settled(Arc::clone(&self.shared)));
+        let mut settled = PendingWork::new(settled);
+        while settled.until_heartbeat(&self.shared, self.next_heartbeat).await?.is_none() {
+            settled.during(self.send_heartbeat()).await?;
             if self.is_superseded(target) && self.shared.update(MemberState::withdraw) {
                 return Ok(false);
             }

@@ -1,12 +1,11 @@
 //! The parts of a group member that do not depend on its protocol: the connection to the coordinator, and the end of a
 //! membership.
 
-use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use net::outgoing::{Connection, ResponseFrame};
-use tokio::time::{Instant, sleep_until};
+use tokio::time::Instant;
 use wire::{Message, Request};
 
 use super::member_state_lock::SharedMemberState;
@@ -130,20 +129,6 @@ impl CoordinatorConnection {
         // A caller that waits for records counts as alive, however long it waits.
         let (polls, is_polling) = (self.shared.polls.load(Relaxed), self.shared.is_polling.load(Relaxed));
         self.watch.is_overdue(polls, is_polling, Instant::now(), longest)
-    }
-}
-
-/// Waits for `doing` until the member's next heartbeat is due. Returns `None` if that comes first; `doing` then goes on
-/// with the next call. Fails if the consumer is closed.
-pub(super) async fn until_heartbeat<T>(
-    shared: &SharedMemberState,
-    next_heartbeat: Instant,
-    doing: Pin<&mut impl Future<Output = T>>,
-) -> Result<Option<T>, LeaveGroupCause> {
-    tokio::select! {
-        done = doing => Ok(Some(done)),
-        () = shared.closing() => Err(LeaveGroupCause::Closing),
-        () = sleep_until(next_heartbeat) => Ok(None),
     }
 }
 
