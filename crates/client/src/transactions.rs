@@ -51,6 +51,9 @@ pub struct TransactionalProducer {
     /// (KIP-890).
     has_own_epochs: bool,
     pending_step: PendingTransactionStep,
+    /// The error with which the next epoch was refused for good. Another request would abort the open transaction of
+    /// the producer that has replaced this one, because a coordinator does that before it compares epochs.
+    fenced: Option<TransactionError>,
     last: Option<Arc<ProducerTransactionState>>,
 }
 
@@ -87,6 +90,7 @@ impl Client {
             identity,
             has_own_epochs,
             pending_step: PendingTransactionStep::Nothing,
+            fenced: None,
             last: None,
         })
     }
@@ -107,7 +111,7 @@ impl TransactionalProducer {
     }
 
     /// Does what is left from the last transaction. Safe to cancel: the next call goes on.
-    async fn finish(&mut self) -> Result<(), RequestError> {
+    async fn finish(&mut self) -> Result<(), TransactionError> {
         self.send_pending_end().await?;
         self.request_pending_epoch().await
     }
@@ -126,9 +130,15 @@ impl TransactionalProducer {
         Ok(())
     }
 
-    async fn request_pending_epoch(&mut self) -> Result<(), RequestError> {
+    async fn request_pending_epoch(&mut self) -> Result<(), TransactionError> {
+        if let Some(fenced) = &self.fenced {
+            return Err(fenced.clone());
+        }
         if self.pending_step == PendingTransactionStep::RequestEpoch {
-            next_epoch::advance(&self.coordinator, self.config.timeout, &mut self.identity).await?;
+            let advanced = next_epoch::advance(&self.coordinator, self.config.timeout, &mut self.identity).await;
+            let advanced = advanced.map_err(TransactionError::from);
+            self.fenced = advanced.clone().err().filter(TransactionError::is_fenced);
+            advanced?;
             self.pending_step = PendingTransactionStep::Nothing;
         }
         Ok(())
@@ -230,7 +240,7 @@ impl Transaction<'_> {
             // Stored before the request, so that after a cancellation the next `begin` ends it in the same way.
             self.producer.pending_step = PendingTransactionStep::End { committed };
             self.producer.send_pending_end().await?;
-            // The transaction has ended, and an error would deny that. The next `begin` asks again, and reports it.
+            // The transaction has ended, and an error would deny that. The next `begin` reports it or asks again.
             let _ = self.producer.request_pending_epoch().await;
         }
         Ok(())

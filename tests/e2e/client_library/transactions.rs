@@ -208,7 +208,10 @@ fn a_producer_whose_request_for_an_epoch_is_lost_does_not_fence_its_successor() 
         let mut successor = producer(&client).await;
         let error = commit(&mut writer, &topic, "of a zombie").await.unwrap_err();
         assert!(error.is_fenced(), "{error}");
-        commit(&mut successor, &topic, "of the successor").await.unwrap();
+        let open = successor.begin().await.unwrap();
+        open.send(ProducerRecord::to(&topic).value(b"of the successor")).await.unwrap().await.unwrap();
+        assert!(writer.begin().await.is_err_and(|error| error.is_fenced()));
+        open.commit().await.expect("the fenced producer hasn't asked again");
         assert_eq!(committed(&client, &topic).await, ["before", "of the successor"]);
     });
 }

@@ -13,12 +13,13 @@ use tokio::time::Instant;
 use super::requests;
 use crate::coordinator::CoordinatorClient;
 use crate::producer::ProducerIdentity;
-use crate::{ErrorCode, RequestError, TransactionDescription};
+use crate::{ErrorCode, Refusal, RequestError, TransactionDescription};
 
 /// The largest epoch that a producer gets. After it comes a new producer id.
 const EPOCH_MAX: i16 = i16::MAX - 1;
 
-/// Gives `producer` an epoch that no transaction has had. Safe to cancel: the next call goes on.
+/// Gives `producer` an epoch that no transaction has had. Safe to cancel: the next call goes on. So it does after any
+/// error but PRODUCER_FENCED.
 pub(super) async fn advance(
     coordinator: &CoordinatorClient,
     timeout: Duration,
@@ -31,11 +32,17 @@ pub(super) async fn advance(
             Err(error) if error.code() == Some(ErrorCode::PRODUCER_FENCED) => error,
             answer => return answer.map(|next| *producer = next),
         };
-        let known = client.admin().describe_transaction(coordinator.name()).await;
-        match known.ok().and_then(|known| own_identity(*producer, timeout, &known)) {
-            // Only a request that the coordinator accepts proves that no other producer has the same epoch.
-            Some(own) if Instant::now() < deadline => *producer = own,
-            _ => return Err(fenced),
+        let own = match client.admin().describe_transaction(coordinator.name()).await {
+            Ok(known) => own_identity(*producer, timeout, &known),
+            Err(error) if error.is_retriable() => return Err(error),
+            Err(_) => None,
+        };
+        // Only a request that the coordinator accepts proves that no other producer has the same epoch.
+        *producer = own.ok_or(fenced)?;
+        if Instant::now() >= deadline {
+            return Err(
+                Refusal { subject: coordinator.subject(), code: ErrorCode::REQUEST_TIMED_OUT, message: None }.into()
+            );
         }
         coordinator.forget();
         client.pause(tries).await;

@@ -122,7 +122,7 @@ fn a_damaged_file_of_the_command_line_is_refused_by_its_option() {
         let disk = disk();
         write_certificate(&disk, "one.example.org");
         disk.write_atomic(Path::new(damaged), b"broken").unwrap();
-        let error = open(&disk, "", Some(&serve), &["127.0.0.1:9092"]).err().expect("it is refused").to_string();
+        let error = open(&disk, "", Some(&serve), &["127.0.0.1:9092"]).unwrap_err().to_string();
         assert!(error.contains("--tls-cert /cert.pem and --tls-key /key.pem") && !error.contains("ssl."), "{error}");
     }
 }
