@@ -161,8 +161,10 @@ fn check_rights(site: &Site) {
 
 #[test]
 fn actions_and_their_commands_move_replicas_and_leaders() {
-    let mut site = Site::single();
-    site.add_node(&[]);
+    // Otherwise the controller itself elects a new node where it is preferred, 2 s after it has joined.
+    let no_failback = ["--set", "auto.leader.rebalance.enable=false"];
+    let mut site = Site::single_with(&no_failback);
+    site.add_node(&no_failback);
     let http = site.http();
     let balancer = || http.json("/cluster")["balancer"].clone();
     http.act("set-balancer-mode", json!({"mode": "continuous"})).ok();
