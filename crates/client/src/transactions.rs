@@ -51,14 +51,11 @@ pub struct TransactionalProducer {
     /// (KIP-890).
     has_own_epochs: bool,
     pending_step: PendingTransactionStep,
-    /// The error with which the next epoch was refused for good. Another request would abort the open transaction of
-    /// the producer that has replaced this one, because a coordinator does that before it compares epochs.
-    fenced: Option<TransactionError>,
     last: Option<Arc<ProducerTransactionState>>,
 }
 
 /// The work that is left from the last transaction. The next one begins after it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Debug)]
 enum PendingTransactionStep {
     Nothing,
     /// The producer needs the next epoch.
@@ -67,6 +64,10 @@ enum PendingTransactionStep {
     End {
         committed: bool,
     },
+    /// The coordinator has refused the next epoch for good, with this error. Another request would abort the open
+    /// transaction of the producer that has replaced this one, because a coordinator does that before it compares
+    /// epochs.
+    Fenced(TransactionError),
 }
 
 impl Client {
@@ -90,7 +91,6 @@ impl Client {
             identity,
             has_own_epochs,
             pending_step: PendingTransactionStep::Nothing,
-            fenced: None,
             last: None,
         })
     }
@@ -131,17 +131,18 @@ impl TransactionalProducer {
     }
 
     async fn request_pending_epoch(&mut self) -> Result<(), TransactionError> {
-        if let Some(fenced) = &self.fenced {
-            return Err(fenced.clone());
-        }
-        if self.pending_step == PendingTransactionStep::RequestEpoch {
+        if let PendingTransactionStep::RequestEpoch = self.pending_step {
             let advanced = next_epoch::advance(&self.coordinator, self.config.timeout, &mut self.identity).await;
-            let advanced = advanced.map_err(TransactionError::from);
-            self.fenced = advanced.clone().err().filter(TransactionError::is_fenced);
-            advanced?;
-            self.pending_step = PendingTransactionStep::Nothing;
+            self.pending_step = match advanced.map_err(TransactionError::from) {
+                Ok(()) => PendingTransactionStep::Nothing,
+                Err(error) if error.is_fenced() => PendingTransactionStep::Fenced(error),
+                Err(error) => return Err(error),
+            };
         }
-        Ok(())
+        match &self.pending_step {
+            PendingTransactionStep::Fenced(error) => Err(error.clone()),
+            _ => Ok(()),
+        }
     }
 }
 

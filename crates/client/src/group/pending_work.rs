@@ -19,8 +19,8 @@ impl<'w, W: Future> PendingWork<'w, W> {
         PendingWork { work, result: None }
     }
 
-    /// Waits for the result until the next heartbeat is due. Returns `None` if that comes first. Fails if the consumer
-    /// is closed.
+    /// Runs the work until it ends or the time `next_heartbeat` comes. Returns the work's result, or `None` if the
+    /// heartbeat is due first. Returns [`LeaveGroupCause::Closing`] if the application closes the consumer meanwhile.
     pub(super) async fn until_heartbeat(
         &mut self,
         shared: &SharedMemberState,

@@ -18,8 +18,8 @@ use crate::{ErrorCode, Refusal, RequestError, TransactionDescription};
 /// The largest epoch that a producer gets. After it comes a new producer id.
 const EPOCH_MAX: i16 = i16::MAX - 1;
 
-/// Gives `producer` an epoch that no transaction has had. Safe to cancel: the next call goes on. So it does after any
-/// error but PRODUCER_FENCED.
+/// Gives `producer` an epoch that no transaction has had. A call that was cancelled or has failed can be repeated,
+/// unless its error says that the producer is fenced.
 pub(super) async fn advance(
     coordinator: &CoordinatorClient,
     timeout: Duration,
