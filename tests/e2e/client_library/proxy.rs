@@ -206,7 +206,7 @@ fn requests(
     }
 }
 
-/// Returns the response with the error `code` to an EndTxn request of version 5. That to InitProducerId has
+/// Returns the response with the error `code` to an EndTxn request of version 5. The response to InitProducerId has
 /// the same fields.
 fn refusal(request: &[u8], code: ErrorCode) -> Vec<u8> {
     const SIZE: [u8; 4] = [0, 0, 0, 22];

@@ -3,11 +3,11 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
+use kafka_protocol::messages::FetchRequest;
 use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
-use kafka_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
-use kafka_protocol::messages::{FetchRequest, IncrementalAlterConfigsRequest};
 use uuid::Uuid;
 
+use crate::configs::dynamic::{SET, TOPIC};
 use crate::harness::Broker;
 use crate::raw::Connection;
 
@@ -38,15 +38,11 @@ fn follow(broker: &Broker, has_ended: &AtomicBool) -> i64 {
 
 /// Changes a config of a new topic [`CHANGES`] times. Each change is one record of the metadata log.
 fn change_often(broker: &Broker) {
-    const TOPIC: i8 = 2;
     let mut connection = Connection::open(broker);
     connection.create_topic("changed", 1);
     for value in 0..CHANGES {
-        let config =
-            AlterableConfig::default().with_name("retention.ms".into()).with_value(Some(value.to_string().into()));
-        let topic = AlterConfigsResource::default().with_resource_type(TOPIC).with_resource_name("changed".into());
-        let request = IncrementalAlterConfigsRequest::default().with_resources(vec![topic.with_configs(vec![config])]);
-        assert_eq!(connection.call(1, &request).responses[0].error_code, 0);
+        let change = ("retention.ms", SET, Some(&*value.to_string()));
+        assert_eq!(connection.alter_one(TOPIC, "changed", &[change]), "None");
     }
 }
 
