@@ -288,7 +288,9 @@ fn a_missing_right_or_a_frozen_node_hides_only_its_part() {
     assert!(plan["connections"].is_null() && plan["unknown_reasons"].to_string().contains("are left out"), "{plan}");
     assert!(!nobody.get("/ui/topics/single/clients").text.contains("No group reads"));
 
-    kill_process(Pid::from_raw(site.nodes[2].pid() as i32).unwrap(), Signal::STOP).unwrap();
+    assert!(!is_refreshing(&nobody, "/ui/topics/single"), "a missing right doesn't pass");
+
+    signal(&site, 2, Signal::STOP);
     let seen = http.json("/topics/single/partitions");
     let rows = seen["partitions"].as_array().unwrap();
     let (known, unknown): (Vec<&Value>, Vec<&Value>) = rows.iter().partition(|row| row["latest"] == 0);
@@ -296,4 +298,40 @@ fn a_missing_right_or_a_frozen_node_hides_only_its_part() {
     // The controller may have fenced the node already.
     assert!(["unresponsive", "offline"].contains(&unknown[0]["health"].as_str().unwrap()), "{seen}");
     assert!(unknown[0]["size_bytes"].is_null() && seen["unknown_reasons"] != json!([]), "{seen}");
+    assert!(is_refreshing(&http, "/ui/topics/single/partitions"));
+}
+
+#[test]
+fn the_page_after_an_action_has_the_figures_of_new_partitions_whose_leader_was_late() {
+    let site = Site::three_with_logins();
+    let http = site.http();
+    http.act("create-topic", json!({"topic": "first", "partitions": 3, "replication_factor": 1})).ok();
+    // The console then has a connection to each node, so no login gives the late one time to catch up.
+    http.json("/topics/first");
+    let cases = [
+        ("create-topic", json!({"topic": "t", "partitions": 3, "replication_factor": 1}), 3),
+        ("add-partitions", json!({"topic": "t", "partitions": 6}), 6),
+    ];
+    for (action, values, partitions) in cases {
+        signal(&site, 2, Signal::STOP);
+        let seen = std::thread::scope(|scope| {
+            let page = scope.spawn(|| {
+                http.act(action, values).ok();
+                http.json("/topics/t")
+            });
+            let has_them = |topic: &Value| topic["name"] == "t" && topic["partitions"] == partitions;
+            wait_until("the first node has the change", || site.json(&["topic", "list"]).iter().any(has_them));
+            signal(&site, 2, Signal::CONT);
+            page.join().unwrap()
+        });
+        assert_eq!(json!([seen["records"], seen["size_bytes"], seen["unknown_reasons"]]), json!([0, 0, []]), "{seen}");
+    }
+}
+
+fn signal(site: &Site, index: usize, signal: Signal) {
+    kill_process(Pid::from_raw(site.nodes[index].pid() as i32).unwrap(), signal).unwrap();
+}
+
+fn is_refreshing(http: &Http, path: &str) -> bool {
+    http.get(path).text.contains("data-refresh-ms")
 }

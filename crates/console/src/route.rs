@@ -9,12 +9,14 @@ mod endpoint;
 mod openapi;
 mod outcome;
 mod view;
+mod visibility;
 
 pub use action::{Action, ActionRoute, Done};
 pub use endpoint::Endpoint;
 pub use openapi::OpenApi;
 pub use outcome::Outcome;
 pub use view::{View, ViewRoute};
+pub use visibility::wait_until_visible;
 
 /// A view, an action or another endpoint of the console.
 #[derive(Clone)]

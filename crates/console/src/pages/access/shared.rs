@@ -4,19 +4,15 @@ use std::time::Duration;
 
 use client::{Acl, AclFilter, Operation, RequestError};
 use maud::{Markup, html};
-use tokio::time::{sleep, timeout};
 use tooling::access::acls::{self, HOW_TO_SWITCH_ON};
 
 use crate::links;
+use crate::route::wait_until_visible;
 use crate::ui::{self, Page, Tab, Tone};
 use crate::web::{Call, PART_DEADLINE, Problem, within};
 
 /// The time for which the response to a change is awaited.
 pub const CHANGE_DEADLINE: Duration = Duration::from_secs(15);
-/// The longest wait until the node of the console knows a change that the active controller has made.
-const VISIBLE_WITHIN: Duration = Duration::from_secs(2);
-/// The pause between two looks at that node.
-const VISIBLE_POLL: Duration = Duration::from_millis(20);
 
 /// Returns a page of the section, whose tab has the label `tab`.
 pub fn page(tab: &str, question: &str, body: Markup) -> Page {
@@ -92,11 +88,5 @@ pub fn warnings(warnings: &[String]) -> Markup {
 
 /// Waits a moment until `is_visible` returns `true` or fails, so that the page after an action shows its effect.
 pub async fn until_visible(is_visible: impl AsyncFn() -> Result<bool, RequestError>) {
-    let polling = async {
-        while matches!(is_visible().await, Ok(false)) {
-            sleep(VISIBLE_POLL).await;
-        }
-    };
-    // The change is made, whatever this node shows.
-    let _ = timeout(VISIBLE_WITHIN, polling).await;
+    wait_until_visible(async || is_visible().await.unwrap_or(true)).await;
 }

@@ -7,4 +7,5 @@ pub mod create;
 pub mod delete;
 pub mod delete_records;
 pub mod discard;
+mod new_partitions;
 mod settings_field;

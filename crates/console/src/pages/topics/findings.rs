@@ -1,14 +1,18 @@
 //! The messages above a page or in a preview: findings, and the reasons why figures are unknown.
 
+use std::time::Duration;
+
 use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::ui::{self, Tone};
+use crate::ui::{self, Page, Tone};
 use crate::web::{Problem, sentence};
 
 /// The largest number of reasons that a page gives for its unknown figures.
 const REASONS_MAX: usize = 5;
+/// The time between two refreshes of a page that has unknown figures.
+const REFRESH_WHILE_UNKNOWN: Duration = Duration::from_secs(5);
 
 /// A fact about a topic or about a planned change that deserves attention.
 #[derive(Serialize, JsonSchema)]
@@ -76,6 +80,11 @@ impl UnknownFigures {
     /// Returns whether all figures are known.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
+    }
+
+    /// Makes `page` refresh itself if a reason may pass, as when a leader is still opening a log.
+    pub fn refresh_until_known(&self, page: Page) -> Page {
+        if self.0.iter().all(Problem::is_denied) { page } else { page.refreshing(REFRESH_WHILE_UNKNOWN) }
     }
 
     /// Shows each reason as a callout.

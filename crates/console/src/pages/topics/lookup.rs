@@ -1,9 +1,6 @@
 //! Finds the topic that a page or an action is about.
 
-use std::time::Duration;
-
 use client::{Admin, DeletedTopic, ErrorCode, Topic, TopicConfig, TopicId};
-use tokio::time::{sleep, timeout};
 use tooling::topics::deletion::{KeptTopicError, find_kept};
 
 use crate::web::{Call, PART_DEADLINE, Param, ParamKind, Problem, Url, sentence, within};
@@ -20,9 +17,6 @@ pub const ID: Param = Param::new(
 
 /// The length of the longest topic name in Kafka.
 const NAME_BYTES_MAX: usize = 249;
-/// The longest time that an action waits until the responding node shows its change.
-const VISIBLE_WITHIN: Duration = Duration::from_secs(2);
-const VISIBLE_CHECK_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Returns the address of the form of the action `name` for the topic that has the name `topic` and the id `id`.
 pub fn action_url(name: &str, topic: &str, id: &str) -> Url {
@@ -113,18 +107,6 @@ pub fn unknown_configs(refusal: client::Refusal) -> Problem {
 /// Returns the problem of a response without the topic that the request has named.
 pub fn left_out() -> Problem {
     Problem::new(502, "The broker has left the topic out of its response.")
-}
-
-/// Waits briefly until `is_visible` returns `true`. The controller confirms a change before each node knows of it, and
-/// the page that follows an action must not show the old state.
-pub async fn wait_until_visible(is_visible: impl AsyncFn() -> bool) {
-    let wait = async {
-        while !is_visible().await {
-            sleep(VISIBLE_CHECK_INTERVAL).await;
-        }
-    };
-    // The change is made in any case.
-    let _ = timeout(VISIBLE_WITHIN, wait).await;
 }
 
 /// Returns the metadata of the topic `name`; `None` if the responding node doesn't know the topic.

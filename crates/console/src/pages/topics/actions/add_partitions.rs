@@ -7,10 +7,11 @@ use serde::Serialize;
 use tooling::formatting::plural;
 use tooling::topics::configs::TopicConfigs;
 
+use super::new_partitions;
 use super::settings_field::at_field;
 use crate::links;
 use crate::pages::topics::findings::{self, TopicFinding};
-use crate::pages::topics::lookup::{self, ID, TOPIC, visible_topic, wait_until_visible};
+use crate::pages::topics::lookup::{self, ID, TOPIC};
 use crate::route::{Action, Done};
 use crate::ui::{self, Section, Tone};
 use crate::web::{Call, Command, Param, ParamKind, Problem};
@@ -90,8 +91,7 @@ impl Action for AddPartitions {
     async fn apply(self, call: &Call) -> Result<Done, Problem> {
         let admin = call.admin();
         admin.create_partitions(&self.topic, self.partitions).await?;
-        let count = async || visible_topic(&admin, &self.topic).await.map_or(0, |topic| topic.partitions.len() as u64);
-        wait_until_visible(async || count().await > self.partitions_before).await;
+        new_partitions::wait_until_served(&admin, &self.topic, self.partitions_before as usize).await;
         let message = format!("Topic {} now has {} partitions.", self.topic, self.partitions);
         Ok(Done { message, next: links::topic_partitions(&self.topic) })
     }

@@ -13,9 +13,9 @@ use tooling::topics::configs::{TopicConfigs, span};
 use super::settings_field::{self, Settings, at_field};
 use crate::links;
 use crate::pages::topics::findings::{self, TopicFinding};
-use crate::pages::topics::lookup::{self, ID, TOPIC, wait_until_visible};
+use crate::pages::topics::lookup::{self, ID, TOPIC};
 use crate::pages::topics::reports::{Bounds, NamedPartition, Offsets, Replicas, length, partitions_of};
-use crate::route::{Action, Done};
+use crate::route::{Action, Done, wait_until_visible};
 use crate::ui::{self, Column, Section, Tone};
 use crate::web::{Call, Command, PART_DEADLINE, Param, ParamKind, Problem, sentence, within};
 

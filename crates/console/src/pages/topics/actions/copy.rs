@@ -10,10 +10,11 @@ use tooling::topics::copy::{
     CopySource, NEEDED_RIGHTS, is_unanswered, restore_warning, retention_warning, share_group_warning,
 };
 
+use super::new_partitions;
 use super::settings_field::{self, Settings, at_field};
 use crate::links;
 use crate::pages::topics::findings::{self, TopicFinding};
-use crate::pages::topics::lookup::{self, ID, TOPIC, visible_topic, wait_until_visible};
+use crate::pages::topics::lookup::{self, ID, TOPIC};
 use crate::pages::topics::reports::length;
 use crate::route::{Action, Done};
 use crate::ui::{self, Column, Section, Tone};
@@ -230,7 +231,7 @@ impl TopicCopyPlan {
         let (admin, request) = (call.admin(), request(&self.new_name, &self.settings, false));
         let copied =
             self.source.copy(&admin, &request).await.map_err(|error| failure(&error, &self.source, &request))?;
-        wait_until_visible(async || visible_topic(&admin, &self.new_name).await.is_some()).await;
+        new_partitions::wait_until_served(&admin, &self.new_name, 0).await;
         Ok(Done { message: sentence(&self.source.report(&self.new_name, &copied)), next: links::topic(&self.new_name) })
     }
 }

@@ -7,10 +7,11 @@ use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::new_partitions;
 use super::settings_field::{self, Settings, at_field};
 use crate::links;
 use crate::pages::topics::findings::{self, TopicFinding};
-use crate::pages::topics::lookup::{self, visible_topic, wait_until_visible};
+use crate::pages::topics::lookup;
 use crate::route::{Action, Done};
 use crate::ui::{self, Section};
 use crate::web::{Call, Command, Param, ParamKind, Problem};
@@ -115,7 +116,7 @@ impl Action for CreateTopic {
     async fn apply(self, call: &Call) -> Result<Done, Problem> {
         let admin = call.admin();
         only_outcome(admin.create_and_describe_topics(slice::from_ref(&self.request)).await?)?;
-        wait_until_visible(async || visible_topic(&admin, &self.topic).await.is_some()).await;
+        new_partitions::wait_until_served(&admin, &self.topic, 0).await;
         Ok(Done { message: format!("Created topic {}.", self.topic), next: links::topic(&self.topic) })
     }
 }

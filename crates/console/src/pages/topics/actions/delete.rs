@@ -12,10 +12,10 @@ use tooling::topics::deletion::{kept_topics, prospect};
 
 use crate::links;
 use crate::pages::topics::findings::{self, TopicFinding, UnknownFigures};
-use crate::pages::topics::lookup::{self, ID, TOPIC, visible_topic, wait_until_visible};
+use crate::pages::topics::lookup::{self, ID, TOPIC, visible_topic};
 use crate::pages::topics::reports::{Bounds, Replicas, partitions_of};
 use crate::pages::topics::usage::{self, TopicGroup};
-use crate::route::{Action, Done};
+use crate::route::{Action, Done, wait_until_visible};
 use crate::ui::{self, Section, Tone};
 use crate::web::{Call, Command, PART_DEADLINE, Param, ParamKind, Problem, within};
 

@@ -6,8 +6,8 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::links;
-use crate::pages::topics::lookup::{self, ID, TOPIC, wait_until_visible};
-use crate::route::{Action, Done};
+use crate::pages::topics::lookup::{self, ID, TOPIC};
+use crate::route::{Action, Done, wait_until_visible};
 use crate::ui::{self, Section, Tone};
 use crate::web::{Call, Command, Param, Problem};
 

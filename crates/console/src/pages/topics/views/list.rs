@@ -133,7 +133,8 @@ impl View for TopicList {
             (ui::button("Deleted topics", links::deleted_topics()))
             (ui::primary_button("Create topic", Url::action("create-topic")))
         };
-        Page::new("Topics", body)
+        self.unknown_reasons
+            .refresh_until_known(Page::new("Topics", body))
             .subtitle(ui::text(&totals))
             .actions(buttons)
             .command(call.command(&["topic", "list"]).flag("--internal", call.flag(&INTERNAL)))

@@ -157,7 +157,8 @@ impl View for TopicOverview {
                 }
             }))
         };
-        topic_page(&self.name, "Overview", body)
+        self.unknown_reasons
+            .refresh_until_known(topic_page(&self.name, "Overview", body))
             .actions(self.buttons())
             .command(call.command(&["topic", "describe"]).arg(&self.name).flag("--cache", true))
     }

@@ -145,7 +145,8 @@ impl View for TopicPartitions {
             (ui::pager(call, &self.paging))
         };
         let add = action_url("add-partitions", &self.name, &self.id);
-        topic_page(&self.name, "Partitions", body)
+        self.unknown_reasons
+            .refresh_until_known(topic_page(&self.name, "Partitions", body))
             .actions(html! { @if !self.is_internal { (ui::button("Add partitions", add)) } })
             .command(call.command(&["topic", "describe"]).arg(&self.name))
     }
