@@ -64,9 +64,8 @@ enum PendingTransactionStep {
     End {
         committed: bool,
     },
-    /// The coordinator has refused the next epoch for good, with this error. Another request would abort the open
-    /// transaction of the producer that has replaced this one, because a coordinator does that before it compares
-    /// epochs.
+    /// A newer producer has replaced this one. Holds the coordinator's error, which each later transaction returns.
+    /// The producer sends no further InitProducerId, because that would abort the newer producer's open transaction.
     Fenced(TransactionError),
 }
 
