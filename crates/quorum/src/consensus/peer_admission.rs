@@ -114,9 +114,11 @@ impl Quorum {
             self.contacts.note_leader();
         }
         let is_listed = |listed: &Arc<Voter>| is_same_place(listed, &self.member);
+        // The list of a backup from before a move has this address, too, but the quorum has yet to commit its return.
+        let is_up_to_date = self.applied().position.index >= self.awaited.index();
         // Both are needed: the committed list has this address, and the present leader uses it.
-        self.is_settled |=
-            (leads || self.is_addressed) && self.listed(MemberId::from(&*self.member)).is_some_and(is_listed);
+        self.is_settled |= (leads || (self.is_addressed && is_up_to_date))
+            && self.listed(MemberId::from(&*self.member)).is_some_and(is_listed);
     }
 
     /// Returns whether this member must not ask for votes, because it lacks a committed entry.

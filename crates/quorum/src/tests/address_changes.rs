@@ -70,6 +70,35 @@ fn a_member_moves_when_the_holder_of_its_address_is_silent_and_that_never_return
     assert!(matches!(network.node(2).step(asked.remove(0)), Err(RaftMessageError::OtherAddress(_))));
 }
 
+/// Rosters and messages of the leader travel on different connections, so a roster can arrive after later messages.
+#[test]
+fn a_late_roster_does_not_displace_a_backup_that_returns_to_its_address() {
+    let mut network = three();
+    let (backup, address) = (network.disks[&3].fork_after_process_crash(), port(&network.nodes[&3].member()));
+    network.restart(3);
+    network.introduce(&[(3, 1)], true, 25);
+    network.change(&MembershipChange::Update(network.nodes[&3].member()));
+    network.nodes.remove(&3);
+    network.tick(25);
+    let late = roster(&network.nodes[&1]);
+
+    network.restore(3, backup, address);
+    network.node(3).meet(&late);
+    let returning = roster(&network.nodes[&3]);
+    network.node(1).meet(&returning);
+    for message in network.node(1).ready().unwrap().messages {
+        network.node(message.to().node.0).step(message).unwrap();
+    }
+    network.node(3).ready().unwrap();
+    assert_eq!(roster(&network.nodes[&3]).judge(&late), RosterComparisonResult::Current);
+
+    network.tick(5);
+    network.change(&MembershipChange::Update(network.nodes[&3].member()));
+    network.tick(3);
+    assert!(network.nodes[&3].status().standing.is_settled);
+    assert_eq!(roster(&network.nodes[&3]).judge(&late), RosterComparisonResult::Current);
+}
+
 #[test]
 fn all_members_move_at_once_and_find_each_other_through_one() {
     let mut network = three();

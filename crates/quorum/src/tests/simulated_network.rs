@@ -78,6 +78,12 @@ impl SimulatedNetwork {
         self.start(node, QuorumBootstrapMode::Join, self.disks[&node].fork_after_process_crash());
     }
 
+    /// Starts a node again with a backup of its disk, at `port`.
+    pub(super) fn restore(&mut self, node: i32, backup: SimDisk, port: u16) {
+        self.ports.insert(node, port);
+        self.start(node, QuorumBootstrapMode::Join, backup);
+    }
+
     pub(super) fn change(&mut self, change: &MembershipChange) {
         let leader = self.leader();
         self.node(leader).change(change).unwrap();
