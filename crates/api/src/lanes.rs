@@ -1,6 +1,7 @@
-//! Chooses the lane in which a request is served, so that no client waits for another one's disk (ADR 22).
+//! Chooses the lane in which a request is served, so that no client waits for another one's disk or search (ADR 22).
 //!
-//! A connection stays on its common event loop, except for two kinds of requests, which move it to a side loop:
+//! A connection stays on its common event loop, except for three kinds of requests, which move it to a side loop:
+//! - Fetch requests of a console's users, which may read a whole topic as fast as the node can send it.
 //! - Produce requests of a bulk producer, while the node also has small producers.
 //! - Requests that would use a log in a slow log directory (`slow_dirs`).
 
@@ -11,6 +12,7 @@ use net::Lane;
 use partitions::view::View;
 use wire::ApiKey;
 
+use crate::call::Connection;
 use crate::clients::produce_rate::ProduceRate;
 use crate::node::Node;
 use slow_dirs::LogsUsed;
@@ -50,12 +52,17 @@ impl Traffic {
     }
 }
 
-/// Returns the lane for the request in `frame`, on a connection that produces at `rate`.
+/// Returns the lane for the request in `frame`, on a `connection` that produces at `rate`.
 /// An invalid request may get any lane.
 #[inline]
-pub(crate) fn choose(node: &Node, view: &View, rate: &ProduceRate, frame: &[u8]) -> Lane {
-    let used = frame.first_chunk().map_or(LogsUsed::None, |key| LogsUsed::by(ApiKey(i16::from_be_bytes(*key))));
-    if used == LogsUsed::None {
+pub(crate) fn choose(node: &Node, view: &View, connection: &Connection, rate: &ProduceRate, frame: &[u8]) -> Lane {
+    let api = frame.first_chunk().map(|key| ApiKey(i16::from_be_bytes(*key)));
+    if connection.is_impersonated && api == Some(ApiKey::FETCH) {
+        return Lane::BACKGROUND;
+    }
+    let used = api.map_or(LogsUsed::None, LogsUsed::by);
+    // The way from the background to another side loop leads over a common loop, which may have to start that one.
+    if used == LogsUsed::None || connection.lane == Lane::BACKGROUND {
         return Lane::COMMON;
     }
     let is_any_slow = node.partitions.log_dirs.all().iter().any(|dir| dir.is_slow());
@@ -64,6 +71,13 @@ pub(crate) fn choose(node: &Node, view: &View, rate: &ProduceRate, frame: &[u8])
     let has_neighbours = || node.clients.small_producers.are_present(coarse_monotonic_ms());
     let is_bulk = used == LogsUsed::Produced && rate.is_bulk() && has_neighbours();
     slow.unwrap_or(if is_bulk { Traffic::Bulk } else { Traffic::Common }).lane()
+}
+
+/// Returns the lane in which a connection waits for its next request, after one in `lane` that was no Produce request.
+#[inline]
+pub(crate) fn after_response(lane: Lane) -> Lane {
+    // A search goes on fetching. But the next heartbeat of a member must not wait on a side loop for other writes.
+    if lane == Lane::BACKGROUND { lane } else { Lane::COMMON }
 }
 
 /// Returns the traffic that a request belongs to while a log directory is slow; `None` if it uses no log there.

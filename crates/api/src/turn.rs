@@ -253,8 +253,7 @@ impl<'f> TurnState<'_, 'f> {
             };
             self.count_request(&header, frame);
             self.connection.tracker.note_group(ApiKey(header.api_key), &body);
-            // Only producers stay on a side loop. The next heartbeat of a member must not wait there for other writes.
-            self.next_lane = Lane::COMMON;
+            self.next_lane = lanes::after_response(self.connection.lane);
             match self.handle(frame, &header, body, outbox)? {
                 HandlerResult::Done => {}
                 HandlerResult::Later(wait) => return Ok(RequestHandlingResult::Parked(wait)),
@@ -277,7 +276,7 @@ impl<'f> TurnState<'_, 'f> {
 
     /// Returns the lane to which the connection must move for the request in `frame`; `None` if it is served here.
     fn other_lane(&self, frame: &[u8]) -> Option<Lane> {
-        let lane = lanes::choose(self.node, self.view, &self.produce_rate, frame);
+        let lane = lanes::choose(self.node, self.view, self.connection, &self.produce_rate, frame);
         (lane != self.connection.lane).then_some(lane)
     }
 

@@ -21,6 +21,9 @@ pub struct Lane(pub u32);
 impl Lane {
     /// The lane of the event loops that get all new connections.
     pub const COMMON: Lane = Lane(0);
+    /// The lane whose event loops have a low priority. Threads inherit that, so a turn in this lane must start none,
+    /// and its connections may move only to [`Lane::COMMON`].
+    pub const BACKGROUND: Lane = Lane(u32::MAX);
 }
 
 /// A handle by which other threads send messages to an event loop, read its counters, and join its thread.
@@ -36,8 +39,8 @@ pub(crate) struct EventLoopHandle {
 #[derive(Default)]
 pub(crate) struct SideLoops(Mutex<Option<RunningSideLoops>>);
 
-/// A function that starts an event loop whose thread has the given name.
-pub(crate) type StartLoop = Box<dyn Fn(String, &Arc<SideLoops>) -> io::Result<EventLoopHandle> + Send>;
+/// A function that starts an event loop of a lane, whose thread has the given name.
+pub(crate) type StartLoop = Box<dyn Fn(Lane, String, &Arc<SideLoops>) -> io::Result<EventLoopHandle> + Send>;
 
 struct RunningSideLoops {
     start: StartLoop,
@@ -93,7 +96,7 @@ impl SideLoops {
         if let Some(chosen) = emptiest.filter(|one| one.connections() == 0 || of_lane().count() >= *loops_per_lane) {
             return Ok(chosen.seat());
         }
-        let handle = match start(format!("side-{}", loops.len()), self) {
+        let handle = match start(lane, format!("side-{}", loops.len()), self) {
             Ok(handle) => handle,
             Err(error) => return emptiest.map(SideLoop::seat).ok_or(error),
         };

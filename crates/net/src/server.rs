@@ -17,7 +17,7 @@ use crate::loop_inbox::ShutdownMode;
 use crate::memory::budget::MemoryBudget;
 use crate::server::event_loop::SharedByLoops;
 use crate::server::local_connections::LocalConnections;
-use crate::{Config, EventLoopObserver, EventLoopStats, LoopObservers, Service};
+use crate::{Config, EventLoopObserver, EventLoopStats, Lane, LoopObservers, Service};
 
 /// A running server with its event loops. Dropping it closes all connections at once; [`Server::shutdown`] sends
 /// pending responses first.
@@ -46,7 +46,8 @@ impl Server {
         let shared =
             Arc::new(SharedByLoops { config: Arc::new(config), budget, cold_reads, service: Arc::clone(&service) });
         let for_side = Arc::clone(&shared);
-        let side_loops = SideLoops::new(loops, Box::new(move |name, all| event_loop::spawn(name, &for_side, all)));
+        let side_loops =
+            SideLoops::new(loops, Box::new(move |lane, name, all| event_loop::spawn(lane, name, &for_side, all)));
         let connections = Arc::<ConnectionCounter>::default();
         // Made before the loops, so that its `Drop` ends those that run if a later one fails to start.
         let mut server = Server {
@@ -56,7 +57,7 @@ impl Server {
             connections: Arc::clone(&connections),
         };
         for index in 0..loops {
-            server.loops.push(event_loop::spawn(format!("loop-{index}"), &shared, &server.side_loops)?);
+            server.loops.push(event_loop::spawn(Lane::COMMON, format!("loop-{index}"), &shared, &server.side_loops)?);
         }
         // Accepting starts last, when every loop can take connections.
         let placement =

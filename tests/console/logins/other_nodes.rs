@@ -12,6 +12,7 @@ use wire::messages::sasl_handshake::SaslHandshakeRequest;
 use wire::{Api as _, ErrorCode};
 
 use super::{BROWSER, await_audit_line, produce, revision};
+use crate::batch;
 use crate::harness::{Broker, BrokerPlacement, ottla_binary, unused_address};
 use crate::raw::Connection;
 use crate::site::{ACLS, ADMIN, Http, Response, Site, console_url, password_of};
@@ -176,6 +177,49 @@ fn a_connection_that_is_handed_over_counts_for_the_address_of_the_user() {
     assert_eq!(impersonate(&mut second, "bob", "127.0.0.2"), ErrorCode::THROTTLING_QUOTA_EXCEEDED);
     assert!(second.frame().is_none(), "the connection stays open");
     assert_eq!(impersonate(&mut third, "bob", "127.0.0.3"), ErrorCode::NONE);
+}
+
+/// Returns whether the thread `name` of `node` has a lower priority than the process; `None` without such a thread.
+fn has_low_priority(node: &Broker, name: &str) -> Option<bool> {
+    let nice = |stat: &str| stat.rsplit_once(") ").unwrap().1.split(' ').nth(16).unwrap().parse::<i32>().unwrap();
+    let process = format!("/proc/{}", node.pid());
+    let threads = std::fs::read_dir(format!("{process}/task")).unwrap().flatten();
+    let mut stats = threads.filter_map(|thread| std::fs::read_to_string(thread.path().join("stat")).ok());
+    let of_thread = nice(&stats.find(|stat| stat.contains(&format!("({name})")))?);
+    Some(of_thread > nice(&std::fs::read_to_string(format!("{process}/stat")).unwrap()))
+}
+
+#[test]
+fn each_node_serves_a_search_on_an_event_loop_with_a_low_priority() {
+    let settings = ["--set", "ottla.slow.disk.ms=600000"];
+    let mut site = Site::single_with(&settings);
+    site.add_node(&settings);
+    for partition in create_orders(&site) {
+        assert!(is_stored(&post(&site.http(), partition, "needle")));
+    }
+    site.ottla(&["consume", "orders"], b"");
+    assert!(site.nodes.iter().all(|node| has_low_priority(node, "side-0").is_none()));
+
+    let found = site.http().json("/topics/orders/records?contains=needle");
+    assert_eq!(found["records"].as_array().unwrap().len(), 2);
+    for node in &site.nodes {
+        assert_eq!([has_low_priority(node, "loop-0"), has_low_priority(node, "side-0")], [Some(false), Some(true)]);
+    }
+}
+
+/// A thread inherits the priority of the one that starts it.
+#[test]
+fn a_side_loop_for_writes_has_the_usual_priority_although_a_reader_needed_it_first() {
+    let mut site = Site::single_with(&["--set", "ottla.slow.disk.ms=0"]);
+    site.add_node(&[]);
+    let (node, partition) = (&site.nodes[0], create_orders(&site)[0] as i32);
+    let mut user = Connection::open(node);
+    assert_eventually!(impersonate(&mut user, "bob", "127.0.0.2") == ErrorCode::NONE, "a node is refused");
+    user.fetch("orders", partition, 0, 1 << 20);
+    let written = batch::encode(batch::Identity::NONE, &[batch::Record::of("written")]);
+    assert_eq!(user.produce("orders", partition, written), Ok(0));
+    assert_eq!([has_low_priority(node, "side-0"), has_low_priority(node, "side-1")], [Some(true), Some(false)]);
+    assert_eq!(batch::base_offset(&user.fetch("orders", partition, 0, 1 << 20).records), 0);
 }
 
 #[test]

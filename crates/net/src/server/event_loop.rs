@@ -20,7 +20,7 @@ use crate::loop_inbox::{EventLoopInbox, EventLoopMessages, ShutdownMode};
 use crate::memory::budget::MemoryBudget;
 use crate::memory::buffer_pool::BufferPool;
 use crate::timer::TimerReuseGuard;
-use crate::{Config, EventLoopStats, Service};
+use crate::{Config, EventLoopStats, Lane, Service};
 
 /// The parts of a server that all its event loops share.
 pub(crate) struct SharedByLoops<S> {
@@ -30,8 +30,9 @@ pub(crate) struct SharedByLoops<S> {
     pub service: Arc<S>,
 }
 
-/// Starts an event loop on a thread with this `name`, and returns when its runtime is running.
+/// Starts an event loop of `lane` on a thread with this `name`, and returns when its runtime is running.
 pub(crate) fn spawn<S: Service>(
+    lane: Lane,
     name: String,
     shared: &SharedByLoops<S>,
     side_loops: &Arc<SideLoops>,
@@ -46,6 +47,9 @@ pub(crate) fn spawn<S: Service>(
         let (inbox, stats) = (Arc::clone(&inbox), Arc::clone(&stats));
         move || match runtime() {
             Ok(runtime) => {
+                if lane == Lane::BACKGROUND {
+                    host::lower_thread_priority();
+                }
                 // The starting thread waits for this one message, so the send succeeds.
                 let _ = started.send(Ok(runtime.handle().metrics()));
                 let context = Rc::new(EventLoopContext {

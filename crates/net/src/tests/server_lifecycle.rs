@@ -115,7 +115,7 @@ impl TwoEventLoops {
         let service = Arc::new(TestService::default());
         let cold_reads = Arc::new(PageCachePrefetchPool::new().unwrap());
         let shared = SharedByLoops { config, budget, cold_reads, service: Arc::clone(&service) };
-        let start = |i| event_loop::spawn(format!("loop-{i}"), &shared, &Arc::default()).unwrap();
+        let start = |i| event_loop::spawn(crate::Lane::COMMON, format!("loop-{i}"), &shared, &Arc::default()).unwrap();
         TwoEventLoops {
             loops: (0..2).map(start).collect(),
             gate: Arc::clone(&service.gate),
