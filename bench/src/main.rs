@@ -41,6 +41,9 @@ struct Arguments {
     /// The directory for the broker's data, which is removed at the end. Its filesystem affects the figures.
     #[arg(long, global = true, default_value = "target")]
     dir: PathBuf,
+    /// Stops brokers cleanly instead of killing them, so that an instrumented binary writes its profile.
+    #[arg(long, global = true)]
+    stop_cleanly: bool,
     /// Prints one line of JSON instead of a table.
     #[arg(long, global = true)]
     json: bool,
@@ -301,11 +304,11 @@ enum Program {
 }
 
 fn main() -> Result<()> {
-    let Arguments { ottla, dir, json, save, plot, program } = Arguments::parse();
+    let Arguments { ottla, dir, stop_cleanly, json, save, plot, program } = Arguments::parse();
     if let Program::Floor(options) = &program {
         return floor::run(options);
     }
-    let setup = Setup { ottla: ottla.map_or_else(sibling, Ok)?, dir };
+    let setup = Setup { ottla: ottla.map_or_else(sibling, Ok)?, dir, stops_cleanly: stop_cleanly };
     if let Program::Headline(options) = &program {
         return headline::run(&setup, options, save);
     }

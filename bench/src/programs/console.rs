@@ -32,7 +32,7 @@ pub struct Options {
     /// The size of the searched topic, in MB.
     #[arg(long, default_value_t = 1_000)]
     megabytes: usize,
-    /// The number of rounds of one second in which latencies are measured alone, and as many during searches.
+    /// The number of rounds of one second in which latencies are measured: alone, during searches, and beside a reader.
     #[arg(long, default_value_t = 15)]
     seconds: u64,
     /// The number of starts with the console, and without it.

@@ -24,6 +24,8 @@ pub struct Setup {
     pub ottla: PathBuf,
     /// The directory in which each broker gets its own data directory.
     pub dir: PathBuf,
+    /// `true` if a broker that is no longer needed gets a clean stop instead of SIGKILL.
+    pub stops_cleanly: bool,
 }
 
 /// The program to start as a broker: Ottla or Apache Kafka.
@@ -35,7 +37,7 @@ enum BrokerKind {
 }
 
 /// A broker that a benchmark starts. Its port stays the same after a restart. When the value is dropped, the process is
-/// killed and the data removed.
+/// ended and the data removed.
 pub struct Broker {
     launch: BrokerKind,
     bootstrap: String,
@@ -44,6 +46,7 @@ pub struct Broker {
     second: Option<(&'static str, String)>,
     process: Option<Child>,
     home: TempDir,
+    stops_cleanly: bool,
 }
 
 impl Broker {
@@ -112,7 +115,8 @@ impl Broker {
     fn new(setup: &Setup, launch: BrokerKind) -> Result<Broker> {
         // Kafka runs in its own directory and needs absolute paths.
         let home = tempfile::Builder::new().prefix("ottla-bench-").tempdir_in(setup.dir.canonicalize()?)?;
-        Ok(Broker { launch, bootstrap: free_address()?, second: None, process: None, home })
+        let (bootstrap, stops_cleanly) = (free_address()?, setup.stops_cleanly);
+        Ok(Broker { launch, bootstrap, second: None, process: None, home, stops_cleanly })
     }
 
     /// Returns the broker's name for the tables, `ottla` or `kafka`.
@@ -263,7 +267,7 @@ impl Broker {
 
 impl Drop for Broker {
     fn drop(&mut self) {
-        let _ = self.kill();
+        let _ = if self.stops_cleanly { self.stop().map(drop) } else { self.kill() };
     }
 }
 

@@ -1,5 +1,8 @@
 //! Measures searches that find nothing, and the latency of a producer and a consumer beside them.
 
+use std::fs::File;
+use std::io::Read as _;
+use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::Instant;
@@ -33,8 +36,48 @@ const SEARCHES: [(&str, &str); 4] = [
     ("field with a common value", "field=customer.country%3Dde"),
 ];
 
+/// The size of one read of [`Company::FileReader`], in bytes.
+const READ_BYTES: usize = 64 * 1024;
+
+/// The work that goes on beside the producer and the consumer whose latencies are measured.
+#[derive(Clone, Copy)]
+enum Company<'a> {
+    None,
+    /// One search after the other, through the console at this address.
+    Searches(&'a str),
+    /// The floor of a search: a thread with a low priority that only reads the files in this data directory, and yields
+    /// after each read.
+    FileReader(&'a Path),
+}
+
+impl Company<'_> {
+    fn name(self) -> &'static str {
+        match self {
+            Company::None => "alone",
+            Company::Searches(_) => "searches",
+            Company::FileReader(_) => "file-reader",
+        }
+    }
+
+    /// Works until `is_over`, and returns the bytes that were read.
+    fn work(self, is_over: &AtomicBool) -> Result<u64> {
+        let mut bytes = 0;
+        if let Company::FileReader(_) = self {
+            rustix::process::nice(10)?;
+        }
+        while !is_over.load(Ordering::Relaxed) {
+            bytes += match self {
+                Company::None => break,
+                Company::Searches(console) => search(console, BY_TEXT, is_over)?,
+                Company::FileReader(data) => read_files(data, is_over)?,
+            };
+        }
+        Ok(bytes)
+    }
+}
+
 /// Fills a topic with `bytes` bytes of JSON values of `value_bytes` each, and searches it in each way. Then measures
-/// the latencies in another topic for `seconds`, without and during searches.
+/// the latencies in another topic for `seconds` in each [`Company`].
 pub fn measure(setup: &Setup, value_bytes: usize, bytes: usize, seconds: u64, report: &mut Report) -> Result<()> {
     let console = free_address()?;
     let broker = Broker::start(setup, &["--console", &console])?;
@@ -44,7 +87,7 @@ pub fn measure(setup: &Setup, value_bytes: usize, bytes: usize, seconds: u64, re
     let batches = (0..PARTITIONS).cycle().take(count).map(|partition| (TOPIC.to_owned(), partition, batch.clone()));
     topic_fill::send(&mut connection, batches)?;
     // The write-back must not slow the searches down.
-    rustix::fs::syncfs(std::fs::File::open(broker.data())?)?;
+    rustix::fs::syncfs(File::open(broker.data())?)?;
     let (mut rounds, stored) = (Rounds::default(), (count * batch.len()) as f64);
     for (name, condition) in (0..ROUNDS).flat_map(|_| SEARCHES) {
         let begin = Instant::now();
@@ -53,10 +96,11 @@ pub fn measure(setup: &Setup, value_bytes: usize, bytes: usize, seconds: u64, re
         rounds.add(&format!("MB/s by {name}"), stored / 1e6 / begin.elapsed().as_secs_f64());
     }
     let server = MeasuredServer::of(&broker)?;
-    // Short rounds in turn, so that a disturbance of the machine hits both kinds alike, and the median leaves it out.
+    // Short rounds in turn, so that a disturbance of the machine hits all kinds alike, and the median leaves it out.
     for round in 0..seconds {
-        latencies(&server, None, round, &mut rounds)?;
-        latencies(&server, Some(&console), round, &mut rounds)?;
+        for company in [Company::None, Company::Searches(&console), Company::FileReader(&broker.data())] {
+            latencies(&server, company, round, &mut rounds)?;
+        }
     }
     figures::add(report, &format!("records of {value_bytes} B"), &rounds);
     Ok(())
@@ -94,29 +138,40 @@ fn search(console: &str, condition: &str, is_over: &AtomicBool) -> Result<u64> {
     Ok(searched)
 }
 
-/// Measures the latencies from a producer to a consumer for one second. With a `console`, one search follows the other
-/// meanwhile.
-fn latencies(server: &MeasuredServer, console: Option<&str>, round: u64, rounds: &mut Rounds) -> Result<()> {
-    let (company, is_over) = (if console.is_some() { "searches" } else { "alone" }, AtomicBool::new(false));
-    let topic = format!("{company}-{round}");
+/// Reads the first segment of each partition of the topic, or until `is_over`. Returns the bytes that were read.
+fn read_files(data: &Path, is_over: &AtomicBool) -> Result<u64> {
+    let (mut buffer, mut bytes) = (vec![0; READ_BYTES], 0);
+    for partition in 0..PARTITIONS {
+        let mut segment = File::open(data.join(format!("{TOPIC}-{partition}/{:020}.log", 0)))?;
+        while !is_over.load(Ordering::Relaxed)
+            && let read @ 1.. = segment.read(&mut buffer)?
+        {
+            bytes += read as u64;
+            thread::yield_now();
+        }
+    }
+    Ok(bytes)
+}
+
+/// Measures the latencies from a producer to a consumer for one second.
+fn latencies(server: &MeasuredServer, company: Company<'_>, round: u64, rounds: &mut Rounds) -> Result<()> {
+    let (name, is_over) = (company.name(), AtomicBool::new(false));
+    let topic = format!("{name}-{round}");
     create(server, &topic)?;
     let (run, rate) = thread::scope(|scope| {
-        let searcher = scope.spawn(|| {
-            let (begin, mut bytes) = (Instant::now(), 0);
-            while let Some(console) = console.filter(|_| !is_over.load(Ordering::Relaxed)) {
-                bytes += search(console, BY_TEXT, &is_over)?;
-            }
-            anyhow::Ok(bytes as f64 / 1e6 / begin.elapsed().as_secs_f64())
+        let worker = scope.spawn(|| {
+            let begin = Instant::now();
+            anyhow::Ok(company.work(&is_over)? as f64 / 1e6 / begin.elapsed().as_secs_f64())
         });
         let run = end_to_end_latency::run(server, &topic, &HOT, PER_SECOND, 1);
         is_over.store(true, Ordering::Relaxed);
-        anyhow::Ok((run?, searcher.join().map_err(|_| anyhow!("the searches failed"))??))
+        anyhow::Ok((run?, worker.join().map_err(|_| anyhow!("the thread `{name}` failed"))??))
     })?;
-    for (name, share) in [("p50", 0.5), ("p99", 0.99)] {
+    for (percentile, share) in [("p50", 0.5), ("p99", 0.99)] {
         let latency_ns = run.latency_ns(share).context("the consumer has got records")?;
-        rounds.add(&format!("hot {name} us, {company}"), latency_ns as f64 / 1e3);
+        rounds.add(&format!("hot {percentile} us, {name}"), latency_ns as f64 / 1e3);
     }
-    if console.is_some() {
+    if let Company::Searches(_) = company {
         rounds.add("MB/s by text, beside hot clients", rate);
     }
     Ok(())
