@@ -47,11 +47,12 @@ pub(crate) fn spawn<S: Service>(
         let (inbox, stats) = (Arc::clone(&inbox), Arc::clone(&stats));
         move || match runtime() {
             Ok(runtime) => {
+                // The starting thread waits for this one message, so the send succeeds.
+                let _ = started.send(Ok(runtime.handle().metrics()));
+                // Not earlier, because the starting thread is an event loop with the usual priority.
                 if lane == Lane::BACKGROUND {
                     host::lower_thread_priority();
                 }
-                // The starting thread waits for this one message, so the send succeeds.
-                let _ = started.send(Ok(runtime.handle().metrics()));
                 let context = Rc::new(EventLoopContext {
                     registry: ConnectionRegistry::new(&config),
                     buffers: Rc::new(BufferPool::new(budget)),
