@@ -45,6 +45,10 @@ impl Activity {
         self.phase.set(phase);
     }
 
+    pub(super) fn is_streaming(&self) -> bool {
+        matches!(self.phase.get(), Phase::Stream)
+    }
+
     /// Notes that the socket takes no more bytes.
     pub(super) fn note_blocked(&self) {
         self.blocked_since.set(Some(self.blocked_since.get().unwrap_or_else(Instant::now)));
@@ -52,7 +56,7 @@ impl Activity {
 
     /// Notes that the socket has taken bytes. Only a stream gains time by that: a whole response has one deadline.
     pub(super) fn note_progress(&self) {
-        if matches!(self.phase.get(), Phase::Stream) {
+        if self.is_streaming() {
             self.blocked_since.set(None);
         }
     }

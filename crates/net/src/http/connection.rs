@@ -67,7 +67,7 @@ impl Connection {
 
     async fn serve(&self, socket: TcpStream) -> io::Result<()> {
         let (transport, certificates) = self.handshake(socket).await?;
-        let mut stream = WatchedStream { transport, activity: Rc::clone(&self.activity) };
+        let mut stream = WatchedStream::new(transport, Rc::clone(&self.activity));
         let service = service_fn(|request| self.respond(request, &certificates));
         let served = protocol(&self.server.limits).serve_connection(TokioIo::new(&mut stream), service).await;
         // A socket that is closed with unread bytes sends a reset, which can destroy the refusal that was just sent.

@@ -145,6 +145,19 @@ fn peers_that_are_silent_or_do_not_read_miss_their_deadlines() {
     assert_eq!(reports.recv_timeout(PATIENCE), Ok("stream ended"));
 }
 
+/// The more the kernel holds, the more a slow reader has to read before the server notices any progress.
+#[cfg(target_os = "linux")]
+#[test]
+fn the_kernel_holds_little_of_a_stream_for_its_reader() {
+    let (server, reports) = server(HttpLimits { write_deadline: SHORT, ..LIMITS });
+    let mut peer = Peer::sending(&server, "");
+    socket2::SockRef::from(peer.0.get_ref()).set_recv_buffer_size(64 << 10).unwrap();
+    peer.send("GET /endless HTTP/1.1\r\n\r\n");
+    assert_eq!(reports.recv_timeout(PATIENCE), Ok("stream ended"));
+    let held = peer.rest().len();
+    assert!((1..512 << 10).contains(&held), "{held} bytes");
+}
+
 #[test]
 fn a_failed_stream_has_no_last_chunk() {
     let (server, _reports) = server(LIMITS);
