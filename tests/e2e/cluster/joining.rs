@@ -1,9 +1,11 @@
 //! Tests of nodes that join a running cluster with `--join`, and of their restarts.
 
 use serde_json::json;
+use wire::ApiKey;
 
 use super::{broker_ids, cluster_of, shown, until};
 use crate::cli::ottla;
+use crate::client_library::proxy::{Fault, Faults, Proxy};
 use crate::harness::{Broker, unique};
 use crate::tools::output_of;
 
@@ -30,6 +32,17 @@ fn a_second_node_joins_with_one_option_and_gets_new_partitions() {
         String::from_utf8(consumed).unwrap().lines().map(|line| line.parse().unwrap()).collect();
     consumed.sort_unstable();
     assert_eq!(consumed, (0..1000).collect::<Vec<_>>());
+}
+
+#[test]
+fn a_node_that_closes_one_connection_is_not_taken_for_apache_kafka() {
+    let (first, proxy) = (Broker::own(&[]), Proxy::bind());
+    let address = proxy.address();
+    // The first round of questions logs nothing, and takes two of the faults.
+    let faults = proxy.serve(first.bootstrap(), Faults::first(3, ApiKey::NODE_STATE.0, Fault::Lost));
+    let second = Broker::own(&["--join", &address]);
+    assert_eq!(faults.lock().unwrap().done.len(), 3);
+    assert!(!second.stderr().contains("Apache Kafka"), "{}", second.stderr());
 }
 
 #[test]

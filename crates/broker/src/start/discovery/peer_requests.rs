@@ -51,7 +51,7 @@ pub fn connect_options(protection: ClientSecurity, patience: Duration) -> Connec
 
 /// Returns the state of the node at `address`.
 pub async fn ask_state(address: Address, options: ConnectOptions, request: NodeStateRequest<'_>) -> SeedNodeState {
-    let answer = async {
+    let ask = || async {
         let connection = Connection::open(&address, &options).await?;
         if is_kafkas_controller(&connection) {
             return Ok(None);
@@ -59,9 +59,14 @@ pub async fn ask_state(address: Address, options: ConnectOptions, request: NodeS
         let response = connection.call_unlisted(&request).await?;
         response.read::<NodeStateResponse<'_>>().map(|response| Some(state_in(&response)))
     };
-    match answer.await {
+    let answer = match ask().await {
+        // A node of Ottla closes its connections once, when it joins a cluster.
+        Err(CallError::Closed { .. }) => ask().await,
+        answer => answer,
+    };
+    match answer {
         Ok(Some(state)) => state,
-        // A broker of Apache Kafka closes the connection, because it doesn't know the request.
+        // A broker of Apache Kafka closes each connection, because it doesn't know the request.
         Ok(None) | Err(CallError::Closed { .. }) => match kafkas_cluster(&address, &options).await {
             Ok(Ok(cluster)) => SeedNodeState::Member { cluster, gives_ids: false },
             Ok(Err(reason)) => SeedNodeState::Unreachable(reason.to_owned()),
