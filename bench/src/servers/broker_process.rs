@@ -204,8 +204,8 @@ impl Broker {
     pub fn stop(&mut self) -> Result<Duration> {
         let begin = Instant::now();
         let mut child = self.process.take().context("the broker runs")?;
-        let signal = if matches!(self.launch, BrokerKind::Kafka(_)) { Signal::TERM } else { Signal::INT };
-        kill_process(Pid::from_child(&child), signal)?;
+        // Ottla responds just before its start ends, and SIGINT would end the start with an error.
+        kill_process(Pid::from_child(&child), Signal::TERM)?;
         let status = child.wait()?;
         // A JVM returns the number of the signal even after a clean stop.
         ensure!(status.success() || status.code() == Some(128 + 15), "the broker did not stop cleanly: {status}");
