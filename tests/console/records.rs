@@ -213,11 +213,7 @@ fn events_resume_without_a_loss_and_end_with_their_reader() {
     assert_eq!(next_record(&mut http.lines(&format!("{path}&from=beginning"), &[])).0, "paid before");
     assert_eq!(http.get("/api/v1/topics/missing/events").status, 404);
 
-    let readers = || {
-        let threads = std::fs::read_dir(format!("/proc/{}/task", site.nodes[0].pid())).unwrap().flatten();
-        let names = threads.filter_map(|thread| std::fs::read_to_string(thread.path().join("comm")).ok());
-        names.filter(|name| name.trim() == "console-records").count()
-    };
+    let readers = || site.nodes[0].threads().iter().filter(|thread| thread.name == "console-records").count();
     assert!(readers() > 0);
     drop(lines);
     testkit::wait_until("the threads of the streams have ended", || readers() == 0);

@@ -181,12 +181,8 @@ fn a_connection_that_is_handed_over_counts_for_the_address_of_the_user() {
 
 /// Returns whether the thread `name` of `node` has a lower priority than the process; `None` without such a thread.
 fn has_low_priority(node: &Broker, name: &str) -> Option<bool> {
-    let nice = |stat: &str| stat.rsplit_once(") ").unwrap().1.split(' ').nth(16).unwrap().parse::<i32>().unwrap();
-    let process = format!("/proc/{}", node.pid());
-    let threads = std::fs::read_dir(format!("{process}/task")).unwrap().flatten();
-    let mut stats = threads.filter_map(|thread| std::fs::read_to_string(thread.path().join("stat")).ok());
-    let of_thread = nice(&stats.find(|stat| stat.contains(&format!("({name})")))?);
-    Some(of_thread > nice(&std::fs::read_to_string(format!("{process}/stat")).unwrap()))
+    let threads = node.threads();
+    threads.iter().find(|thread| thread.name == name).map(|thread| thread.nice > threads[0].nice)
 }
 
 #[test]

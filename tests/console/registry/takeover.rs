@@ -47,9 +47,7 @@ fn restart(site: &mut Site, while_down: impl FnOnce(&Site)) {
 }
 
 fn has_registry_threads(site: &Site) -> bool {
-    let threads = std::fs::read_dir(format!("/proc/{}/task", site.nodes[0].pid())).unwrap();
-    let mut names = threads.filter_map(|thread| std::fs::read_to_string(thread.ok()?.path().join("comm")).ok());
-    names.any(|name| name.starts_with("registry-"))
+    site.nodes[0].threads().iter().any(|thread| thread.name.starts_with("registry-"))
 }
 
 #[test]

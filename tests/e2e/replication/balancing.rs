@@ -81,8 +81,7 @@ fn replicas_on(nodes: &Nodes, topic: &str, id: i32) -> usize {
 
 /// Returns whether the process of `node` has a thread whose name begins with `prefix`.
 fn has_thread(node: &Broker, prefix: &str) -> bool {
-    let mut threads = std::fs::read_dir(format!("/proc/{}/task", node.pid())).unwrap().flatten();
-    threads.any(|thread| std::fs::read_to_string(thread.path().join("comm")).is_ok_and(|name| name.starts_with(prefix)))
+    node.threads().iter().any(|thread| thread.name.starts_with(prefix))
 }
 
 #[test]

@@ -247,6 +247,13 @@ impl Broker {
         self.process.as_ref().expect("the broker does not run").id()
     }
 
+    /// Returns the threads of the test's own broker, the main thread first.
+    pub fn threads(&self) -> Vec<BrokerThread> {
+        let tasks = std::fs::read_dir(format!("/proc/{}/task", self.pid())).unwrap().flatten();
+        // A thread may end meanwhile.
+        tasks.filter_map(|task| BrokerThread::of(&std::fs::read_to_string(task.path().join("stat")).ok()?)).collect()
+    }
+
     /// Panics if the test's own broker has exited.
     pub fn assert_alive(&mut self) {
         if let Some(child) = &mut self.process {
@@ -418,6 +425,23 @@ pub fn exits_in_time(child: &Child) -> bool {
     let pidfd = pidfd_open(pid_of(child), PidfdFlags::empty()).unwrap();
     let patience = Timespec::try_from(PATIENCE).unwrap();
     poll(&mut [PollFd::new(&pidfd, PollFlags::IN)], Some(&patience)).unwrap() > 0
+}
+
+/// A thread of a broker's process.
+pub struct BrokerThread {
+    /// The first 15 bytes of the name.
+    pub name: String,
+    /// The nice value, which is higher for a lower priority.
+    #[allow(dead_code, reason = "only the tests of the console read it")]
+    pub nice: i32,
+}
+
+impl BrokerThread {
+    /// Parses the thread's file `stat` in `/proc`.
+    fn of(stat: &str) -> Option<BrokerThread> {
+        let (name, fields) = stat.split_once('(')?.1.rsplit_once(") ")?;
+        Some(BrokerThread { name: name.to_owned(), nice: fields.split(' ').nth(16)?.parse().ok()? })
+    }
 }
 
 /// Returns the process id of a child in the type that the system calls take.
