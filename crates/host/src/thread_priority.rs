@@ -1,25 +1,58 @@
 //! Lowers the priority with which the system runs a thread.
 
-/// Raises the nice value of the calling thread by 10, so that it gets about a tenth of a core that another thread
-/// needs too. The change can't be undone. Does nothing outside Linux, where a nice value belongs to the whole process.
+/// Makes the calling thread give way to all others. The change can't be undone, and new threads inherit it.
+///
+/// - Its nice value rises by 10, so it gets about a tenth of a core that another thread needs too.
+/// - It preempts no thread when it wakes (`SCHED_BATCH`).
+/// - Its time slice is longer than that of others, which lets them preempt it when they wake (Linux 6.12).
+///
+/// `SCHED_IDLE` would do the last two as well, but leaves a thread almost no time on a busy machine. Does nothing
+/// outside Linux, where a nice value belongs to the whole process.
 pub fn lower_thread_priority() {
-    // A sandbox may forbid the call. The thread then keeps its priority.
+    // A sandbox may forbid the calls. The thread then keeps its priority.
     #[cfg(target_os = "linux")]
-    let _ = rustix::process::nice(10);
+    if let Ok(nice) = rustix::process::nice(10) {
+        schedule_as_batch(nice);
+    }
+}
+
+#[cfg(target_os = "linux")]
+#[allow(unsafe_code)]
+fn schedule_as_batch(nice: i32) {
+    /// The default slice of Linux grows with the number of cores, up to 3 ms.
+    const SLICE_NS: u64 = 4_000_000;
+    let attributes = libc::sched_attr {
+        size: size_of::<libc::sched_attr>() as u32,
+        sched_policy: libc::SCHED_BATCH as u32,
+        sched_flags: 0,
+        sched_nice: nice,
+        sched_priority: 0,
+        sched_runtime: SLICE_NS,
+        sched_deadline: 0,
+        sched_period: 0,
+    };
+    // SAFETY: the structure has the kernel's layout, states its size, and lives until the call returns.
+    unsafe { libc::syscall(libc::SYS_sched_setattr, 0, &raw const attributes, 0) };
 }
 
 #[cfg(all(test, target_os = "linux"))]
 mod tests {
     use super::*;
 
+    /// Returns the nice value and the scheduling policy of the calling thread.
+    #[allow(unsafe_code)]
+    fn priority() -> (i32, i32) {
+        // SAFETY: the call takes no pointer.
+        (rustix::process::getpriority_process(None).unwrap(), unsafe { libc::sched_getscheduler(0) })
+    }
+
     #[test]
     fn only_the_calling_thread_gets_a_lower_priority() {
-        let nice = || rustix::process::getpriority_process(None).unwrap();
-        let before = nice();
+        let before = priority();
         let lowered = std::thread::spawn(move || {
             lower_thread_priority();
-            nice()
+            priority()
         });
-        assert_eq!((lowered.join().unwrap(), nice()), ((before + 10).min(19), before));
+        assert_eq!((lowered.join().unwrap(), priority()), (((before.0 + 10).min(19), libc::SCHED_BATCH), before));
     }
 }
