@@ -16,6 +16,7 @@ mod backoff;
 mod connect_options;
 mod connection;
 mod error;
+mod frame_reader;
 mod http_client;
 mod impersonation;
 mod node_handshake;

@@ -15,7 +15,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI32, Ordering};
 use std::time::Duration;
 
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
+use bytes::Bytes;
+use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 use tokio::net::{TcpStream, UnixStream, lookup_host};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::AbortHandle;
@@ -26,6 +27,7 @@ use wire::{Api, ApiKey, ErrorCode, Message, Request, RequestHeader, Text, Versio
 use super::address::Address;
 use super::connect_options::ConnectOptions;
 use super::error::{CallError, ConnectError};
+use super::frame_reader::FrameReader;
 use super::response_frame::ResponseFrame;
 use super::sasl_login::{EncodedRequest, LoginError, LoginExchange, LoginProgress, Sasl};
 use super::tls_client::Tls;
@@ -33,11 +35,8 @@ use super::tls_client::Tls;
 /// The number of requests that may wait to be written, and of those that may wait for a response. Further calls wait
 /// until there is room.
 const QUEUE_LEN: usize = 64;
-/// The memory that is allocated for a response before its bytes arrive, in bytes, unless the previous response was
-/// larger. The size that the broker declares is only an upper limit.
-const FIRST_READ_BYTES: usize = 64 << 10;
-/// The number of bytes that are read together with the size of a response, so that a small one takes a single read.
-const READ_AHEAD_BYTES: usize = 16 << 10;
+/// The memory with which the encoding of a request begins, in bytes, so that a small one needs a single allocation.
+const USUAL_REQUEST_BYTES: usize = 1000;
 /// The first two bytes of a TLS alert: its type and the upper half of the version. A client without TLS takes them for
 /// the upper half of a response's size.
 const TLS_ALERT: i64 = 0x1503;
@@ -83,19 +82,19 @@ struct OutgoingRequest {
 /// The event that completes a call: the response, or for Produce with `acks=0`, which has no response, the end of the
 /// write.
 enum RequestCompletionEvent {
-    Response(oneshot::Sender<Result<Vec<u8>, CallError>>),
+    Response(oneshot::Sender<Result<Bytes, CallError>>),
     Written(oneshot::Sender<()>),
 }
 
 struct AwaitedResponse {
     correlation_id: i32,
-    answer: oneshot::Sender<Result<Vec<u8>, CallError>>,
+    answer: oneshot::Sender<Result<Bytes, CallError>>,
 }
 
 /// A request that was handed to the writer task and whose response has not been read yet.
 pub struct PendingResponse {
     connection: Arc<Connection>,
-    answered: oneshot::Receiver<Result<Vec<u8>, CallError>>,
+    answered: oneshot::Receiver<Result<Bytes, CallError>>,
     api: ApiKey,
     version: i16,
     begun: Instant,
@@ -111,7 +110,7 @@ impl PendingResponse {
         let PendingResponse { connection, answered, api, version, begun, after } = self;
         let (address, api, version, after) = (connection.address.clone(), *api, *version, *after);
         match timeout_at(*begun + after, answered).await {
-            Ok(Ok(Ok(frame))) => Ok(ResponseFrame { frame: frame.into(), api, version, address }),
+            Ok(Ok(Ok(frame))) => Ok(ResponseFrame { frame, api, version, address }),
             Ok(Ok(Err(error))) => Err(connection.failed_with(error)),
             Ok(Err(_)) => Err(connection.failed_with(CallError::Closed { address, api })),
             Err(_) => {
@@ -223,8 +222,7 @@ impl Connection {
         let (requests, outgoing) = mpsc::channel(QUEUE_LEN);
         let (awaiting, awaited) = mpsc::channel(QUEUE_LEN);
         let (max_bytes, tls) = (options.max_response_bytes, options.protection.tls.clone());
-        let read = BufReader::with_capacity(READ_AHEAD_BYTES, read);
-        let reader = ResponseReader { address: address.clone(), max_bytes, tls, read, last_len: 0 };
+        let reader = ResponseReader { address: address.clone(), max_bytes, tls, frames: FrameReader::new(read) };
         let tasks = [
             tokio::spawn(write_requests(write, outgoing, awaiting)).abort_handle(),
             tokio::spawn(reader.read_responses(awaited)).abort_handle(),
@@ -385,7 +383,7 @@ impl Connection {
 
     fn encode<'q, Q: Request + Message<'q>>(&self, version: i16, request: &Q) -> (i32, Vec<u8>) {
         let correlation_id = self.next_correlation_id();
-        let mut frame = Vec::new();
+        let mut frame = Vec::with_capacity(USUAL_REQUEST_BYTES);
         wire::encode_request(&mut frame, correlation_id, Some(&self.client_id), version, request);
         (correlation_id, frame)
     }
@@ -459,7 +457,7 @@ impl Connection {
         let (answer, answered) = oneshot::channel();
         let sent = OutgoingRequest { frame, correlation_id, completion: RequestCompletionEvent::Response(answer) };
         let frame = self.exchange(api, sent, answered, extra_time).await?.map_err(|error| self.failed_with(error))?;
-        Ok(ResponseFrame { frame: frame.into(), api, version, address: self.address.clone() })
+        Ok(ResponseFrame { frame, api, version, address: self.address.clone() })
     }
 }
 
@@ -572,7 +570,7 @@ impl Reauthentication {
             write.write_all(&frame).await.map_err(LoginError::new)?;
             write.flush().await.map_err(LoginError::new)?;
             let frame = answered.await.map_err(|_| closed())?.map_err(LoginError::new)?;
-            let response = ResponseFrame { frame: frame.into(), api, version, address: self.address.clone() };
+            let response = ResponseFrame { frame, api, version, address: self.address.clone() };
             if let LoginProgress::Done(lifetime) = login.receive(&response)? {
                 self.due = lifetime.map(|lifetime| Instant::now() + lifetime);
                 return Ok(());
@@ -585,8 +583,7 @@ struct ResponseReader<R> {
     address: Address,
     max_bytes: usize,
     tls: Option<Tls>,
-    read: R,
-    last_len: usize,
+    frames: FrameReader<R>,
 }
 
 impl<R: AsyncRead + Unpin> ResponseReader<R> {
@@ -606,7 +603,7 @@ impl<R: AsyncRead + Unpin> ResponseReader<R> {
         }
     }
 
-    fn check_correlation_id(&self, frame: Vec<u8>, expected: i32) -> Result<Vec<u8>, CallError> {
+    fn check_correlation_id(&self, frame: Bytes, expected: i32) -> Result<Bytes, CallError> {
         match frame.first_chunk().map(|&id| i32::from_be_bytes(id)) {
             Some(got) if got == expected => Ok(frame),
             got => Err(CallError::OutOfStep { address: self.address.clone(), expected, got: got.unwrap_or(-1) }),
@@ -614,8 +611,8 @@ impl<R: AsyncRead + Unpin> ResponseReader<R> {
     }
 
     /// Reads the next response frame and returns its bytes without the size field; `None` at the end of the connection.
-    async fn next_frame(&mut self) -> Result<Option<Vec<u8>>, CallError> {
-        let size = match self.read.read_i32().await {
+    async fn next_frame(&mut self) -> Result<Option<Bytes>, CallError> {
+        let size = match self.frames.size().await {
             Ok(size) => size,
             // With TLS 1.3 a server refuses the client's certificate only after the handshake.
             Err(error) => {
@@ -628,12 +625,7 @@ impl<R: AsyncRead + Unpin> ResponseReader<R> {
         let Some(len) = accepted else {
             return Err(CallError::TooLarge { address: self.address.clone(), size: size.into(), max: self.max_bytes });
         };
-        // The buffer grows as bytes arrive. Only the length of the last complete frame is allocated at once.
-        let mut frame = Vec::with_capacity(len.min(self.last_len.max(FIRST_READ_BYTES)));
-        let read = (&mut self.read).take(len as u64).read_to_end(&mut frame).await;
-        // The bytes that arrived, not those declared.
-        self.last_len = frame.len();
-        Ok(read.is_ok_and(|read| read == len).then_some(frame))
+        Ok(self.frames.body(len).await.ok())
     }
 }
 

@@ -67,6 +67,10 @@ impl Link {
     pub async fn connection(&self) -> Result<BorrowedLinkConnection<'_>, LinkError> {
         // Refused instead of queued: requests to a node that hangs must not pile up.
         let permit = self.requests.try_acquire().map_err(|_| LinkError::Full { max: self.requests_max })?;
+        // Nearly every request finds the connection open, and need not subscribe to changes.
+        if let Some(Ok(connection)) = self.status.borrow().connection(None) {
+            return Ok(BorrowedLinkConnection { connection, _permit: permit });
+        }
         let mut status = self.status.subscribe();
         let known_failure = status.borrow().failure().cloned();
         loop {

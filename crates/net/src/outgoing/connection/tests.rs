@@ -1,3 +1,4 @@
+use tokio::io::AsyncReadExt as _;
 use tokio::net::TcpListener;
 use wire::messages::metadata::{MetadataRequest, MetadataResponse};
 
