@@ -9,8 +9,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
+use crate::clock::coarse_monotonic_ms;
 use crate::filesystem_types::{DirEntry, OpenMode};
-use crate::last_writes::LastCachedWriteNumber;
+use crate::fresh_write::FreshWrite;
+use crate::last_writes::{self, LastCachedWriteNumber};
 use crate::os_filesystem::FilePermissions;
 use crate::sim::{SimDisk, SimFile, SimLock};
 use crate::{os_filesystem, page_cache};
@@ -323,6 +325,7 @@ pub struct File {
     kind: FileBackend,
     misses: Option<PageCacheMissCounter>,
     last_write: LastCachedWriteNumber,
+    fresh_write: FreshWrite,
 }
 
 /// A counter of the bytes that were not in the page cache when they were to be sent. Several files may add to it.
@@ -345,7 +348,7 @@ enum FileBackend {
 
 impl File {
     fn new(kind: FileBackend) -> File {
-        File { kind, misses: None, last_write: LastCachedWriteNumber::default() }
+        File { kind, misses: None, last_write: LastCachedWriteNumber::default(), fresh_write: FreshWrite::default() }
     }
 
     /// Returns the file with `misses` as the counter to which [`File::count_cache_miss`] adds.
@@ -387,15 +390,25 @@ impl File {
         Ok(())
     }
 
-    /// Writes like [`File::write_all_vectored_at`] bytes that nobody changes as long as this value is used to read
+    /// Appends like [`File::write_all_vectored_at`] bytes that nobody changes as long as this value is used to read
     /// them. [`File::read_cached_at`] may then take them from a copy: see [`crate::keep_last_writes`].
     pub fn write_final_at(&self, slices: &mut [IoSlice<'_>], position: u64) -> io::Result<()> {
+        // A simulation must not depend on the real clock.
+        if !last_writes::is_small(slices) && matches!(self.kind, FileBackend::Real(_)) {
+            self.fresh_write.note(position, coarse_monotonic_ms());
+        }
         self.last_write.keep(slices, position, |slices| self.write_all_vectored_at(slices, position))
     }
 
     /// Returns whether this thread has a copy of `len` bytes from `position` on, as [`File::write_final_at`] got them.
     pub fn has_copy_of(&self, position: u64, len: usize) -> bool {
         self.last_write.with_copy(position, len, |_| ())
+    }
+
+    /// Returns whether [`File::write_final_at`] wrote all bytes from `position` on a moment ago, so that they are in
+    /// the page cache and have not come from the disk. Only large writes count.
+    pub fn is_fresh(&self, position: u64) -> bool {
+        self.fresh_write.covers(position, coarse_monotonic_ms())
     }
 
     fn write_vectored_at(&self, slices: &[IoSlice<'_>], position: u64) -> io::Result<usize> {

@@ -40,6 +40,11 @@ pub fn keep_last_writes() {
     KEPT.set(Some(RecentWriteCache { writes, latest: THREADS.fetch_add(1, Relaxed) << 48 }));
 }
 
+/// Returns whether a write of `slices` is small enough to be copied.
+pub(crate) fn is_small(slices: &[IoSlice<'_>]) -> bool {
+    slices.iter().map(|slice| slice.len()).sum::<usize>() <= BYTES_MAX
+}
+
 /// The number of the last write to one open file that a thread has kept; 0 if there is none.
 #[derive(Debug, Default)]
 pub(crate) struct LastCachedWriteNumber(AtomicU64);
@@ -53,8 +58,7 @@ impl LastCachedWriteNumber {
         write: impl FnOnce(&mut [IoSlice<'_>]) -> io::Result<()>,
     ) -> io::Result<()> {
         KEPT.with_borrow_mut(|kept| {
-            let is_small = || slices.iter().map(|slice| slice.len()).sum::<usize>() <= BYTES_MAX;
-            let Some(kept) = kept.as_mut().filter(|_| is_small()) else { return write(slices) };
+            let Some(kept) = kept.as_mut().filter(|_| is_small(slices)) else { return write(slices) };
             kept.latest += 1;
             let copy = &mut kept.writes[(kept.latest % WRITES) as usize];
             (copy.number, copy.position) = (0, position);

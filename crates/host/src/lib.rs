@@ -21,6 +21,7 @@ mod direct_io;
 mod disk;
 mod file_slice;
 mod filesystem_types;
+mod fresh_write;
 mod last_writes;
 mod malloc_trim;
 mod open_files_limit;

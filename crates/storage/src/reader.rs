@@ -303,15 +303,16 @@ fn read_in(
     Ok(None)
 }
 
-/// Returns the batches from the offset `from` to the position `end` without a look at any file, if this thread has just
-/// written them and they fit into `max_bytes`. That holds for a reader that an append has woken.
+/// Returns the batches from the offset `from` to the position `end` without a look at any file, if they were just
+/// written and fit into `max_bytes`. That holds for a reader that an append has woken.
 fn read_just_written(segment: &Segment, from: Offset, end: u32, max_bytes: u32) -> Option<(LogPosition, FileSlice)> {
     let position = segment.recent_position(from)?;
     let len = end.checked_sub(position).filter(|len| (1..=max_bytes).contains(len))?;
-    // Bytes that come from the file need a check of their header: no checksum covers its offset and length.
-    let file = segment.log_if_open().filter(|file| file.has_copy_of(position.into(), len as usize))?;
+    // Bytes that may come from the disk need a check of their header: no checksum covers its offset and length.
+    let at = u64::from(position);
+    let file = segment.log_if_open().filter(|file| file.has_copy_of(at, len as usize) || file.is_fresh(at))?;
     let start = LogPosition { offset: from, segment: segment.base_offset, position };
-    Some((start, FileSlice { file, position: position.into(), len }))
+    Some((start, FileSlice { file, position: at, len }))
 }
 
 /// Returns the position of `batch`, which was found by a search for `offset`. If there are no records between the two,

@@ -1,4 +1,4 @@
-//! Tests of the system calls for consumers and followers that keep up with a producer of small batches.
+//! Tests of the system calls for consumers and followers that keep up with a producer.
 
 use kafka_protocol::messages::FetchRequest;
 
@@ -57,20 +57,42 @@ fn a_waiting_consumer_costs_no_read_of_a_file_and_no_call_for_its_timer() {
     assert!(for_timers < BATCHES as usize / 6, "{for_timers} writes for timers\n{trace}");
 }
 
-#[test(needs_tools)]
-fn followers_cost_their_leader_no_read_of_a_file() {
+/// Returns the system calls of a leader with two followers while it gets `batch` again and again, one at a time.
+fn trace_of_leader(batch: &[u8]) -> Trace {
     require_strace();
     // With a short session, a leader that strace and a busy machine hold up would lose its partition.
     let nodes = Nodes::start_with(3, &[&ONE_LOOP[..], &["--set", "broker.session.timeout.ms=600000"]].concat());
     let topic = nodes.create("copied", &["--partitions", "1"]);
     let leader = nodes.node(nodes.partitions(&topic)[0].leader);
     let mut producer = Connection::open(leader);
-    assert_eq!(producer.produce(&topic, 0, small_batch()), Ok(0));
+    assert_eq!(producer.produce(&topic, 0, batch.to_vec()), Ok(0));
 
     let tracer = Tracer::attach(leader);
-    (1..=BATCHES).for_each(|offset| assert_eq!(producer.produce(&topic, 0, small_batch()), Ok(offset)));
+    (1..=BATCHES).for_each(|offset| assert_eq!(producer.produce(&topic, 0, batch.to_vec()), Ok(offset)));
     let trace = tracer.finish_behind(&mut producer);
 
     assert_eq!(trace.serving().filter(|call| call.is_write_to(".log")).count(), BATCHES as usize, "{trace}");
-    assert_no_file_is_read(&trace);
+    trace
+}
+
+#[test(needs_tools)]
+fn followers_cost_their_leader_no_read_of_a_file() {
+    assert_no_file_is_read(&trace_of_leader(&small_batch()));
+}
+
+#[test(needs_tools)]
+fn a_large_batch_goes_to_followers_unread_and_in_full_packets() {
+    let trace = trace_of_leader(&batch::encode(Identity::NONE, &[Record::of(vec![b'x'; 40_000])]));
+    let step = |call: &Call| match call.name.as_str() {
+        _ if call.is_write_to(".log") => Some("append"),
+        _ if call.is_read_of(".log") => Some("read"),
+        "setsockopt" if call.arguments.contains("TCP_CORK, [1]") => Some("cork"),
+        "setsockopt" if call.arguments.contains("TCP_CORK, [0]") => Some("uncork"),
+        "sendfile" => Some("sendfile"),
+        _ => None,
+    };
+    let steps = trace.serving().filter_map(step).collect::<Vec<_>>().join(" ");
+    // Not for each batch: under strace on a busy machine, a write may no longer be fresh when it is sent.
+    assert!(steps.contains("append cork sendfile uncork"), "{trace}");
+    assert_eq!(steps.matches(" cork").count(), steps.matches("uncork").count(), "{trace}");
 }

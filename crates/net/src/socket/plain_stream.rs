@@ -14,7 +14,7 @@ use std::task::{Context, Poll, Waker};
 
 use host::FileSlice;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
-use rustix::net::{RecvFlags, SendFlags, recv, send};
+use rustix::net::{RecvFlags, SendFlags, recv, send, sockopt};
 use tokio::io::Interest;
 use tokio::net::TcpStream;
 
@@ -83,6 +83,12 @@ impl PlainStream {
             0 => Ok(()),
             _ => Err(io::Error::last_os_error()),
         }
+    }
+
+    /// Has the kernel keep incomplete packets back, or send them now (`TCP_CORK`).
+    pub fn set_corked(&self, is_corked: bool) {
+        // Fails for a local connection, which has no packets.
+        let _ = sockopt::set_tcp_cork(&self.0, is_corked);
     }
 
     /// Receives bytes with one `recv` or `readv`, which fills `first`, then `second`.

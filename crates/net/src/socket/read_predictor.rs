@@ -6,7 +6,7 @@
 
 /// The number of reads that wait for an event of the kernel after too many reads without waiting have found nothing.
 /// Then a read without waiting is tried again.
-const READS_TO_SKIP: u8 = 16;
+const READS_TO_SKIP: u8 = 64;
 /// The number of further reads without waiting for an event that may find nothing, after one such read has found bytes.
 const FAILURES_PER_SUCCESS: u8 = 2;
 /// The largest number of reads without waiting for an event that may find nothing in a row, before the connection waits
