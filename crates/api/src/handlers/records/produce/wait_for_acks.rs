@@ -4,7 +4,7 @@
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, ready};
 
 use metrics::requests::WaitingRequestTimer;
 use net::{CloseReason, DeferredResponse, Outbox, Timer};
@@ -31,7 +31,7 @@ pub fn respond_when_safe(
         missing: ack_points(&requests, &appended),
         appended,
         deadline: Timer::after(timeout),
-        registrations: Vec::new(),
+        registration: None,
         _waiting: WaitingRequestTimer::begin(ApiKey::PRODUCE),
     };
     Box::pin(async move {
@@ -60,14 +60,12 @@ pub fn respond_when_safe(
     })
 }
 
-/// Returns the states for which the responses have to wait, each once, with the index of the partition in `appended`.
+/// Returns the states for which the responses have to wait, each with the index of the partition in `appended`.
 fn ack_points(requests: &ProduceRequests<'_>, appended: &[PartitionAppendResult]) -> Vec<(usize, AckCondition)> {
-    let mut points = Vec::new();
+    let mut points = Vec::with_capacity(appended.len());
     for request in requests {
-        for append in request.appends() {
-            let point = appended[append].ack_point(request.required_acks).map(|point| (append, point));
-            points.extend(point.filter(|point| !points.contains(point)));
-        }
+        let point = |append: usize| Some((append, appended[append].ack_point(request.required_acks)?));
+        points.extend(request.appends().filter_map(point));
     }
     points
 }
@@ -79,8 +77,9 @@ struct AcksFuture {
     /// The states that partitions have not reached yet, each with the partition's index in `appended`.
     missing: Vec<(usize, AckCondition)>,
     deadline: Timer,
-    /// The active registrations with partitions, each with the partition's index in `appended`.
-    registrations: Vec<(usize, AckWaiter)>,
+    /// The registration with the last partition in `missing`, with its index in `appended`. One is enough, because the
+    /// responses wait for all partitions, and the one that was appended last is mostly the last to be safe.
+    registration: Option<(usize, AckWaiter)>,
     _waiting: WaitingRequestTimer,
 }
 
@@ -88,32 +87,34 @@ impl Future for AcksFuture {
     type Output = SmallVec<[PartitionAppendResult; 1]>;
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
-        let is_expired = Pin::new(&mut self.deadline).poll(cx).is_ready();
-        self.withdraw();
-        if !is_expired {
-            // Registers before it checks, so that no change is missed.
-            self.register(cx);
-            let AcksFuture { appended, missing, .. } = &mut *self;
-            missing.retain(|(append, point)| appended[*append].partition.acknowledgement(point).is_none());
-            if !missing.is_empty() {
-                return Poll::Pending;
-            }
-            self.withdraw();
+        if self.poll_decided(cx).is_pending() {
+            ready!(Pin::new(&mut self.deadline).poll(cx));
         }
+        self.withdraw();
         Poll::Ready(std::mem::take(&mut self.appended))
     }
 }
 
 impl AcksFuture {
-    fn register(&mut self, cx: &Context<'_>) {
-        let AcksFuture { appended, missing, registrations, .. } = self;
-        let register =
-            |(append, point): &(usize, AckCondition)| (*append, appended[*append].partition.wake_at(point, cx));
-        registrations.extend(missing.iter().map(register));
+    /// Waits until each partition has reached its state in `missing`, or never will.
+    fn poll_decided(&mut self, cx: &Context<'_>) -> Poll<()> {
+        while let Some(&(append, point)) = self.missing.last() {
+            self.withdraw();
+            let partition = &self.appended[append].partition;
+            if partition.acknowledgement(&point).is_none() {
+                self.registration = Some((append, partition.wake_at(&point, cx)));
+                // Checked again after the registration, so that no change is missed.
+                if partition.acknowledgement(&point).is_none() {
+                    return Poll::Pending;
+                }
+            }
+            self.missing.pop();
+        }
+        Poll::Ready(())
     }
 
     fn withdraw(&mut self) {
-        for (append, waiter) in self.registrations.drain(..) {
+        if let Some((append, waiter)) = self.registration.take() {
             self.appended[append].partition.withdraw(waiter);
         }
     }
