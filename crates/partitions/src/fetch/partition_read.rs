@@ -264,6 +264,11 @@ impl PartitionFetchRequest {
         }
     }
 
+    /// Returns whether the client is a follower that gets a response for a higher high watermark alone (KIP-1166).
+    pub fn waits_for_high_watermark(&self) -> bool {
+        self.known_high_watermark.is_some()
+    }
+
     /// Returns whether a follower waits for these offsets, because it knows lower ones. With them, consumers of the
     /// follower see new records, and DeleteRecords ends.
     fn waits_for(&self, high_watermark: Offset, log_start_offset: Offset) -> bool {

@@ -16,6 +16,7 @@ use std::task::Context;
 use foldhash::HashMap;
 use record::planted::{self, Bug};
 use record::{Offset, PartitionIndex};
+use smallvec::SmallVec;
 use storage::{LogPosition, ReadMode};
 use wire::ErrorCode;
 use wire::messages::fetch::FetchRequest;
@@ -275,6 +276,13 @@ impl SessionPartitions {
         });
     }
 
+    /// Returns whether a follower's parked fetch has no news since its latest read attempt but higher high watermarks,
+    /// for which it waits. They need not be read before the response is due.
+    pub fn has_only_high_watermarks(&self) -> bool {
+        let risen = || self.by_number[self.changes.only_high_watermarks()? as usize].as_ref();
+        !self.is_new_request && risen().is_some_and(|risen| risen.request.waits_for_high_watermark())
+    }
+
     /// Makes one attempt to read the partitions in the queue, those that may have changed. An unchanged partition
     /// leaves the queue if it will report its next change.
     pub fn read(
@@ -325,8 +333,8 @@ impl SessionPartitions {
     /// Returns those partitions in `result`, the latest read attempt, that have something new for the client, to be
     /// sent in the response to `sender`. Records that the client knows their offsets from now on.
     pub fn take_changes(&mut self, result: FetchSessionRead, sender: &FetchRequester) -> Vec<SessionPartitionChange> {
-        let mut changes = Vec::new();
-        let mut with_records = Vec::new();
+        let mut changes = Vec::with_capacity(result.parts.len());
+        let mut with_records = SmallVec::<[u32; 16]>::new();
         self.queue.clear();
         for (number, read) in result.parts {
             let Some(queued) = &mut self.by_number[number as usize] else { continue };

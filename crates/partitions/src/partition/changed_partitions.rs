@@ -59,6 +59,13 @@ impl ChangedPartitions {
         replaced.into_iter().for_each(Wake::wake);
     }
 
+    /// Returns the number of a partition whose high watermark has risen, if all collected changes are of that kind.
+    pub fn only_high_watermarks(&self) -> Option<u32> {
+        let changed = &self.lock().changed;
+        let (first, _) = changed.first()?;
+        changed.iter().all(|(_, change)| *change == PartitionChangeKind::HighWatermark).then_some(*first)
+    }
+
     /// Removes the collected changes, and calls `note` with each and the number of its partition. `note` runs under a
     /// lock that partitions take while they hold their waiters, so it must not register or withdraw anything.
     pub fn take(&self, mut note: impl FnMut(u32, PartitionChangeKind)) {

@@ -129,9 +129,13 @@ fn a_follower_learns_of_a_higher_high_watermark_at_once() {
         read.is_response_due(&LIMITS).then(|| session.take_changes(read, &sender)[0].read.high_watermark.0)
     };
     assert_eq!(is_due(&mut session), None);
+    assert!(!session.has_only_high_watermarks());
     fetched(&partition, 3, 1, 1).unwrap();
+    assert!(session.has_only_high_watermarks(), "the partition need not be read before the response is due");
     assert_eq!(is_due(&mut session), Some(1));
     assert_eq!(is_due(&mut session), None, "the follower knows it now");
+    lead_elsewhere(&partition, 2);
+    assert!(!session.has_only_high_watermarks(), "a new leader is read at once");
 }
 
 /// Opens the session of the follower on broker 2 with an empty partition, which this node leads in epoch 1.

@@ -89,6 +89,10 @@ impl IncrementalFetch {
         is_expired: bool,
         mode: ReadMode,
     ) -> FetchAttemptResult<IncrementalFetchResponse> {
+        // An attempt that may block continues one that has stopped half-way.
+        if !is_expired && mode == ReadMode::CachedOnly && partitions.has_only_high_watermarks() {
+            return FetchAttemptResult::OnlyOffsets;
+        }
         let result = partitions.read(&self.node.view(), &self.sender, &self.limits, mode);
         match is_expired || result.is_response_due(&self.limits) {
             _ if result.needs_disk => FetchAttemptResult::NeedsDisk,
