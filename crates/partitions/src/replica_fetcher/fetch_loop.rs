@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use net::outgoing::{Address, CallError, Link, LinkError, ResponseFrame};
@@ -18,6 +19,7 @@ use super::fetch_outcome::{FetchOutcome, LeaderResponse};
 use super::fetch_states::{FetchStates, NextFetch};
 use super::followed_partition::{FollowedPartition, PartitionKey};
 use super::requests::{FetchSizeLimits, LOG_END, LOG_START, fetch_request, offsets_in, offsets_request};
+use crate::view::View;
 
 /// A connection to one leader, and the partitions that are copied over it.
 pub struct FetchLoop {
@@ -27,6 +29,10 @@ pub struct FetchLoop {
     pub states: FetchStates,
     /// The failures in a row of whole fetches.
     backoff: Option<Backoff>,
+    /// The view from which the link has its addresses. Weak, so that it keeps no log of a deleted topic.
+    view: Weak<View>,
+    /// The epoch of this node's registration in that view.
+    own_epoch: i64,
 }
 
 /// The part of the cluster metadata that a fetch needs.
@@ -59,16 +65,26 @@ const TOPIC_IDS_FROM: i16 = 13;
 impl FetchLoop {
     /// Creates a fetch loop. `link` is the connection to `leader`.
     pub fn new(leader: BrokerId, link: Link, states: FetchStates) -> FetchLoop {
-        FetchLoop { leader, link, states, backoff: None }
+        FetchLoop { leader, link, states, backoff: None, view: Weak::new(), own_epoch: -1 }
+    }
+
+    /// Has the next fetches use the metadata that `find` takes from `view`. Calls `find` only if the view is new.
+    pub fn follow_view(&mut self, view: &Arc<View>, find: impl FnOnce(&View) -> LeaderFetchMetadata) {
+        if self.view.as_ptr() != Arc::as_ptr(view) {
+            let LeaderFetchMetadata { addresses, own_epoch } = find(view);
+            self.link.set_addresses(addresses);
+            self.states.registered(own_epoch);
+            (self.view, self.own_epoch) = (Arc::downgrade(view), own_epoch);
+        }
     }
 
     /// Sends `fetch` to the leader, applies the response to the logs, and waits until the next fetch may leave. After a
     /// failure it pauses.
     ///
     /// A caller that stops waiting loses no partition: the next fetch continues where the logs end.
-    pub async fn fetch(&mut self, fetch: NextFetch, appender: &FollowerAppender, target: LeaderFetchMetadata) {
+    pub async fn fetch(&mut self, fetch: NextFetch, appender: &FollowerAppender) {
         appender.counters().fetched();
-        let response = self.exchange(&fetch, appender, target).await;
+        let response = self.exchange(&fetch, appender).await;
         let applied =
             response.map_err(|error| FetchFailure::new(FetchFailureSource::Leader, error)).and_then(|frame| {
                 let response: FetchResponse<'_> =
@@ -90,20 +106,14 @@ impl FetchLoop {
         }
     }
 
-    async fn exchange(
-        &self,
-        fetch: &NextFetch,
-        appender: &FollowerAppender,
-        target: LeaderFetchMetadata,
-    ) -> Result<ResponseFrame, LinkError> {
-        self.link.set_addresses(target.addresses);
+    async fn exchange(&self, fetch: &NextFetch, appender: &FollowerAppender) -> Result<ResponseFrame, LinkError> {
         let settings = &appender.settings;
         let sizes = FetchSizeLimits {
             min: settings.min_bytes,
             max: settings.response_max_bytes,
             partition_max: settings.partition_max_bytes,
         };
-        let request = fetch_request(fetch, (appender.this, target.own_epoch), sizes);
+        let request = fetch_request(fetch, (appender.this, self.own_epoch), sizes);
         let connection = self.link.connection().await?;
         let version = connection.version_of::<FetchRequest<'_>>(i16::MAX)?;
         // The request has topic ids only, which an older version can't carry.
@@ -146,6 +156,9 @@ impl FetchLoop {
     /// guarantees that.
     async fn wait_for_disk(&self) {
         let partitions = self.states.unsafe_partitions();
+        if partitions.is_empty() {
+            return;
+        }
         let all_safe = async {
             // The flushes run side by side, so it doesn't matter which one is awaited first.
             for partition in &partitions {
@@ -185,7 +198,7 @@ pub fn apply(
         // The leader has lost the session, because it has restarted or has too many.
         return Err(FetchFailure::new(FetchFailureSource::Leader, format_args!("it responds {code}")));
     }
-    let mut out_of_range = Vec::new();
+    let (mut out_of_range, now) = (Vec::new(), appender.clock().monotonic());
     for topic in &response.responses {
         for data in &topic.partitions {
             let key = (topic.topic_id, PartitionIndex(data.partition_index));
@@ -199,7 +212,7 @@ pub fn apply(
                 out_of_range.push(followed.clone());
             }
             states.count_for_pace(&key, content, appender);
-            states.note(key, outcome, appender, appender.clock().monotonic());
+            states.note(key, outcome, appender, now);
         }
     }
     Ok(out_of_range)

@@ -141,6 +141,9 @@ impl FetchStates {
 
     /// Removes and returns all partitions, so that another task copies them.
     pub fn take(&mut self) -> Vec<FollowedPartition> {
+        if self.partitions.is_empty() {
+            return Vec::new();
+        }
         let taken = std::mem::replace(self, FetchStates::new(self.session.after_failure()));
         taken.partitions.into_values().map(|copied| copied.followed).collect()
     }

@@ -75,13 +75,13 @@ impl FetcherTask {
         let (appender, leader, inbox) = (&context.appender, self.leader, Arc::clone(&self.inbox));
         loop {
             self.main.states.add(inbox.take());
-            self.main.states.registered(context.own_epoch());
+            context.update(&mut self.main, leader);
             match self.main.states.next(appender, appender.clock().monotonic()) {
                 NextFetcherStep::Fetch(fetch) => {
                     let added = fetch_added_partitions(&mut self.added, &context, leader, &inbox);
                     tokio::select! {
                         biased;
-                        () = self.main.fetch(fetch, appender, context.target(leader)) => {}
+                        () = self.main.fetch(fetch, appender) => {}
                         never = added => match never {}
                     }
                     // The second fetch may have been dropped half-way. Nothing is lost: the next one continues where
@@ -117,10 +117,11 @@ async fn fetch_added_partitions(
     sleep(ADDED_PATIENCE).await;
     loop {
         fetch_loop.states.add(inbox.take());
+        of.update(fetch_loop, leader);
         match fetch_loop.states.next(appender, appender.clock().monotonic()) {
             NextFetcherStep::Fetch(fetch) => {
                 let fetch = NextFetch { max_wait: fetch.max_wait.min(ADDED_WAIT), ..fetch };
-                fetch_loop.fetch(fetch, appender, of.target(leader)).await;
+                fetch_loop.fetch(fetch, appender).await;
             }
             NextFetcherStep::Wait(until) => wait(inbox, until, appender).await,
             NextFetcherStep::Nothing => inbox.filled().await,
@@ -134,19 +135,15 @@ async fn wait(inbox: &FetcherPartitionInbox, until: Duration, appender: &Followe
 }
 
 impl FetcherContext {
-    /// Returns the present addresses of a leader, and the epoch with which this broker fetches.
-    fn target(&self, leader: BrokerId) -> LeaderFetchMetadata {
-        let view = self.published.load();
-        let protocol = protocol_of(&self.link.connect);
-        LeaderFetchMetadata {
-            addresses: address(view.image(), leader, &self.listener, protocol).into_iter().collect(),
-            own_epoch: self.own_epoch(),
-        }
-    }
-
-    /// Returns the epoch of this broker's registration; -1 if it isn't registered.
-    fn own_epoch(&self) -> i64 {
-        self.published.load().image().broker(self.appender.this).map_or(-1, |broker| broker.epoch)
+    /// Gives `fetch_loop` the present addresses of its `leader`, and the epoch with which this broker fetches.
+    fn update(&self, fetch_loop: &mut FetchLoop, leader: BrokerId) {
+        fetch_loop.follow_view(&self.published.load(), |view| {
+            let (image, protocol) = (view.image(), protocol_of(&self.link.connect));
+            LeaderFetchMetadata {
+                addresses: address(image, leader, &self.listener, protocol).into_iter().collect(),
+                own_epoch: image.broker(self.appender.this).map_or(-1, |broker| broker.epoch),
+            }
+        });
     }
 }
 
