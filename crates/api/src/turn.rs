@@ -5,6 +5,7 @@
 //! and the next turn takes the rest. So it does before a request that must be served in another lane.
 
 use std::cell::{Cell, OnceCell, RefCell};
+use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,7 +14,7 @@ use access::Principal;
 use metrics::requests;
 use net::{
     CloseReason, ConnectedClient, ConnectionEnd, ConnectionLimits, DeferredResponse, Frames, Lane, Outbox,
-    PendingResponse, RequestHandlingResult, ResponseNotes, Service,
+    PendingResponse, RequestHandlingResult, ResponseNotes, Server, Service,
 };
 use partitions::view::View;
 use queues::ConnectionSessions;
@@ -37,7 +38,19 @@ use crate::refused_request::{invalid_body, invalid_header, not_served};
 use crate::{cluster_authorization, lanes, login, table};
 
 /// The node as the network layer uses it: a service that handles the requests of each connection, turn by turn.
-pub struct RequestService(pub Arc<Node>);
+pub struct RequestService(Arc<Node>);
+
+impl RequestService {
+    /// Starts the event loops that serve the requests to `node`. Their generic code is compiled where they start, so
+    /// that happens in this crate, which is optimized for speed (ADR 21).
+    ///
+    /// # Errors
+    /// Those of [`Server::start`].
+    #[inline(never)]
+    pub fn start(node: &Arc<Node>, config: net::Config, listeners: Vec<net::Listener>) -> io::Result<Server> {
+        Server::start(config, listeners, Arc::new(RequestService(Arc::clone(node))))
+    }
+}
 
 impl Service for RequestService {
     type Session = Connection;

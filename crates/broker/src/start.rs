@@ -172,10 +172,9 @@ pub fn start(options: &ServeOptions) -> Result<RunningNode, StartError> {
     let PreparedNode { node, controller, mut hosting, coordinators, tasks, audit, encryption, follower, lifecycle } =
         prepare(bound, &observed, options)?;
     api::topic_creation::create_wanted_topics(&node);
-    let requests = Arc::new(RequestService(Arc::clone(&node)));
     let protected = encryption.listeners.clone();
     let listeners = with_tls(sockets, &protected);
-    let server = net::Server::start(net_config(&node.config), listeners, requests).map_err(StartError::Threads)?;
+    let server = RequestService::start(&node, net_config(&node.config), listeners).map_err(StartError::Threads)?;
     let renewal = CertificateRenewalThread::start(Arc::clone(&node.security.certificates), encryption.authority)
         .map_err(StartError::Threads)?;
     let jwks = JwksThread::start(node.security.authentication.jwks()).map_err(StartError::Threads)?;
