@@ -77,7 +77,7 @@ pub const SECTIONS: &[Section] = &[
     Section {
         title: "One record at a time",
         text: &["The load generator sends 1,000 records of 100 B a second from a producer to a consumer, each in its \
-                 own request. There are {rounds} rounds of {single seconds} s."],
+                 own request. There are {turns} rounds of {single seconds} s."],
         has_floor: true,
         rows: &[
             row("CPU per record, us", "one-record", "CPU us"),
@@ -88,7 +88,7 @@ pub const SECTIONS: &[Section] = &[
     Section {
         title: "Three replicas",
         text: &["The load generator writes to one partition with three replicas at full speed, with `acks=all`. Each \
-                 of {rounds} rounds has {replicated millions} million records of 100 B in batches of 150, or \
+                 of {turns} rounds has {replicated millions} million records of 100 B in batches of 150, or \
                  {replicated GB} GB of records of 1 KiB in batches of 100."],
         has_floor: true,
         rows: &[
@@ -101,7 +101,7 @@ pub const SECTIONS: &[Section] = &[
     Section {
         title: "Bulk on one partition",
         text: &["The load generator writes to one node at full speed, and then reads the records {reads} times from \
-                 the page cache. Each of {rounds} rounds has {bulk millions} million records of 100 B in batches of \
+                 the page cache. Each of {turns} rounds has {bulk millions} million records of 100 B in batches of \
                  150, or {bulk GB} GB of records of 1 KiB in batches of 100."],
         has_floor: true,
         rows: &[
@@ -115,7 +115,7 @@ pub const SECTIONS: &[Section] = &[
     Section {
         title: "TLS",
         text: &[
-            "In each of {rounds} rounds the load generator writes {tls GB} GB of records of 1 KiB to one partition, \
+            "In each of {turns} rounds the load generator writes {tls GB} GB of records of 1 KiB to one partition, \
                  and reads them from the page cache, over TLS 1.3 with AES-256-GCM.",
         ],
         has_floor: true,

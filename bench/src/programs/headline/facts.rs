@@ -21,7 +21,8 @@ pub fn before_run(plan: &Plan<'_>, conditions: &RunConditions) -> Result<Results
     let filesystem = output("df", &["--output=fstype", &plan.setup.dir.to_string_lossy()])?;
     let filesystem = filesystem.lines().last().unwrap_or_default();
     let with_kafka = if plan.kafka.is_some() { " --with-kafka DIST" } else { "" };
-    let binary = if plan.setup.ottla.ends_with("dist/ottla") { " --ottla target/dist/ottla" } else { "" };
+    let other_build = build_of(&plan.setup.ottla).filter(|build| *build != "release");
+    let binary = other_build.map(|build| format!(" --ottla target/{build}/ottla")).unwrap_or_default();
     let facts = [
         ("date", conditions.date.chars().take_while(|&letter| letter != 'T').collect()),
         ("cpu", format!("{} cores of {}", conditions.cores, conditions.cpu)),
@@ -57,14 +58,17 @@ fn gigabytes(memory: &str) -> String {
     kibibytes.map_or_else(|_| memory.to_owned(), |kibibytes| format!("{:.0} GB", kibibytes * 1024.0 / 1e9))
 }
 
-/// Returns the version of the binary, with its profile if it lies where Cargo built it.
+/// Returns the version of the binary, with the kind of its build if that is known.
 fn ottla_version(binary: &Path) -> Result<String> {
     let version = output(binary, &["--version"])?;
     let version = version.trim_start_matches("ottla ");
-    Ok(match binary.parent().and_then(Path::file_name).and_then(OsStr::to_str) {
-        Some(profile @ ("debug" | "release" | "dist")) => format!("{version}, {profile} build"),
-        _ => version.to_owned(),
-    })
+    Ok(build_of(binary).map_or_else(|| version.to_owned(), |build| format!("{version}, {build} build")))
+}
+
+/// Returns the kind of build that made `binary`, if it still lies in the directory of that build.
+fn build_of(binary: &Path) -> Option<&str> {
+    let directory = binary.parent()?.file_name()?.to_str()?;
+    ["debug", "release", "dist", "profile-guided"].contains(&directory).then_some(directory)
 }
 
 fn kafka_version(dist: &Path) -> Result<String> {

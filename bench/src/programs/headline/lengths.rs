@@ -1,10 +1,12 @@
-//! The lengths of the cases: long enough to rise above their noise, and together about ten minutes on two cores.
+//! The lengths of the cases: long enough to rise above their noise, and together about 17 minutes on two cores.
 
 /// The numbers of rounds, and their durations and sizes.
 #[derive(Clone, Copy, PartialEq)]
 pub struct Lengths {
     /// The number of rounds that count, unless a case has a number of its own.
     pub rounds: usize,
+    /// The number of rounds in the cases in which the servers take turns. Single rounds differ by a third or more.
+    pub turns: usize,
     /// The number of rounds of the everyday load itself.
     pub everyday_rounds: usize,
     /// The duration in seconds of a round of the everyday load and of its parts.
@@ -39,6 +41,7 @@ impl Lengths {
     /// The lengths of a run whose figures are published.
     pub const FULL: Lengths = Lengths {
         rounds: 3,
+        turns: 7,
         everyday_rounds: 5,
         everyday_seconds: 3,
         kafka_three_nodes_warm_up: 50,
@@ -58,6 +61,7 @@ impl Lengths {
     /// The lengths of a run that only shows that everything works.
     pub const QUICK: Lengths = Lengths {
         rounds: 2,
+        turns: 2,
         everyday_rounds: 2,
         everyday_seconds: 1,
         kafka_three_nodes_warm_up: 3,
@@ -75,9 +79,10 @@ impl Lengths {
     };
 
     /// Returns the lengths that the page names, as facts of the run.
-    pub fn facts(&self) -> [(&'static str, String); 14] {
+    pub fn facts(&self) -> [(&'static str, String); 15] {
         [
             ("rounds", self.rounds.to_string()),
+            ("turns", self.turns.to_string()),
             ("everyday rounds", self.everyday_rounds.to_string()),
             ("everyday seconds", self.everyday_seconds.to_string()),
             ("kafka three nodes warm-up", self.kafka_three_nodes_warm_up.to_string()),

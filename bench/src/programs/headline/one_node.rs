@@ -78,7 +78,7 @@ fn on_one_partition(plan: &Plan<'_>, recorder: &mut Recorder<'_>, brokers: &Brok
     let (_process, floor) = start_floor(plan.setup)?;
     let target = |server| brokers.of(server)?.map_or_else(|| Ok(floor.clone()), MeasuredServer::of);
     let cores = SplitCores::new(servers.iter().filter_map(|&server| Some(target(server).ok()?.pid)))?;
-    recorder.in_turns("one-record", servers, lengths.rounds, |server, round| {
+    recorder.in_turns("one-record", servers, lengths.turns, |server, round| {
         // A higher rate lets the JVM compile this path sooner.
         let (per_second, seconds) = match (round, server) {
             (0, Server::Kafka) => (5 * PER_SECOND, lengths.kafka_warm_up),
@@ -89,7 +89,7 @@ fn on_one_partition(plan: &Plan<'_>, recorder: &mut Recorder<'_>, brokers: &Brok
     })?;
     let small = SMALL.with_records(lengths.bulk_millions * 1e6);
     for (case, workload) in [("bulk-100", small), ("bulk-1k", BULK.with_bytes(lengths.bulk_gigabytes * 1e9))] {
-        recorder.in_turns(case, servers, lengths.rounds, |server, round| {
+        recorder.in_turns(case, servers, lengths.turns, |server, round| {
             bulk(&target(server)?, &format!("{case}-{round}"), &workload, lengths.reads)
         })?;
     }
@@ -97,7 +97,7 @@ fn on_one_partition(plan: &Plan<'_>, recorder: &mut Recorder<'_>, brokers: &Brok
     let trust = ClientTls::trusting(&brokers.certificate)?;
     // The floor of this case starts in each round, and would inherit the load generator's core.
     drop(cores);
-    recorder.in_turns("tls", servers, lengths.rounds, |server, _| {
+    recorder.in_turns("tls", servers, lengths.turns, |server, _| {
         let transfer = match brokers.of(server)? {
             Some(broker) => encryption::round(&target(server)?, broker.second_listener()?, Some(&trust), requests)?,
             None => encryption::floor_round(plan.setup, &brokers.certificate, requests)?,
