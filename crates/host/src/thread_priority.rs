@@ -11,19 +11,28 @@
 pub fn lower_thread_priority() {
     // A sandbox may forbid the calls. The thread then keeps its priority.
     #[cfg(target_os = "linux")]
-    if let Ok(nice) = rustix::process::nice(10) {
-        schedule_as_batch(nice);
+    if let Ok(nice) = rustix::process::nice(10)
+        && policy() != libc::SCHED_IDLE
+    {
+        schedule(libc::SCHED_BATCH, nice);
     }
 }
 
 #[cfg(target_os = "linux")]
 #[allow(unsafe_code)]
-fn schedule_as_batch(nice: i32) {
+fn policy() -> i32 {
+    // SAFETY: the call takes no pointer.
+    unsafe { libc::sched_getscheduler(0) }
+}
+
+#[cfg(target_os = "linux")]
+#[allow(unsafe_code)]
+fn schedule(policy: i32, nice: i32) {
     /// The default slice of Linux grows with the number of cores, up to 3 ms.
     const SLICE_NS: u64 = 4_000_000;
     let attributes = libc::sched_attr {
         size: size_of::<libc::sched_attr>() as u32,
-        sched_policy: libc::SCHED_BATCH as u32,
+        sched_policy: policy as u32,
         sched_flags: 0,
         sched_nice: nice,
         sched_priority: 0,
@@ -40,10 +49,8 @@ mod tests {
     use super::*;
 
     /// Returns the nice value and the scheduling policy of the calling thread.
-    #[allow(unsafe_code)]
     fn priority() -> (i32, i32) {
-        // SAFETY: the call takes no pointer.
-        (rustix::process::getpriority_process(None).unwrap(), unsafe { libc::sched_getscheduler(0) })
+        (rustix::process::getpriority_process(None).unwrap(), policy())
     }
 
     #[test]
@@ -54,5 +61,15 @@ mod tests {
             priority()
         });
         assert_eq!((lowered.join().unwrap(), priority()), (((before.0 + 10).min(19), libc::SCHED_BATCH), before));
+    }
+
+    #[test]
+    fn a_thread_with_the_lowest_priority_keeps_it() {
+        let lowered = std::thread::spawn(|| {
+            schedule(libc::SCHED_IDLE, 19);
+            lower_thread_priority();
+            policy()
+        });
+        assert_eq!(lowered.join().unwrap(), libc::SCHED_IDLE);
     }
 }

@@ -192,7 +192,7 @@ impl Outbox {
         }
     }
 
-    /// Returns whether encoded bytes follow a file range, as they do in every flexible version of Fetch.
+    /// Returns whether encoded bytes follow a file range, such as the next partition or the tags of a Fetch response.
     pub(crate) fn has_bytes_after_file(&self) -> bool {
         self.bodies.front().is_some_and(|body| body.at < self.encoded.len())
     }

@@ -1,4 +1,7 @@
-//! Splits the bytes that a broker sends into frames, with few reads and without a copy of large frames.
+//! Splits the bytes that a broker sends into frames, with few reads.
+//!
+//! A frame that fills half of the buffer takes the buffer along, and a smaller one is copied. So a frame holds at most
+//! twice its length in memory.
 
 use std::io;
 use std::ops::Range;
