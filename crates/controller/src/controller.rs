@@ -27,6 +27,7 @@ use crate::quorum_members::QuorumMemberChanges;
 use crate::request::{ControllerRequestId, ControllerResponse, Request, RequestError};
 use crate::request_queue::RequestQueue;
 use crate::unclean_recovery_reports::ReportedReplicaLogs;
+use crate::unconfirmed_answers::UnconfirmedAnswers;
 
 /// The time between two calls of [`Controller::tick`].
 const TICK: Duration = Duration::from_millis(100);
@@ -54,7 +55,7 @@ pub struct ControllerSettings {
 /// The results of [`Controller::work`], which its owner carries out.
 #[derive(Debug, Default)]
 pub struct ControllerEffects {
-    /// The answers to requests, in the order of their decisions.
+    /// The answers to requests. Those with a change are in the order of their decisions.
     pub answers: Vec<(ControllerRequestId, Result<ControllerResponse, RequestError>)>,
     /// The messages to controllers on other nodes.
     pub messages: Vec<RaftMessage>,
@@ -83,6 +84,7 @@ pub struct Controller {
     waiting: RequestQueue,
     reported_logs: ReportedReplicaLogs,
     in_flight: Option<UncommittedDecision>,
+    unconfirmed: UnconfirmedAnswers,
     /// The epoch of the quorum in which this controller became the active one; `None` while it isn't.
     active_since: Option<LeaderEpoch>,
     /// The node of the latest other active controller, with the time at which this one last heard from it.
@@ -149,6 +151,7 @@ impl Controller {
             waiting: RequestQueue::default(),
             reported_logs: ReportedReplicaLogs::default(),
             in_flight: None,
+            unconfirmed: UnconfirmedAnswers::default(),
             active_since: None,
             former: None,
             shown: None,
@@ -231,7 +234,9 @@ impl Controller {
             self.watch_brokers(now);
             self.follow_leadership(&mut effects, now);
             // Before any broker is fenced: its heartbeat may be waiting in the queue.
-            self.take_signs_of_life(&mut effects, now);
+            if self.take_signs_of_life(&mut effects, now) {
+                continue;
+            }
             if self.quorum.is_leader() && self.members.advance(&mut self.quorum, &mut effects.answers) {
                 continue;
             }
@@ -265,10 +270,11 @@ impl Controller {
         Ok(effects)
     }
 
-    /// Lets the quorum make one turn, and answers the request whose decision was committed or lost.
+    /// Lets the quorum make one turn, and answers the requests whose decisions were confirmed, committed or lost.
     fn commit(&mut self, effects: &mut ControllerEffects) -> Result<(), ControllerError> {
         let progress = self.quorum.ready()?;
         effects.messages.extend(progress.messages);
+        effects.answers.extend(std::iter::from_fn(|| self.unconfirmed.release(&self.quorum)));
         let Some(in_flight) = &self.in_flight else { return Ok(()) };
         // The end includes the epoch, so another leader's batch at the same offset doesn't match.
         let is_committed =
@@ -398,7 +404,7 @@ impl Controller {
             }
             Ok((outcome, None)) => {
                 let answer = self.answer(outcome);
-                effects.answers.push((ticket, Ok(answer)));
+                self.unconfirmed.hold(&mut self.quorum, ticket, answer);
             }
             Err(refused) => effects.answers.push((ticket, Err(refused))),
         }

@@ -12,6 +12,7 @@
 //! |---|---|
 //! | `controller` | requests in order: decide, commit, answer |
 //! | `request`, `request_queue` | the requests to a controller, its answers, and which requests go first |
+//! | `unconfirmed_answers` | answers without a change, which wait for the proof that no successor was elected |
 //! | `failure_detection/` | sessions of brokers, probes, and the quick replacement of a dead active controller |
 //! | `quorum_members/` | changes of the voters: one becomes three |
 //! | `metadata_log/` | the readable log of committed batches, with its checkpoints |
@@ -31,6 +32,7 @@ mod quorum_members;
 mod request;
 mod request_queue;
 mod unclean_recovery_reports;
+mod unconfirmed_answers;
 
 pub use balancer::{
     BalancerCommand, BalancerMove, BalancerState, BalancerStatus, BalancerSummary, LogSize, SizeReport,

@@ -20,7 +20,7 @@
 //! |---|---|
 //! | `membership/` | identities of members, changes of the voters, status and rosters |
 //! | `storage/` | the three files, and the Raft log in memory |
-//! | `consensus/` | the running member: proposals, messages, elections, peer admission |
+//! | `consensus/` | the running member: proposals, messages, elections, checks of the leadership, peer admission |
 //! | `startup/` | opening the directory, and the recovery from a lost majority |
 
 #[cfg(test)]
@@ -35,6 +35,7 @@ mod message;
 mod startup;
 mod storage;
 
+pub use consensus::leadership_check::{LeadershipCheck, LeadershipCheckResult};
 pub use consensus::raft_node::{CommittedBatch, Quorum, RaftReadyOutput};
 pub use error::{
     MembershipChangeError, OpenError, ProposeError, QuorumError, RaftMessageError, RecoverError, SnapshotError,

@@ -111,14 +111,30 @@ fn a_silent_node_is_replaced_before_it_is_fenced_and_gets_its_leaderships_back()
 fn a_replaced_leader_acknowledges_nothing_when_it_wakes() {
     let nodes = start(&[&[][..]; 3]);
     let [frozen, next] = nodes.others(controller(nodes.node(1)).0)[..] else { unreachable!() };
-    let topic = create(&nodes, next, &[&[frozen, next]]);
+    assert_wakes_without_lease(&nodes, frozen, next);
+}
+
+/// The node takes itself for the active controller when it wakes, and sends its heartbeat to itself.
+#[test]
+fn a_replaced_leader_that_had_the_active_controller_acknowledges_nothing_when_it_wakes() {
+    let nodes = start(&[&[][..]; 3]);
+    until(nodes.node(1), &["cluster", "quorum"], |quorum| {
+        quorum["replicas"].as_array().is_some_and(|all| all.iter().filter(|one| one["role"] == "voter").count() == 3)
+    });
+    let frozen = controller(nodes.node(1)).0;
+    assert_wakes_without_lease(&nodes, frozen, nodes.others(frozen)[0]);
+}
+
+/// Freezes a leader until `next` has taken over, and sends it a record with `acks=1` before it wakes.
+fn assert_wakes_without_lease(nodes: &Nodes, frozen: i32, next: i32) {
+    let topic = create(nodes, next, &[&[frozen, next]]);
     write_until(nodes.node(frozen), (&topic, 0), -1, None);
     let mut connection = Connection::open(nodes.node(frozen));
     signal(nodes.node(frozen), Signal::STOP);
     write_until(nodes.node(next), (&topic, 0), -1, None);
     let taken = write(nodes.node(next), &topic, 0, 1).unwrap();
     // The frozen node has new logs to open, so it takes long to put the metadata in force.
-    create(&nodes, next, &[&[next, frozen][..]; 300]);
+    create(nodes, next, &[&[next, frozen][..]; 300]);
     let request = produce_request(&topic, 0, batch::encode(Identity::NONE, &[Record::of("lost")])).with_acks(1);
     connection.send(&framed(PRODUCE, 1, &request)).unwrap();
     signal(nodes.node(frozen), Signal::CONT);

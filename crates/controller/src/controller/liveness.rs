@@ -77,18 +77,25 @@ impl Controller {
     }
 
     /// Renews the sessions of all brokers whose heartbeats have arrived, and answers those that need no decision.
-    pub(super) fn take_signs_of_life(&mut self, effects: &mut ControllerEffects, now: CurrentTime) {
+    /// Returns whether any had arrived; the quorum must then make a turn.
+    pub(super) fn take_signs_of_life(&mut self, effects: &mut ControllerEffects, now: CurrentTime) -> bool {
+        let has_any = !self.waiting.signs_of_life.is_empty();
         while let Some((ticket, request)) = self.waiting.signs_of_life.pop_front() {
-            match self.answer_at_once(&request, now).transpose() {
+            match self.answer_without_decision(&request, now).transpose() {
+                Some(Ok(reply @ ControllerResponse::Heartbeat(_))) => {
+                    self.unconfirmed.hold(&mut self.quorum, ticket, reply);
+                }
+                // Neither a refusal nor the answer to a report gives a lease.
                 Some(answer) => effects.answers.push((ticket, answer)),
                 None => self.waiting.of_nodes.push_back((ticket, request)),
             }
         }
+        has_any
     }
 
     /// Returns the answer to a heartbeat or to the report that precedes it; `None` if the request changes the cluster
     /// metadata.
-    fn answer_at_once(
+    fn answer_without_decision(
         &mut self,
         request: &Request,
         now: CurrentTime,

@@ -13,6 +13,7 @@ use raft::{RawNode, Ready, SnapshotStatus, StateRole};
 use record::{BrokerId, LeaderEpoch, Offset, Uuid};
 
 use super::lagging_member_holdoff::LaggingMemberElectionHold;
+use super::leadership_check::LeadershipRounds;
 use super::lost_entry_catch_up;
 use super::peer_contacts::LastPeerContactTimes;
 use crate::error::{MembershipChangeError, ProposeError, QuorumError, RaftMessageError, is_full};
@@ -49,6 +50,7 @@ pub struct Quorum {
     /// The node ids of the voters that the operator has named.
     pub(crate) named_voters: Vec<BrokerId>,
     pub(crate) contacts: LastPeerContactTimes,
+    pub(crate) rounds: LeadershipRounds,
     /// The index of a change of the voters that other members have committed; 0 if none is known.
     pub(crate) committed_elsewhere: u64,
     pub(crate) awaited: LaggingMemberElectionHold,
@@ -392,7 +394,7 @@ impl Quorum {
 
     fn run(&mut self, progress: &mut RaftReadyOutput) -> Result<(), QuorumError> {
         // Applying entries can make more work, such as the second entry of a joint consensus.
-        while self.engine.has_ready() || self.finish_exchange() {
+        while self.engine.has_ready() || self.finish_exchange() || self.begin_round() {
             self.turn(progress)?;
         }
         self.note_role();
@@ -408,6 +410,7 @@ impl Quorum {
         progress.installed_snapshot |= self.persist(&ready)?;
         self.send(progress, ready.take_messages());
         self.send(progress, ready.take_persisted_messages());
+        self.rounds.confirm(ready.take_read_states());
         let committed = ready.take_committed_entries();
         // The engine now counts the entries as stored here. A sole voter commits them by that, in the same turn.
         let mut light = self.engine.advance_append(ready);

@@ -277,6 +277,7 @@ impl QuorumFiles<'_> {
             failed: false,
             named_voters: options.named_voters.clone(),
             contacts: Default::default(),
+            rounds: Default::default(),
             committed_elsewhere: 0,
             awaited: Default::default(),
             has_led: false,

@@ -66,8 +66,9 @@ impl ControllerThread {
         let mut effects = controller.work_briefly(seen, if self.costly.is_empty() { usize::MAX } else { 1 })?;
         for (ticket, answer) in effects.answers.drain(..) {
             let (from, id) = self.asked.remove(&ticket).expect("each ticket is answered once");
-            if self.costly.remove(&ticket) {
-                self.busy_until = now.monotonic + VALIDATION;
+            // One confirmation of the leadership may release several answers.
+            if self.costly.remove(&ticket) && answer.is_ok() {
+                self.busy_until = self.busy_until.max(now.monotonic) + VALIDATION;
             }
             out.push((from, Packet::Response(id, Response::Controller(answer))));
         }

@@ -353,12 +353,37 @@ fn heartbeats_overtake_clients_and_a_decision_that_is_being_committed() {
     let mut cluster = Cluster::start(4, None, true);
     let (heartbeat, now) = (cluster.heartbeat(4), cluster.now);
     let active = cluster.active();
-    let tickets = |effects: ControllerEffects| effects.answers.iter().map(|(ticket, _)| ticket.0).collect::<Vec<_>>();
     active.request(ControllerRequestId(1), creation(&[&[1]], true));
     active.request(ControllerRequestId(2), creation(&[&[1]], false));
     active.request(ControllerRequestId(3), Request::Heartbeat(heartbeat.clone()));
-    assert_eq!(tickets(active.work_briefly(now, 0).unwrap()), [3]);
-    assert_eq!(tickets(active.work(now).unwrap()), [1]);
+    let round = active.work_briefly(now, 0).unwrap().messages;
+    // The messages with the creation get lost, so it is committed only after the leader has sent them again.
+    assert!(!active.work(now).unwrap().messages.is_empty());
     active.request(ControllerRequestId(4), Request::Heartbeat(heartbeat));
-    assert_eq!(tickets(active.work(now).unwrap()), [4]);
+    cluster.in_transit.extend(round);
+    let answers = (0..20).flat_map(|_| cluster.step());
+    assert_eq!(answers.map(|(ticket, _)| ticket.0).filter(|ticket| *ticket != 0).collect::<Vec<_>>(), [3, 1, 4, 2]);
+}
+
+#[test]
+fn a_controller_that_was_frozen_and_replaced_gives_no_lease_and_no_other_answer() {
+    let mut cluster = Cluster::start(3, None, true);
+    cluster.create(&[&[1, 3]]);
+    let heartbeat = Request::Heartbeat(cluster.heartbeat(1));
+    // The responses to the round for this heartbeat arrive during the freeze, and are read after it.
+    cluster.active().request(ControllerRequestId(0), heartbeat.clone());
+    cluster.run_for(20);
+    let unread = cluster.in_transit.clone();
+    assert!(unread.iter().any(|message| message.to().node == BrokerId(1)));
+    cluster.silent.insert(1);
+    cluster.until(|cluster| cluster.leads(3, 0));
+
+    let woken = cluster.controllers.get_mut(&1).unwrap();
+    assert!(woken.is_active());
+    woken.request(ControllerRequestId(1), heartbeat);
+    woken.request(ControllerRequestId(2), creation(&[&[1]], true));
+    cluster.in_transit.extend(unread);
+    cluster.silent.clear();
+    let answers: Vec<_> = (0..20).flat_map(|_| cluster.step()).filter(|(ticket, _)| ticket.0 != 0).collect();
+    assert_eq!(answers, [1, 2].map(|ticket| (ControllerRequestId(ticket), Err(RequestError::NotController))));
 }
