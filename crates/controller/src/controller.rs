@@ -18,16 +18,16 @@ use record::{BrokerId, LeaderEpoch};
 
 use crate::balancer::{Balancer, BalancerSummary};
 use crate::error::ControllerError;
-use crate::failure_detection::broker_sessions::{BrokerSessions, BrokerTransition, Heartbeat};
+use crate::failure_detection::broker_sessions::{BrokerSessions, BrokerTransition};
 use crate::failure_detection::controller_failover::ControllerFailover;
 use crate::failure_detection::detector::FailureDetector;
 use crate::metadata_log::{MetadataLog, MetadataLogReader};
 use crate::partition_maintenance::{PartitionMaintenance, PartitionMaintenanceOptions};
+use crate::pending_answers::{PendingRequest, PendingResponse, UnconfirmedRequests};
 use crate::quorum_members::QuorumMemberChanges;
 use crate::request::{ControllerRequestId, ControllerResponse, Request, RequestError};
 use crate::request_queue::RequestQueue;
 use crate::unclean_recovery_reports::ReportedReplicaLogs;
-use crate::unconfirmed_answers::UnconfirmedAnswers;
 
 /// The time between two calls of [`Controller::tick`].
 const TICK: Duration = Duration::from_millis(100);
@@ -84,7 +84,7 @@ pub struct Controller {
     waiting: RequestQueue,
     reported_logs: ReportedReplicaLogs,
     in_flight: Option<UncommittedDecision>,
-    unconfirmed: UnconfirmedAnswers,
+    unconfirmed: UnconfirmedRequests,
     /// The epoch of the quorum in which this controller became the active one; `None` while it isn't.
     active_since: Option<LeaderEpoch>,
     /// The node of the latest other active controller, with the time at which this one last heard from it.
@@ -102,21 +102,6 @@ struct UncommittedDecision {
     end: LogEnd,
     /// The request to answer; `None` for a decision of the controller's own, such as fencing a broker.
     asked: Option<PendingRequest>,
-}
-
-#[derive(Debug)]
-struct PendingRequest {
-    ticket: ControllerRequestId,
-    outcome: ResponseAwaitingCommit,
-}
-
-/// The answer that a request gets once its decision is committed.
-#[derive(Debug)]
-enum ResponseAwaitingCommit {
-    Reply(Reply),
-    Heartbeat(Heartbeat),
-    Balancer,
-    Sizes,
 }
 
 impl Controller {
@@ -151,7 +136,7 @@ impl Controller {
             waiting: RequestQueue::default(),
             reported_logs: ReportedReplicaLogs::default(),
             in_flight: None,
-            unconfirmed: UnconfirmedAnswers::default(),
+            unconfirmed: UnconfirmedRequests::default(),
             active_since: None,
             former: None,
             shown: None,
@@ -228,7 +213,8 @@ impl Controller {
         let mut effects = ControllerEffects::default();
         self.failover.advance(&mut self.quorum, &self.detector, now.monotonic);
         loop {
-            // First, so that all steps below see the result of the previous decision.
+            self.prolong_waiting_sessions(now);
+            // Before the steps below, so that they see the result of the previous decision.
             self.commit(&mut effects)?;
             self.extend_log(now);
             self.watch_brokers(now);
@@ -274,7 +260,9 @@ impl Controller {
     fn commit(&mut self, effects: &mut ControllerEffects) -> Result<(), ControllerError> {
         let progress = self.quorum.ready()?;
         effects.messages.extend(progress.messages);
-        effects.answers.extend(std::iter::from_fn(|| self.unconfirmed.release(&self.quorum)));
+        while let Some((request, is_confirmed)) = self.unconfirmed.release(&self.quorum) {
+            self.conclude(request, is_confirmed, effects);
+        }
         let Some(in_flight) = &self.in_flight else { return Ok(()) };
         // The end includes the epoch, so another leader's batch at the same offset doesn't match.
         let is_committed =
@@ -284,26 +272,30 @@ impl Controller {
         if !is_committed && !is_lost {
             return Ok(());
         }
-        let asked = self.in_flight.take().and_then(|in_flight| in_flight.asked);
-        if let Some(PendingRequest { ticket, outcome }) = asked {
-            // A lost proposal may still be committed by the next leader. The client must ask that one.
-            let answer = if is_committed { Ok(self.answer(outcome)) } else { Err(RequestError::NotController) };
-            effects.answers.push((ticket, answer));
+        if let Some(request) = self.in_flight.take().and_then(|in_flight| in_flight.asked) {
+            self.conclude(request, is_committed, effects);
         }
         Ok(())
     }
 
-    fn answer(&mut self, outcome: ResponseAwaitingCommit) -> ControllerResponse {
+    /// Answers `request`, or refuses it unless a majority has agreed.
+    fn conclude(&mut self, request: PendingRequest, is_agreed: bool, effects: &mut ControllerEffects) {
+        // A lost proposal may still be committed by the next leader. The client must ask that one.
+        let answer = if is_agreed { Ok(self.answer(request.outcome)) } else { Err(RequestError::NotController) };
+        effects.answers.push((request.ticket, answer));
+    }
+
+    fn answer(&mut self, outcome: PendingResponse) -> ControllerResponse {
         match outcome {
-            ResponseAwaitingCommit::Reply(reply) => ControllerResponse::Change(reply),
+            PendingResponse::Reply(reply) => ControllerResponse::Change(reply),
             // Computed only now, so that the broker never hears of a state that isn't committed.
-            ResponseAwaitingCommit::Heartbeat(heartbeat) => {
+            PendingResponse::Heartbeat(heartbeat) => {
                 ControllerResponse::Heartbeat(self.sessions.reply(&self.quorum.image(), &heartbeat))
             }
-            ResponseAwaitingCommit::Balancer => {
+            PendingResponse::Balancer => {
                 ControllerResponse::Balancer(Box::new(self.balancer.status(&self.quorum.image())))
             }
-            ResponseAwaitingCommit::Sizes => ControllerResponse::Sizes,
+            PendingResponse::Sizes => ControllerResponse::Sizes,
         }
     }
 
@@ -402,10 +394,7 @@ impl Controller {
             Ok((outcome, Some(end))) => {
                 self.in_flight = Some(UncommittedDecision { end, asked: Some(PendingRequest { ticket, outcome }) });
             }
-            Ok((outcome, None)) => {
-                let answer = self.answer(outcome);
-                self.unconfirmed.hold(&mut self.quorum, ticket, answer);
-            }
+            Ok((outcome, None)) => self.unconfirmed.hold(&mut self.quorum, PendingRequest { ticket, outcome }),
             Err(refused) => effects.answers.push((ticket, Err(refused))),
         }
     }
@@ -458,7 +447,7 @@ impl Controller {
         &mut self,
         request: Request,
         now: CurrentTime,
-    ) -> Result<(ResponseAwaitingCommit, Option<LogEnd>), RequestError> {
+    ) -> Result<(PendingResponse, Option<LogEnd>), RequestError> {
         let heartbeat = match request {
             Request::Change(mut intent) => {
                 if let MetadataOp::RegisterBroker(registration) = &mut intent {
@@ -474,18 +463,18 @@ impl Controller {
                 let is_alive = |broker| self.sessions.is_alive(broker, now.monotonic);
                 self.reported_logs.complete(&mut intent, &self.quorum.image(), is_alive);
                 let (reply, end) = self.change(&intent, now)?;
-                return Ok((ResponseAwaitingCommit::Reply(reply), end));
+                return Ok((PendingResponse::Reply(reply), end));
             }
             Request::Balancer(command) => {
                 let image = self.quorum.image();
                 let records = self.balancer.command(&image, command)?;
-                return Ok((ResponseAwaitingCommit::Balancer, self.propose(&image, records, now)?));
+                return Ok((PendingResponse::Balancer, self.propose(&image, records, now)?));
             }
             Request::Sizes(report) => {
                 let image = self.quorum.image();
                 check_epoch(&image, report.broker, report.epoch)?;
                 self.balancer.take_report(&image, report);
-                return Ok((ResponseAwaitingCommit::Sizes, None));
+                return Ok((PendingResponse::Sizes, None));
             }
             Request::Heartbeat(heartbeat) => heartbeat,
             Request::Members(_) => unreachable!("changes of the quorum's members have a queue of their own"),
@@ -495,13 +484,13 @@ impl Controller {
         // Before the session is renewed: a former process must not keep its successor's session alive (KIP-631).
         check_epoch(&image, id, epoch)?;
         let intent = match self.sessions.beat(&image, &heartbeat, now.monotonic) {
-            BrokerTransition::None => return Ok((ResponseAwaitingCommit::Heartbeat(heartbeat), None)),
+            BrokerTransition::None => return Ok((PendingResponse::Heartbeat(heartbeat), None)),
             BrokerTransition::Fence => MetadataOp::FenceBroker(FenceBroker { id, epoch }),
             BrokerTransition::Unfence => MetadataOp::UnfenceBroker(UnfenceBroker { id, epoch }),
             BrokerTransition::BeginShutDown => MetadataOp::ShutDownBroker(ShutDownBroker { id, epoch }),
         };
         let (_, end) = self.change(&intent, now)?;
-        Ok((ResponseAwaitingCommit::Heartbeat(heartbeat), end))
+        Ok((PendingResponse::Heartbeat(heartbeat), end))
     }
 
     /// Returns whether the process that registered the broker before has ended: its session has expired, or the new

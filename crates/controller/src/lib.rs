@@ -12,7 +12,7 @@
 //! |---|---|
 //! | `controller` | requests in order: decide, commit, answer |
 //! | `request`, `request_queue` | the requests to a controller, its answers, and which requests go first |
-//! | `unconfirmed_answers` | answers without a change, which wait for the proof that no successor was elected |
+//! | `pending_answers` | answers that wait for a commit, or for the proof that no successor was elected |
 //! | `failure_detection/` | sessions of brokers, probes, and the quick replacement of a dead active controller |
 //! | `quorum_members/` | changes of the voters: one becomes three |
 //! | `metadata_log/` | the readable log of committed batches, with its checkpoints |
@@ -28,11 +28,11 @@ mod error;
 mod failure_detection;
 mod metadata_log;
 mod partition_maintenance;
+mod pending_answers;
 mod quorum_members;
 mod request;
 mod request_queue;
 mod unclean_recovery_reports;
-mod unconfirmed_answers;
 
 pub use balancer::{
     BalancerCommand, BalancerMove, BalancerState, BalancerStatus, BalancerSummary, LogSize, SizeReport,

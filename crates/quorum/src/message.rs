@@ -40,6 +40,21 @@ impl RaftMessage {
         self.inner.msg_type == MessageType::MsgSnapshot
     }
 
+    /// Keeps only the last heartbeat and the last response to one among `messages`, which wait for one receiver.
+    ///
+    /// A leader sends a lagging member its missing entries again for each response. Without this, a member that wakes
+    /// would get them hundreds of times.
+    pub fn drop_superseded(messages: &mut Vec<RaftMessage>) {
+        for kind in [MessageType::MsgHeartbeat, MessageType::MsgHeartbeatResponse] {
+            let mut left = messages.iter().filter(|message| message.inner.msg_type == kind).count();
+            messages.retain(|message| {
+                let is_of_kind = message.inner.msg_type == kind;
+                left -= usize::from(is_of_kind);
+                !is_of_kind || left == 0
+            });
+        }
+    }
+
     /// Encodes the message for the network.
     pub fn encode(&self) -> Vec<u8> {
         let m = &self.inner;

@@ -115,6 +115,7 @@ async fn deliver(
         while let Ok(next) = queued.try_recv() {
             messages.push(next);
         }
+        quorum::RaftMessage::drop_superseded(&mut messages);
         let has_arrived = deliver_together(&sender, to, &link, &messages).await;
         let snapshots = messages.iter().filter(|message| message.is_snapshot()).count();
         // Each snapshot needs a report, or the quorum sends that member nothing more. Other messages need one only if

@@ -13,6 +13,7 @@ use super::{Controller, ControllerEffects, CurrentTime, TICK, check_epoch};
 use crate::failure_detection::broker_sessions::BrokerTransition;
 use crate::failure_detection::probe;
 use crate::failure_detection::probe::{ProbeResult, ProbeTarget};
+use crate::pending_answers::{PendingRequest, PendingResponse};
 use crate::request::{ControllerResponse, Request, RequestError};
 
 impl Controller {
@@ -76,17 +77,27 @@ impl Controller {
         self.upkeep.observe(&image, &self.detector.suspects(&image), now.monotonic);
     }
 
+    /// Renews the sessions of the brokers whose heartbeats wait for the quorum. A broker counts the pause before its
+    /// next heartbeat from the answer, so a slow voter would otherwise get it fenced.
+    pub(super) fn prolong_waiting_sessions(&mut self, now: CurrentTime) {
+        let in_flight = self.in_flight.as_ref().and_then(|decision| decision.asked.as_ref());
+        for broker in self.unconfirmed.iter().chain(in_flight).filter_map(PendingRequest::waiting_broker) {
+            self.sessions.renew(broker, now.monotonic);
+        }
+    }
+
     /// Renews the sessions of all brokers whose heartbeats have arrived, and answers those that need no decision.
     /// Returns whether any had arrived; the quorum must then make a turn.
     pub(super) fn take_signs_of_life(&mut self, effects: &mut ControllerEffects, now: CurrentTime) -> bool {
         let has_any = !self.waiting.signs_of_life.is_empty();
         while let Some((ticket, request)) = self.waiting.signs_of_life.pop_front() {
             match self.answer_without_decision(&request, now).transpose() {
-                Some(Ok(reply @ ControllerResponse::Heartbeat(_))) => {
-                    self.unconfirmed.hold(&mut self.quorum, ticket, reply);
+                // Neither the answer to a report nor a refusal gives a lease.
+                Some(Ok(PendingResponse::Reply(reply))) => {
+                    effects.answers.push((ticket, Ok(ControllerResponse::Change(reply))));
                 }
-                // Neither a refusal nor the answer to a report gives a lease.
-                Some(answer) => effects.answers.push((ticket, answer)),
+                Some(Err(refused)) => effects.answers.push((ticket, Err(refused))),
+                Some(Ok(outcome)) => self.unconfirmed.hold(&mut self.quorum, PendingRequest { ticket, outcome }),
                 None => self.waiting.of_nodes.push_back((ticket, request)),
             }
         }
@@ -99,7 +110,7 @@ impl Controller {
         &mut self,
         request: &Request,
         now: CurrentTime,
-    ) -> Result<Option<ControllerResponse>, RequestError> {
+    ) -> Result<Option<PendingResponse>, RequestError> {
         let image = self.quorum.image();
         match request {
             Request::Heartbeat(heartbeat) => {
@@ -109,12 +120,12 @@ impl Controller {
                 self.detector.heard(heartbeat.broker, now.monotonic);
                 // The session is renewed even if the heartbeat must wait for a decision.
                 let is_routine = self.sessions.beat(&image, heartbeat, now.monotonic) == BrokerTransition::None;
-                Ok(is_routine.then(|| ControllerResponse::Heartbeat(self.sessions.reply(&image, heartbeat))))
+                Ok(is_routine.then(|| PendingResponse::Heartbeat(heartbeat.clone())))
             }
             Request::Change(report) => match metadata::decide(&image, &self.replicas, report) {
                 Ok(decision) if !decision.records.is_empty() => Ok(None),
                 // The heartbeat that follows gets the same refusal.
-                decided => Ok(Some(ControllerResponse::Change(decided?.reply))),
+                decided => Ok(Some(PendingResponse::Reply(decided?.reply))),
             },
             _ => Ok(None),
         }

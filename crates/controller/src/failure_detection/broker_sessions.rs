@@ -108,6 +108,11 @@ impl BrokerSessions {
         }
     }
 
+    /// Lets the session of `broker` count from `now`.
+    pub fn renew(&mut self, broker: BrokerId, now: Duration) {
+        self.brokers.entry(broker).and_modify(|session| session.last_heartbeat = now);
+    }
+
     /// Takes note of a decision that takes leaderships from `broker`. The metadata log ends at `end` with it.
     pub fn depose(&mut self, broker: BrokerId, end: Offset) {
         self.brokers.entry(broker).and_modify(|session| session.deposed_at = end);

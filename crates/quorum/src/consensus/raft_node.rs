@@ -13,7 +13,7 @@ use raft::{RawNode, Ready, SnapshotStatus, StateRole};
 use record::{BrokerId, LeaderEpoch, Offset, Uuid};
 
 use super::lagging_member_holdoff::LaggingMemberElectionHold;
-use super::leadership_check::LeadershipRounds;
+use super::leadership_rounds::LeadershipRounds;
 use super::lost_entry_catch_up;
 use super::peer_contacts::LastPeerContactTimes;
 use crate::error::{MembershipChangeError, ProposeError, QuorumError, RaftMessageError, is_full};

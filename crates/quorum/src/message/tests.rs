@@ -82,3 +82,18 @@ fn peers_cannot_send_what_only_a_node_tells_itself() {
         assert_eq!(RaftMessage::decode(&bytes), Err(DecodeError::InvalidFlag(local as u8)));
     }
 }
+
+#[test]
+fn only_the_last_heartbeat_and_the_last_response_to_one_are_kept() {
+    use MessageType::{MsgAppend, MsgHeartbeat, MsgHeartbeatResponse};
+    let nobody = Arc::new(member(0, [0; 16], "", 0));
+    let message = |(index, msg_type)| RaftMessage {
+        sender: Arc::clone(&nobody),
+        receiver: Arc::clone(&nobody),
+        inner: eraftpb::Message { index, msg_type, ..Default::default() },
+    };
+    let kinds = [MsgHeartbeatResponse, MsgHeartbeatResponse, MsgHeartbeat, MsgAppend, MsgHeartbeat, MsgAppend];
+    let mut messages: Vec<_> = (0..).zip(kinds).map(message).collect();
+    RaftMessage::drop_superseded(&mut messages);
+    assert_eq!(messages.iter().map(|message| message.inner.index).collect::<Vec<_>>(), [1, 3, 4, 5]);
+}

@@ -387,3 +387,17 @@ fn a_controller_that_was_frozen_and_replaced_gives_no_lease_and_no_other_answer(
     let answers: Vec<_> = (0..20).flat_map(|_| cluster.step()).filter(|(ticket, _)| ticket.0 != 0).collect();
     assert_eq!(answers, [1, 2].map(|ticket| (ControllerRequestId(ticket), Err(RequestError::NotController))));
 }
+
+#[test]
+fn the_session_of_a_broker_counts_from_the_answer_that_slow_voters_have_delayed() {
+    let mut cluster = Cluster::start(4, None, false);
+    cluster.brokers.retain(|id| *id != 4);
+    cluster.stuck.extend([2, 3]);
+    let heartbeat = Request::Heartbeat(cluster.heartbeat(4));
+    cluster.active().request(ControllerRequestId(1), heartbeat);
+    assert!((0..200).flat_map(|_| cluster.step()).all(|(ticket, _)| ticket.0 != 1));
+    cluster.stuck.clear();
+    assert!((0..100).flat_map(|_| cluster.step()).any(|(ticket, answer)| ticket.0 == 1 && answer.is_ok()));
+    let fenced_after = cluster.until(|cluster| cluster.is_fenced(4));
+    assert!((8900..9200).contains(&fenced_after), "{fenced_after}");
+}
