@@ -124,6 +124,7 @@ async fn find_one(client: &Client, query: RecordQuery, offset: Offset) -> Result
         }
     }
     let advice = match offset {
+        _ if offset < Offset(0) => "Offsets begin at 0.".to_owned(),
         _ if offset < log.start => format!("The records before offset {} are deleted.", log.start),
         _ if offset >= log.end => format!("The next record of the partition will get offset {}.", log.end),
         _ => "A compaction has removed the record, or the offset is that of a transaction marker.".to_owned(),
