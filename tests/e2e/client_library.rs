@@ -23,6 +23,15 @@ pub async fn connect(bootstrap: &str) -> Client {
     Client::connect_with(bootstrap, config).await.unwrap()
 }
 
+/// Makes the steps of `run` until it is done or fails.
+pub async fn finish_balance(mut run: client::BalanceRun) -> Result<(), client::BalanceError> {
+    let steps = async {
+        while !run.step().await?.is_done {}
+        Ok(())
+    };
+    tokio::time::timeout(crate::harness::PATIENCE, steps).await.expect("the run ends")
+}
+
 /// Creates a topic with a unique name that begins with `prefix`, and returns the name.
 async fn topic(client: &Client, prefix: &str, partitions: i32) -> String {
     let name = crate::harness::unique(prefix);

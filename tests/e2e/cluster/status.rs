@@ -1,10 +1,12 @@
 //! Tests of what `ottla cluster`, the metrics and `/ready` say about a cluster that is not well.
 
+use client::{BalanceGoal, BrokerId};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 
 use super::{cluster_of, ended, shown, until};
 use crate::cli::{json_lines, ottla};
+use crate::client_library::{block_on, connect, finish_balance};
 use crate::harness::{Broker, ottla_binary, serve};
 use crate::operations::http::{address_in, get, scrape};
 use crate::replication::Nodes;
@@ -120,8 +122,8 @@ fn a_dead_controller_is_down_and_not_caught_up() {
     assert!(caught_up(&json!(3)) < caught_up(&quorum["leader"]), "{quorum}");
 }
 
-#[test]
-fn a_broker_that_became_a_controller_alone_is_not_down() {
+/// Starts three nodes with a topic, and restarts node 3 as a controller without a broker.
+fn with_former_broker() -> Nodes {
     let mut nodes = Nodes::start(3);
     nodes.create("left", &["--partitions", "3", "--replication-factor", "2"]);
     assert!(nodes.node_mut(3).stop().success());
@@ -129,11 +131,29 @@ fn a_broker_that_became_a_controller_alone_is_not_down() {
     let settings = ["process.roles=controller", "controller.listener.names=CONTROLLER", &listener];
     nodes.node_mut(3).set_options(settings.iter().flat_map(|setting| ["--set", setting]).map(str::to_owned).collect());
     nodes.node_mut(3).start_again();
+    nodes
+}
+
+#[test]
+fn a_broker_that_became_a_controller_alone_is_not_down() {
+    let nodes = with_former_broker();
     let cluster = until(nodes.node(1), &["cluster"], |cluster| cluster["controllers_only"][0]["state"] == "running");
     let problems = cluster["problems"].to_string();
     assert!(problems.contains("node 3 is only a controller") && !problems.contains("remove"), "{problems}");
     assert_eq!(cluster["down"], json!([]));
     output_of(&mut ottla(nodes.node(1), &["cluster", "drain", "3"]), b"");
+    until_check_passes(nodes.node(1));
+}
+
+#[test]
+fn a_drain_that_ends_with_the_removal_of_its_broker_is_not_cancelled() {
+    let nodes = with_former_broker();
+    block_on(async {
+        let admin = connect(nodes.node(1).bootstrap()).await.admin();
+        let run = admin.begin_balance(BalanceGoal::Drain(BrokerId(3))).await.unwrap();
+        until(nodes.node(1), &["cluster"], |cluster| cluster["balancer"]["draining"] == json!([]));
+        finish_balance(run).await.unwrap();
+    });
     until_check_passes(nodes.node(1));
 }
 

@@ -3,8 +3,11 @@
 
 use std::time::{Duration, Instant};
 
+use client::{BalanceError, BalanceGoal, BrokerId};
+
 use super::Nodes;
 use crate::batch::{self, Identity, Record};
+use crate::client_library::{block_on, connect, finish_balance};
 use crate::operations::http::{address_in, scrape};
 use crate::raw::Connection;
 
@@ -74,7 +77,13 @@ fn a_cancelled_drain_leaves_the_partition_where_it_was() {
     until_metric(&nodes, leader, "ottla_reassigning_partitions", |count| count == 1.0);
     until_metric(&nodes, leader, "ottla_partition_follower_lag_records", |lag| lag > 0.0);
 
-    nodes.ottla(&["cluster", "drain", &leader.to_string(), "--cancel"], "");
+    block_on(async {
+        let admin = connect(nodes.node(leader).bootstrap()).await.admin();
+        let run = admin.begin_balance(BalanceGoal::Drain(BrokerId(leader))).await.unwrap();
+        nodes.ottla(&["cluster", "drain", &leader.to_string(), "--cancel"], "");
+        let error = finish_balance(run).await.unwrap_err();
+        assert!(matches!(error, BalanceError::DrainCancelled(_)), "{error}");
+    });
     nodes.until(&topic, "the move is cancelled", |all| all[0].replicas == [leader] && all[0].leader == leader);
     until_metric(&nodes, leader, "ottla_reassigning_partitions", |count| count == 0.0);
     assert_eq!(nodes.ottla(&["consume", &topic], "").len(), BYTES);

@@ -127,6 +127,8 @@ impl BalanceRun {
         if let (BalanceGoal::Drain(node), Some(balancer)) = (&self.goal, &survey.balancer)
             && self.is_delegated
             && !balancer.draining.contains(node)
+            // The balancer also forgets an empty node that is removed, or that is only a controller now.
+            && survey.has_staying_replica(*node)
         {
             return Err(BalanceError::DrainCancelled(*node));
         }

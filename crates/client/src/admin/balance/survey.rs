@@ -86,6 +86,16 @@ impl ClusterSurvey {
         Some(&self.topics[at].partition(partition.partition)?.replicas)
     }
 
+    /// Returns whether the broker `id` has a replica of a partition that isn't moving.
+    pub(super) fn has_staying_replica(&self, id: BrokerId) -> bool {
+        self.topics.iter().any(|topic| {
+            let mut stored = topic.partitions.iter().filter(|one| one.replicas.contains(&id));
+            stored.any(|one| {
+                !self.running.contains_key(&TopicPartition { topic: topic.name.clone(), partition: one.index })
+            })
+        })
+    }
+
     /// Returns the number of bytes per second at which a broker copies new replicas; `None` if the broker has no such
     /// limit, or if that is unknown.
     pub(super) fn copy_rate(&self, id: BrokerId) -> Option<u64> {
