@@ -111,13 +111,13 @@ fn first_seed(rule: ProtocolRule) -> u64 {
         | ProtocolRule::TooFewReplicasCommitNothing
         | ProtocolRule::TicksWaitForNoRequest => 1,
         ProtocolRule::AnswersFollowTheCommit => 2,
-        ProtocolRule::AcknowledgementsWaitForReplicas => 3,
-        ProtocolRule::CrashedReplicasAreNotEligible => 4,
-        ProtocolRule::EpochsDecideTruncation => 6,
+        ProtocolRule::AcknowledgementsWaitForReplicas => 5,
+        ProtocolRule::CrashedReplicasAreNotEligible => 8,
+        ProtocolRule::EpochsDecideTruncation => 22,
         ProtocolRule::ForgottenBrokersRegisterAgain => 24,
-        ProtocolRule::OnlyTheActiveControllerServesTheLog => 28,
-        ProtocolRule::PromisesAreOnDisk => 88,
-        ProtocolRule::ALostDirectoryMakesANewMember => 660,
+        ProtocolRule::OnlyTheActiveControllerServesTheLog => 32,
+        ProtocolRule::PromisesAreOnDisk => 92,
+        ProtocolRule::ALostDirectoryMakesANewMember => 1027,
     }
 }
 

@@ -19,13 +19,18 @@ use crate::world::health_checks::partitions;
 const STORM: Duration = Duration::from_secs(10);
 /// The number of clients in a storm. Each has one request under way.
 const CLIENTS: usize = 8;
+/// The time at the start of a storm in which the messages between the controllers are lost.
+const LOSS: Duration = Duration::from_millis(200);
 
 /// Keeps the active controller busy. All nodes must keep following it, and it must fence nobody.
 pub(crate) fn storm(world: &mut World) -> Result<(), Violation> {
     let (active, before) = world.quorum().expect("a healthy cluster has an active controller");
     // Each decision would be a sign of life for the other controllers.
     world.has_requests = false;
+    // So is each check of the leadership, until its messages are lost. Only a tick repeats them.
+    let loss_ends_at = world.now + LOSS;
     world.watch(STORM, |world| {
+        world.filters.cuts_quorum = world.now < loss_ends_at;
         let validation = CreateTopics { validate_only: true, ..creation(&world.rng, "storm", 1, 1) };
         let request = Request::Controller(ControllerRequest::Change(MetadataOp::CreateTopics(validation)));
         let backlog = world.machines[&active].process.as_ref().map_or(0, |process| process.controller_thread.backlog());
