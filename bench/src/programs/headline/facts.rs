@@ -76,6 +76,7 @@ fn kafka_version(dist: &Path) -> Result<String> {
     let version = |name: &str| Some(name.strip_prefix("kafka-clients-")?.strip_suffix(".jar")?.to_owned());
     let mut files = fs::read_dir(dist.join("libs")).with_context(missing)?;
     let kafka = files.find_map(|file| version(file.ok()?.file_name().to_str()?)).with_context(missing)?;
+    fs::metadata(dist.join("bin/kafka-storage.sh")).with_context(missing)?;
     // Kafka's start script chooses its Java in this way.
     let java = std::env::var_os("JAVA_HOME").map_or("java".into(), |home| Path::new(&home).join("bin/java"));
     let java = output(java, &["--version"])?;
