@@ -118,9 +118,6 @@ fn a_replaced_leader_acknowledges_nothing_when_it_wakes() {
 #[test]
 fn a_replaced_leader_that_had_the_active_controller_acknowledges_nothing_when_it_wakes() {
     let nodes = start(&[&[][..]; 3]);
-    until(nodes.node(1), &["cluster", "quorum"], |quorum| {
-        quorum["replicas"].as_array().is_some_and(|all| all.iter().filter(|one| one["role"] == "voter").count() == 3)
-    });
     let frozen = controller(nodes.node(1)).0;
     assert_wakes_without_lease(&nodes, frozen, nodes.others(frozen)[0]);
 }

@@ -25,8 +25,8 @@ pub enum LeadershipCheckResult {
 }
 
 impl Quorum {
-    /// Begins to check that this member is the leader now. [`Quorum::ready`] must follow, in which a sole voter
-    /// confirms itself.
+    /// Asks a majority of the voters to confirm that this member is the leader. Call [`Quorum::ready`] next, which
+    /// sends the heartbeats, and pass the returned check to [`Quorum::result_of`].
     pub fn check_leadership(&mut self) -> LeadershipCheck {
         let term = self.engine.raft.term;
         LeadershipCheck { term, round: self.rounds.want_next(term) }

@@ -2,8 +2,9 @@
 
 use raft::ReadState;
 
-/// The numbers of the latest rounds in one term. One round runs at a time, and the next one serves all checks that
-/// began meanwhile.
+/// Counts the rounds of heartbeats that a leader has wanted, begun and had confirmed in its term.
+///
+/// One round runs at a time. All leadership checks that begin during a round share the next round.
 #[derive(Debug, Default)]
 pub(crate) struct LeadershipRounds {
     term: u64,
