@@ -1,28 +1,28 @@
-//! Copies of a thread's last small writes, from which it reads these bytes without a system call (ADR 23).
+//! Copies of the last small writes of event loops, from which all threads read these bytes without a system call (ADR
+//! 23).
 //!
-//! An append wakes fetches on the same event loop, and each of them reads the batch a moment later. The copies bridge
-//! that moment, and take at most 256 KiB for each thread that keeps them. They are of bytes that never change, so
-//! nothing has to invalidate them.
+//! An append wakes fetches, and each of them reads the batch a moment later. The copies bridge that moment, and take at
+//! most 1 MiB for each thread that keeps them. They are of bytes that never change, so nothing has to invalidate them.
+//!
+//! Nobody waits for the lock of a copy: a reader then reads the file, and a writer keeps no copy.
 
-use std::cell::RefCell;
+use std::cell::Cell;
 use std::io::{self, IoSlice};
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::{OnceLock, RwLock};
 
 /// The size of the largest write that is copied. Beside a larger one, the system call of a read hardly counts.
 const BYTES_MAX: usize = 4096;
-/// The number of writes that a thread keeps.
-const WRITES: u64 = 64;
+/// The number of writes that a thread keeps. One Produce request may have a batch for each of hundreds of partitions.
+const WRITES: u64 = 256;
+/// The number of threads that have a ring of copies for themselves. Further ones share the rings.
+const RINGS: u64 = 256;
+/// The number of lower bits in the number of a write, which count the writes of its thread. The others name the thread.
+const COUNTER_BITS: u32 = 48;
 
 thread_local! {
-    /// `None` on threads that keep no copies.
-    static KEPT: RefCell<Option<RecentWriteCache>> = const { RefCell::new(None) };
-}
-
-struct RecentWriteCache {
-    /// The write with the number `n` lies at the index `n % WRITES`.
-    writes: Box<[CachedRecentWrite]>,
-    /// The number of the latest write. Its upper bits differ from those of other threads.
-    latest: u64,
+    /// The number of this thread's latest write; `None` on threads that keep no copies.
+    static LATEST: Cell<Option<u64>> = const { Cell::new(None) };
 }
 
 #[derive(Default)]
@@ -36,13 +36,12 @@ struct CachedRecentWrite {
 /// Has the calling thread keep copies of its last small writes by [`crate::File::write_final_at`].
 pub fn keep_last_writes() {
     static THREADS: AtomicU64 = AtomicU64::new(1);
-    let writes = (0..WRITES).map(|_| CachedRecentWrite::default()).collect();
-    KEPT.set(Some(RecentWriteCache { writes, latest: THREADS.fetch_add(1, Relaxed) << 48 }));
+    LATEST.set(Some(THREADS.fetch_add(1, Relaxed) << COUNTER_BITS));
 }
 
 /// Returns whether a write of `slices` is small enough to be copied.
 pub(crate) fn is_small(slices: &[IoSlice<'_>]) -> bool {
-    slices.iter().map(|slice| slice.len()).sum::<usize>() <= BYTES_MAX
+    total_len(slices) <= BYTES_MAX
 }
 
 /// The number of the last write to one open file that a thread has kept; 0 if there is none.
@@ -57,37 +56,45 @@ impl LastCachedWriteNumber {
         position: u64,
         write: impl FnOnce(&mut [IoSlice<'_>]) -> io::Result<()>,
     ) -> io::Result<()> {
-        KEPT.with_borrow_mut(|kept| {
-            let Some(kept) = kept.as_mut().filter(|_| is_small(slices)) else { return write(slices) };
-            kept.latest += 1;
-            let copy = &mut kept.writes[(kept.latest % WRITES) as usize];
-            (copy.number, copy.position) = (0, position);
-            // Before the write, which uses up the slices.
-            copy.bytes.clear();
-            slices.iter().for_each(|slice| copy.bytes.extend_from_slice(slice));
-            write(slices)?;
-            copy.number = kept.latest;
-            self.0.store(kept.latest, Relaxed);
-            Ok(())
-        })
+        let Some(latest) = LATEST.get().filter(|_| is_small(slices)) else { return write(slices) };
+        let number = latest + 1;
+        LATEST.set(Some(number));
+        let Ok(mut copy) = slot(number).try_write() else { return write(slices) };
+        (copy.number, copy.position) = (0, position);
+        // Before the write, which uses up the slices.
+        copy.bytes.clear();
+        copy.bytes.reserve_exact(total_len(slices).next_power_of_two());
+        slices.iter().for_each(|slice| copy.bytes.extend_from_slice(slice));
+        write(slices)?;
+        copy.number = number;
+        self.0.store(number, Relaxed);
+        Ok(())
     }
 
-    /// Fills `buffer` with the file's bytes from `position` on, if this thread has a copy of all of them.
+    /// Fills `buffer` with the file's bytes from `position` on, if there is a copy of all of them.
     pub(crate) fn read(&self, buffer: &mut [u8], position: u64) -> bool {
-        self.with_copy(position, buffer.len(), |bytes| buffer.copy_from_slice(bytes))
+        self.with_copy(position, buffer.len(), |bytes| buffer.copy_from_slice(bytes)).is_some()
     }
 
-    /// Calls `work` with the `len` bytes of the file from `position` on, if this thread has a copy of all of them.
-    /// Returns whether it has.
-    pub(crate) fn with_copy(&self, position: u64, len: usize, work: impl FnOnce(&[u8])) -> bool {
-        let number = self.0.load(Relaxed);
-        KEPT.with_borrow(|kept| {
-            let copy = &kept.as_ref().filter(|_| number != 0)?.writes[(number % WRITES) as usize];
-            let start = position.checked_sub(copy.position).filter(|_| copy.number == number)?;
-            copy.bytes.get(usize::try_from(start).ok()?..)?.get(..len).map(work)
-        })
-        .is_some()
+    /// Calls `work` with the `len` bytes of the file from `position` on. Returns `None` without a copy of all of them.
+    pub(crate) fn with_copy<T>(&self, position: u64, len: usize, work: impl FnOnce(&[u8]) -> T) -> Option<T> {
+        let number = Some(self.0.load(Relaxed)).filter(|number| *number != 0)?;
+        let copy = slot(number).try_read().ok().filter(|copy| copy.number == number)?;
+        let start = usize::try_from(position.checked_sub(copy.position)?).ok()?;
+        copy.bytes.get(start..)?.get(..len).map(work)
     }
+}
+
+/// Returns the place for the copy of the write with this `number`. A later write may have taken it.
+fn slot(number: u64) -> &'static RwLock<CachedRecentWrite> {
+    type Ring = Box<[RwLock<CachedRecentWrite>]>;
+    static BY_THREAD: [OnceLock<Ring>; RINGS as usize] = [const { OnceLock::new() }; _];
+    let ring = &BY_THREAD[((number >> COUNTER_BITS) % RINGS) as usize];
+    &ring.get_or_init(|| (0..WRITES).map(|_| RwLock::default()).collect())[(number % WRITES) as usize]
+}
+
+fn total_len(slices: &[IoSlice<'_>]) -> usize {
+    slices.iter().map(|slice| slice.len()).sum()
 }
 
 #[cfg(test)]
@@ -105,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn only_bytes_within_the_last_write_of_the_same_file_and_thread_are_found() {
+    fn only_bytes_within_the_last_write_of_the_same_file_are_found() {
         keep_last_writes();
         let (one, other) = (LastCachedWriteNumber::default(), LastCachedWriteNumber::default());
         assert_eq!(read(&one, 0, 0), None);
@@ -114,13 +121,36 @@ mod tests {
         assert_eq!(read(&one, 5, 10).unwrap(), b"first");
         assert_eq!(read(&other, 3, 12).unwrap(), b"her");
         assert_eq!([read(&one, 5, 9), read(&one, 5, 11), read(&one, 1, u64::MAX)], [None, None, None]);
+    }
+
+    #[test]
+    fn the_writes_of_other_threads_are_found() {
+        let (one, other) = (LastCachedWriteNumber::default(), LastCachedWriteNumber::default());
         std::thread::scope(|scope| {
-            scope.spawn(|| {
-                keep_last_writes();
-                write(&other, b"wrong", 10);
-                assert_eq!(read(&one, 5, 10), None, "the first write of this thread has the same index");
-            });
+            for (file, bytes) in [(&one, b"first"), (&other, b"other")] {
+                scope.spawn(|| {
+                    keep_last_writes();
+                    write(file, bytes, 10);
+                });
+            }
         });
+        assert_eq!([read(&one, 5, 10).unwrap(), read(&other, 5, 10).unwrap()], [b"first", b"other"]);
+    }
+
+    #[test]
+    fn nobody_waits_for_a_copy_that_is_in_use() {
+        keep_last_writes();
+        let (one, other) = (LastCachedWriteNumber::default(), LastCachedWriteNumber::default());
+        write(&one, b"mine", 0);
+        one.with_copy(0, 4, |_| (0..WRITES).for_each(|at| write(&other, b"else", 4 * at))).unwrap();
+        assert_eq!(read(&other, 4, 4 * (WRITES - 1)), None, "the reader had the place of the last write");
+        (1..WRITES).for_each(|_| write(&other, b"else", 0));
+        assert_eq!(read(&one, 4, 0).unwrap(), b"mine");
+        let stalled = |_: &mut [IoSlice<'_>]| {
+            assert_eq!(read(&one, 4, 0), None);
+            Ok(())
+        };
+        other.keep(&mut [IoSlice::new(b"slow")], 0, stalled).unwrap();
     }
 
     #[test]

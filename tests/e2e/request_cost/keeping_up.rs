@@ -13,6 +13,8 @@ const BATCHES: i64 = 60;
 /// With one event loop, the thread that appends a batch also serves the fetches. The producer stays there
 /// even if strace on a busy machine makes an append look slow.
 const ONE_LOOP: [&str; 4] = ["--set", "num.network.threads=1", "--set", "ottla.slow.disk.ms=3600000"];
+/// A disk that always counts as slow has a side loop append each batch, while a common loop serves the fetches.
+const TWO_LOOPS: [&str; 2] = ["--set", "ottla.slow.disk.ms=0"];
 
 fn small_batch() -> Vec<u8> {
     batch::encode(Identity::NONE, &[Record::of(vec![b'x'; 300])])
@@ -58,10 +60,10 @@ fn a_waiting_consumer_costs_no_read_of_a_file_and_no_call_for_its_timer() {
 }
 
 /// Returns the system calls of a leader with two followers while it gets `batch` again and again, one at a time.
-fn trace_of_leader(batch: &[u8]) -> Trace {
+fn trace_of_leader(settings: &[&str], batch: &[u8]) -> Trace {
     require_strace();
     // With a short session, a leader that strace and a busy machine hold up would lose its partition.
-    let nodes = Nodes::start_with(3, &[&ONE_LOOP[..], &["--set", "broker.session.timeout.ms=600000"]].concat());
+    let nodes = Nodes::start_with(3, &[settings, &["--set", "broker.session.timeout.ms=600000"]].concat());
     let topic = nodes.create("copied", &["--partitions", "1"]);
     let leader = nodes.node(nodes.partitions(&topic)[0].leader);
     let mut producer = Connection::open(leader);
@@ -77,12 +79,17 @@ fn trace_of_leader(batch: &[u8]) -> Trace {
 
 #[test(needs_tools)]
 fn followers_cost_their_leader_no_read_of_a_file() {
-    assert_no_file_is_read(&trace_of_leader(&small_batch()));
+    assert_no_file_is_read(&trace_of_leader(&ONE_LOOP, &small_batch()));
+}
+
+#[test(needs_tools)]
+fn followers_on_another_event_loop_cost_no_read_of_a_file() {
+    assert_no_file_is_read(&trace_of_leader(&TWO_LOOPS, &small_batch()));
 }
 
 #[test(needs_tools)]
 fn a_large_batch_goes_to_followers_unread_and_in_full_packets() {
-    let trace = trace_of_leader(&batch::encode(Identity::NONE, &[Record::of(vec![b'x'; 40_000])]));
+    let trace = trace_of_leader(&ONE_LOOP, &batch::encode(Identity::NONE, &[Record::of(vec![b'x'; 40_000])]));
     let step = |call: &Call| match call.name.as_str() {
         _ if call.is_write_to(".log") => Some("append"),
         _ if call.is_read_of(".log") => Some("read"),
