@@ -46,7 +46,7 @@ mod validation;
 pub use batch::builder::BatchBuilder;
 pub use batch::header::{Attributes, BatchHeader, HEADER_LEN, LOG_OVERHEAD, MAGIC, STAMP_LEN, stamp};
 pub use batch::malformed_record::MalformedRecord;
-pub use batch::records::{Header, Headers, Record, RecordError, Records};
+pub use batch::records::{Header, Headers, Record, RecordError, Records, RecordsOutline};
 pub use batch::remove_records::{StoredRecords, emptied};
 pub use batch::restored::{detach_from_cluster, placeholder_batch};
 pub use batch::transaction_marker::{TransactionMarker, TransactionResult};

@@ -48,6 +48,15 @@ pub struct Records<'a> {
     count: i32,
 }
 
+/// The facts about the records of a batch that tell whether any may name a schema.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct RecordsOutline {
+    /// `true` if a record has headers.
+    pub has_headers: bool,
+    /// The length of the longest key or value whose first byte is zero; 0 if there is none.
+    pub zero_led_len_max: usize,
+}
+
 impl<'a> Records<'a> {
     pub(crate) fn decompress(
         header: &BatchHeader,
@@ -82,6 +91,19 @@ impl<'a> Records<'a> {
     /// lies in them in one piece.
     pub fn rest(&self) -> &'a [u8] {
         self.cursor.remaining()
+    }
+
+    /// Returns an outline of the remaining records, several times faster than the iterator returns them.
+    /// Returns `None` if one is malformed.
+    pub fn outline(&self) -> Option<RecordsOutline> {
+        let zero_led_len = |bytes: Option<&[u8]>| if let Some(bytes @ [0, ..]) = bytes { bytes.len() } else { 0 };
+        let (mut cursor, mut outline) = (self.cursor, RecordsOutline::default());
+        for _ in self.index..self.count {
+            let RecordFields { key, value, headers, .. } = RecordFields::read(&mut cursor).ok()?;
+            outline.has_headers |= headers.count > 0;
+            outline.zero_led_len_max = outline.zero_led_len_max.max(zero_led_len(key)).max(zero_led_len(value));
+        }
+        (cursor.is_empty() || self.index >= self.count).then_some(outline)
     }
 
     fn read(&mut self) -> Result<Record<'a>, MalformedRecord> {

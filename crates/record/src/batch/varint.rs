@@ -39,7 +39,7 @@ impl<'a> ByteCursor<'a> {
     }
 
     /// Reads a varint of at most five bytes as an `i32`.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn varint(&mut self) -> Result<i32, MalformedRecord> {
         let first = self.byte()?;
         if first < 0x80 {
@@ -49,7 +49,7 @@ impl<'a> ByteCursor<'a> {
     }
 
     /// Reads a varint of at most ten bytes as an `i64`.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn varlong(&mut self) -> Result<i64, MalformedRecord> {
         let first = self.byte()?;
         if first < 0x80 {
@@ -59,7 +59,7 @@ impl<'a> ByteCursor<'a> {
     }
 
     /// Reads a length and as many bytes. Returns `None` for the length -1, which stands for null.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn nullable_bytes(&mut self) -> Result<Option<&'a [u8]>, MalformedRecord> {
         match self.varint()? {
             -1 => Ok(None),

@@ -6,6 +6,8 @@ use schema::{Framed, KEY_HEADER, VALUE_HEADER};
 
 /// The end that the names of both headers with a schema id have.
 const HEADER_END: &[u8] = b"_schema_id";
+/// The length of the zero byte and the schema id with which a key or a value may begin.
+const ID_PREFIX_LEN: usize = 5;
 
 /// The key or the value of a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -97,20 +99,10 @@ impl<'a> FramedRecord<'a> {
 /// Returns `false` if none of `records` names a schema and none is malformed. The test reads only lengths and first
 /// bytes, so that a search can still skip batches without schemas quickly.
 pub fn may_name_schemas(records: &Records<'_>) -> bool {
-    let mut has_headers = false;
-    for record in records.clone() {
-        match record {
-            Ok(record) if !has_id_prefix(record.key) && !has_id_prefix(record.value) => {
-                has_headers |= record.headers.len() > 0;
-            }
-            _ => return true,
-        }
-    }
-    has_headers && memchr::memmem::find(records.rest(), HEADER_END).is_some()
-}
-
-fn has_id_prefix(bytes: Option<&[u8]>) -> bool {
-    matches!(bytes, Some([0, _, _, _, _, ..]))
+    records.outline().is_none_or(|outline| {
+        outline.zero_led_len_max >= ID_PREFIX_LEN
+            || outline.has_headers && memchr::memmem::find(records.rest(), HEADER_END).is_some()
+    })
 }
 
 #[cfg(test)]

@@ -11,7 +11,8 @@ fn read_one(body: &[u8]) -> Result<(), MalformedRecord> {
     let mut scratch = Vec::new();
     let batch = Batch::parse(&bytes).unwrap();
     let mut records = batch.records(&DecompressionLimits::default(), &mut scratch).unwrap();
-    let first = records.next().unwrap();
+    let (outline, first) = (records.outline(), records.next().unwrap());
+    assert_eq!(outline.is_some(), first.is_ok(), "{body:?}");
     assert_eq!(records.next(), None);
     match first {
         Ok(_) => Ok(()),
