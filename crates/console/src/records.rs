@@ -18,7 +18,6 @@ mod reading;
 mod scan;
 mod truncation;
 mod worker;
-mod yielding;
 
 pub use findings::{Findings, PartitionProgress, read, read_one};
 pub use found_record::{FoundRecord, content_len};

@@ -33,6 +33,7 @@ pub mod sim;
 pub mod system;
 mod thread_pool;
 mod thread_priority;
+mod yielding;
 
 pub use clock::{Clock, SimClock, coarse_monotonic_ms};
 pub use direct_io::DirectFile;
@@ -47,6 +48,7 @@ pub use rng::Rng;
 pub use sim::SimDisk;
 pub use thread_pool::Pool;
 pub use thread_priority::lower_thread_priority;
+pub use yielding::{transfer_bytes_max, work_in_slices, yield_if_due};
 
 #[cfg(test)]
 fn main() -> std::process::ExitCode {

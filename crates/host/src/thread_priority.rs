@@ -6,9 +6,12 @@
 /// - It preempts no thread when it wakes (`SCHED_BATCH`).
 /// - Its time slice is longer than that of others, which lets them preempt it when they wake (Linux 6.12).
 ///
-/// `SCHED_IDLE` would do the last two as well, but leaves a thread almost no time on a busy machine. Does nothing
-/// outside Linux, where a nice value belongs to the whole process.
+/// `SCHED_IDLE` would do the last two as well, but leaves a thread almost no time on a busy machine. None of this
+/// happens outside Linux, where a nice value belongs to the whole process.
+///
+/// [`crate::yield_if_due`] and [`crate::transfer_bytes_max`] take effect too, but only on the calling thread.
 pub fn lower_thread_priority() {
+    crate::yielding::work_in_slices();
     // A sandbox may forbid the calls. The thread then keeps its priority.
     #[cfg(target_os = "linux")]
     if let Ok(nice) = rustix::process::nice(10)

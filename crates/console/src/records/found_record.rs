@@ -7,8 +7,6 @@ use client::ConsumerRecord;
 use tokio::time::Instant;
 use tooling::schemas::{Decoded, DecodedRecord, Decoder, FramedRecord};
 
-use super::yielding::yield_if_due;
-
 /// The time for decoding one record from which on the thread looks whether its work is still wanted.
 const SLOW_DECODING: Duration = Duration::from_micros(200);
 
@@ -45,7 +43,7 @@ impl FoundRecord {
 
 /// Returns the JSON of the parts of a record that name a schema. Waits for the registry if a schema is new.
 pub(super) async fn decode(framed: &FramedRecord<'_>, decoder: Option<&mut Decoder>) -> DecodedRecord {
-    yield_if_due();
+    host::yield_if_due();
     let Some(decoder) = decoder.filter(|_| !framed.is_empty()) else { return DecodedRecord::default() };
     let began = Instant::now();
     let decoded = decoder.load_and_decode_record(framed).await;

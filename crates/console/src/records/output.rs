@@ -6,7 +6,6 @@ use std::io::{self, Write};
 use bytes::Bytes;
 use tokio::sync::mpsc::Sender;
 
-use super::yielding::yield_if_due;
 use crate::web::Problem;
 
 /// The size from which on text is handed to the response, in bytes. A piece is less than twice as large.
@@ -45,7 +44,7 @@ impl Write for PieceWriter {
         }
         let len = bytes.len().min(PIECE_BYTES);
         if self.piece.len() % BYTES_PER_YIELD + len >= BYTES_PER_YIELD {
-            yield_if_due();
+            host::yield_if_due();
         }
         self.piece.extend_from_slice(&bytes[..len]);
         Ok(len)

@@ -9,6 +9,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use client::Client;
 use net::http::guarded;
+use tokio::runtime::{Builder, Runtime};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep};
 use tooling::schemas::Registry;
@@ -93,8 +94,7 @@ fn start(call: &Call, permit: Arc<Permit>, job: Job) -> Result<oneshot::Receiver
     let (mut sender, result) = oneshot::channel();
     let connector = call.connector();
     let run = move || {
-        host::lower_thread_priority();
-        let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
+        let runtime = match low_priority_runtime() {
             Ok(runtime) => runtime,
             Err(error) => return drop(sender.send(Err(no_thread(&error)))),
         };
@@ -116,6 +116,12 @@ fn start(call: &Call, permit: Arc<Permit>, job: Job) -> Result<oneshot::Receiver
     Ok(result)
 }
 
+/// Lowers the priority of this thread, and creates its runtime. The runtime's blocking threads render records.
+fn low_priority_runtime() -> std::io::Result<Runtime> {
+    host::lower_thread_priority();
+    Builder::new_current_thread().enable_all().on_thread_start(host::work_in_slices).build()
+}
+
 fn of_read(problem: Problem) -> Problem {
     problem.needing("Read on the topic")
 }
@@ -132,6 +138,15 @@ fn crashed() -> Problem {
 mod tests {
     use super::*;
     use crate::web::Permits;
+
+    #[test]
+    fn the_thread_that_renders_works_in_slices_too() {
+        let worker = std::thread::spawn(|| {
+            let runtime = low_priority_runtime().unwrap();
+            runtime.block_on(runtime.spawn_blocking(host::transfer_bytes_max)).unwrap()
+        });
+        assert!(worker.join().unwrap() < host::transfer_bytes_max());
+    }
 
     #[tokio::test]
     async fn an_unread_piece_keeps_the_place_of_its_stream() {

@@ -64,7 +64,8 @@ fn send_segment(
         // `sendfile` would block the event loop. The caller has the range read on another thread.
         Some(ResponseQueuePart::File(_)) if needs_disk => Ok(NextSendAction::Done),
         Some(ResponseQueuePart::File(slice)) => {
-            let sent = stream.send_file(slice, outbox.cached_len())?;
+            host::yield_if_due();
+            let sent = stream.send_file(slice, outbox.cached_len().min(host::transfer_bytes_max()))?;
             // The size of the response has left already, so the connection can only be closed.
             if sent.len == 0 {
                 return Err(io::Error::new(

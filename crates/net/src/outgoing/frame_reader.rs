@@ -6,7 +6,7 @@
 use std::io;
 use std::ops::Range;
 
-use bytes::Bytes;
+use bytes::{BufMut as _, Bytes};
 use tokio::io::{AsyncRead, AsyncReadExt as _};
 
 /// The smallest buffer in which a connection waits for a frame, in bytes.
@@ -55,9 +55,11 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
     async fn take(&mut self, len: usize) -> io::Result<Range<usize>> {
         while self.buffer.len() - self.taken < len {
             self.make_room(len);
-            if self.read.read_buf(&mut self.buffer).await? == 0 {
+            let mut room = (&mut self.buffer).limit(host::transfer_bytes_max() as usize);
+            if self.read.read_buf(&mut room).await? == 0 {
                 return Err(io::ErrorKind::UnexpectedEof.into());
             }
+            host::yield_if_due();
         }
         self.taken += len;
         Ok(self.taken - len..self.taken)

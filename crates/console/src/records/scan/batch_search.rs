@@ -12,7 +12,6 @@ use tooling::schemas::{Decoder, FramedRecord, may_name_schemas};
 
 use crate::records::found_record::decode;
 use crate::records::order::ReadOrder;
-use crate::records::yielding::yield_if_due;
 
 /// The largest size of a batch after decompression, and of a record in memory, in bytes.
 pub const BATCH_BYTES_MAX: usize = 32 << 20;
@@ -58,7 +57,7 @@ impl BatchSearch<'_> {
         wanted: Range<Offset>,
         scratch: &'b mut Vec<u8>,
     ) -> Result<BatchMatches<'b>, Damage> {
-        yield_if_due();
+        host::yield_if_due();
         let batch = Batch::parse(bytes)?;
         if !batch.crc_ok() {
             return Err(Damage::Checksum);
@@ -73,12 +72,13 @@ impl BatchSearch<'_> {
         if reads_json && may_name_schemas(&records) {
             return self.search_decoded(records, wanted, found).await;
         }
+        host::yield_if_due();
         if !self.filter.may_match_within(records.rest()) {
             return Ok(found);
         }
         for (index, record) in records.enumerate() {
             if (index + 1).is_multiple_of(RECORDS_PER_YIELD) {
-                yield_if_due();
+                host::yield_if_due();
             }
             let record = record?;
             let is_match = wanted.contains(&record.offset) && self.filter.matches_in_batch(&record);

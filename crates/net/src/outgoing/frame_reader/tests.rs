@@ -68,3 +68,14 @@ async fn a_declared_size_allocates_no_memory() {
     assert_eq!(reader.body(declared).await.unwrap_err().kind(), io::ErrorKind::UnexpectedEof);
     assert!(reader.buffer.capacity() <= 200_000);
 }
+
+#[test]
+fn a_thread_with_a_low_priority_reads_in_small_pieces() {
+    let reading = std::thread::spawn(|| {
+        host::lower_thread_priority();
+        let mut reader = reader([framed(1 << 20)]);
+        tokio::runtime::Builder::new_current_thread().build().unwrap().block_on(expect_frame(&mut reader, 1 << 20));
+        reader.read.reads
+    });
+    assert!(reading.join().unwrap() > 16);
+}
