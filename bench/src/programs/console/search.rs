@@ -5,12 +5,13 @@ use std::io::Read as _;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, anyhow, ensure};
 use record::{BatchBuilder, Compression, Timestamp};
 use serde_json::Value;
 
+use crate::load::cpu_meter::RunResult;
 use crate::load::end_to_end_latency;
 use crate::load::record_values::random;
 use crate::load::setup_requests::create;
@@ -18,6 +19,7 @@ use crate::load::topic_fill::{self, now_ms};
 use crate::load::workload::{HOT, PER_SECOND};
 use crate::protocol_client::raw::Connection;
 use crate::report::rounds::Rounds;
+use crate::report::run_conditions::stolen_ms;
 use crate::report::{Report, figures};
 use crate::servers::broker_process::{Broker, Setup, free_address};
 use crate::servers::measured_server::{MeasuredServer, http_get};
@@ -26,7 +28,11 @@ const TOPIC: &str = "searched";
 const PARTITIONS: i32 = 4;
 /// The size of the values in a batch together.
 const BATCH_BYTES: usize = 64 * 1024;
-const ROUNDS: usize = 2;
+const ROUNDS: usize = 5;
+/// The number of times that a round of latencies runs at most. The last one counts even if the host disturbed it.
+const TRIES_MAX: u32 = 5;
+/// The time for which searches run while other threads keep all cores busy.
+const BUSY_TIME: Duration = Duration::from_secs(4);
 const BY_TEXT: &str = "contains=no-such-text";
 /// The searches by name. Each record has the value of the last one in another field, so each must be parsed.
 const SEARCHES: [(&str, &str); 4] = [
@@ -59,9 +65,9 @@ impl Company<'_> {
         }
     }
 
-    /// Works until `is_over`, and returns the bytes that were read.
-    fn work(self, is_over: &AtomicBool) -> Result<u64> {
-        let mut bytes = 0;
+    /// Works until `is_over`, and returns the MB/s that were read.
+    fn work(self, is_over: &AtomicBool) -> Result<f64> {
+        let (begin, mut bytes) = (Instant::now(), 0);
         if let Company::FileReader(_) = self {
             rustix::process::nice(10)?;
         }
@@ -72,7 +78,7 @@ impl Company<'_> {
                 Company::FileReader(data) => read_files(data, is_over)?,
             };
         }
-        Ok(bytes)
+        Ok(bytes as f64 / 1e6 / begin.elapsed().as_secs_f64())
     }
 }
 
@@ -95,6 +101,7 @@ pub fn measure(setup: &Setup, value_bytes: usize, bytes: usize, seconds: u64, re
         ensure!(searched as f64 > stored * 0.9, "the search by {name} has read only {searched} of {stored} bytes");
         rounds.add(&format!("MB/s by {name}"), stored / 1e6 / begin.elapsed().as_secs_f64());
     }
+    rounds.add("MB/s by text, all cores busy", rate_on_busy_cores(&console)?);
     let server = MeasuredServer::of(&broker)?;
     // Short rounds in turn, so that a disturbance of the machine hits all kinds alike, and the median leaves it out.
     for round in 0..seconds {
@@ -153,20 +160,39 @@ fn read_files(data: &Path, is_over: &AtomicBool) -> Result<u64> {
     Ok(bytes)
 }
 
-/// Measures the latencies from a producer to a consumer for one second.
+/// Returns the MB/s of searches while a thread with the usual priority computes on each core.
+fn rate_on_busy_cores(console: &str) -> Result<f64> {
+    let (cores, begin) = (thread::available_parallelism()?.get(), Instant::now());
+    let (is_over, has_ended) = (AtomicBool::new(false), AtomicBool::new(false));
+    thread::scope(|scope| {
+        for _ in 0..cores {
+            scope.spawn(|| {
+                while !has_ended.load(Ordering::Relaxed) {
+                    is_over.store(begin.elapsed() >= BUSY_TIME, Ordering::Relaxed);
+                }
+            });
+        }
+        let rate = Company::Searches(console).work(&is_over);
+        has_ended.store(true, Ordering::Relaxed);
+        rate
+    })
+}
+
+/// Measures the latencies from a producer to a consumer for one second. A p99 rests on 10 ms of that time, so a round
+/// is repeated if the host of a virtual machine has taken away as much.
 fn latencies(server: &MeasuredServer, company: Company<'_>, round: u64, rounds: &mut Rounds) -> Result<()> {
-    let (name, is_over) = (company.name(), AtomicBool::new(false));
-    let topic = format!("{name}-{round}");
-    create(server, &topic)?;
-    let (run, rate) = thread::scope(|scope| {
-        let worker = scope.spawn(|| {
-            let begin = Instant::now();
-            anyhow::Ok(company.work(&is_over)? as f64 / 1e6 / begin.elapsed().as_secs_f64())
-        });
-        let run = end_to_end_latency::run(server, &topic, &HOT, PER_SECOND, 1);
-        is_over.store(true, Ordering::Relaxed);
-        anyhow::Ok((run?, worker.join().map_err(|_| anyhow!("the thread `{name}` failed"))??))
-    })?;
+    let (name, mut tries) = (company.name(), 0);
+    let (run, rate) = loop {
+        tries += 1;
+        let topic = format!("{name}-{round}-{tries}");
+        create(server, &topic)?;
+        let stolen_before = stolen_ms();
+        let measured = run_beside(server, company, &topic)?;
+        if stolen_ms() == stolen_before || tries == TRIES_MAX {
+            break measured;
+        }
+    };
+    rounds.add(&format!("tries of a round, {name}"), tries.into());
     for (percentile, share) in [("p50", 0.5), ("p99", 0.99)] {
         let latency_ns = run.latency_ns(share).context("the consumer has got records")?;
         rounds.add(&format!("hot {percentile} us, {name}"), latency_ns as f64 / 1e3);
@@ -175,4 +201,15 @@ fn latencies(server: &MeasuredServer, company: Company<'_>, round: u64, rounds: 
         rounds.add("MB/s by text, beside hot clients", rate);
     }
     Ok(())
+}
+
+/// Sends records through `topic` for one second. Returns their latencies, and the MB/s that `company` read meanwhile.
+fn run_beside(server: &MeasuredServer, company: Company<'_>, topic: &str) -> Result<(RunResult, f64)> {
+    let is_over = AtomicBool::new(false);
+    thread::scope(|scope| {
+        let worker = scope.spawn(|| company.work(&is_over));
+        let run = end_to_end_latency::run(server, topic, &HOT, PER_SECOND, 1);
+        is_over.store(true, Ordering::Relaxed);
+        Ok((run?, worker.join().map_err(|_| anyhow!("the thread `{}` failed", company.name()))??))
+    })
 }
