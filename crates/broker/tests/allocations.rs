@@ -211,16 +211,16 @@ fn produce_fetch_and_heartbeat_allocate_nothing() {
     client.call(5, &CreateTopicsRequest { topics: Array::from(vec![topic]), ..Default::default() });
     client.add_rules();
 
-    // Lets buffers and tables reach their final size. The event loop has a buffer for each of its last 64 small writes.
-    (0..70).for_each(|_| _ = client.produce(1, 1));
+    // Lets buffers and tables reach their final size. The event loop has a buffer for each of its last 256 writes.
+    (0..270).for_each(|_| _ = client.produce(1, 1));
     (0..3).for_each(|_| _ = client.produce(1, 1000));
     assert_eq!(median((0..20).map(|_| client.produce(1, 1))), 0, "one record");
     assert_eq!(median((0..20).map(|_| client.produce(1, 1000))), 0, "a thousand records");
-    (0..70).for_each(|_| _ = client.produce(4, 1));
+    (0..270).for_each(|_| _ = client.produce(4, 1));
     assert_eq!(median((0..20).map(|_| client.produce(4, 1))), 0, "four requests");
     (0..10).for_each(|_| _ = client.fetch(0));
     assert_eq!(median((0..20).map(|offset| client.fetch(offset))), 0, "a fetch of small batches");
-    assert_eq!(median((0..20).map(|at| client.fetch(3090 + 1000 * at))), 0, "a fetch of large batches");
+    assert_eq!(median((0..20).map(|at| client.fetch(3290 + 1000 * at))), 0, "a fetch of large batches");
 
     let member = client.join();
     (0..10).for_each(|_| _ = client.heartbeat(&member));
