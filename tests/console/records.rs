@@ -165,6 +165,10 @@ fn transactions_deleted_records_and_damage_are_told_apart() {
     let step = http.json(&format!("/topics/{topic}/records?from=0"));
     assert_eq!(step["deleted"], json!([{"partition": 0, "first_offset": 0, "last_offset": 1}]));
     assert_eq!(values(step["records"].as_array().unwrap()), ["second"]);
+    let mut lines = http.lines(&format!("/api/v1/topics/{topic}/events?from=0"), &[]);
+    let (name, _, data) =
+        std::iter::repeat_with(|| next_event(&mut lines)).find(|event| event.0 != "position").unwrap();
+    assert_eq!((name.as_str(), &data), ("deleted", &step["deleted"][0]));
 
     let at = site.nodes[0].segment(&topic, 0).windows(6).position(|bytes| bytes == b"second").unwrap();
     let segment = site.nodes[0].partition_dir(&topic, 0).join("00000000000000000000.log");
@@ -329,6 +333,19 @@ fn a_used_up_quota_is_not_taken_for_a_dead_node() {
     let path = format!("/api/v1/topics/{topic}/records?contains=y");
     let refused = testkit::poll(PATIENCE, || Some(http.get(&path)).filter(|response| response.status != 200)).unwrap();
     assert_eq!(refused.status, 429, "{}", refused.text);
+}
+
+#[test]
+fn a_quota_that_is_used_up_during_a_read_is_named() {
+    let site = Site::single();
+    let topic = create(&site, "1");
+    for _ in 0..2 {
+        site.ottla(&["produce", &topic], &vec![b'x'; 500_000]);
+    }
+    site.ottla(&["quota", "set", "--client-id", "*", "consumer_byte_rate=1024"], b"");
+    let read = site.http().json(&format!("/topics/{topic}/records?from=0"));
+    assert_eq!(read["records"].as_array().unwrap().len(), 1);
+    assert_eq!(read["unread"][0]["problem"]["status"], 429, "{}", read["unread"]);
 }
 
 pub fn tour(site: &Site, browser: &mut Browser) {

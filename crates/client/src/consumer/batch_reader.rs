@@ -1,5 +1,7 @@
 //! The [`BatchReader`] fetches batches of one topic from any offsets, without decoding or copying them.
 
+mod quota_pauses;
+
 use std::collections::{BTreeMap, HashMap};
 use std::ops::Range;
 use std::sync::Arc;
@@ -17,6 +19,7 @@ use super::fetch::LAST_BY_NAME;
 use crate::aborted_transactions::AbortedTransactions;
 use crate::boxed_future::BoxedFuture;
 use crate::{Client, Isolation, OffsetSpec, Refusal, RequestError, Topic, TopicPartition};
+use quota_pauses::QuotaPauses;
 
 /// A reader for searches, which jump between offsets and skip most records. It has no position and never waits for new
 /// records. It asks all leaders at the same time, and each partition has a result of its own, so a broker that is down
@@ -25,6 +28,7 @@ pub struct BatchReader {
     client: Client,
     config: BatchReaderConfig,
     topic: Arc<Topic>,
+    pauses: QuotaPauses,
 }
 
 /// Settings of a [`BatchReader`].
@@ -82,6 +86,7 @@ struct PartitionLeader {
     id: BrokerId,
     topic: Arc<Topic>,
     config: BatchReaderConfig,
+    pauses: QuotaPauses,
 }
 
 /// The results of one request to a leader, by partition.
@@ -96,7 +101,7 @@ impl Client {
     /// The topic does not exist, or no broker responded.
     pub async fn batch_reader(&self, topic: &str, config: BatchReaderConfig) -> Result<BatchReader, RequestError> {
         let topic = describe(self, topic, config.timeout).await?;
-        Ok(BatchReader { client: self.clone(), config, topic })
+        Ok(BatchReader { client: self.clone(), config, topic, pauses: QuotaPauses::default() })
     }
 }
 
@@ -182,8 +187,11 @@ impl BatchReader {
             for (id, asked) in by_leader {
                 let (client, topic) = (self.client.clone(), Arc::clone(&self.topic));
                 let partitions: Vec<_> = asked.iter().map(|(partition, _)| *partition).collect();
-                let leader = PartitionLeader { client, id, topic, config: self.config };
-                let response = timeout(self.config.timeout, call(leader, asked));
+                let leader = PartitionLeader { client, id, topic, config: self.config, pauses: self.pauses.clone() };
+                let response = timeout(self.config.timeout, async move {
+                    leader.pauses.check(id, leader.config.timeout)?;
+                    call(leader, asked).await
+                });
                 calls.spawn(async move { (id, partitions, response.await) });
             }
             for (id, partitions, response) in calls.join_all().await {
@@ -311,12 +319,9 @@ fn read_response(
     let response = frame.read::<FetchResponse<'_>>()?;
     Refusal::check(response.error_code, || format!("broker {}", leader.id))?;
     let all: Vec<PartitionData<'_>> = response.responses.iter().flat_map(|topic| topic.partitions.to_vec()).collect();
-    let pause = Duration::from_millis(u64::try_from(response.throttle_time_ms).unwrap_or(0));
-    // The broker doesn't read the connection during the pause, so a retry would time out as if the broker were down.
-    if all.is_empty() && pause >= leader.config.timeout {
-        let (subject, code) = (format!("broker {}", leader.id), ErrorCode::THROTTLING_QUOTA_EXCEEDED);
-        let message = Some(format!("a quota pauses this client's reads for {} s", pause.as_secs()));
-        return Err(Refusal { subject, code, message }.into());
+    leader.pauses.note(leader.id, response.throttle_time_ms);
+    if all.is_empty() {
+        leader.pauses.check(leader.id, leader.config.timeout)?;
     }
     let first_with_bytes = all.iter().position(|data| !records_of(data).is_empty());
     let mut results = HashMap::new();
