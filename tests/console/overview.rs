@@ -53,6 +53,22 @@ pub fn tour(site: &Site, browser: &mut Browser) {
     assert_eq!(site.json(&["cluster", "balance"])[0]["elections"], 0);
 }
 
+/// The tours can't do this, because their topics have a replica on each node.
+#[test(needs_tools)]
+fn a_node_is_drained_in_the_browser() {
+    let mut site = Site::single();
+    site.add_node(&[]);
+    site.ottla(&["topic", "create", "orders", "-p", "2", "-r", "1"], b"");
+    let mut browser = Browser::at(&site);
+    browser.open("/ui/actions/drain-node?node=2");
+    browser.sees("1 partition will leave node 2");
+    browser.apply("Drain node");
+    wait_until("node 1 leads all partitions", || {
+        let described = site.json(&["topic", "describe", "orders"]);
+        described[0]["partitions"].as_array().unwrap().iter().all(|partition| partition["leader"] == 1)
+    });
+}
+
 #[test]
 fn a_new_cluster_says_how_to_begin_and_then_shows_its_traffic_and_lag() {
     let site = Site::single();

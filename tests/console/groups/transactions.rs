@@ -5,6 +5,7 @@ use std::fs;
 use serde_json::json;
 
 use super::fixtures::{column, open_transaction, topic_with};
+use crate::browser::Browser;
 use crate::harness::ottla_binary;
 use crate::site::{ACLS, Site, password_of};
 
@@ -58,6 +59,22 @@ fn open_and_hanging_transactions_are_told_apart_and_aborted() {
     site.shell(open("<i>a/b", true).ok()["command"].as_str().unwrap());
     assert_eq!(http.json("/transactions")["transactions"], json!([]));
     assert_eq!((open("younger", false).status, open("never", false).status), (409, 404));
+}
+
+/// The tours can't do this, because a hanging transaction needs a restart.
+#[test(needs_tools)]
+fn a_hanging_transaction_is_aborted_in_the_browser() {
+    let mut site = Site::single();
+    topic_with(&site, "ledger", 1, 2);
+    topic_with(&site, "stuck", 1, 0);
+    open_transaction(&site, "bookkeeper", "ledger");
+    copy_log(&mut site, "ledger", &["stuck"]);
+    let statuses = || column(&site.http().json("/transactions")["transactions"], "status");
+    testkit::wait_until("the coordinator has loaded its state", || statuses() == json!(["open", "hanging"]));
+    let mut browser = Browser::at(&site);
+    browser.open("/ui/actions/abort-hanging-transaction?topic=stuck&partition=0&start_offset=2");
+    browser.apply("Abort hanging transaction");
+    assert!(site.json(&["txn", "list", "--topic", "stuck"]).is_empty());
 }
 
 #[test]
