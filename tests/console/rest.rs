@@ -103,6 +103,9 @@ fn a_request_with_an_invalid_record_writes_nothing() {
         ("t", "json", after_valid(r#"{"partition": -1}"#), (404, 40402)),
         ("t/partitions/0", "json", after_valid(r#"{"partition": 1}"#), (422, 422)),
         ("t/partitions/9", "json", after_valid("{}"), (404, 40402)),
+        ("t", "json", after_valid("[1, 2, 0, []]"), (422, 422)),
+        ("t", "json", after_valid(r#"{"partition": "1"}"#), (404, 40402)),
+        ("t", "json", after_valid(r#"{"partition": "one"}"#), (422, 422)),
         ("t", "json", after_valid("{"), (400, 400)),
         ("t", "json", after_valid(&["{}"; 10_000].join(",")), (413, 413)),
         ("t", "json", r#"{"records": []}"#.to_owned(), (422, 422)),
@@ -118,6 +121,9 @@ fn a_request_with_an_invalid_record_writes_nothing() {
         (r#"{"value": {"data": 1}}"#, (400, 400)),
         (r#"{"value": {"type": "JSON", "schema_id": 1, "data": 1}}"#, (400, 400)),
         (r#"{"timestamp": "1969-12-31T00:00:00Z"}"#, (400, 400)),
+        ("[0, null, null, null, null]", (400, 400)),
+        (r#"{"value": {"type": "JSNO"}}"#, (400, 400)),
+        (r#"{"partition_id": "1"}"#, (404, 40403)),
         (r#"{"value": "#, (400, 400)),
         (r#"{"partition_id": 1}"#, (404, 40403)),
     ] {
@@ -142,4 +148,23 @@ fn a_user_who_may_only_read_is_denied() {
     site.ottla(&["acl", "add", "--user", "reader", "--do", "write", "--topic", "t"], b"");
     assert!(preview().ok()["command"].as_str().unwrap().ends_with(" --as reader"));
     assert_eq!(reports(&v3(&http, &cluster_id(&http), "t", "{}"))[0]["offset"], 0);
+}
+
+#[test]
+fn a_refusal_names_what_is_missing() {
+    let site = Site::with_logins(1, &ACLS);
+    site.ottla(&["topic", "create", "t"], b"");
+    site.add_user("shop");
+    let allow = |what, topic| site.ottla(&["acl", "add", "--user", "shop", "--do", what, "--topic", topic], b"");
+    let expect = |http: Http, topic, words| {
+        let response = v2(&http, topic, "json", r#"{"records": [{}]}"#);
+        assert!(response.text.contains(words), "{}", response.text);
+    };
+    allow("read", "t");
+    expect(site.http_as("shop"), "t", "may write to no topic");
+    let refusals = site.http().get("/ui/refusals").text;
+    assert!(refusals.contains("add-acl?user=shop&amp;operation=write&amp;resource_type=topic"), "{refusals}");
+    allow("write", "new");
+    expect(site.http_as("shop"), "new", "Create too");
+    expect(site.http(), "a%20b", "up to 249");
 }

@@ -7,9 +7,9 @@ use std::sync::{Arc, MutexGuard};
 use net::outgoing::{Connection, PendingResponse};
 use record::{BrokerId, PartitionIndex, ProducerEpoch, ProducerId, TopicId};
 use tokio::time::{Instant, sleep_until, timeout_at};
-use wire::Api;
 use wire::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
 use wire::messages::produce::ProduceRequest;
+use wire::{Api, ErrorCode};
 
 use super::accumulator::RecordAccumulator;
 use super::batch::{ProducerBatch, ProducerIdentity, ReadyBatch};
@@ -96,9 +96,18 @@ async fn fetch_identity(shared: &SharedProducerState) -> Result<ProducerIdentity
     let request = InitProducerIdRequest { transaction_timeout_ms: i32::MAX, ..InitProducerIdRequest::default() };
     let frame = shared.client.call_any(&request).await?;
     let response = frame.read::<InitProducerIdResponse>()?;
-    Refusal::check(response.error_code, || "a producer id".to_owned())?;
+    Refusal::check(response.error_code, || "a producer id".to_owned()).map_err(explain_denial)?;
     let (id, epoch) = (ProducerId(response.producer_id), ProducerEpoch(response.producer_epoch));
     Ok(ProducerIdentity { id, epoch, is_transactional: false })
+}
+
+/// Names the right that a producer id needs. The error code names the cluster, but Write on any topic is enough.
+fn explain_denial(refusal: Refusal) -> Refusal {
+    let is_denied = refusal.code == ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
+    Refusal {
+        message: is_denied.then(|| "Not authorized, because the user may write to no topic".to_owned()),
+        ..refusal
+    }
 }
 
 /// Requests the metadata of all topics of the producer again, because partitions may have been added. A failure is left

@@ -72,7 +72,7 @@ async fn send(producer: &Producer, topic: &str, record: &NewRecord) -> Result<De
 /// outcome is unknown.
 pub fn failure_of_lookup(problem: Problem) -> RestError {
     if !matches!(problem.status, 503 | 504) {
-        return problem.needing("Write on the topic").into();
+        return problem.needing("Write on the topic, and Create too if the topic doesn't exist yet").into();
     }
     Problem { status: 503, message: format!("Nothing was written. {}", problem.message), ..problem }.into()
 }

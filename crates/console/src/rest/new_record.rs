@@ -81,6 +81,20 @@ fn from_base64(field: &str, text: &str) -> Result<Vec<u8>, InvalidInput> {
     STANDARD_PAD_INDIFFERENT.decode(text).map_err(|_| InvalidInput::new(format!("{field} is not base64")))
 }
 
+/// Parses the JSON object of a record. Serde alone would also take an array, with the fields in their order.
+pub fn parse_object<'a, T: Deserialize<'a>>(json: &'a RawValue) -> Result<T, InvalidInput> {
+    if !json.get().starts_with('{') {
+        return Err(InvalidInput::new("it is not a JSON object"));
+    }
+    serde_json::from_str(json.get()).map_err(InvalidInput::new)
+}
+
+/// Parses the number of a partition. The REST proxy also takes it in quotes.
+pub fn parse_partition(json: &RawValue) -> Result<PartitionIndex, InvalidInput> {
+    let number = json.get().trim_matches('"').parse();
+    number.map(PartitionIndex).map_err(|_| InvalidInput::new("its partition is not a whole number of 32 bits"))
+}
+
 /// Refuses a request without records, or with too many.
 pub fn check_count(count: usize) -> Result<(), RestError> {
     match count {

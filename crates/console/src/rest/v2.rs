@@ -9,7 +9,10 @@ use tooling::invalid_input::InvalidInput;
 
 use super::delivery::{self, NotFoundCodes};
 use super::error::{RETRIABLE, RestError};
-use super::new_record::{Format, JsonHeader, NO_SCHEMAS, NewRecord, check_count, decode_headers, invalid_record};
+use super::new_record::{
+    Format, JsonHeader, NO_SCHEMAS, NewRecord, check_count, decode_headers, invalid_record, parse_object,
+    parse_partition,
+};
 use crate::route::Endpoint;
 use crate::web::{Call, Param, ParamKind, Problem, Reply};
 
@@ -54,7 +57,8 @@ struct JsonRecord<'a> {
     key: Option<&'a RawValue>,
     #[serde(borrow)]
     value: Option<&'a RawValue>,
-    partition: Option<i32>,
+    #[serde(borrow)]
+    partition: Option<&'a RawValue>,
     headers: Option<Vec<JsonHeader>>,
 }
 
@@ -119,12 +123,13 @@ fn parse(body: &[u8], format: Format, of_path: Option<i32>) -> Result<Vec<NewRec
 }
 
 fn record(json: &RawValue, format: Format, of_path: Option<i32>) -> Result<NewRecord, InvalidInput> {
-    let given: JsonRecord<'_> = serde_json::from_str(json.get()).map_err(InvalidInput::new)?;
-    if of_path.zip(given.partition).is_some_and(|(of_path, own)| of_path != own) {
+    let given: JsonRecord<'_> = parse_object(json)?;
+    let (of_path, own) = (of_path.map(PartitionIndex), given.partition.map(parse_partition).transpose()?);
+    if of_path.zip(own).is_some_and(|(of_path, own)| of_path != own) {
         return Err(InvalidInput::new("its partition differs from that in the path"));
     }
     Ok(NewRecord {
-        partition: of_path.or(given.partition).map(PartitionIndex),
+        partition: of_path.or(own),
         key: given.key.map(|key| format.decode("the key", key)).transpose()?,
         value: given.value.map(|value| format.decode("the value", value)).transpose()?,
         headers: decode_headers(given.headers)?,

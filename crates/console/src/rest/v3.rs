@@ -1,6 +1,6 @@
 //! Version 3 of the REST proxy: concatenated records, each with its own formats, and the list of clusters.
 
-use client::{Delivered, PartitionIndex, Timestamp};
+use client::{Delivered, Timestamp};
 use futures_util::future::LocalBoxFuture;
 use http::Method;
 use serde::Deserialize;
@@ -12,7 +12,8 @@ use tooling::{datetime, formatting};
 use super::delivery::{self, METADATA_DEADLINE, NotFoundCodes};
 use super::error::RestError;
 use super::new_record::{
-    Format, JsonHeader, NO_SCHEMAS, NewRecord, RECORDS_MAX, check_count, decode_headers, invalid_record,
+    Format, JsonHeader, NO_SCHEMAS, NewRecord, RECORDS_MAX, check_count, decode_headers, invalid_record, parse_object,
+    parse_partition,
 };
 use crate::route::Endpoint;
 use crate::web::{Call, Param, ParamKind, Problem, Reply, within};
@@ -48,7 +49,8 @@ pub fn endpoints() -> [Endpoint; 2] {
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct JsonRecord<'a> {
-    partition_id: Option<i32>,
+    #[serde(borrow)]
+    partition_id: Option<&'a RawValue>,
     headers: Option<Vec<JsonHeader>>,
     #[serde(borrow)]
     key: Option<JsonData<'a>>,
@@ -122,10 +124,10 @@ async fn produce(call: &Call) -> Result<Reply, RestError> {
 }
 
 fn parse(body: &[u8]) -> Result<(Vec<NewRecord>, Vec<Sizes>), RestError> {
-    let given = serde_json::Deserializer::from_slice(body).into_iter::<JsonRecord<'_>>();
+    let given = serde_json::Deserializer::from_slice(body).into_iter::<&RawValue>();
     let (mut records, mut all_sizes) = (Vec::new(), Vec::new());
     for (index, given) in given.take(RECORDS_MAX + 1).enumerate() {
-        let parsed = given.map_err(InvalidInput::new).and_then(record);
+        let parsed = given.map_err(InvalidInput::new).and_then(parse_object).and_then(record);
         let (record, sizes) = parsed.map_err(|reason| invalid_record(400, index, &reason))?;
         records.push(record);
         all_sizes.push(sizes);
@@ -138,7 +140,7 @@ fn record(given: JsonRecord<'_>) -> Result<(NewRecord, Sizes), InvalidInput> {
     let (key, value) = (decode("the key", given.key)?, decode("the value", given.value)?);
     let sizes = [&key, &value].map(|data| data.as_ref().map(|(format, bytes)| (*format, bytes.len())));
     let record = NewRecord {
-        partition: given.partition_id.map(PartitionIndex),
+        partition: given.partition_id.map(parse_partition).transpose()?,
         key: key.map(|(_, bytes)| bytes),
         value: value.map(|(_, bytes)| bytes),
         headers: decode_headers(given.headers)?,
@@ -156,12 +158,14 @@ fn decode(field: &str, given: Option<JsonData<'_>>) -> Result<Option<(&'static s
     if has_schema {
         return Err(InvalidInput::new(NO_SCHEMAS));
     }
-    let Some(data) = given.data else { return Ok(None) };
+    if given.format.is_none() && given.data.is_none() {
+        return Ok(None);
+    }
     // In the REST proxy, data without a type is serialized with the latest schema of the topic.
     let found = FORMATS.into_iter().find(|(name, _)| given.format.as_deref() == Some(*name));
     let (name, format) =
         found.ok_or_else(|| InvalidInput::new(format!("{field} needs the type JSON, BINARY or STRING")))?;
-    Ok(Some((name, format.decode(field, data)?)))
+    given.data.map(|data| Ok((name, format.decode(field, data)?))).transpose()
 }
 
 fn timestamp(text: &str) -> Result<Timestamp, InvalidInput> {

@@ -88,6 +88,10 @@ impl Problem {
         let problem = Problem { status: 504, message, ..problem };
         match problem.advice.as_deref() {
             Some(ADVICE_AFTER_REFUSED_LOGIN) => problem,
+            Some(ADVICE_AFTER_TIMEOUT) => problem.advice(
+                "A quota may delay your records, or a node may be down or busy. Look at the records before you repeat \
+                 the request.",
+            ),
             _ => problem.advice("Look at the records before you repeat it."),
         }
     }
@@ -142,6 +146,10 @@ impl From<&Refusal> for Problem {
             (None, code) => code.message(),
         };
         let advice = match status {
+            _ if refusal.code == ErrorCode::INVALID_TOPIC_EXCEPTION && refusal.message.is_none() => Some(
+                "A topic's name has up to 249 of the characters a-z, A-Z, 0-9, `.`, `_` and `-`. Only brokers write to \
+                 internal topics.",
+            ),
             403 => Some("Ask an administrator for the right. `ottla acl add` grants one."),
             429 => Some("A quota limits these requests. Try again in a moment."),
             503 => Some(ADVICE_WHILE_UNAVAILABLE),
@@ -315,8 +323,8 @@ mod tests {
     #[test]
     fn nobody_is_told_to_repeat_a_change_that_may_have_been_made() {
         let timed_out = || refused(ErrorCode::REQUEST_TIMED_OUT);
-        assert!(Problem::from(timed_out()).whole_text().contains("quota"));
         for problem in [Problem::from(timed_out()), Problem::of_sent(timed_out().into())] {
+            assert!(problem.whole_text().contains("quota"));
             let text = Problem::of_change(problem).whole_text();
             assert!(text.matches("outcome is unknown").count() == 1 && !text.contains("Try again"), "{text}");
         }

@@ -223,17 +223,25 @@ impl RefusalRow {
             return ui::button("Find user", links::users().with("search", user));
         };
         let principal = format!("User:{user}");
+        let with_user = |url: Url| url.with_some("user", short_principal(&principal));
         let with_request = |url: Url| {
-            url.with_some("user", short_principal(&principal))
+            with_user(url)
                 .with("operation", request.operation)
                 .with("resource_type", request.resource_type)
                 .with_some("resource", Some(&request.resource).filter(|_| request.resource_type != "cluster"))
+        };
+        let allow = match request.operation {
+            // With this right alone the producer would fail at its topic, and Write on that topic is enough for both.
+            "idempotent-write" => {
+                with_user(Url::action("add-acl")).with("operation", "write").with("resource_type", "topic")
+            }
+            _ => with_request(Url::action("add-acl")),
         };
         // The client chooses these names, and in an ACL `*` stands for all users or all resources.
         let has_exact_acl = user != "*" && !matches!(request.resource.as_str(), "*" | "");
         html! {
             (ui::button("Check", with_request(links::access_check()).with("host", self.host)))
-            @if has_exact_acl { (ui::button("Allow", with_request(Url::action("add-acl")))) }
+            @if has_exact_acl { (ui::button("Allow", allow)) }
         }
     }
 }

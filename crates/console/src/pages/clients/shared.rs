@@ -85,7 +85,7 @@ pub fn unknown_nodes(what: &str, nodes: &[UnknownClientsNode]) -> Markup {
                 "The " (what) " of " (ui::link(&format!("node {node}"), links::node(*node))) " are unknown. "
                 (ui::text(&problem.message))
             };
-            (ui::callout(Tone::Unknown, message, problem.advice.as_deref().map(ui::text)))
+            (ui::callout(Tone::Unknown, message, problem.advice.as_deref().map(ui::prose)))
         }
     }
 }

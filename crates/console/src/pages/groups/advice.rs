@@ -60,7 +60,7 @@ pub fn findings(facts: &GroupFacts<'_>) -> Vec<GroupFinding> {
 pub fn show(findings: &[GroupFinding]) -> Markup {
     let mut sorted: Vec<&GroupFinding> = findings.iter().collect();
     sorted.sort_by_key(|finding| std::cmp::Reverse(finding.tone));
-    html! { @for one in sorted { (ui::callout(one.tone, ui::text(&one.message), Some(ui::text(one.advice)))) } }
+    html! { @for one in sorted { (ui::callout(one.tone, ui::text(&one.message), Some(ui::prose(one.advice)))) } }
 }
 
 fn finding(kind: &'static str, tone: Tone, message: String, advice: &'static str) -> Option<GroupFinding> {

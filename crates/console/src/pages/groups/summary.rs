@@ -155,6 +155,6 @@ pub fn cut_off(total: usize, shown: usize) -> Markup {
 /// Shows the nodes that did not answer.
 pub fn gaps(gaps: &[Problem]) -> Markup {
     html! {
-        @for gap in gaps { (ui::callout(Tone::Unknown, ui::text(&gap.message), gap.advice.as_deref().map(ui::text))) }
+        @for gap in gaps { (ui::callout(Tone::Unknown, ui::text(&gap.message), gap.advice.as_deref().map(ui::prose))) }
     }
 }

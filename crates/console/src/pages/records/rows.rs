@@ -121,7 +121,7 @@ pub(super) fn notices(unread: &[UnreadPartition], deleted: &[DeletedOffsets]) ->
     html! {
         @for UnreadPartition { partition, problem } in named {
             @let message = format!("Records of partition {partition} are missing here. {}", problem.message);
-            (ui::callout(Tone::Warning, ui::text(&message), problem.advice.as_deref().map(ui::text)))
+            (ui::callout(Tone::Warning, ui::text(&message), problem.advice.as_deref().map(ui::prose)))
         }
         @if !others.is_empty() {
             @let message = format!("Records of these partitions are missing too: {}.", others.join(", "));

@@ -46,7 +46,7 @@ impl TopicFinding {
 pub fn callouts(findings: &[TopicFinding]) -> Markup {
     html! {
         @for finding in findings {
-            (ui::callout(finding.tone, ui::text(&finding.message), finding.advice.as_deref().map(ui::text)))
+            (ui::callout(finding.tone, ui::text(&finding.message), finding.advice.as_deref().map(ui::prose)))
         }
     }
 }
@@ -91,7 +91,7 @@ impl UnknownFigures {
     pub fn callouts(&self) -> Markup {
         html! {
             @for problem in &self.0 {
-                (ui::callout(Tone::Unknown, ui::text(&problem.message), problem.advice.as_deref().map(ui::text)))
+                (ui::callout(Tone::Unknown, ui::text(&problem.message), problem.advice.as_deref().map(ui::prose)))
             }
         }
     }

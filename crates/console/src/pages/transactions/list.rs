@@ -75,7 +75,7 @@ impl View for TransactionList {
         };
         let body = html! {
             @for gap in &self.gaps {
-                (ui::callout(Tone::Unknown, ui::text(&gap.message), gap.advice.as_deref().map(ui::text)))
+                (ui::callout(Tone::Unknown, ui::text(&gap.message), gap.advice.as_deref().map(ui::prose)))
             }
             (self.findings())
             @if self.paging.total > 0 {
