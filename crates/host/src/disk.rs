@@ -400,7 +400,7 @@ impl File {
         self.last_write.keep(slices, position, |slices| self.write_all_vectored_at(slices, position))
     }
 
-    /// Returns whether there is a copy of `len` bytes from `position` on, as [`File::write_final_at`] got them.
+    /// Returns whether this thread has a copy of `len` bytes from `position` on, as [`File::write_final_at`] got them.
     pub fn has_copy_of(&self, position: u64, len: usize) -> bool {
         self.last_write.with_copy(position, len, |_| ()).is_some()
     }

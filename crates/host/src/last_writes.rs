@@ -1,5 +1,4 @@
-//! Copies of the last small writes of event loops, from which all threads read these bytes without a system call (ADR
-//! 23).
+//! Copies of the last small writes of event loops, from which all loops read them without a system call (ADR 23).
 //!
 //! An append wakes fetches, and each of them reads the batch a moment later. The copies bridge that moment, and take at
 //! most 1 MiB for each thread that keeps them. They are of bytes that never change, so nothing has to invalidate them.
@@ -33,7 +32,8 @@ struct CachedRecentWrite {
     bytes: Vec<u8>,
 }
 
-/// Has the calling thread keep copies of its last small writes by [`crate::File::write_final_at`].
+/// Has the calling thread keep copies of its last small writes by [`crate::File::write_final_at`], and read
+/// the copies of all threads that do so.
 pub fn keep_last_writes() {
     static THREADS: AtomicU64 = AtomicU64::new(1);
     LATEST.set(Some(THREADS.fetch_add(1, Relaxed) << COUNTER_BITS));
@@ -78,6 +78,8 @@ impl LastCachedWriteNumber {
 
     /// Calls `work` with the `len` bytes of the file from `position` on. Returns `None` without a copy of all of them.
     pub(crate) fn with_copy<T>(&self, position: u64, len: usize, work: impl FnOnce(&[u8]) -> T) -> Option<T> {
+        // Other threads take their bytes from the file, so a copy must not make them trust those bytes.
+        LATEST.get()?;
         let number = Some(self.0.load(Relaxed)).filter(|number| *number != 0)?;
         let copy = slot(number).try_read().ok().filter(|copy| copy.number == number)?;
         let start = usize::try_from(position.checked_sub(copy.position)?).ok()?;
@@ -124,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn the_writes_of_other_threads_are_found() {
+    fn threads_that_keep_copies_find_those_of_each_other() {
         let (one, other) = (LastCachedWriteNumber::default(), LastCachedWriteNumber::default());
         std::thread::scope(|scope| {
             for (file, bytes) in [(&one, b"first"), (&other, b"other")] {
@@ -134,6 +136,8 @@ mod tests {
                 });
             }
         });
+        assert_eq!(read(&one, 5, 10), None);
+        keep_last_writes();
         assert_eq!([read(&one, 5, 10).unwrap(), read(&other, 5, 10).unwrap()], [b"first", b"other"]);
     }
 
