@@ -152,6 +152,11 @@ fn assert_all_there(addresses: &str, written: &[u32]) {
         let own = records.iter().filter(|record| record.partition.0 == partition as i32);
         let values = own.map(|record| String::from_utf8_lossy(record.value.as_deref().unwrap()).into_owned());
         let expected = (0..*count).map(|number| number.to_string());
-        assert!(values.eq(expected), "partition {partition} lacks some of its {count} records, or has others");
+        let equal = values.clone().zip(expected).take_while(|(value, expected)| value == expected).count();
+        let next: Vec<String> = values.skip(equal).take(5).collect();
+        assert!(
+            equal == *count as usize && next.is_empty(),
+            "partition {partition} has the first {equal} of its {count} records, and then {next:?}"
+        );
     }
 }

@@ -39,7 +39,7 @@ use crate::node::Node;
 use append::{BulkAppends, PartitionAppendResult};
 pub use decode::ProduceValidationContext;
 use gathering::ProducedInTurn;
-use requests::{ProduceCall, ProduceRequests, ProduceStateAfterAppend, settle};
+use requests::{ProduceCall, ProduceRequests, settle};
 
 /// The Produce requests of one turn. Their batches are appended together.
 #[derive(Default)]
@@ -114,11 +114,9 @@ impl<'f> BatchedProduce<'f> {
         outbox: &mut Outbox,
     ) -> Result<Option<PendingResponse>, CloseReason> {
         let requests = &mut self.requests;
-        let ProduceStateAfterAppend { all_decided, close_reason } = settle(requests, &appended);
-        let waits = |request: &ProduceCall<'_>| request.waits(&appended);
-        let first_waiting = if all_decided { None } else { requests.iter().position(waits) };
+        let close_reason = settle(requests, &appended);
         // Responses leave in the order of the requests, so all behind the first waiting one wait, too.
-        let ready = first_waiting.unwrap_or(requests.len());
+        let ready = requests.iter().position(ProduceCall::waits).unwrap_or(requests.len());
         requests[..ready].iter().for_each(|request| request.respond(&appended, node, outbox));
         if ready < requests.len() {
             let waiting = requests.drain(ready..).map(ProduceCall::into_owned).collect();

@@ -69,7 +69,7 @@ pub fn append_on_pool(
     });
     Box::pin(async move {
         let Ok(appended) = appended.await else { return DeferredResponse::Close("the node stops".into()) };
-        let close_reason = settle(&mut requests, &appended).close_reason;
+        let close_reason = settle(&mut requests, &appended);
         wait_for_acks::respond_when_safe(responding, requests, appended, close_reason).await
     })
 }

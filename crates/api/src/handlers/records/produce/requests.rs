@@ -68,89 +68,45 @@ pub enum ProducedBatchState {
         batch: AppendedOffsetAndTime,
         /// The index of the batch's partition among all partitions that got batches in the same turn.
         append: usize,
+        /// `true` once the batch was found as safe as its producer wants. Only then may it be acknowledged.
+        is_safe: bool,
     },
     /// The batch isn't in the log, or may not be there after a power failure. The producer gets an error.
     Refused(BatchError),
 }
 
-/// The state of the Produce requests of one turn after their batches were appended.
-pub struct ProduceStateAfterAppend {
-    /// `true` when no response has to wait until the records are safe: on the disk, or on other replicas.
-    pub all_decided: bool,
-    /// The reason to close the connection after the responses; `None` unless a request with `acks=0` has failed.
-    pub close_reason: Option<CloseReason>,
-}
-
-/// Stores the results of the appends, one for each partition, in the state of each batch of `requests`. Returns whether
-/// the responses can be sent now, and whether the connection must close.
-pub fn settle(requests: &mut [ProduceCall<'_>], appended: &[PartitionAppendResult]) -> ProduceStateAfterAppend {
+/// Stores the results of the appends, one for each partition, in the state of each batch of `requests`. Returns the
+/// reason to close the connection after the responses; `None` unless a request with `acks=0` has failed.
+pub fn settle(requests: &mut [ProduceCall<'_>], appended: &[PartitionAppendResult]) -> Option<CloseReason> {
     for request in requests.iter_mut() {
-        request.settle(appended);
+        request.batches_mut().for_each(|state| state.settle(appended));
     }
-    let all_decided = refuse_unsafe(requests, appended, false);
+    check_safety(requests, appended, false);
     // As in Apache Kafka, a closed connection is what makes a producer with `acks=0` refresh its metadata.
     let failed = requests.iter().find_map(ProduceCall::unanswerable_error);
-    let close_reason = failed.map(|error| format!("a produce request with acks=0 failed: {error}").into());
-    ProduceStateAfterAppend { all_decided, close_reason }
+    failed.map(|error| format!("a produce request with acks=0 failed: {error}").into())
 }
 
-/// Marks batches as refused that are in the log but will not become as safe as their producers want. With `is_over`,
-/// the wait for that has ended, and batches that may still become safe are refused, too. Returns whether no batch has
-/// to wait any longer.
-pub fn refuse_unsafe(requests: &mut [ProduceCall<'_>], appended: &[PartitionAppendResult], is_over: bool) -> bool {
-    let mut all_decided = true;
+/// Marks the stored batches that are as safe as their producers want, and refuses those that never will be. With
+/// `is_over`, the wait has ended, and batches that may still become safe are refused, too.
+pub fn check_safety(requests: &mut [ProduceCall<'_>], appended: &[PartitionAppendResult], is_over: bool) {
     for request in requests {
-        all_decided &= request.refuse_unsafe(appended, is_over);
+        let required_acks = request.required_acks;
+        request.batches_mut().for_each(|state| state.check_safety(appended, required_acks, is_over));
     }
-    all_decided
 }
 
 impl ProduceCall<'_> {
-    fn settle(&mut self, appended: &[PartitionAppendResult]) {
-        for state in self.batches_mut() {
-            if let ProducedBatchState::Gathered(position) = *state {
-                let append = position.append;
-                *state = match appended[append].outcome(position) {
-                    Ok(batch) => ProducedBatchState::Stored { batch, append },
-                    Err(refusal) => ProducedBatchState::Refused(refusal),
-                };
-            }
-        }
-    }
-
-    /// Refuses batches as [`refuse_unsafe`] does, for this Produce request only.
-    fn refuse_unsafe(&mut self, appended: &[PartitionAppendResult], is_over: bool) -> bool {
-        let (required_acks, mut all_decided) = (self.required_acks, true);
-        let timed_out = || is_over.then_some(Err(PartitionAppendError::TimedOut));
-        for state in self.batches_mut() {
-            let ProducedBatchState::Stored { append, batch } = state else { continue };
-            let PartitionAppendResult { partition, .. } = &appended[*append];
-            match appended[*append].acknowledgement(required_acks).or_else(timed_out) {
-                Some(Ok(())) => {}
-                Some(Err(failure)) => {
-                    let (base_offset, append_time) = (batch.base_offset, batch.append_time);
-                    *state = ProducedBatchState::Refused(BatchError::unsafe_batch(
-                        &failure,
-                        partition,
-                        base_offset,
-                        append_time,
-                    ));
-                }
-                None => all_decided = false,
-            }
-        }
-        all_decided
-    }
-
     /// Returns the first error of a Produce request with `acks=0`, which has no response to report it; `None` for other
     /// requests.
     fn unanswerable_error(&self) -> Option<&KafkaError> {
         if self.acks == 0 { self.first_refusal().map(|(_, error)| error) } else { None }
     }
 
-    /// Returns whether the response to this Produce request has to wait until the records are safe.
-    pub fn waits(&self, appended: &[PartitionAppendResult]) -> bool {
-        self.appends().any(|append| appended[append].acknowledgement(self.required_acks).is_none())
+    /// Returns whether the response to this Produce request has to wait until the records are safe, as of the last
+    /// [`check_safety`]. A partition that has failed since has nothing to wait for, but its batch isn't refused yet.
+    pub fn waits(&self) -> bool {
+        self.acks != 0 && self.batches().any(ProducedBatchState::is_undecided)
     }
 
     /// Returns the partitions whose records the response to this Produce request depends on, by their index among those
@@ -251,6 +207,33 @@ impl PendingProduceTopic<'_> {
 }
 
 impl ProducedBatchState {
+    fn settle(&mut self, appended: &[PartitionAppendResult]) {
+        if let ProducedBatchState::Gathered(position) = *self {
+            *self = match appended[position.append].outcome(position) {
+                Ok(batch) => ProducedBatchState::Stored { batch, append: position.append, is_safe: false },
+                Err(refusal) => ProducedBatchState::Refused(refusal),
+            };
+        }
+    }
+
+    fn check_safety(&mut self, appended: &[PartitionAppendResult], required_acks: RequiredAcks, is_over: bool) {
+        let ProducedBatchState::Stored { batch, append, is_safe } = self else { return };
+        let (result, timed_out) = (&appended[*append], || is_over.then_some(Err(PartitionAppendError::TimedOut)));
+        match result.acknowledgement(required_acks).or_else(timed_out) {
+            None => {}
+            Some(Ok(())) => *is_safe = true,
+            Some(Err(failure)) => {
+                let refusal =
+                    BatchError::unsafe_batch(&failure, &result.partition, batch.base_offset, batch.append_time);
+                *self = ProducedBatchState::Refused(refusal);
+            }
+        }
+    }
+
+    fn is_undecided(&self) -> bool {
+        matches!(self, ProducedBatchState::Stored { is_safe: false, .. })
+    }
+
     /// Returns whether the batch was refused because this node doesn't lead its partition.
     fn is_for_other_leader(&self) -> bool {
         matches!(self, ProducedBatchState::Refused(refusal) if refusal.error.code == ErrorCode::NOT_LEADER_OR_FOLLOWER)
@@ -260,7 +243,7 @@ impl ProducedBatchState {
 impl PendingProducePartition {
     fn response(&self, appended: &[PartitionAppendResult]) -> PartitionProduceResponse<'_> {
         match &self.batch {
-            ProducedBatchState::Stored { batch, append } => PartitionProduceResponse {
+            ProducedBatchState::Stored { batch, append, is_safe: true } => PartitionProduceResponse {
                 index: self.index,
                 base_offset: batch.base_offset.0,
                 log_append_time_ms: batch.append_time.0,
@@ -268,7 +251,12 @@ impl PendingProducePartition {
                 ..Default::default()
             },
             ProducedBatchState::Refused(refusal) => refusal.response(self.index),
-            ProducedBatchState::Gathered(_) => unreachable!("`settle` runs before the responses"),
+            ProducedBatchState::Gathered(_) | ProducedBatchState::Stored { is_safe: false, .. } => {
+                unreachable!("a response waits until `check_safety` has decided on each batch")
+            }
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -52,7 +52,7 @@ pub fn append_when_verified(
             }
         }
         let appended = appends.append_all();
-        let close_reason = settle(&mut requests, &appended).close_reason;
+        let close_reason = settle(&mut requests, &appended);
         wait_for_acks::respond_when_safe(node, requests, appended, close_reason).await
     })
 }

@@ -13,7 +13,7 @@ use smallvec::SmallVec;
 use wire::ApiKey;
 
 use super::append::PartitionAppendResult;
-use super::requests::{ProduceRequests, refuse_unsafe};
+use super::requests::{ProduceRequests, check_safety};
 use super::required_acks::RequiredAcks;
 use crate::node::Node;
 
@@ -49,7 +49,7 @@ pub fn respond_when_safe(
             }
         };
         // The wait may have ended by its timeout or by a change of leader, so each batch is checked again.
-        refuse_unsafe(&mut requests, &appended, true);
+        check_safety(&mut requests, &appended, true);
         let write = Box::new(move |outbox: &mut Outbox| {
             requests.iter().for_each(|request| request.respond(&appended, &node, outbox));
         });
