@@ -10,8 +10,8 @@ use std::time::{Duration, Instant};
 
 /// The time for which a thread works between two yields.
 const SLICE: Duration = Duration::from_micros(20);
-/// The ratio of the time that other threads got from a yield to the next slice, so that the work goes on when all cores
-/// are busy.
+/// The divisor by which the duration of a yield gives the length of the next slice, if that exceeds [`SLICE`].
+/// A thread that has waited long for its core then works longer, and so makes progress on a busy machine.
 const WAIT_PER_SLICE: u32 = 10;
 /// The number of bytes that a system call moves in about the time of a slice.
 const SLICE_BYTES: u32 = 64 << 10;

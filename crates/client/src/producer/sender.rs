@@ -96,18 +96,12 @@ async fn fetch_identity(shared: &SharedProducerState) -> Result<ProducerIdentity
     let request = InitProducerIdRequest { transaction_timeout_ms: i32::MAX, ..InitProducerIdRequest::default() };
     let frame = shared.client.call_any(&request).await?;
     let response = frame.read::<InitProducerIdResponse>()?;
-    Refusal::check(response.error_code, || "a producer id".to_owned()).map_err(explain_denial)?;
+    // The error code names the cluster, but Write on any topic is enough.
+    let is_denied = response.error_code == ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
+    let message = is_denied.then_some("Not authorized, because the user may write to no topic");
+    Refusal::check_with(response.error_code, message, || "a producer id".to_owned())?;
     let (id, epoch) = (ProducerId(response.producer_id), ProducerEpoch(response.producer_epoch));
     Ok(ProducerIdentity { id, epoch, is_transactional: false })
-}
-
-/// Names the right that a producer id needs. The error code names the cluster, but Write on any topic is enough.
-fn explain_denial(refusal: Refusal) -> Refusal {
-    let is_denied = refusal.code == ErrorCode::CLUSTER_AUTHORIZATION_FAILED;
-    Refusal {
-        message: is_denied.then(|| "Not authorized, because the user may write to no topic".to_owned()),
-        ..refusal
-    }
 }
 
 /// Requests the metadata of all topics of the producer again, because partitions may have been added. A failure is left

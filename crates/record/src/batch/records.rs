@@ -93,7 +93,7 @@ impl<'a> Records<'a> {
         self.cursor.remaining()
     }
 
-    /// Returns an outline of the remaining records, several times faster than the iterator returns them.
+    /// Returns an outline of the remaining records, without building a [`Record`] for each.
     /// Returns `None` if one is malformed.
     pub fn outline(&self) -> Option<RecordsOutline> {
         let zero_led_len = |bytes: Option<&[u8]>| if let Some(bytes @ [0, ..]) = bytes { bytes.len() } else { 0 };

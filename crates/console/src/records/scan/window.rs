@@ -12,7 +12,7 @@ use crate::records::order::ReadOrder;
 
 /// The size of the smallest fetch, in bytes.
 const BYTES_MIN: usize = 16 << 10;
-/// The size to which a window grows, in bytes. It stays in the processor's cache until it is searched.
+/// The size to which a window grows, in bytes.
 pub const WINDOW_BYTES_MAX: usize = 512 << 10;
 /// The size of the largest fetch, in bytes. The first batch of a response may exceed it.
 const FETCH_BYTES_MAX: usize = 8 << 20;
