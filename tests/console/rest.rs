@@ -104,6 +104,8 @@ fn a_request_with_an_invalid_record_writes_nothing() {
         ("t/partitions/0", "json", after_valid(r#"{"partition": 1}"#), (422, 422)),
         ("t/partitions/9", "json", after_valid("{}"), (404, 40402)),
         ("t", "json", after_valid("[1, 2, 0, []]"), (422, 422)),
+        ("t", "json", after_valid(r#"{"headers": [["h", "dg=="]]}"#), (422, 422)),
+        ("t", "json", "[[{}], null, null, null, null]".to_owned(), (422, 422)),
         ("t", "json", after_valid(r#"{"partition": "1"}"#), (404, 40402)),
         ("t", "json", after_valid(r#"{"partition": "one"}"#), (422, 422)),
         ("t", "json", after_valid("{"), (400, 400)),
@@ -122,6 +124,8 @@ fn a_request_with_an_invalid_record_writes_nothing() {
         (r#"{"value": {"type": "JSON", "schema_id": 1, "data": 1}}"#, (400, 400)),
         (r#"{"timestamp": "1969-12-31T00:00:00Z"}"#, (400, 400)),
         ("[0, null, null, null, null]", (400, 400)),
+        (r#"{"headers": [["h", "dg=="]]}"#, (400, 400)),
+        (r#"{"value": ["JSON", 1, null, null, null, null, null]}"#, (400, 400)),
         (r#"{"value": {"type": "JSNO"}}"#, (400, 400)),
         (r#"{"partition_id": "1"}"#, (404, 40403)),
         (r#"{"value": "#, (400, 400)),
@@ -132,6 +136,29 @@ fn a_request_with_an_invalid_record_writes_nothing() {
     assert_eq!(codes(&v3(&http, &cluster, "t", "")), (422, 422));
     assert_eq!(codes(&v3(&http, "other", "t", "{}")), (404, 404));
     assert_eq!(site.json(&["consume", "t"]), Vec::<Value>::new());
+}
+
+#[test]
+fn an_invalid_record_fails_no_other_request() {
+    let site = Site::single();
+    site.ottla(&["topic", "create", "t", "--set", "cleanup.policy=compact"], b"");
+    // Each request needs the response before, so only several senders at once could share a batch.
+    let send = |record: &str, error_code: Value| {
+        let (http, body) = (site.http(), format!(r#"{{"records": [{record}]}}"#));
+        move || {
+            for _ in 0..30 {
+                let result = v2(&http, "t", "json", &body).ok()["offsets"][0].take();
+                assert_eq!(result["error_code"], error_code, "{result}");
+            }
+        }
+    };
+    std::thread::scope(|scope| {
+        for _ in 0..3 {
+            scope.spawn(send(r#"{"value": "no key"}"#, json!(1)));
+            scope.spawn(send(r#"{"key": "k", "value": "v"}"#, Value::Null));
+        }
+    });
+    assert_eq!(site.json(&["consume", "t"]).len(), 90);
 }
 
 #[test]

@@ -234,6 +234,15 @@ impl Producer {
         }
     }
 
+    /// Sends the batches of `topic` without lingering, and puts later records into new ones. Doesn't wait.
+    ///
+    /// A broker refuses a whole batch for one invalid record. So senders that share a producer call this after their
+    /// records, to keep them apart from those of the next sender.
+    pub fn end_batches(&self, topic: &str) {
+        self.shared.queues().seal_topic(topic);
+        self.shared.work.notify_one();
+    }
+
     /// Sends all batches at once, without lingering, and returns when all records so far are delivered. Safe to cancel:
     /// the records are still delivered.
     ///

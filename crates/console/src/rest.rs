@@ -5,6 +5,7 @@
 
 mod delivery;
 mod error;
+mod json_object;
 mod new_record;
 mod v2;
 mod v3;

@@ -120,6 +120,11 @@ impl RecordAccumulator {
         Ok(AppendedRecord { delivery, wake })
     }
 
+    /// Closes the batches of one topic for further records, so that they are sent without lingering.
+    pub(super) fn seal_topic(&mut self, topic: &str) {
+        self.topics.get_mut(topic).into_iter().flat_map(|queue| &mut queue.partitions).for_each(PartitionQueue::seal);
+    }
+
     /// Closes all batches for further records, so that they are sent without lingering. Returns the outcomes of those
     /// that have no result yet.
     pub(super) fn seal_all(&mut self) -> Vec<watch::Receiver<BatchOutcome>> {

@@ -44,6 +44,7 @@ pub async fn store(
         let blocked = SendError::Blocked { reason: "the producer is busy", after: DELIVERY_DEADLINE };
         deliveries.push(timeout_at(deadline, send(producer, topic, record)).await.unwrap_or(Err(blocked)));
     }
+    producer.end_batches(topic);
     let mut results = Vec::with_capacity(records.len());
     for delivery in deliveries {
         // The producer ends each delivery by its own deadline.

@@ -9,6 +9,7 @@ use tooling::invalid_input::InvalidInput;
 use tooling::json_layout;
 
 use super::error::RestError;
+use super::json_object::JsonObject;
 
 /// The largest number of records in a request, which bounds the size of its response.
 pub const RECORDS_MAX: usize = 10_000;
@@ -69,9 +70,9 @@ pub struct JsonHeader {
 }
 
 /// Returns the names and the decoded values of `headers`.
-pub fn decode_headers(headers: Option<Vec<JsonHeader>>) -> Result<Vec<NewHeader>, InvalidInput> {
+pub fn decode_headers(headers: Option<Vec<JsonObject<JsonHeader>>>) -> Result<Vec<NewHeader>, InvalidInput> {
     let mut decoded = Vec::new();
-    for JsonHeader { name, value } in headers.unwrap_or_default() {
+    for JsonObject(JsonHeader { name, value }) in headers.unwrap_or_default() {
         decoded.push((name, value.map(|value| from_base64("the value of a header", &value)).transpose()?));
     }
     Ok(decoded)
@@ -79,14 +80,6 @@ pub fn decode_headers(headers: Option<Vec<JsonHeader>>) -> Result<Vec<NewHeader>
 
 fn from_base64(field: &str, text: &str) -> Result<Vec<u8>, InvalidInput> {
     STANDARD_PAD_INDIFFERENT.decode(text).map_err(|_| InvalidInput::new(format!("{field} is not base64")))
-}
-
-/// Parses the JSON object of a record. Serde alone would also take an array, with the fields in their order.
-pub fn parse_object<'a, T: Deserialize<'a>>(json: &'a RawValue) -> Result<T, InvalidInput> {
-    if !json.get().starts_with('{') {
-        return Err(InvalidInput::new("it is not a JSON object"));
-    }
-    serde_json::from_str(json.get()).map_err(InvalidInput::new)
 }
 
 /// Parses the number of a partition. The REST proxy also takes it in quotes.

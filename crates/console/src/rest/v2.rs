@@ -9,9 +9,9 @@ use tooling::invalid_input::InvalidInput;
 
 use super::delivery::{self, NotFoundCodes};
 use super::error::{RETRIABLE, RestError};
+use super::json_object::JsonObject;
 use super::new_record::{
-    Format, JsonHeader, NO_SCHEMAS, NewRecord, check_count, decode_headers, invalid_record, parse_object,
-    parse_partition,
+    Format, JsonHeader, NO_SCHEMAS, NewRecord, check_count, decode_headers, invalid_record, parse_partition,
 };
 use crate::route::Endpoint;
 use crate::web::{Call, Param, ParamKind, Problem, Reply};
@@ -59,7 +59,7 @@ struct JsonRecord<'a> {
     value: Option<&'a RawValue>,
     #[serde(borrow)]
     partition: Option<&'a RawValue>,
-    headers: Option<Vec<JsonHeader>>,
+    headers: Option<Vec<JsonObject<JsonHeader>>>,
 }
 
 #[derive(Serialize)]
@@ -111,7 +111,7 @@ fn no_schemas(status: u16) -> RestError {
 
 /// Returns the records of a body. `of_path` is the partition that the path names.
 fn parse(body: &[u8], format: Format, of_path: Option<i32>) -> Result<Vec<NewRecord>, RestError> {
-    let request: ProduceRequest<'_> = serde_json::from_slice(body).map_err(|error| {
+    let JsonObject(request) = serde_json::from_slice::<JsonObject<ProduceRequest<'_>>>(body).map_err(|error| {
         RestError::new(if error.is_data() { 422 } else { 400 }, format!("The body is invalid: {error}."))
     })?;
     if request.key_schema.or(request.key_schema_id).or(request.value_schema).or(request.value_schema_id).is_some() {
@@ -123,7 +123,8 @@ fn parse(body: &[u8], format: Format, of_path: Option<i32>) -> Result<Vec<NewRec
 }
 
 fn record(json: &RawValue, format: Format, of_path: Option<i32>) -> Result<NewRecord, InvalidInput> {
-    let given: JsonRecord<'_> = parse_object(json)?;
+    let JsonObject(given) =
+        serde_json::from_str::<JsonObject<JsonRecord<'_>>>(json.get()).map_err(InvalidInput::new)?;
     let (of_path, own) = (of_path.map(PartitionIndex), given.partition.map(parse_partition).transpose()?);
     if of_path.zip(own).is_some_and(|(of_path, own)| of_path != own) {
         return Err(InvalidInput::new("its partition differs from that in the path"));

@@ -11,8 +11,9 @@ use tooling::{datetime, formatting};
 
 use super::delivery::{self, METADATA_DEADLINE, NotFoundCodes};
 use super::error::RestError;
+use super::json_object::JsonObject;
 use super::new_record::{
-    Format, JsonHeader, NO_SCHEMAS, NewRecord, RECORDS_MAX, check_count, decode_headers, invalid_record, parse_object,
+    Format, JsonHeader, NO_SCHEMAS, NewRecord, RECORDS_MAX, check_count, decode_headers, invalid_record,
     parse_partition,
 };
 use crate::route::Endpoint;
@@ -51,11 +52,11 @@ pub fn endpoints() -> [Endpoint; 2] {
 struct JsonRecord<'a> {
     #[serde(borrow)]
     partition_id: Option<&'a RawValue>,
-    headers: Option<Vec<JsonHeader>>,
+    headers: Option<Vec<JsonObject<JsonHeader>>>,
     #[serde(borrow)]
-    key: Option<JsonData<'a>>,
+    key: Option<JsonObject<JsonData<'a>>>,
     #[serde(borrow)]
-    value: Option<JsonData<'a>>,
+    value: Option<JsonObject<JsonData<'a>>>,
     timestamp: Option<String>,
 }
 
@@ -124,10 +125,10 @@ async fn produce(call: &Call) -> Result<Reply, RestError> {
 }
 
 fn parse(body: &[u8]) -> Result<(Vec<NewRecord>, Vec<Sizes>), RestError> {
-    let given = serde_json::Deserializer::from_slice(body).into_iter::<&RawValue>();
+    let given = serde_json::Deserializer::from_slice(body).into_iter::<JsonObject<JsonRecord<'_>>>();
     let (mut records, mut all_sizes) = (Vec::new(), Vec::new());
     for (index, given) in given.take(RECORDS_MAX + 1).enumerate() {
-        let parsed = given.map_err(InvalidInput::new).and_then(parse_object).and_then(record);
+        let parsed = given.map_err(InvalidInput::new).and_then(|JsonObject(given)| record(given));
         let (record, sizes) = parsed.map_err(|reason| invalid_record(400, index, &reason))?;
         records.push(record);
         all_sizes.push(sizes);
@@ -150,8 +151,11 @@ fn record(given: JsonRecord<'_>) -> Result<(NewRecord, Sizes), InvalidInput> {
 }
 
 /// Returns the name of the format and the bytes of a key or a value; `None` for null.
-fn decode(field: &str, given: Option<JsonData<'_>>) -> Result<Option<(&'static str, Vec<u8>)>, InvalidInput> {
-    let Some(given) = given else { return Ok(None) };
+fn decode(
+    field: &str,
+    given: Option<JsonObject<JsonData<'_>>>,
+) -> Result<Option<(&'static str, Vec<u8>)>, InvalidInput> {
+    let Some(JsonObject(given)) = given else { return Ok(None) };
     let has_schema = given.subject.or(given.subject_name_strategy).or(given.schema).is_some()
         || given.schema_id.or(given.schema_version).is_some()
         || matches!(given.format.as_deref(), Some("AVRO" | "PROTOBUF" | "JSONSCHEMA"));

@@ -145,7 +145,8 @@ impl Call {
         self.registry().url().map(str::to_owned).or_else(own)
     }
 
-    /// Returns a producer that acts as the user. It is kept between requests, so callers must not close it.
+    /// Returns a producer that acts as the user. Requests share it, so a caller must not close it, and calls
+    /// [`Producer::end_batches`] after its records.
     pub fn producer(&self) -> &Producer {
         self.request.visitor.clients.producer()
     }

@@ -147,7 +147,9 @@ impl Action for ProduceRecord {
             headers: &headers,
             ..ProducerRecord::to(topic)
         };
-        let delivered = call.producer().send(record).await?.await.map_err(Problem::of_sent)?;
+        let delivery = call.producer().send(record).await?;
+        call.producer().end_batches(topic);
+        let delivered = delivery.await.map_err(Problem::of_sent)?;
         let partition = delivered.partition.0;
         Ok(match delivered.offset {
             Some(offset) => Done {
