@@ -3,12 +3,18 @@
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::os::unix::fs::FileExt;
+use std::path::Path;
 
-use client::{DeleteBefore, Offset, PartitionIndex, ProducerRecord, TopicPartition, TransactionConfig};
+use client::{
+    ConsumerConfig, DeleteBefore, Isolation, Offset, PartitionIndex, ProducerRecord, Start, Timestamp, TopicPartition,
+    TransactionConfig,
+};
 use serde_json::{Value, json};
 
+use crate::batch::{self, Identity, Record};
 use crate::browser::Browser;
 use crate::harness::{PATIENCE, unique};
+use crate::raw::Connection;
 use crate::site::{Http, Site};
 
 const MARKUP: &str = r#"<img src=x onerror="alert(1)"><script>alert(2)</script>"#;
@@ -78,6 +84,13 @@ fn read_all(http: &Http, topic: &str, query: &str) -> (Vec<Value>, usize) {
 
 fn values(records: &[Value]) -> Vec<&str> {
     records.iter().map(|record| record["value"].as_str().unwrap()).collect()
+}
+
+/// Cuts the log in `directory` as a power failure may.
+fn keep_only_first_batch(directory: &Path) {
+    let segment = directory.join("00000000000000000000.log");
+    let first_batch_len = 12 + u32::from_be_bytes(std::fs::read(&segment).unwrap()[8..12].try_into().unwrap());
+    std::fs::OpenOptions::new().write(true).open(segment).unwrap().set_len(first_batch_len.into()).unwrap();
 }
 
 /// Returns the name, id and data of the next event of a stream.
@@ -191,6 +204,61 @@ fn transactions_deleted_records_and_damage_are_told_apart() {
 }
 
 #[test]
+fn a_read_from_a_time_skips_older_records_behind_an_open_transaction() {
+    let site = Site::single();
+    let (topic, http, client) = (create(&site, "1"), site.http(), site.client());
+    let mut producer = site.block_on(client.transactional_producer("writer", TransactionConfig::default())).unwrap();
+    let transaction = site.block_on(producer.begin()).unwrap();
+    let open = ProducerRecord { timestamp: Some(Timestamp(1000)), ..ProducerRecord::to(&topic).value(b"open") };
+    site.block_on(async { transaction.send(open).await.unwrap().await.unwrap() });
+    let at = |time: i64, value: &str| json!({"partition": 0, "timestamp": time, "value": value});
+    produce(&site, &topic, &[at(2000, "old"), at(4000, "new")]);
+
+    // One time has a record behind the transaction, and the other one has none yet.
+    let paths = [3000, 5000].map(|time| format!("/topics/{topic}/records?from=@{time}"));
+    let cursors = paths.each_ref().map(|path| http.json(path)["cursor"].as_str().unwrap().to_owned());
+    let config = ConsumerConfig { isolation: Isolation::ReadCommitted, until_end: false, ..ConsumerConfig::default() };
+    let mut consumer = site.block_on(async { client.consumer(config) });
+    site.block_on(consumer.assign(&topic, None, Start::Timestamp(Timestamp(3000)))).unwrap();
+    produce(&site, &topic, &[at(6000, "newest")]);
+    site.block_on(transaction.commit()).unwrap();
+
+    assert_eq!(site.block_on(consumer.next()).unwrap().unwrap().offset, Offset(2));
+    for ((path, cursor), expected) in paths.iter().zip(cursors).zip([&["new", "newest"][..], &["newest"]]) {
+        let step = http.json(&format!("{path}&cursor={cursor}"));
+        assert_eq!(values(step["records"].as_array().unwrap()), expected, "{path}");
+    }
+}
+
+#[test]
+fn a_cursor_notices_a_truncation_whose_traces_a_compaction_has_removed() {
+    let mut site = Site::single_with(&["--set", "log.cleaner.backoff.ms=50"]);
+    let topic = create(&site, "1");
+    // Without a producer id, because a compaction keeps the last batch of each producer, if only as an empty one.
+    let put = |site: &Site, key: &str| {
+        let record = Record { key: Some(key.as_bytes().to_vec()), ..Record::of(key) };
+        Connection::open(&site.nodes[0]).produce(&topic, 0, batch::encode(Identity::NONE, &[record])).unwrap();
+    };
+    ["kept", "lost", "lost"].into_iter().for_each(|key| put(&site, key));
+    let path = format!("/topics/{topic}/records?order=oldest");
+    let cursor = site.http().json(&path)["cursor"].as_str().unwrap().to_owned();
+    site.nodes[0].kill();
+    keep_only_first_batch(&site.nodes[0].partition_dir(&topic, 0));
+    site.nodes[0].start_again_there();
+    Connection::open(&site.nodes[0]).await_leader(&topic, 0);
+
+    ["unread", "twice", "twice"].into_iter().for_each(|key| put(&site, key));
+    let settings = ["cleanup.policy=compact", "segment.ms=1", "min.cleanable.dirty.ratio=0"];
+    site.ottla(&[&["topic", "alter", &topic][..], &settings.map(|one| ["--set", one]).concat()].concat(), b"");
+    testkit::wait_until("a compaction removes the record before the cursor", || {
+        put(&site, "filler");
+        site.http().get(&format!("/api/v1/topics/{topic}/records/0/2")).status == 404
+    });
+    let continued = site.http().get(&format!("/api/v1{path}&cursor={cursor}"));
+    assert_eq!(continued.json()["error"]["code"], "OFFSET_OUT_OF_RANGE", "{}", continued.text);
+}
+
+#[test]
 fn events_resume_without_a_loss_and_end_with_their_reader() {
     let site = Site::single();
     let (topic, http) = (create(&site, "2"), site.http());
@@ -277,7 +345,7 @@ fn records_need_the_right_to_read_and_a_dead_partition_is_named() {
     site.ottla(&["acl", "add", "--user", "nobody", "--do", "describe", "--topic", &topic], b"");
     let (http, nobody) = (site.http(), site.http_as("nobody"));
     testkit::wait_until("the ACL is in force", || nobody.get(&format!("/api/v1/topics/{topic}")).status == 200);
-    for path in ["records", "records/0/0", "records/0/0/value", "events", "export"] {
+    for path in ["records", "records?from=end", "records/0/0", "records/0/0/value", "events", "export"] {
         assert_eq!(nobody.get(&format!("/api/v1/topics/{topic}/{path}")).status, 403, "{path}");
     }
     assert_eq!(nobody.get(&format!("/ui/topics/{topic}/live")).status, 403);
@@ -309,10 +377,7 @@ fn records_need_the_right_to_read_and_a_dead_partition_is_named() {
     let continued = |step: Value| http.get(&format!("/api/v1{forwards}&cursor={}", step["cursor"].as_str().unwrap()));
     let (first, all) = (http.json(&format!("{forwards}&limit=1")), http.json(&forwards));
     site.nodes[2].kill();
-    let directory = site.nodes[2].partition_dir(&topic, dead.as_i64().unwrap() as _);
-    let segment = directory.join("00000000000000000000.log");
-    let first_batch_len = 12 + u32::from_be_bytes(std::fs::read(&segment).unwrap()[8..12].try_into().unwrap());
-    std::fs::OpenOptions::new().write(true).open(segment).unwrap().set_len(first_batch_len.into()).unwrap();
+    keep_only_first_batch(&site.nodes[2].partition_dir(&topic, dead.as_i64().unwrap() as _));
     site.nodes[2].start_again_there();
     produce(&site, &topic, &["other", "beyond"].map(|value| json!({"partition": dead, "value": value})));
     let is_verdict = |(name, _, data): &(String, String, Value)| {

@@ -9,13 +9,14 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use net::outgoing::ResponseFrame;
-use record::{BrokerId, Offset, PartitionIndex, ProducerId, TopicId};
+use record::{BrokerId, LeaderEpoch, Offset, PartitionIndex, ProducerId, TopicId};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 use wire::ErrorCode;
 use wire::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchTopic, PartitionData};
 
 use super::fetch::LAST_BY_NAME;
+use super::truncation_detection::end_of_epoch;
 use crate::aborted_transactions::AbortedTransactions;
 use crate::boxed_future::BoxedFuture;
 use crate::{Client, Isolation, OffsetSpec, Refusal, RequestError, Topic, TopicPartition};
@@ -142,8 +143,27 @@ impl BatchReader {
         &'a mut self,
         partitions: &'a [PartitionIndex],
     ) -> BoxedFuture<'a, Vec<Result<Option<Offset>, Refusal>>> {
-        let questions = partitions.iter().map(|&partition| (partition, OffsetSpec::Latest)).collect();
+        self.uncommitted_offsets(partitions, OffsetSpec::Latest)
+    }
+
+    /// Looks up offsets like [`BatchReader::offsets`], but also in and behind open transactions.
+    pub fn uncommitted_offsets<'a>(
+        &'a mut self,
+        partitions: &'a [PartitionIndex],
+        spec: OffsetSpec,
+    ) -> BoxedFuture<'a, Vec<Result<Option<Offset>, Refusal>>> {
+        let questions = partitions.iter().map(|&partition| (partition, spec)).collect();
         Box::pin(self.ask(questions, list_uncommitted_offsets))
+    }
+
+    /// Looks up the offset at which the records of `epoch` and of earlier leader epochs end in `partition` (KIP-320).
+    /// The result is -1 if the leader doesn't know that epoch.
+    pub fn end_of_epoch(
+        &mut self,
+        partition: PartitionIndex,
+        epoch: LeaderEpoch,
+    ) -> BoxedFuture<'_, Result<Offset, Refusal>> {
+        Box::pin(async move { self.ask(vec![(partition, epoch)], ends_of_epochs).await.swap_remove(0) })
     }
 
     /// Fetches batches of different partitions, and returns the results in the order of `wanted`. The result for an
@@ -282,6 +302,22 @@ fn list_uncommitted_offsets(
 ) -> BoxedFuture<'static, LeaderResults<Option<Offset>>> {
     leader.config.isolation = Isolation::ReadUncommitted;
     list_offsets(leader, wanted)
+}
+
+fn ends_of_epochs(
+    leader: PartitionLeader,
+    wanted: Vec<(PartitionIndex, LeaderEpoch)>,
+) -> BoxedFuture<'static, LeaderResults<Offset>> {
+    Box::pin(async move {
+        let mut results = HashMap::new();
+        for (partition, epoch) in wanted {
+            let named = TopicPartition { topic: leader.topic.name.clone(), partition };
+            let present = leader.topic.partition(partition).map_or(LeaderEpoch::NONE, |found| found.leader_epoch);
+            let end = end_of_epoch(&leader.client, &named, (leader.id, present), epoch).await?;
+            results.extend(end.map(|end| (partition, Ok(end))));
+        }
+        Ok(results)
+    })
 }
 
 fn fetch(

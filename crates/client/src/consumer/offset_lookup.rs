@@ -1,6 +1,6 @@
 //! Lookups of the offsets at which a consumer starts or goes on.
 
-use record::Offset;
+use record::{Offset, Timestamp};
 use tokio::time::Instant;
 
 use super::background_task_result::ConsumerTaskResult;
@@ -21,7 +21,9 @@ impl Consumer {
             Start::Beginning => self.look_up(partitions, OffsetSpec::Earliest).await?,
             Start::End => ends.clone(),
             Start::Offset(offset) => vec![Some(offset); partitions.len()],
-            Start::Timestamp(timestamp) => self.look_up(partitions, OffsetSpec::At(timestamp)).await?,
+            // A consumer that stops at the end reads nothing behind it.
+            Start::Timestamp(time) if self.config.until_end => self.look_up(partitions, OffsetSpec::At(time)).await?,
+            Start::Timestamp(time) => self.first_since(partitions, time).await?,
         };
         if let (Start::Offset(offset), true, Reset::Fail) = (start, self.config.until_end, self.config.reset) {
             let reach = |(partition, end): (&TopicPartition, &Option<Offset>)| check_end(partition, offset, *end);
@@ -29,6 +31,19 @@ impl Consumer {
         }
         let ends = ends.into_iter().map(Option::unwrap_or_default);
         Ok(starts.into_iter().zip(ends).map(|(start, end)| (start.unwrap_or(end), end)).collect())
+    }
+
+    /// Returns for each partition the offset of its first record since `time`, or else its high watermark. The last
+    /// stable offset would not do: behind an open transaction there may be records from before that time.
+    async fn first_since(
+        &self,
+        partitions: &[TopicPartition],
+        time: Timestamp,
+    ) -> Result<Vec<Option<Offset>>, RequestError> {
+        // The ends come first, so that no record between the two lookups is skipped.
+        let ends = look_up(&self.client, partitions, OffsetSpec::Latest, Isolation::ReadUncommitted).await?;
+        let found = look_up(&self.client, partitions, OffsetSpec::At(time), Isolation::ReadUncommitted).await?;
+        Ok(found.into_iter().zip(ends).map(|(found, end)| found.or(end)).collect())
     }
 
     async fn look_up(

@@ -1,7 +1,7 @@
 //! Detection of lost records (KIP-320): whenever the leader epoch has changed, the consumer checks that the new leader
 //! has the records that were read.
 
-use record::{LeaderEpoch, Offset};
+use record::{BrokerId, LeaderEpoch, Offset};
 use wire::messages::offset_for_leader_epoch::{
     EpochEndOffset, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse, OffsetForLeaderPartition,
     OffsetForLeaderTopic,
@@ -24,7 +24,7 @@ impl Consumer {
         reader.busy = true;
         let (client, partition, last_epoch) = (self.client.clone(), reader.topic_partition(), reader.last_epoch());
         self.tasks.spawn(async move {
-            let end = end_of_epoch(&client, &partition, &changed, last_epoch).await;
+            let end = end_of_epoch(&client, &partition, (changed.leader, changed.epoch), last_epoch).await;
             ConsumerTaskResult::Validated(changed, end)
         });
     }
@@ -80,21 +80,21 @@ impl Consumer {
 }
 
 /// Returns the offset after the leader's last record of `leader_epoch`, or [`UNKNOWN_EPOCH`]. Returns `None` if the
-/// response does not name the partition.
-async fn end_of_epoch(
+/// response does not name the partition. `leader` must lead it in the epoch `present`.
+pub(super) async fn end_of_epoch(
     client: &Client,
     partition: &TopicPartition,
-    changed: &LeaderChange,
+    (leader, present): (BrokerId, LeaderEpoch),
     leader_epoch: LeaderEpoch,
 ) -> Result<Option<Offset>, RequestError> {
     let wanted = OffsetForLeaderPartition {
         partition: partition.partition.0,
-        current_leader_epoch: changed.epoch.0,
+        current_leader_epoch: present.0,
         leader_epoch: leader_epoch.0,
     };
     let topic = OffsetForLeaderTopic { topic: &partition.topic, partitions: vec![wanted].into() };
     let request = OffsetForLeaderEpochRequest { replica_id: -1, topics: vec![topic].into() };
-    let frame = client.broker_connection(changed.leader).await?.call(&request).await?;
+    let frame = client.broker_connection(leader).await?.call(&request).await?;
     let response = frame.read::<OffsetForLeaderEpochResponse<'_>>()?;
     let found: Option<EpochEndOffset> = response.topics.iter().flat_map(|topic| topic.partitions.to_vec()).next();
     let Some(found) = found else { return Ok(None) };

@@ -65,7 +65,11 @@ async fn find(client: &Client, query: RecordQuery, limits: ScanLimits) -> Result
     let order = query.order;
     let mut reading = Reading::open(client, query, Patience::Short).await?;
     let ends: Vec<_> = reading.places.iter().map(|place| (!place.has_failed).then_some(place.log.end)).collect();
-    let (records, stop, scanned_bytes) = reading.step(reading.remaining(), limits).await?;
+    let remaining = reading.remaining();
+    if remaining.is_empty() {
+        reading.check_right().await?;
+    }
+    let (records, stop, scanned_bytes) = reading.step(remaining, limits).await?;
     let positions = reading.positions();
     let progress = reading.places.iter().filter(|place| !place.has_failed).map(|place| PartitionProgress {
         partition: place.partition.0,

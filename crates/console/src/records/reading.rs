@@ -246,6 +246,10 @@ impl Reading {
         // A backward read begins behind the record that `from` names.
         let behind = i64::from(self.query.order == ReadOrder::Newest);
         let (time, back) = match self.query.from {
+            StartPosition::At(Start::Timestamp(time)) if behind == 0 => {
+                self.begin_at_time(time).await?;
+                (None, 0)
+            }
             StartPosition::At(Start::Timestamp(time)) => (Some(Timestamp(time.0.saturating_add(behind))), 0),
             // The present end of a partition that is reached late lies behind the records that have arrived meanwhile.
             StartPosition::At(Start::End) if behind == 0 => (began, 0),
@@ -273,6 +277,24 @@ impl Reading {
             place.epoch = place.epoch.or_else(|| truncation::leader_epoch(&self.reader, place.partition));
         }
         self.fail_beyond_ends().await
+    }
+
+    /// Gives each partition without a position that of its first record since `time`, or else its high watermark. The
+    /// last stable offset would not do: behind an open transaction there may be records from before that time.
+    async fn begin_at_time(&mut self, time: Timestamp) -> Result<(), Problem> {
+        let unplaced = self.places.iter().filter(|place| !place.has_failed && place.position.is_none());
+        let partitions: Vec<_> = unplaced.map(|place| place.partition).collect();
+        // The ends come first, so that no record between the two lookups is skipped.
+        let ends = self.reader.high_watermarks(&partitions).await;
+        let found = self.reader.uncommitted_offsets(&partitions, OffsetSpec::At(time)).await;
+        for ((partition, end), found) in partitions.into_iter().zip(ends).zip(found) {
+            let index = self.index_of(partition);
+            match end.and_then(|end| Ok(found?.or(end))) {
+                Ok(position) => self.places[index].position = position,
+                Err(refusal) => self.fail(partition, refusal)?,
+            }
+        }
+        Ok(())
     }
 
     /// Fails each partition in which a forward read is beyond the high watermark, as after a truncation. The read would

@@ -1,10 +1,10 @@
 //! Notices a log that has lost records which were read, also if it has grown beyond them again.
 //!
-//! A log loses committed records only when its leader epoch changes. The batch before a reader's position was written
-//! in the epoch in which the reader got there, or earlier. If that batch has a later epoch, it has replaced another.
+//! A log loses committed records only when its leader epoch changes. The records before a reader's position were
+//! written in the epoch in which the reader got there, or earlier. If that epoch ends before the position now, later
+//! records have replaced some of them. The leader knows that end even after a compaction has removed those records.
 
-use client::{BatchReader, BatchRequest, ErrorCode, LeaderEpoch, Offset, PartitionIndex, Refusal};
-use record::Batch;
+use client::{BatchReader, ErrorCode, LeaderEpoch, Offset, PartitionIndex, Refusal};
 
 /// Returns the leader epoch with which `reader` fetches from `partition`; `None` if the cluster names none.
 pub(super) fn leader_epoch(reader: &BatchReader, partition: PartitionIndex) -> Option<LeaderEpoch> {
@@ -20,16 +20,12 @@ pub(super) async fn check(
     known: &mut Option<LeaderEpoch>,
 ) -> Result<(), Refusal> {
     let present = leader_epoch(reader, partition);
-    if let Some(earlier) = known.filter(|&epoch| Some(epoch) != present && position > Offset(0)) {
-        let probe = [BatchRequest { partition, from: position + -1, max_bytes: 1 }];
-        let fetched = reader.fetch(&probe).await.swap_remove(0)?;
-        let before = fetched.batches.first().filter(|batch| batch.offsets.start < position);
-        let before = before.and_then(|batch| Batch::parse(&fetched.bytes[batch.bytes.clone()]).ok());
-        if before.is_some_and(|batch| batch.header().partition_leader_epoch > earlier) {
-            let subject = format!("partition {partition} of topic `{}`", reader.topic().name);
-            let message = Some(format!("it was truncated, and other records have the offsets before {position} now"));
-            return Err(Refusal { subject, code: ErrorCode::OFFSET_OUT_OF_RANGE, message });
-        }
+    if let Some(earlier) = known.filter(|&epoch| Some(epoch) != present && position > Offset(0))
+        && reader.end_of_epoch(partition, earlier).await? < position
+    {
+        let subject = format!("partition {partition} of topic `{}`", reader.topic().name);
+        let message = Some(format!("it was truncated, and other records have the offsets before {position} now"));
+        return Err(Refusal { subject, code: ErrorCode::OFFSET_OUT_OF_RANGE, message });
     }
     *known = present;
     Ok(())
