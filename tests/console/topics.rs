@@ -302,6 +302,43 @@ fn a_missing_right_or_a_frozen_node_hides_only_its_part() {
 }
 
 #[test]
+fn without_a_quorum_no_topic_with_replicas_is_healthy_and_silent_leaders_are_problems() {
+    let mut site = Site::three_with_logins();
+    let http = site.http();
+    for (topic, replicas) in [("copied", 3), ("single", 1)] {
+        http.act("create-topic", json!({"topic": topic, "partitions": 3, "replication_factor": replicas})).ok();
+    }
+    // Both stop before either is killed, so that the other one can't help to fence it.
+    [1, 2].into_iter().for_each(|index| signal(&site, index, Signal::STOP));
+    site.nodes[1..].iter_mut().for_each(|node| node.kill());
+    let healths = |path: &str| -> Vec<Value> {
+        http.json(path)["partitions"].as_array().unwrap().iter().map(|row| row["health"].clone()).collect()
+    };
+    wait_until("the node misses its controller", || {
+        healths("/topics/copied/partitions") == ["unresponsive", "unresponsive", "unknown"]
+    });
+    assert_eq!(healths("/topics/single/partitions?problems=true"), ["unresponsive", "unresponsive"]);
+    assert_eq!(listed(&http, "?problems=true"), "copied single");
+    assert!(http.get("/ui/topics").text.contains("no contact with an active controller"));
+}
+
+#[test]
+fn a_reset_of_offsets_names_the_partition_without_a_leader() {
+    let mut site = Site::three_with_logins();
+    let http = site.http();
+    http.act("create-topic", json!({"topic": "single", "partitions": 3, "replication_factor": 1})).ok();
+    site.ottla(&["group", "reset", "readers", "--topic", "single", "--to-latest", "--execute"], b"");
+    site.nodes[2].kill();
+    let worst = || http.json("/topics/single/partitions")["partitions"][0].take();
+    wait_until("the node is fenced", || worst()["health"] == "offline");
+    // The group's coordinator may be moving too.
+    wait_until("the group is served", || http.get("/api/v1/group?id=readers").status == 200);
+    let refused = http.act("reset-offsets", json!({"group": "readers", "to": "earliest", "preview": true}));
+    let named = format!("partition {} of topic `single` has no leader", worst()["partition"]);
+    assert!(refused.status == 503 && refused.text.contains(&named), "{}", refused.text);
+}
+
+#[test]
 fn the_page_after_an_action_has_the_figures_of_new_partitions_whose_leader_was_late() {
     let site = Site::three_with_logins();
     let http = site.http();

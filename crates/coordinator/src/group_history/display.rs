@@ -63,6 +63,9 @@ impl fmt::Display for GroupEvent {
             }
             GroupEvent::Left { member, cause } => write!(f, "Member {} {cause}.", member.escape_debug()),
             GroupEvent::RebalanceBegan { cause } => write!(f, "A rebalance began because {cause}."),
+            GroupEvent::Generation { generation, members: 0, .. } => {
+                write!(f, "Generation {generation} has no members.")
+            }
             GroupEvent::Generation { generation, members, leader, joining } => {
                 let plural = if *members == 1 { "member" } else { "members" };
                 let (leader, joining) = (leader.escape_debug(), HumanDuration(*joining));
@@ -230,6 +233,8 @@ mod tests {
         says(regex, "The group epoch is 9 because a subscribed regular expression matches other topics.");
         let generation = GroupEvent::Generation { generation: 7, members: 1, leader: member(), joining: millis(300) };
         says(generation, "Generation 7 has 1 member, led by m-1; joining took 300 ms.");
+        let empty = GroupEvent::Generation { generation: 8, members: 0, leader: "".into(), joining: millis(0) };
+        says(empty, "Generation 8 has no members.");
         let assigned = GroupEvent::Assigned { generation: 7, assigning: millis(4_250) };
         says(assigned, "The assignment of generation 7 is complete; assigning took 4.2 s.");
         says(GroupEvent::Converted { to: "consumer" }, "The group changed to the consumer protocol.");

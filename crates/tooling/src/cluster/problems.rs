@@ -40,7 +40,10 @@ fn state(node: &NodeSummary) -> Option<Finding> {
         }
         (NodeState::Down, _) => (
             format!("node {id} is down and has {partitions}"),
-            format!("start it, or move them to other nodes with `ottla cluster drain {id}`"),
+            format!(
+                "start it, or move them to other nodes with `ottla cluster drain {id}`; add a node first if all others \
+                 have these partitions already"
+            ),
         ),
         (NodeState::Fenced, _) => (
             format!("node {id} runs but is not in service"),

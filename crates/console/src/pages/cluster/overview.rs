@@ -120,7 +120,7 @@ impl Overview {
         let mut figures = vec![
             ("Nodes running", linked(links::cluster(), running)),
             ("Topics", linked(links::topics(), topics.map(|topics| ui::count(topics.count)))),
-            ("Partitions, not internal", nodes::count_or_unknown(topics.map(|topics| topics.partitions))),
+            ("Partitions", nodes::count_or_unknown(topics.map(|topics| topics.partitions))),
             ("Groups", linked(links::groups(), self.groups.known().copied().map(ui::count))),
         ];
         if let Some(point) = self.history.known().and_then(LastHour::latest) {

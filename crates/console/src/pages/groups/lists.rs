@@ -117,7 +117,7 @@ impl View for GroupList {
                 (table(call, groups, false))
                 (ui::pager(call, &frame.paging))
             } @else if frame.gaps.is_empty() {
-                (ui::empty("No groups that you may see", begin))
+                (ui::empty(if call.user().is_some() { "No groups that you may see" } else { "No groups" }, begin))
             }
         };
         Page::new("Groups", body).command(call.command(&["group", "lag"])).refreshing(REFRESH)
@@ -152,7 +152,7 @@ impl View for QueueList {
                 (table(call, queues, true))
                 (ui::pager(call, &frame.paging))
             } @else if frame.gaps.is_empty() {
-                (ui::empty("No queues that you may see", begin))
+                (ui::empty(if call.user().is_some() { "No queues that you may see" } else { "No queues" }, begin))
             }
         };
         Page::new("Queues", body)

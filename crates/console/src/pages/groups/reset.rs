@@ -1,6 +1,6 @@
 //! The action that changes the offsets at which a group or a queue goes on.
 
-use client::{Offset, Operation, Timestamp};
+use client::{Admin, BrokerId, Offset, Operation, Timestamp, TopicPartition};
 use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -173,6 +173,7 @@ async fn plan(call: &Call) -> Result<ResetOffsets, Problem> {
     let mut topics: Vec<&str> = targets.keys().map(|partition| partition.topic.as_str()).collect();
     topics.dedup();
     check_readable(&topics, &admin).await?;
+    check_leaders(&topics, &targets, &admin).await?;
     let changes = reset::plan(targets.clone(), &stored.offsets, &admin).await?;
     let partitions: Vec<PartitionReset> = changes.iter().map(partition_reset).collect();
     Ok(ResetOffsets {
@@ -184,6 +185,21 @@ async fn plan(call: &Call) -> Result<ResetOffsets, Problem> {
         stored,
         changes,
     })
+}
+
+/// Refuses a reset of a partition without a leader, whose offsets the plan would wait for until its deadline.
+async fn check_leaders(topics: &[&str], targets: &ResetTargets, admin: &Admin) -> Result<(), Problem> {
+    for topic in admin.describe_topics(topics).await?.into_iter().filter_map(|(_, topic)| topic.ok()) {
+        let leaderless = topic.partitions.iter().filter(|partition| partition.leader == BrokerId::NONE);
+        let mut named = leaderless.map(|one| TopicPartition { topic: topic.name.clone(), partition: one.index });
+        if let Some(missing) = named.find(|partition| targets.contains_key(partition)) {
+            let message = format!("Nothing was changed, because {missing} has no leader that could tell its offsets.");
+            return Err(Problem::new(503, message).advice(
+                "Start the nodes that have its replicas, or name only the other partitions, as in orders:0,3.",
+            ));
+        }
+    }
+    Ok(())
 }
 
 fn partition_reset(change: &OffsetChange) -> PartitionReset {

@@ -3,19 +3,19 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use client::{BrokerId, Topic};
+use client::{Admin, BrokerId, Topic};
 use maud::Markup;
 use schemars::JsonSchema;
 use serde::Serialize;
 use tokio::time::timeout;
 use tooling::formatting::count;
 use tooling::topics::configs::TopicConfigs;
-use tooling::topics::replication::Moves;
+use tooling::topics::replication::{Moves, outdated_metadata_warning};
 
 use super::findings::TopicFinding;
 use super::reports::{NamedPartition, Replicas};
 use crate::ui::{self, Tone};
-use crate::web::Call;
+use crate::web::{Call, PART_DEADLINE, Problem, sentence, within};
 
 /// The longest time that a page waits for the controller's list of moves.
 const MOVES_WITHIN: Duration = Duration::from_secs(1);
@@ -30,6 +30,8 @@ pub enum TopicHealth {
     Healthy,
     /// The partition is being copied to other brokers, and its other replicas are in sync.
     Moving,
+    /// The metadata shows no problem, but may be outdated, because its node has no contact with an active controller.
+    Unknown,
     /// The restore of the topic is unfinished, so it serves no clients.
     Restoring,
     /// The metadata shows no problem, but the leader doesn't respond.
@@ -55,6 +57,7 @@ impl TopicHealth {
         let words = match self {
             TopicHealth::Healthy => "Healthy",
             TopicHealth::Moving => "Moving",
+            TopicHealth::Unknown => "Unknown",
             TopicHealth::Restoring => "Restoring",
             TopicHealth::Unresponsive => "No response",
             TopicHealth::UnderReplicated => "Under-replicated",
@@ -69,7 +72,7 @@ impl TopicHealth {
         match self {
             TopicHealth::Healthy => Tone::Good,
             TopicHealth::Moving => Tone::Neutral,
-            TopicHealth::Unresponsive => Tone::Unknown,
+            TopicHealth::Unknown | TopicHealth::Unresponsive => Tone::Unknown,
             TopicHealth::Restoring | TopicHealth::UnderReplicated => Tone::Warning,
             TopicHealth::Damaged | TopicHealth::TooFewInSync | TopicHealth::Offline => Tone::Bad,
         }
@@ -85,6 +88,10 @@ impl TopicHealth {
             TopicHealth::Moving => (
                 format!("Replicas of {subject} are moving to other nodes."),
                 "Clients go on meanwhile. The page Cluster shows the progress.".to_owned(),
+            ),
+            TopicHealth::Unknown => (
+                format!("The state of {subject} is unknown."),
+                "Writes may fail until a majority of the controllers runs and is in contact again.".to_owned(),
             ),
             TopicHealth::Restoring => (
                 "The restore of the topic is unfinished, so it serves no clients.".to_owned(),
@@ -126,6 +133,8 @@ pub struct Evidence<'a> {
     pub configs: TopicConfigs<'a>,
     /// The replicas that their brokers have described.
     pub replicas: &'a Replicas,
+    /// `true` if leaders and replicas in sync may have changed since the metadata: see [`outdated_metadata`].
+    pub is_outdated: bool,
 }
 
 impl Evidence<'_> {
@@ -148,6 +157,8 @@ impl Evidence<'_> {
             TopicHealth::Unresponsive
         } else if self.configs.is_being_restored() {
             TopicHealth::Restoring
+        } else if self.is_outdated && partition.replicas.len() > 1 {
+            TopicHealth::Unknown
         } else if adding.is_some() {
             TopicHealth::Moving
         } else {
@@ -186,6 +197,12 @@ pub async fn moves(call: &Call, topics: &[Topic]) -> Moves {
     // The request waits while there is no active controller, and would hold up all others on a shared connection.
     let admin = call.connector().client().admin();
     timeout(MOVES_WITHIN, Moves::load(&admin)).await.unwrap_or_default()
+}
+
+/// Returns the reason if the node that answers has no contact with an active controller.
+pub async fn outdated_metadata(admin: &Admin) -> Option<Problem> {
+    let node = within(PART_DEADLINE, admin.describe_node()).await.ok()?;
+    Some(Problem::new(503, sentence(&outdated_metadata_warning(&node)?)).advice("The page Cluster shows the quorum."))
 }
 
 /// Returns words such as `partitions 0, 1`.
@@ -241,7 +258,8 @@ mod tests {
         };
         let configs: Vec<TopicConfig> = configs.iter().map(config).collect();
         let (moves, replicas) = (Moves::default(), Replicas::default());
-        let evidence = Evidence { moves: &moves, configs: TopicConfigs(&configs), replicas: &replicas };
+        let evidence =
+            Evidence { moves: &moves, configs: TopicConfigs(&configs), replicas: &replicas, is_outdated: false };
         evidence.findings(&partitions_of(&topic)).into_iter().map(|finding| finding.message).collect()
     }
 

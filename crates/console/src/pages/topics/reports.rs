@@ -1,6 +1,6 @@
 //! The offsets and the replicas of many partitions, with one request for each broker.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::Range;
 
 use client::{Admin, BrokerId, Offset, OffsetFound, OffsetSpec, Partition, Refusal, Replica, Topic, TopicPartition};
@@ -50,6 +50,17 @@ impl Replicas {
                 by_broker.entry(*broker).or_default().push(named.key());
             }
         }
+        Replicas::ask(admin, by_broker).await
+    }
+
+    /// Asks the leaders of `topics` for no replica, only to learn which of them are [silent](Replicas::is_silent).
+    pub async fn probe_leaders(admin: &Admin, topics: &[Topic]) -> Replicas {
+        let leaders = topics.iter().flat_map(|topic| &topic.partitions).map(|partition| partition.leader);
+        let leaders: BTreeSet<BrokerId> = leaders.filter(|leader| *leader != BrokerId::NONE).collect();
+        Replicas::ask(admin, leaders.into_iter().map(|leader| (leader, Vec::new())).collect()).await
+    }
+
+    async fn ask(admin: &Admin, by_broker: BTreeMap<BrokerId, Vec<TopicPartition>>) -> Replicas {
         let requests = by_broker
             .iter()
             .map(|(broker, wanted)| within(PART_DEADLINE, admin.replicas_of_broker(*broker, Some(wanted.as_slice()))));

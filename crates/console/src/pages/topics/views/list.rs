@@ -9,7 +9,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use tooling::formatting::plural;
 use tooling::topics::configs::TopicConfigs;
-use tooling::topics::replication::{Moves, replication_factor};
+use tooling::topics::replication::replication_factor;
 
 use crate::links;
 use crate::pages::topics::findings::{self, UnknownFigures};
@@ -30,7 +30,8 @@ const PROBLEMS: Param = Param::new(
     "problems",
     "Only problems",
     ParamKind::Flag,
-    "Lists only topics with a partition that has no leader, or a replica that is out of sync.",
+    "Lists only topics with a partition whose leader is missing or silent, that has a replica out of sync, or whose \
+     state is unknown.",
 );
 const INTERNAL: Param = Param::new(
     "internal",
@@ -50,7 +51,7 @@ pub struct TopicList {
     total_topics: u64,
     /// The number of partitions of all topics without the internal ones.
     total_partitions: u64,
-    /// The number of topics with a partition that has no leader, or a replica that is out of sync.
+    /// The number of topics that the filter for problems lists.
     topics_with_problems: u64,
     /// The reasons why figures are null.
     unknown_reasons: UnknownFigures,
@@ -88,18 +89,24 @@ impl View for TopicList {
     async fn load(call: &Call) -> Result<TopicList, Problem> {
         let admin = call.admin();
         let all = within(PART_DEADLINE, admin.list_topics()).await?;
-        let (moves, unread) = (health::moves(call, &all).await, Replicas::default());
-        // Only the metadata is at hand for all topics. The rows of the page are judged again, with more facts.
-        let evidence = Evidence { moves: &moves, configs: TopicConfigs::default(), replicas: &unread };
+        let (moves, leaders, outdated) = tokio::join!(
+            health::moves(call, &all),
+            Replicas::probe_leaders(&admin, &all),
+            health::outdated_metadata(&admin),
+        );
+        // Configs and replicas would cost too much for all topics. The rows of the page are judged again with them.
+        let (configs, is_outdated) = (TopicConfigs::default(), outdated.is_some());
+        let evidence = Evidence { moves: &moves, configs, replicas: &leaders, is_outdated };
         let mut judged: Vec<_> = all.iter().map(|topic| (topic, evidence.worst(&partitions_of(topic)))).collect();
         let topics_with_problems = judged.iter().filter(|(_, health)| health.is_problem()).count() as u64;
         retain_matches(call, &mut judged);
         sort(call, &mut judged).await;
         let (visible, paging) = ui::paged(call, judged.into_iter().map(|(topic, _)| topic).collect())?;
         let mut unknown_reasons = UnknownFigures::default();
+        outdated.into_iter().for_each(|problem| unknown_reasons.add(problem));
         let own = || all.iter().filter(|topic| !topic.is_internal);
         Ok(TopicList {
-            topics: describe(&admin, &visible, &moves, &mut unknown_reasons).await,
+            topics: describe(&admin, &visible, evidence, &mut unknown_reasons).await,
             paging,
             total_topics: own().count() as u64,
             total_partitions: own().map(|topic| topic.partitions.len() as u64).sum(),
@@ -144,7 +151,8 @@ impl View for TopicList {
 impl TopicList {
     fn problems_callout(&self, call: &Call) -> Markup {
         let topics = plural(self.topics_with_problems, "topic");
-        let message = format!("Partitions of {topics} have no leader, or a replica that is out of sync.");
+        let message =
+            format!("Partitions of {topics} have no leader that responds, a replica out of sync, or an unknown state.");
         let advice = html! {
             @if !call.flag(&PROBLEMS) {
                 a href=(links::topics().with(PROBLEMS.name, true)) { "Show only these topics" } ". "
@@ -183,7 +191,12 @@ async fn sort(call: &Call, topics: &mut [(&Topic, TopicHealth)]) {
 }
 
 /// Asks the brokers about the topics of one page.
-async fn describe(admin: &Admin, topics: &[&Topic], moves: &Moves, unknown: &mut UnknownFigures) -> Vec<ListedTopic> {
+async fn describe(
+    admin: &Admin,
+    topics: &[&Topic],
+    known: Evidence<'_>,
+    unknown: &mut UnknownFigures,
+) -> Vec<ListedTopic> {
     if topics.is_empty() {
         return Vec::new();
     }
@@ -205,7 +218,7 @@ async fn describe(admin: &Admin, topics: &[&Topic], moves: &Moves, unknown: &mut
             name: topic.name.clone(),
             id: topic.id.to_string(),
             internal: topic.is_internal,
-            health: Evidence { moves, configs: configs.unwrap_or_default(), replicas: &replicas }.worst(&partitions),
+            health: Evidence { configs: configs.unwrap_or_default(), replicas: &replicas, ..known }.worst(&partitions),
             partitions: partitions.len() as u64,
             replication_factor: replication_factor(topic) as u64,
             records: unknown.note(bounds.records(&partitions)),

@@ -101,7 +101,8 @@ impl View for TopicOverview {
             TopicSubjects::load(call, &topic.name),
         );
         let known = TopicConfigs(configs.as_deref().unwrap_or_default());
-        let evidence = Evidence { moves: &moves, configs: known, replicas: &replicas };
+        let is_outdated = node.as_ref().is_ok_and(|node| outdated_metadata_warning(node).is_some());
+        let evidence = Evidence { moves: &moves, configs: known, replicas: &replicas, is_outdated };
         let (mut findings, replication_factor) = (evidence.findings(&partitions), replication_factor(&topic) as u64);
         if let Ok(node) = &node {
             add_cluster_findings(&mut findings, node, &topic.name, replication_factor);
@@ -187,7 +188,6 @@ impl TopicOverview {
 /// Adds the findings that depend on the cluster, which the responding `node` has described.
 fn add_cluster_findings(findings: &mut Vec<TopicFinding>, node: &NodeDescription, topic: &str, replicas: u64) {
     if let Some(warning) = outdated_metadata_warning(node).filter(|_| replicas > 1) {
-        findings.retain(|finding| finding.tone != Tone::Good);
         findings.insert(0, TopicFinding::warning(&warning).advice("The page Cluster shows the quorum."));
     }
     if replicas == 1 && node.brokers.len() > 1 {

@@ -26,10 +26,11 @@ const PROBLEMS: Param = Param::new(
     "problems",
     "Only problems",
     ParamKind::Flag,
-    "Lists only partitions without a leader, or with a replica that is out of sync.",
+    "Lists only partitions whose leader is missing or silent, that have a replica out of sync, or whose state is \
+     unknown.",
 );
 
-/// One page of the partitions of a topic: those without a leader or with a replica out of sync first, then by number.
+/// One page of the partitions of a topic: those with a problem first, then by number.
 #[derive(Serialize, JsonSchema)]
 pub struct TopicPartitions {
     /// The name of the topic.
@@ -90,8 +91,13 @@ impl View for TopicPartitions {
 
     async fn load(call: &Call) -> Result<TopicPartitions, Problem> {
         let (admin, topic) = (call.admin(), lookup::topic(call).await?);
-        let (moves, unread) = (health::moves(call, slice::from_ref(&topic)).await, Replicas::default());
-        let of_metadata = Evidence { moves: &moves, configs: TopicConfigs::default(), replicas: &unread };
+        let (moves, leaders, outdated) = tokio::join!(
+            health::moves(call, slice::from_ref(&topic)),
+            Replicas::probe_leaders(&admin, slice::from_ref(&topic)),
+            health::outdated_metadata(&admin),
+        );
+        let (configs, is_outdated) = (TopicConfigs::default(), outdated.is_some());
+        let of_metadata = Evidence { moves: &moves, configs, replicas: &leaders, is_outdated };
         let problem = |named: &NamedPartition<'_>| Some(of_metadata.health(*named)).filter(|state| state.is_problem());
         let mut all = partitions_of(&topic);
         if call.flag(&PROBLEMS) {
@@ -107,7 +113,8 @@ impl View for TopicPartitions {
         // The configs only tell more about partitions that have a problem anyway.
         let configs = TopicConfigs(configs.as_deref().unwrap_or_default());
         let (evidence, mut unknown) =
-            (Evidence { moves: &moves, configs, replicas: &replicas }, UnknownFigures::default());
+            (Evidence { configs, replicas: &replicas, ..of_metadata }, UnknownFigures::default());
+        outdated.into_iter().for_each(|problem| unknown.add(problem));
         Ok(TopicPartitions {
             name: topic.name.clone(),
             id: topic.id.to_string(),
