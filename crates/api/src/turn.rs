@@ -2,7 +2,8 @@
 //!
 //! The Produce requests of a turn are gathered and their batches appended together, at the end of the turn or before
 //! the next request of another API, which must see the records. When their responses have to wait, the turn ends there,
-//! and the next turn takes the rest. So it does before a request that must be served in another lane.
+//! and the next turn takes the rest. So it does before a request that must be served in another lane. Only further
+//! Produce requests of a bulk producer may join those that wait (ADR 32).
 
 use std::cell::{Cell, OnceCell, RefCell};
 use std::io;
@@ -13,8 +14,8 @@ use std::time::Duration;
 use access::Principal;
 use metrics::requests;
 use net::{
-    CloseReason, ConnectedClient, ConnectionEnd, ConnectionLimits, DeferredResponse, Frames, Lane, Outbox,
-    PendingResponse, RequestHandlingResult, ResponseNotes, Server, Service,
+    CloseReason, ConnectedClient, ConnectionEnd, ConnectionLimits, DeferredResponse, Frames, JoinedRequests, Lane,
+    Outbox, PendingResponse, RequestHandlingResult, ResponseNotes, Server, Service,
 };
 use partitions::view::View;
 use queues::ConnectionSessions;
@@ -49,6 +50,38 @@ impl RequestService {
     #[inline(never)]
     pub fn start(node: &Arc<Node>, config: net::Config, listeners: Vec<net::Listener>) -> io::Result<Server> {
         Server::start(config, listeners, Arc::new(RequestService(Arc::clone(node))))
+    }
+
+    /// Calls `work` with the state of a new turn of `connection`. Returns its result, and the pause that the time of
+    /// the turn costs a client with limits.
+    #[inline]
+    fn in_turn<'f, R>(
+        &self,
+        connection: &mut Connection,
+        work: impl FnOnce(&mut TurnState<'_, 'f>) -> R,
+    ) -> (R, Option<Duration>) {
+        requests::turn_began();
+        let now = Timestamp(self.0.clock.now_ms());
+        // One view for the whole turn, so that its requests agree on the metadata.
+        let view = self.0.view();
+        let (produce, limits) = (BatchedProduce::default(), RefCell::default());
+        let Connection { has_early_login, lane: next_lane, produce_rate, .. } = *connection;
+        let mut turn = TurnState {
+            node: &self.0,
+            view: &view,
+            connection,
+            now,
+            produce,
+            limits,
+            has_early_login,
+            next_lane,
+            produce_rate,
+        };
+        let result = work(&mut turn);
+        let pause = turn.limits.take().map(|limits| limits.was_busy(requests::arrival()));
+        (connection.has_early_login, connection.lane, connection.produce_rate) =
+            (turn.has_early_login, turn.next_lane, turn.produce_rate);
+        (result, pause)
     }
 }
 
@@ -123,40 +156,23 @@ impl Service for RequestService {
     }
 
     fn turn(&self, connection: &mut Connection, frames: &mut Frames<'_>, outbox: &mut Outbox) -> RequestHandlingResult {
-        requests::turn_began();
-        let now = Timestamp(self.0.clock.now_ms());
-        // One view for the whole turn, so that its requests agree on the metadata.
-        let view = self.0.view();
-        let (produce, limits) = (BatchedProduce::default(), RefCell::default());
-        let Connection { has_early_login, lane: next_lane, produce_rate, .. } = *connection;
-        let mut turn = TurnState {
-            node: &self.0,
-            view: &view,
-            connection,
-            now,
-            produce,
-            limits,
-            has_early_login,
-            next_lane,
-            produce_rate,
-        };
-        let result = turn.serve(frames, outbox).unwrap_or_else(|reason| {
+        let (result, pause) = self.in_turn(connection, |turn| turn.serve(frames, outbox));
+        let result = result.unwrap_or_else(|reason| {
             requests::refused();
             RequestHandlingResult::Close(reason)
         });
-        if let Some(limits) = turn.limits.take() {
-            let pause = limits.was_busy(requests::arrival());
-            // After a request that waits, the client pauses when it gets the response.
-            if !matches!(result, RequestHandlingResult::Parked(_) | RequestHandlingResult::Gathering(..)) {
-                requests::throttled(outbox.pause_client(pause));
-            }
+        // After a request that waits, the client pauses when it gets the response.
+        if let Some(pause) = pause.filter(|_| !result.is_parked()) {
+            requests::throttled(outbox.pause_client(pause));
         }
-        (connection.has_early_login, connection.lane, connection.produce_rate) =
-            (turn.has_early_login, turn.next_lane, turn.produce_rate);
         if let Some(user) = connection.next_user.get_mut().take() {
             hand_over(&self.0, connection, *user);
         }
         result
+    }
+
+    fn join(&self, connection: &mut Connection, frames: &mut Frames<'_>) -> Option<JoinedRequests> {
+        self.in_turn(connection, |turn| turn.join(frames)).0
     }
 }
 
@@ -251,8 +267,7 @@ impl<'f> TurnState<'_, 'f> {
             }
             let request = self.decode(frame);
             if let Ok(DecodedRequest::Gathered) = request {
-                frames.next();
-                self.produce_rate.add(frame.len(), host::coarse_monotonic_ms(), &self.node.clients.small_producers);
+                self.take_gathered(frames, frame);
                 continue;
             }
             // Flushes even if this request is invalid, because those before it were valid. If they have to wait, this
@@ -279,12 +294,39 @@ impl<'f> TurnState<'_, 'f> {
     /// Appends the batches of the Produce requests with which the turn ends, if there are any.
     fn flush_last_requests(&mut self, outbox: &mut Outbox) -> Result<RequestHandlingResult, CloseReason> {
         let time = self.node.config.gathering_time;
-        let may_gather = self.produce.may_gather(time, self.now);
+        let (may_gather, may_be_joined) = (self.produce.may_gather(time, self.now), self.may_be_joined());
         Ok(match self.produce.flush(self.node, outbox)? {
             None => RequestHandlingResult::Done,
             Some(wait) if may_gather => RequestHandlingResult::Gathering(wait, time),
+            Some(wait) if may_be_joined => RequestHandlingResult::Joinable(wait),
             Some(wait) => RequestHandlingResult::Parked(wait),
         })
+    }
+
+    /// Appends the batches of the Produce requests with which `frames` begin, while earlier responses still wait.
+    /// Leaves each request that needs more than that, or that closes the connection, to the next turn.
+    fn join(&mut self, frames: &mut Frames<'f>) -> Option<JoinedRequests> {
+        while let Some(frame) = frames.peek()
+            && matches!(login::admit(self.connection, frame), Ok(RequestAuthenticationCheck::Serve))
+            && self.other_lane(frame).is_none()
+            && let Ok(DecodedRequest::Gathered) = self.decode(frame)
+        {
+            self.take_gathered(frames, frame);
+        }
+        let is_joinable = self.may_be_joined();
+        self.produce.flush_behind_others(self.node).map(|response| JoinedRequests { response, is_joinable })
+    }
+
+    /// Returns whether further requests may [join](TurnState::join) the Produce requests of this turn. A client with
+    /// limits may have to pause first.
+    fn may_be_joined(&self) -> bool {
+        self.produce.may_be_joined() && self.limits.borrow().is_none()
+    }
+
+    /// Takes `frame`, a Produce request that [`TurnState::decode`] has put aside, out of `frames`.
+    fn take_gathered(&mut self, frames: &mut Frames<'f>, frame: &[u8]) {
+        frames.next();
+        self.produce_rate.add(frame.len(), host::coarse_monotonic_ms(), &self.node.clients.small_producers);
     }
 
     /// Returns the lane to which the connection must move for the request in `frame`; `None` if it is served here.

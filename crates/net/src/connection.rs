@@ -10,6 +10,7 @@
 
 pub(crate) mod cold_reads;
 pub(crate) mod deadlines;
+mod joining;
 pub(crate) mod loop_context;
 mod send_responses;
 mod transfer;
@@ -34,7 +35,7 @@ use crate::connection::deadlines::{ConnectionMonitor, ConnectionPhase, EventLoop
 use crate::connection::loop_context::EventLoopContext;
 use crate::connection::send_responses::poll_send_outbox;
 use crate::connection::transfer::{MovingConnection, Placement};
-use crate::frames::{BadFrameSize, Frames, split};
+use crate::frames::{BadFrameSize, Frames, UnhandledRequestBytes, split};
 use crate::memory::budget::{MemoryBudgetCharge, MemoryPurpose};
 use crate::memory::receive_buffer::{NO_WAIT_BYTES_MAX, ReceiveBuffer};
 use crate::memory::slow_peers::{MemoryHeldForPeer, SlowPeerReport};
@@ -416,7 +417,8 @@ impl<'r, S: Service> Connection<'r, S> {
                 self.wait_for_response(response).await?;
                 self.flush().await?;
             }
-            // Boxed, because the second future would take memory in each idle connection.
+            // Both are boxed, because their futures would take memory in each idle connection.
+            RequestHandlingResult::Joinable(response) => Box::pin(self.join_and_respond(response)).await?,
             RequestHandlingResult::Gathering(response, time) => Box::pin(self.gather_requests(response, time)).await?,
         }
         // After the flush: the response tells the client how long it is throttled, and the pause follows (KIP-219).
@@ -489,8 +491,7 @@ impl<'r, S: Service> Connection<'r, S> {
         yield_to_others(cx)
     }
 
-    /// Reads from the socket once: first the rest of the partial frame, as far as its buffer has room, then into
-    /// `read_buffer`. Returns the number of bytes in `read_buffer`.
+    /// Waits for memory for the rest of the partial frame, if there is one, and then does [`Connection::poll_read`].
     fn poll_receive(
         &mut self,
         cx: &mut Context<'_>,
@@ -501,6 +502,12 @@ impl<'r, S: Service> Connection<'r, S> {
             self.registration.stay_in_phase(ConnectionPhase::Waiting);
             return Poll::Pending;
         }
+        self.poll_read(cx, read_buffer)
+    }
+
+    /// Reads from the socket once: first the rest of the partial frame, as far as its buffer has room, then into
+    /// `read_buffer`. Returns the number of bytes in `read_buffer`.
+    fn poll_read(&mut self, cx: &mut Context<'_>, read_buffer: &mut [u8]) -> Poll<Result<usize, ConnectionEndReason>> {
         let is_short = self.registration.context.buffers.budget.is_short();
         // Bytes that were read are charged without waiting, so in a shortage each read takes only a few.
         let limit = if is_short { NO_WAIT_BYTES_MAX } else { read_buffer.len() };
@@ -551,10 +558,7 @@ impl<'r, S: Service> Connection<'r, S> {
         let left = frames.finish();
         hand_over_notes(self.service, &mut self.session, outbox);
         context.stats.turns.add(1);
-        context.stats.frames.add(left.taken);
-        // In the order of arrival: the rest of the kept bytes, then the rest of this read.
-        self.received.keep_last(left.first);
-        self.received.append(&fresh[fresh.len() - left.second..]);
+        self.keep_unhandled(&left, fresh);
         match (result, left.bad_size) {
             (RequestHandlingResult::Done, Some(bad)) => Err(bad.into()),
             (RequestHandlingResult::Done, None) => {
@@ -566,6 +570,15 @@ impl<'r, S: Service> Connection<'r, S> {
             // An invalid size behind a parked request stays in the buffer, and ends a later turn.
             (result, _) => Ok(result),
         }
+    }
+
+    /// Counts the frames that the service has taken, and keeps the bytes that it has `left` of the receive buffer and
+    /// of `fresh`.
+    fn keep_unhandled(&mut self, left: &UnhandledRequestBytes, fresh: &[u8]) {
+        self.registration.context.stats.frames.add(left.taken);
+        // In the order of arrival: the rest of the kept bytes, then the rest of this read.
+        self.received.keep_last(left.first);
+        self.received.append(&fresh[fresh.len() - left.second..]);
     }
 
     /// Waits for the response to a parked request and writes it to the outbox. Fails if the connection ends before the
@@ -584,25 +597,30 @@ impl<'r, S: Service> Connection<'r, S> {
                 gone
             }
         });
-        match response.await {
-            Some(DeferredResponse::Write(write)) => {
+        let response = response.await.ok_or_else(closed_by_peer)?;
+        self.take_response(response).await
+    }
+
+    /// Writes the response to a parked request to the outbox. Fails if the connection ends with that response.
+    async fn take_response(&mut self, response: DeferredResponse) -> Result<(), ConnectionEndReason> {
+        match response {
+            DeferredResponse::Write(write) => {
                 self.write_deferred(write);
                 Ok(())
             }
-            Some(DeferredResponse::WriteAndClose(write, reason)) => {
+            DeferredResponse::WriteAndClose(write, reason) => {
                 self.write_deferred(write);
                 self.flush().await?;
                 self.linger().await;
                 Err(ConnectionEndReason::Refused(reason))
             }
-            Some(DeferredResponse::ChangeClient(client)) => {
+            DeferredResponse::ChangeClient(client) => {
                 let Err(reason) = self.change_client(*client) else { return Ok(()) };
                 self.flush().await?;
                 Err(ConnectionEndReason::Refused(reason))
             }
-            Some(DeferredResponse::None) => Ok(()),
-            Some(DeferredResponse::Close(reason)) => Err(reason.into()),
-            None => Err(closed_by_peer()),
+            DeferredResponse::None => Ok(()),
+            DeferredResponse::Close(reason) => Err(reason.into()),
         }
     }
 

@@ -74,7 +74,8 @@ pub use server::Server;
 pub use server::local_connections::LocalConnections;
 pub use server::loop_observer::{EventLoopObserver, LoopObservers};
 pub use service::{
-    ConnectedClient, ConnectionEnd, DeferredResponse, NewClient, PendingResponse, RequestHandlingResult, Service,
+    ConnectedClient, ConnectionEnd, DeferredResponse, JoinedRequests, NewClient, PendingResponse,
+    RequestHandlingResult, Service,
 };
 pub use socket::tls_error::HandshakeFailure;
 pub use timer::Timer;

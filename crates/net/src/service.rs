@@ -57,6 +57,12 @@ pub trait Service: Send + Sync + 'static {
     /// is left, when a response has to be waited for, or when the connection must move or close.
     fn turn(&self, session: &mut Self::Session, frames: &mut Frames<'_>, outbox: &mut Outbox) -> RequestHandlingResult;
 
+    /// Handles request frames that have arrived behind a [`RequestHandlingResult::Joinable`], up to the first one that
+    /// must wait for the earlier responses. Returns `None` if it has taken no frame.
+    fn join(&self, _session: &mut Self::Session, _frames: &mut Frames<'_>) -> Option<JoinedRequests> {
+        None
+    }
+
     /// Takes the facts about the responses that a turn or a parked request has just written to the outbox.
     fn responses_written(&self, _session: &mut Self::Session, _notes: &ResponseNotes) {}
 
@@ -100,10 +106,28 @@ pub enum RequestHandlingResult {
     /// The last frame that was taken gets its response later. Further requests gather in the socket until then, and for
     /// at least this time, so that one turn takes them all.
     Gathering(PendingResponse, Duration),
+    /// The last frame that was taken gets its response later. Frames that have arrived by now are first offered to
+    /// [`Service::join`], before any other task of the event loop runs.
+    Joinable(PendingResponse),
     /// The frames that are left must be handled in another lane, which [`Service::lane`] returns from now on.
     Move,
     /// The connection closes after the responses in the outbox have left.
     Close(CloseReason),
+}
+
+impl RequestHandlingResult {
+    /// Returns whether the last frame that was taken gets its response later.
+    pub fn is_parked(&self) -> bool {
+        matches!(self, Self::Parked(_) | Self::Gathering(..) | Self::Joinable(_))
+    }
+}
+
+/// The requests that [`Service::join`] has taken.
+pub struct JoinedRequests {
+    /// Their responses, which leave after those of the earlier requests.
+    pub response: PendingResponse,
+    /// `true` if further requests may join these.
+    pub is_joinable: bool,
 }
 
 /// The future response to a parked request, such as a fetch that waits for records or the creation of a topic. The

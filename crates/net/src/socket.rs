@@ -122,6 +122,11 @@ impl Socket {
         }
     }
 
+    /// Has the next read ask the kernel, even if no event has announced bytes.
+    pub fn read_without_event(&mut self) {
+        self.may_have_unread = true;
+    }
+
     /// Has the kernel report no event while only a few bytes have arrived. It still reports the connection's end.
     pub fn ignore_small_arrivals(&self) -> io::Result<()> {
         self.stream.tcp().set_receive_low_water_mark(SMALL_ARRIVALS_BYTES)
@@ -129,7 +134,7 @@ impl Socket {
 
     /// Undoes [`Socket::ignore_small_arrivals`]. The next read doesn't wait for an event.
     pub fn notice_all_arrivals(&mut self) -> io::Result<()> {
-        self.may_have_unread = true;
+        self.read_without_event();
         self.stream.tcp().set_receive_low_water_mark(1)
     }
 

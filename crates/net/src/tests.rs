@@ -4,6 +4,7 @@
 
 mod deadlines;
 mod framing;
+mod joining;
 mod lanes;
 mod memory_budget;
 mod node_links;
@@ -15,7 +16,7 @@ use std::future::Future;
 use std::io::{Read, Write};
 use std::net::{Ipv4Addr, SocketAddr, TcpStream};
 use std::pin::Pin;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll};
 use std::time::Duration;
@@ -25,7 +26,7 @@ use tokio::time::Instant;
 
 use crate::wake::Wake;
 use crate::{
-    Config, ConnectedClient, ConnectionLimits, DeferredResponse, EventLoopStats, Frames, Lane, Outbox,
+    Config, ConnectedClient, ConnectionLimits, DeferredResponse, EventLoopStats, Frames, JoinedRequests, Lane, Outbox,
     RequestHandlingResult, Server, Service, bind,
 };
 
@@ -36,7 +37,8 @@ const PATIENCE: Duration = Duration::from_secs(20);
 ///
 /// `e`: echo. `n`: no response. `c`: close. `w`: echo after the gate opens. `o`: open the gate, then echo. `f`: a list
 /// of (position, length); the response has these bytes of the file, each range between `<` and `>`. `0` to `9`: echo
-/// in the lane with that number. `b`: block the event loop until the gate opens, then echo.
+/// in the lane with that number. `b`: block the event loop until the gate opens, then echo. `j`: block the event
+/// loop until the gate releases it, then act as `w`, which one further `w` may join in each read.
 #[derive(Default)]
 struct TestService {
     gate: Arc<ResponseGate>,
@@ -77,6 +79,11 @@ impl Service for TestService {
                 b'n' => {}
                 b'c' => return RequestHandlingResult::Close("the client wants it".into()),
                 b'w' => return RequestHandlingResult::Parked(Box::pin(self.gate.wait(frame.to_vec()))),
+                b'j' => {
+                    self.gate.held.store(true, Ordering::SeqCst);
+                    until(|| !self.gate.held.load(Ordering::SeqCst));
+                    return RequestHandlingResult::Joinable(Box::pin(self.gate.wait(frame.to_vec())));
+                }
                 b'o' => {
                     self.gate.open();
                     echo(outbox, frame);
@@ -85,6 +92,12 @@ impl Service for TestService {
             }
         }
         RequestHandlingResult::Done
+    }
+
+    fn join(&self, _: &mut Lane, frames: &mut Frames<'_>) -> Option<JoinedRequests> {
+        let frame = frames.peek().filter(|frame| frame[0] == b'w')?;
+        frames.next();
+        Some(JoinedRequests { response: Box::pin(self.gate.wait(frame.to_vec())), is_joinable: true })
     }
 }
 
@@ -127,6 +140,8 @@ struct ResponseGate {
     waiting: AtomicUsize,
     /// The number of requests for the gate that have ended, with or without a response.
     dropped: AtomicUsize,
+    /// `true` while the command `j` blocks the event loop.
+    held: AtomicBool,
 }
 
 /// The future response to a request that waits for the gate: an echo of its frame.

@@ -1,6 +1,7 @@
 //! Tests of `acks=all` while too few replicas are in sync, or one of them doesn't respond.
 
 mod in_sync;
+mod joining;
 
 use std::time::Instant;
 

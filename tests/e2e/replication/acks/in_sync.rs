@@ -16,11 +16,11 @@ use crate::raw::Connection;
 use crate::replication::{Nodes, signal};
 
 /// The controller doesn't notice a frozen node, so only leaders judge their followers.
-const LONG_SESSION: [&str; 2] = ["--set", "broker.session.timeout.ms=600000"];
+pub(super) const LONG_SESSION: [&str; 2] = ["--set", "broker.session.timeout.ms=600000"];
 
 /// Creates a topic with two replicas that must both be in sync. Returns it with the index, the leader and the follower
 /// of a partition whose follower isn't the active controller.
-fn pair(nodes: &Nodes) -> (String, i32, i32, i32) {
+pub(super) fn pair(nodes: &Nodes) -> (String, i32, i32, i32) {
     let options = ["--partitions", "3", "--replication-factor", "2", "--config", "min.insync.replicas=2"];
     let topic = nodes.create("pair", &options);
     let active = shown(nodes.node(1), &["cluster"])["controller"].as_i64().unwrap() as i32;

@@ -11,7 +11,8 @@
 //!    acknowledgement guarantees that.
 //!
 //! When step 3 takes too long for an event loop, [`offload`] moves the turn from step 3 on to the pool. After
-//! step 6, [`gathering`] may let the next requests of the producer wait for each other.
+//! step 6, [`gathering`] may let the next requests of a small producer wait for each other. Those of a bulk producer
+//! that have arrived meanwhile take all steps at once, and then wait together with the earlier ones.
 
 mod append;
 mod batch_error;
@@ -30,7 +31,7 @@ mod wait_for_acks;
 use std::sync::Arc;
 use std::time::Duration;
 
-use net::{CloseReason, Outbox, PendingResponse};
+use net::{CloseReason, DeferredResponse, Outbox, PendingResponse};
 use record::Timestamp;
 use smallvec::SmallVec;
 use wire::{DecodeError, Reader, RequestHeader};
@@ -73,6 +74,18 @@ impl<'f> BatchedProduce<'f> {
         }
     }
 
+    /// Returns whether the producer's next requests may be appended while the responses to these wait (ADR 32).
+    #[inline]
+    pub fn may_be_joined(&self) -> bool {
+        // Behind a small turn, a further read would mostly be a system call in vain.
+        self.appends.bytes() >= gathering::BYTES_MAX
+            // Such batches are appended later, and the next ones must not overtake them.
+            && self.appends.verifications.is_empty()
+            && !self.appends.needs_decompression()
+            // A failure with `acks=0` closes the connection, so the next requests would get no responses.
+            && self.requests.iter().all(|request| request.acks != 0)
+    }
+
     /// Appends all batches of the turn, and responds to the requests in order. Returns a future for the responses that
     /// have to wait for the disk, other replicas or the pool, and for those behind them; `None` when all responses are
     /// in the outbox.
@@ -81,6 +94,24 @@ impl<'f> BatchedProduce<'f> {
     /// A request with `acks=0` has failed. It gets no response, so the connection has to close. The other requests get
     /// their responses first: their batches are in the log, and a client without a response would send them again.
     pub fn flush(&mut self, node: &Arc<Node>, outbox: &mut Outbox) -> Result<Option<PendingResponse>, CloseReason> {
+        self.append_and_respond(node, Some(outbox))
+    }
+
+    /// Appends all batches like [`BatchedProduce::flush`], but writes no response, because earlier ones still wait.
+    /// Returns a future for all responses; `None` without requests.
+    pub fn flush_behind_others(&mut self, node: &Arc<Node>) -> Option<PendingResponse> {
+        self.append_and_respond(node, None).unwrap_or_else(|reason| {
+            let closing = DeferredResponse::WriteAndClose(Box::new(|_| ()), reason);
+            Some(Box::pin(std::future::ready(closing)))
+        })
+    }
+
+    /// Does the work of [`BatchedProduce::flush`]. Without an `outbox`, all responses wait.
+    fn append_and_respond(
+        &mut self,
+        node: &Arc<Node>,
+        outbox: Option<&mut Outbox>,
+    ) -> Result<Option<PendingResponse>, CloseReason> {
         if self.requests.is_empty() {
             return Ok(None);
         }
@@ -111,13 +142,16 @@ impl<'f> BatchedProduce<'f> {
         &mut self,
         node: &Arc<Node>,
         appended: SmallVec<[PartitionAppendResult; 1]>,
-        outbox: &mut Outbox,
+        outbox: Option<&mut Outbox>,
     ) -> Result<Option<PendingResponse>, CloseReason> {
         let requests = &mut self.requests;
         let close_reason = settle(requests, &appended);
-        // Responses leave in the order of the requests, so all behind the first waiting one wait, too.
-        let ready = requests.iter().position(ProduceCall::waits).unwrap_or(requests.len());
-        requests[..ready].iter().for_each(|request| request.respond(&appended, node, outbox));
+        let ready = outbox.map_or(0, |outbox| {
+            // Responses leave in the order of the requests, so all behind the first waiting one wait, too.
+            let ready = requests.iter().position(ProduceCall::waits).unwrap_or(requests.len());
+            requests[..ready].iter().for_each(|request| request.respond(&appended, node, outbox));
+            ready
+        });
         if ready < requests.len() {
             let waiting = requests.drain(ready..).map(ProduceCall::into_owned).collect();
             return Ok(Some(wait_for_acks::respond_when_safe(Arc::clone(node), waiting, appended, close_reason)));

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 /// The size of a turn's batches from which on a round of replication is cheap beside them, in bytes.
-const BYTES_MAX: usize = 16 << 10;
+pub(super) const BYTES_MAX: usize = 16 << 10;
 /// The longest linger that is believed, as a multiple of the gathering time. Older records have waited in a backlog,
 /// which gathering would make worse, or have timestamps that tell nothing about their producer.
 const LINGER_FACTOR_MAX: u32 = 12;

@@ -1,0 +1,63 @@
+//! Tests of the Produce requests of a bulk producer that join those which wait for followers (ADR 32).
+
+use std::fs;
+
+use kafka_protocol::messages::{ApiVersionsRequest, ProduceRequest};
+use rustix::process::Signal;
+use testkit::wait_until;
+
+use super::in_sync::{LONG_SESSION, pair};
+use crate::batch::{self, Identity, Record};
+use crate::calls::{PRODUCE, base_offset, produce_request};
+use crate::harness::Broker;
+use crate::raw::{Connection, framed};
+use crate::replication::{Nodes, signal};
+
+/// Together these batches exceed the 256 KiB that one read of an event loop takes.
+const BATCHES: i32 = 6;
+const VALUE_BYTES: usize = 50_000;
+
+/// Stops `node`, and returns when none of its threads runs any more.
+fn freeze(node: &Broker) {
+    signal(node, Signal::STOP);
+    wait_until("all threads have stopped", || {
+        let mut threads = fs::read_dir(format!("/proc/{}/task", node.pid())).unwrap().filter_map(Result::ok);
+        threads.all(|thread| fs::read_to_string(thread.path().join("stat")).is_ok_and(|stat| stat.contains(") T ")))
+    });
+}
+
+#[test]
+fn requests_that_have_arrived_share_a_round_of_replication_and_keep_their_order() {
+    let nodes = Nodes::start_with(3, &[&LONG_SESSION[..], &["--set", "ottla.slow.disk.ms=3600000"]].concat());
+    let (topic, index, leader, follower) = pair(&nodes);
+    let (leader, follower) = (nodes.node(leader), nodes.node(follower));
+    let mut producer = Connection::open(leader);
+    let batch = batch::encode(Identity::NONE, &[Record::of(vec![b'x'; VALUE_BYTES])]);
+    assert_eq!(producer.produce(&topic, index, batch.clone()), Ok(0));
+    let produce = |id: i32, index: i32| framed(PRODUCE, id, &produce_request(&topic, index, batch.clone()));
+    let mut requests: Vec<u8> = (1..=BATCHES).flat_map(|id| produce(id, index)).collect();
+    // Neither a refusal nor another API may be answered before the batches that wait.
+    requests.extend(framed(PRODUCE, BATCHES + 1, &produce_request(&topic, 99, Vec::new())));
+    requests.extend(framed(0, BATCHES + 2, &ApiVersionsRequest::default()));
+    requests.extend(produce(BATCHES + 3, index));
+
+    freeze(follower);
+    freeze(leader);
+    producer.send(&requests).unwrap();
+    signal(leader, Signal::CONT);
+    let joined_bytes = (1 + BATCHES as u64) * batch.len() as u64;
+    wait_until("the leader has appended all batches before the other API", || {
+        leader.log_bytes(&topic, index) >= joined_bytes
+    });
+    assert_eq!(leader.log_bytes(&topic, index), joined_bytes);
+    assert!(!producer.has_answer());
+
+    signal(follower, Signal::CONT);
+    let answer = |producer: &mut Connection| {
+        producer.answer::<ProduceRequest>(PRODUCE).map(|(id, response)| (id, base_offset(&response))).unwrap()
+    };
+    (1..=BATCHES).for_each(|id| assert_eq!(answer(&mut producer), (id, Ok(id.into()))));
+    assert_eq!(answer(&mut producer), (BATCHES + 1, Err("UnknownTopicOrPartition".to_owned())));
+    assert_eq!(producer.answer::<ApiVersionsRequest>(0).unwrap().0, BATCHES + 2);
+    assert_eq!(answer(&mut producer), (BATCHES + 3, Ok(i64::from(BATCHES) + 1)));
+}
