@@ -243,7 +243,8 @@ impl SaslListener {
                 self.count(mechanism, |(done, _)| done);
                 let lifetime = self.lifetime(mechanism, &proved, facts.now_ms);
                 let (user, expires) = (proved.user.clone(), lifetime.map(|lifetime| facts.now + lifetime));
-                *state = LoginState::LoggedIn(LoginSession { mechanism, user, begun: facts.now, expires });
+                let renewed = exchange.before.is_some().then_some(facts.now);
+                *state = LoginState::LoggedIn(LoginSession { mechanism, user, renewed, expires });
                 let (lifetime, is_delegated) = (lifetime.unwrap_or_default(), proved.is_delegated);
                 Ok(SaslAnswer {
                     message: proved.message,

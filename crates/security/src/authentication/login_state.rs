@@ -13,7 +13,7 @@ use net::CloseReason;
 use sasl::{Mechanism, Server};
 use wire::ApiKey;
 
-/// The least time between two logins on one connection, as in Kafka.
+/// The least time between two renewals of a session. As in Kafka, the first one may follow the login at once.
 const PAUSE_MIN: Duration = Duration::from_secs(1);
 
 /// The progress of a client's login.
@@ -51,8 +51,8 @@ pub struct LoginSession {
     pub mechanism: Mechanism,
     /// The name of the user.
     pub user: String,
-    /// The time of the latest login, on the monotonic clock.
-    pub begun: Duration,
+    /// The time of the latest renewal, on the monotonic clock; `None` after the first login.
+    pub renewed: Option<Duration>,
     /// The time after which the client must log in again, on the monotonic clock; `None` for never.
     pub expires: Option<Duration>,
 }
@@ -158,7 +158,9 @@ impl LoginState {
     pub fn may_begin(&self, now: Duration) -> bool {
         match self {
             LoginState::Expected => true,
-            LoginState::LoggedIn(session) => session.expires.is_some() && now >= session.begun + PAUSE_MIN,
+            LoginState::LoggedIn(session) => {
+                session.expires.is_some() && session.renewed.is_none_or(|renewed| now >= renewed + PAUSE_MIN)
+            }
             _ => false,
         }
     }
@@ -167,5 +169,22 @@ impl LoginState {
 impl LoginSession {
     fn has_expired(&self, now: Duration) -> bool {
         self.expires.is_some_and(|expires| now > expires)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_renewals_have_to_be_a_second_apart() {
+        let ms = Duration::from_millis;
+        let may_renew = |renewed, now| {
+            let (mechanism, user, expires) = (Mechanism::Plain, "alice".to_owned(), Some(ms(9000)));
+            LoginState::LoggedIn(LoginSession { mechanism, user, renewed, expires }).may_begin(now)
+        };
+        assert!(may_renew(None, ms(0)));
+        assert!(!may_renew(Some(ms(500)), ms(1499)));
+        assert!(may_renew(Some(ms(500)), ms(1500)));
     }
 }

@@ -171,10 +171,10 @@ fn a_session_is_renewed_only_by_its_mechanism() {
     let mut refused = RefusedClients::default();
     for (before, after, mut connection) in sessions {
         let (before, mechanism) = (MECHANISMS[before], MECHANISMS[after]);
-        // As in Kafka, a session lasts for a second before it can be renewed.
-        assert_eventually!(
-            error_name(choose(&mut connection, mechanism)) != "IllegalSaslState",
-            "the session can't be renewed"
+        assert_ne!(
+            error_name(choose(&mut connection, mechanism)),
+            "IllegalSaslState",
+            "the first renewal needs no pause"
         );
         let response = log_in(&mut connection, mechanism, "alice", &secrets[after]);
         if before == mechanism {
