@@ -620,7 +620,11 @@ impl<'r, S: Service> Connection<'r, S> {
                 Err(ConnectionEndReason::Refused(reason))
             }
             DeferredResponse::None => Ok(()),
-            DeferredResponse::Close(reason) => Err(reason.into()),
+            DeferredResponse::Close(reason) => {
+                // The responses to the requests that this one has joined.
+                self.flush().await?;
+                Err(reason.into())
+            }
         }
     }
 

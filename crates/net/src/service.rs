@@ -124,7 +124,7 @@ impl RequestHandlingResult {
 
 /// The requests that [`Service::join`] has taken.
 pub struct JoinedRequests {
-    /// Their responses, which leave after those of the earlier requests.
+    /// The responses, which leave after those of the earlier requests.
     pub response: PendingResponse,
     /// `true` if further requests may join these.
     pub is_joinable: bool,

@@ -27,7 +27,7 @@ use tokio::time::Instant;
 use crate::wake::Wake;
 use crate::{
     Config, ConnectedClient, ConnectionLimits, DeferredResponse, EventLoopStats, Frames, JoinedRequests, Lane, Outbox,
-    RequestHandlingResult, Server, Service, bind,
+    PendingResponse, RequestHandlingResult, Server, Service, bind,
 };
 
 /// The time after which a test fails that waits for an event.
@@ -95,9 +95,13 @@ impl Service for TestService {
     }
 
     fn join(&self, _: &mut Lane, frames: &mut Frames<'_>) -> Option<JoinedRequests> {
-        let frame = frames.peek().filter(|frame| frame[0] == b'w')?;
+        let frame = frames.peek().filter(|frame| matches!(frame[0], b'w' | b'c'))?;
         frames.next();
-        Some(JoinedRequests { response: Box::pin(self.gate.wait(frame.to_vec())), is_joinable: true })
+        let response: PendingResponse = match frame[0] {
+            b'c' => Box::pin(async { DeferredResponse::Close("the client wants it".into()) }),
+            _ => Box::pin(self.gate.wait(frame.to_vec())),
+        };
+        Some(JoinedRequests { response, is_joinable: true })
     }
 }
 

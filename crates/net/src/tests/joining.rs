@@ -42,8 +42,8 @@ fn a_partial_request_is_completed_after_the_responses() {
 }
 
 #[test]
-fn the_end_of_the_requests_or_an_invalid_size_takes_no_earlier_response_away() {
-    for after in [&b""[..], b"\xff\xff\xff\xff", b"\0\0"] {
+fn the_end_of_the_requests_an_invalid_size_or_a_close_takes_no_earlier_response_away() {
+    for after in [&b""[..], b"\xff\xff\xff\xff", b"\0\0", &frame(b'c', b"")] {
         let server = TestServer::new(Config::default());
         let joining = frame(b'w', b"joins");
         let (mut stream, first) = send_during_a_turn(&server, &[&joining, after].concat());
