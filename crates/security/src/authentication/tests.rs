@@ -279,7 +279,7 @@ fn a_session_ends_unless_the_same_user_renews_it() {
         visitor
     };
     let mut visitor = visit();
-    assert!(!visitor.state.may_begin(visitor.now), "a client may not renew its session at once");
+    assert!(visitor.state.may_begin(visitor.now), "the first renewal needs no pause");
     let metadata = || Some(ApiKey::METADATA.0);
     assert!(visitor.state.admit(metadata, visitor.now + Duration::from_secs(10)).is_ok());
     let late = visitor.now + Duration::from_millis(10_001);
@@ -289,6 +289,7 @@ fn a_session_ends_unless_the_same_user_renews_it() {
     assert!(visitor.state.may_begin(late));
     assert_eq!(visitor.log_in((SCRAM_512, "alice", "secret"), as_sent), (2, Ok("alice".to_owned())));
     assert!(visitor.state.admit(metadata, late + Duration::from_secs(9)).is_ok());
+    assert!(!visitor.state.may_begin(late), "the next renewal has to wait");
 
     let text = "Cannot change principals during re-authentication from User.alice: User.bob";
     assert_eq!(visit().log_in((SCRAM_512, "bob", "other"), as_sent), (2, Err(text.to_owned())));
