@@ -16,6 +16,9 @@ use crate::tools::require;
 
 /// The length of all ranges in the queries of a test. It covers several scrapes.
 pub const RANGE: &str = "5s";
+/// The time between two scrapes, which is also their timeout. A node waits for a second if the coordinator of one of
+/// its share partitions is down.
+const SCRAPE_INTERVAL: &str = "1500ms";
 
 /// A running Prometheus. Dropping the value kills it.
 pub struct Prometheus {
@@ -44,7 +47,7 @@ fn repository() -> PathBuf {
 }
 
 impl Prometheus {
-    /// Starts a Prometheus that scrapes each job's addresses every second. It takes five seconds or more to begin.
+    /// Starts a Prometheus that scrapes the addresses of each job. It takes five seconds or more to begin.
     pub fn start(jobs: &[(&str, Vec<String>)]) -> Prometheus {
         let (home, address) = (tempfile::tempdir().unwrap(), unused_address());
         let rules = fs::read_to_string(packaged("alerts.yml")).unwrap();
@@ -52,7 +55,7 @@ impl Prometheus {
         let job =
             |(name, targets): &(&str, Vec<String>)| json!({"job_name": name, "static_configs": [{"targets": targets}]});
         let config = json!({
-            "global": {"scrape_interval": "1s", "evaluation_interval": "250ms"},
+            "global": {"scrape_interval": SCRAPE_INTERVAL, "evaluation_interval": "250ms"},
             "rule_files": ["alerts.yml"],
             "scrape_configs": jobs.iter().map(job).collect::<Vec<_>>(),
         });
