@@ -1,7 +1,7 @@
 //! One segment of a log: a file of batches and its two indexes.
 //!
 //! - Writing: `active` stores the `pending_batches` of an append with one write. `roll` decides when the segment is
-//!   full, and `indexer` which batches get entries in an `index`.
+//!   full, and `indexer` which batches get entries in an `index`. `unwritten_entries` collects the latest ones.
 //! - Reading: `recent_positions` knows where the latest writes began. For older batches, `offset_lookup` finds a
 //!   position in the index, and `header_scan` reads the headers from there. `header_replay` does that across segments.
 //! - Leaving the log: `rename_for_deletion` renames the files, and `removed_batches` keeps the batches that a
@@ -18,6 +18,7 @@ mod recent_positions;
 pub(crate) mod removed_batches;
 pub(crate) mod rename_for_deletion;
 pub(crate) mod roll;
+mod unwritten_entries;
 
 use std::io;
 use std::sync::{Arc, OnceLock};

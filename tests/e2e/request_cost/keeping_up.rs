@@ -78,6 +78,26 @@ fn trace_of_leader(settings: &[&str], batch: &[u8]) -> Trace {
 }
 
 #[test(needs_tools)]
+fn large_batches_share_their_writes_to_the_indexes() {
+    require_strace();
+    let (broker, topic) = (Broker::own(&ONE_LOOP), unique("indexed"));
+    let mut producer = Connection::open(&broker);
+    producer.create_topic(&topic, 1);
+    let batch = batch::encode(Identity::NONE, &[Record::of(vec![b'x'; 16_000])]);
+
+    let tracer = Tracer::attach(&broker);
+    (0..BATCHES).for_each(|offset| assert_eq!(producer.produce(&topic, 0, batch::at(offset, &batch)), Ok(offset)));
+    let trace = tracer.finish_behind(&mut producer);
+
+    let writes = |name| trace.serving().filter(|call| call.is_write_to(name)).count() as i64;
+    assert_eq!(
+        [writes(".log"), writes(".index"), writes(".timeindex")],
+        [BATCHES, BATCHES / 16, BATCHES / 16],
+        "{trace}"
+    );
+}
+
+#[test(needs_tools)]
 fn followers_cost_their_leader_no_read_of_a_file() {
     assert_no_file_is_read(&trace_of_leader(&ONE_LOOP, &small_batch()));
 }

@@ -259,6 +259,8 @@ impl Log {
         let old = &list.all()[index];
         // Under the lock, because a fork may link the files until the segment is no longer sealed.
         old.unshare()?;
+        // Before the files are opened anew, so that the batches that stay keep their entries.
+        self.active.write_indexes()?;
         // Damage without bytes lies where batches are missing, between two others.
         let is_kept = |damage: &&Damage| damage.position < end.position && damage.end() <= end.position;
         let damage = old.damage().iter().filter(is_kept).copied();

@@ -5,12 +5,12 @@ use std::sync::Arc;
 
 use host::File;
 use record::{BatchHeader, Offset, Timestamp};
-use smallvec::SmallVec;
 
 use super::Segment;
-use super::index::{OffsetIndexEntry, TimeIndexEntry};
+use super::index::TimeIndexEntry;
 use super::indexer::SegmentIndexer;
 use super::roll::{self, SegmentStartTime};
+use super::unwritten_entries::UnwrittenIndexEntries;
 use crate::config::LogConfig;
 use crate::files::io_errors::{is_out_of_descriptors, is_storage_full};
 use crate::log_position::LogPosition;
@@ -24,6 +24,7 @@ pub(crate) struct ActiveSegment {
     /// The position in the segment's file up to which disk space is reserved.
     reserved: u32,
     indexer: SegmentIndexer,
+    unwritten: UnwrittenIndexEntries,
     birth: SegmentStartTime,
     /// The seed of the jitter that shortens `segment.ms` for this segment, derived from the log's name and the base
     /// offset.
@@ -44,7 +45,8 @@ impl ActiveSegment {
     ) -> ActiveSegment {
         let birth = SegmentStartTime { first_timestamp, first_append: None };
         let seed = roll::seed(segment.files().dir(), segment.base_offset);
-        ActiveSegment { segment, position, reserved: position, indexer, birth, seed, held: None }
+        let unwritten = UnwrittenIndexEntries::default();
+        ActiveSegment { segment, position, reserved: position, indexer, unwritten, birth, seed, held: None }
     }
 
     /// Returns `segment`, which has no batches yet, as the active one.
@@ -93,7 +95,7 @@ impl ActiveSegment {
     ) -> bool {
         let used = u64::from(self.position) + u64::from(pending);
         used > 0
-            && (roll::is_full(&self.segment, used, header, base_offset, config)
+            && (roll::is_full(&self.segment, &self.unwritten, used, header, base_offset, config)
                 || self.birth.is_past_segment_ms(config, self.seed, header.max_timestamp, now))
     }
 
@@ -139,8 +141,8 @@ impl ActiveSegment {
         }
     }
 
-    /// Writes the batches in `slices` to the segment with one system call, then their index entries. `headers` are the
-    /// headers of these batches, in order.
+    /// Writes the batches in `slices` to the segment with one system call, and indexes them. `headers` are the headers
+    /// of these batches, in order.
     pub(crate) fn write(
         &mut self,
         headers: impl Iterator<Item = BatchHeader> + Clone,
@@ -158,7 +160,7 @@ impl ActiveSegment {
         // The batches come first: after the death of the process, recovery trusts every batch that has an index entry.
         self.write_batches(&file?, slices)?;
         self.segment.recent.note(first.base_offset - self.segment.base_offset, self.position);
-        self.position = self.write_index(headers)?;
+        self.position = self.index(headers)?;
         Ok(())
     }
 
@@ -172,38 +174,41 @@ impl ActiveSegment {
         file.write_final_at(slices, position)
     }
 
-    /// Writes the index entries of the batches that were just written. Returns the position at which these batches end.
-    fn write_index(&mut self, headers: impl Iterator<Item = BatchHeader>) -> io::Result<u32> {
-        let mut offsets: SmallVec<[OffsetIndexEntry; 4]> = SmallVec::new();
-        let mut times: SmallVec<[TimeIndexEntry; 4]> = SmallVec::new();
+    /// Collects the index entries of the batches that were just written, and writes the entries if they are due.
+    /// Returns the position at which these batches end.
+    fn index(&mut self, headers: impl Iterator<Item = BatchHeader>) -> io::Result<u32> {
         let mut position = self.position;
         for header in headers {
             let (offset, time) = self.indexer.pass(&header, position);
-            offsets.extend(offset);
-            times.extend(time);
+            self.unwritten.offsets.extend(offset);
+            self.unwritten.times.extend(time);
             position += header.total_len() as u32;
         }
-        let written = self.segment.offset_index.append(&offsets);
-        unless_dispensable(written)?;
-        self.append_times(&times)?;
+        if self.unwritten.are_due(position) {
+            self.write_indexes()?;
+        }
         Ok(position)
     }
 
-    /// Appends `times` to the segment's time index. If that fails because the disk is full, for example, no error is
-    /// returned, and the next entry of the index replaces the missing ones.
-    fn append_times(&mut self, times: &[TimeIndexEntry]) -> io::Result<()> {
-        let written = self.segment.time_index.append(times);
-        if written.is_err() {
+    /// Writes the collected entries to the segment's indexes. If that fails because the disk is full, for example, no
+    /// error is returned, and the entries are dropped. The next entry of the time index then replaces the missing ones.
+    pub(crate) fn write_indexes(&mut self) -> io::Result<()> {
+        let offsets_written = self.segment.offset_index.append(&self.unwritten.offsets);
+        let times_written = self.segment.time_index.append(&self.unwritten.times);
+        self.unwritten.clear();
+        if times_written.is_err() {
             self.indexer.time_entry_was_lost();
         }
-        unless_dispensable(written)
+        unless_dispensable(offsets_written).and(unless_dispensable(times_written))
     }
 
-    /// Writes the last entry of the segment's time index, that for the largest timestamp, and releases the disk space
-    /// that was reserved for the segment and not used.
+    /// Completes the segment's indexes, with a last entry for the largest timestamp, and releases the disk space that
+    /// was reserved for the segment and not used.
     pub(crate) fn finish(&mut self) -> io::Result<()> {
-        let last = self.indexer.time_entry();
-        self.append_times(last.as_slice())?;
+        self.write_indexes()?;
+        // Only now, because it has to replace entries that the write before has lost.
+        self.unwritten.times.extend(self.indexer.time_entry());
+        self.write_indexes()?;
         // The length stays the same. Truncating frees the space that is reserved behind it.
         self.segment.log()?.set_len(u64::from(self.position))?;
         self.reserved = self.position;

@@ -9,7 +9,7 @@
 //!
 //! Entries ascend. Every `index.interval.bytes` of log each index gets an entry, written after the batches that it
 //! describes. The time index gets one only if the largest timestamp has grown, and a last one when the segment is
-//! sealed.
+//! sealed. The files of the active segment lack the latest entries (`unwritten_entries`).
 //!
 //! Both indexes are caches, and only a clean stop syncs them. After a crash they may lack entries or contain garbage.
 //! Recovery rebuilds the indexes of the segments that it reads. In all others an entry counts only if the batch at its

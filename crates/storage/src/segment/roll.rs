@@ -10,6 +10,7 @@ use std::path::Path;
 use record::{BatchHeader, Offset, Timestamp};
 
 use super::Segment;
+use super::unwritten_entries::UnwrittenIndexEntries;
 use crate::config::LogConfig;
 
 /// The times from which the age of a segment is measured.
@@ -43,8 +44,9 @@ impl SegmentStartTime {
 
 /// Returns whether a batch at `base_offset` doesn't fit into `segment`, by its size, its indexes or its range of
 /// offsets. The segment is not empty, and `used` bytes of it are written or assigned.
-pub(crate) fn is_full(
+pub(super) fn is_full(
     segment: &Segment,
+    unwritten: &UnwrittenIndexEntries,
     used: u64,
     header: &BatchHeader,
     base_offset: Offset,
@@ -56,8 +58,8 @@ pub(crate) fn is_full(
     let time_entries_max = (config.segment_index_bytes / TIME_ENTRY_BYTES).saturating_sub(1);
     used + header.total_len() as u64 > u64::from(config.segment_bytes)
         || last_offset >= segment.offset_limit()
-        || segment.offset_index.count() >= offset_entries_max
-        || segment.time_index.count() >= time_entries_max
+        || segment.offset_index.count() + unwritten.offsets.len() as u32 >= offset_entries_max
+        || segment.time_index.count() + unwritten.times.len() as u32 >= time_entries_max
 }
 
 const OFFSET_ENTRY_BYTES: u32 = 8;

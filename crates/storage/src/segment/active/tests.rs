@@ -87,6 +87,36 @@ fn the_age_of_a_segment_survives_a_restart() {
 }
 
 #[test]
+fn index_entries_are_written_together_after_sixteen_entries_or_a_mebibyte() {
+    // The first batch has no entry.
+    for (value_bytes, batches_until_written) in [(5_000, 17), (400_000, 4)] {
+        let sim = SimDisk::new();
+        let mut log = create(&sim, LogConfig::default());
+        for time in 0..batches_until_written {
+            assert_eq!(entries(&log), [(0, 0)]);
+            append(&mut log, &[batch(Compression::None, &[time], value_bytes)]);
+            let found = log.reader().offset_for_timestamp(Timestamp(time), Offset(time + 1)).unwrap();
+            assert_eq!(found, Some((Offset(time), Timestamp(time))));
+        }
+        let written = batches_until_written as u32 - 1;
+        assert_eq!(entries(&log), [(written, written)]);
+    }
+}
+
+#[test]
+fn a_truncation_and_a_crash_leave_no_gap_in_the_indexes() {
+    let (sim, config) = (SimDisk::new(), LogConfig { index_interval_bytes: 1, ..LogConfig::default() });
+    let mut log = create(&sim, config.clone());
+    let batches: Vec<_> = (0..9).map(|time| batch(Compression::None, &[time], 50)).collect();
+    append(&mut log, &batches);
+    log.truncate_to(Offset(5)).unwrap();
+    assert_eq!(entries(&log), [(4, 4)]);
+    append(&mut log, &batches[5..]);
+    drop(log);
+    assert_eq!(entries(&open(&sim, config, LastShutdown::ProcessCrash)), [(8, 8)]);
+}
+
+#[test]
 fn index_entries_that_find_no_room_fail_no_append() {
     let config = LogConfig { index_interval_bytes: 1, ..LogConfig::default() };
     for (failure, calls_left) in [(InjectedDiskFailure::NoSpace, 1), (InjectedDiskFailure::Short(5), 2)] {
@@ -94,17 +124,17 @@ fn index_entries_that_find_no_room_fail_no_append() {
         let mut log = create(&sim, config.clone());
         let batches: Vec<_> = (0..9).map(|time| batch(Compression::None, &[time], 50)).collect();
         append(&mut log, &batches[..3]);
+        write_indexes(&mut log);
         assert_eq!(entries(&log), [(2, 2)]);
-        // The first write of an append is the batch itself.
         for bytes in &batches[3..5] {
-            sim.inject(DiskFault::next(DiskOperationKind::Write, failure).after(1));
-            sim.inject(
-                DiskFault::next(DiskOperationKind::Write, InjectedDiskFailure::NoSpace).after(1).times(calls_left),
-            );
             append(&mut log, std::slice::from_ref(bytes));
+            sim.inject(DiskFault::next(DiskOperationKind::Write, failure));
+            sim.inject(DiskFault::next(DiskOperationKind::Write, InjectedDiskFailure::NoSpace).times(calls_left));
+            write_indexes(&mut log);
         }
         assert_eq!(entries(&log), [(2, 2)], "{failure:?}");
         append(&mut log, &batches[5..]);
+        write_indexes(&mut log);
         assert_eq!(entries(&log), [(6, 6)]);
         assert_eq!(read_all(&log.reader()).unwrap(), expected(&batches, 0));
         log.close().unwrap();

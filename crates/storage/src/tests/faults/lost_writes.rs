@@ -349,7 +349,10 @@ fn readers_pass_a_gap_in_synced_batches() {
         let mut log = Log::create(&dir, NAME, TOPIC_ID, small()).unwrap();
         append(&mut log, &batches(12));
         prepare(&dir, &mut log);
-        drop(log);
+        match stop {
+            LastShutdown::Clean => log.close().unwrap(),
+            _ => drop(log),
+        }
         shorten(&sim, "nothing");
         let log = open(&sim, small(), stop);
         let reader = log.reader();

@@ -223,6 +223,7 @@ fn no_time_entry_is_trusted_alone() {
         let sim = SimDisk::new();
         let mut log = create(&sim, LogConfig { index_interval_bytes: 1, ..LogConfig::default() });
         append(&mut log, &batches);
+        write_indexes(&mut log);
         // The entries are those of offset 1 with timestamp 1 and of offset 2 with timestamp 5.
         let file = Disk::sim(sim.clone()).open(&files(&sim, ".timeindex")[0], OpenMode::ReadWrite).unwrap();
         let mut offset = [0; 4];
