@@ -1,14 +1,14 @@
-//! The last large write to a file, whose bytes are taken to be in the page cache for a moment (ADR 23).
+//! The last large writes to a file, whose bytes are taken to be in the page cache for a moment (ADR 23).
 //!
 //! The kernel evicts a page only after it has written the page to the disk and evicted older ones. So the fetches that
 //! an append wakes need not ask whether its bytes are cached, and no disk can have damaged them.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// The time for which a write is fresh, in milliseconds. It covers a round of replication and a step of the clock.
+/// The longest time for which a write is fresh, in milliseconds. Half of it covers a round of replication and a step of the clock.
 const FRESH_MS: u64 = 20;
 
-/// The position and the time of the last large write at the end of a file.
+/// The position and the time of the first of the last large writes at the end of a file.
 #[derive(Debug, Default)]
 pub(crate) struct FreshWrite {
     position: AtomicU64,
@@ -19,6 +19,10 @@ pub(crate) struct FreshWrite {
 impl FreshWrite {
     /// Notes a write at `position` that began at `now_ms`. Calls must not overlap.
     pub(crate) fn note(&self, position: u64, now_ms: u64) {
+        // A follower needs all writes of a round, so a write that was just noted stands for the next ones, too.
+        if self.covers(position, now_ms + FRESH_MS / 2) {
+            return;
+        }
         self.position.store(position, Ordering::Relaxed);
         // Stored last, so that no reader takes an older position for fresh.
         self.until_ms.store(now_ms + FRESH_MS, Ordering::Release);
@@ -35,11 +39,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_last_write_is_fresh_and_only_for_a_moment() {
+    fn only_the_last_writes_are_fresh_and_only_for_a_moment() {
         let fresh = FreshWrite::default();
         assert!(!fresh.covers(0, 0));
-        fresh.note(0, 100);
+        fresh.note(0, 100 - FRESH_MS / 2);
         fresh.note(5_000, 100);
+        fresh.note(6_000, 99 + FRESH_MS / 2);
         assert_eq!([0, 4_999, 5_000, 6_000].map(|position| fresh.covers(position, 100)), [false, false, true, true]);
         assert_eq!([99 + FRESH_MS, 100 + FRESH_MS].map(|now| fresh.covers(5_000, now)), [true, false]);
     }
