@@ -4,9 +4,10 @@
 //! Followers have a table of their own, so consumers can neither evict their sessions nor use up the room for them.
 //! Without a session, each fetch of a follower names all its partitions, and every acknowledgement waits for that.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use foldhash::HashMap;
 use host::Rng;
 
 use super::session::FetchSession;
@@ -191,7 +192,15 @@ impl<S> FetchSessionTables<S> {
 impl<S> FetchSessionTable<S> {
     fn new(slots: usize, bytes_max: usize, session_bytes_max: usize) -> FetchSessionTable<S> {
         let (by_use, by_size) = Default::default();
-        FetchSessionTable { slots, bytes_max, session_bytes_max, bytes: 0, entries: HashMap::new(), by_use, by_size }
+        FetchSessionTable {
+            slots,
+            bytes_max,
+            session_bytes_max,
+            bytes: 0,
+            entries: HashMap::default(),
+            by_use,
+            by_size,
+        }
     }
 
     /// Evicts fetch sessions until `needed` fits, and returns them. Returns `None` and evicts none when that is
@@ -243,6 +252,10 @@ impl<S> FetchSessionTable<S> {
     fn touch(&mut self, id: i32, now_ms: i64, size: FetchSessionSize) -> Vec<S> {
         let Some(entry) = self.entries.get_mut(&id) else { return Vec::new() };
         let (used_ms, before) = (entry.used_ms, entry.size);
+        // A follower fetches several times in a millisecond.
+        if (used_ms, before) == (now_ms, size) {
+            return Vec::new();
+        }
         (entry.used_ms, entry.size) = (now_ms, size);
         let is_old = now_ms.saturating_sub(entry.created_ms) > EVICTION_MS;
         self.by_use.remove(&(used_ms, id));
