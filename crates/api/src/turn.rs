@@ -64,7 +64,8 @@ impl RequestService {
         let now = Timestamp(self.0.clock.now_ms());
         // One view for the whole turn, so that its requests agree on the metadata.
         let view = self.0.view();
-        let (produce, limits) = (BatchedProduce::default(), RefCell::default());
+        // Borrowed by the turn, because a move would copy its kilobytes of unused room.
+        let produce = &mut BatchedProduce::default();
         let Connection { has_early_login, lane: next_lane, produce_rate, .. } = *connection;
         let mut turn = TurnState {
             node: &self.0,
@@ -72,7 +73,7 @@ impl RequestService {
             connection,
             now,
             produce,
-            limits,
+            limits: RefCell::default(),
             has_early_login,
             next_lane,
             produce_rate,
@@ -206,7 +207,7 @@ struct TurnState<'t, 'f> {
     view: &'t Arc<View>,
     connection: &'t Connection,
     now: Timestamp,
-    produce: BatchedProduce<'f>,
+    produce: &'t mut BatchedProduce<'f>,
     /// The limits of the client that has sent the latest request of the turn which quotas limit; `None` without limits.
     limits: RefCell<Option<Arc<ClientQuotaAllowances>>>,
     /// The value that [`Connection::has_early_login`] gets after the turn.

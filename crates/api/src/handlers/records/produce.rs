@@ -58,8 +58,7 @@ impl<'f> BatchedProduce<'f> {
         header: &RequestHeader<'f>,
         body: Reader<'f>,
     ) -> Result<(), DecodeError> {
-        self.requests.push(decode::request(context, header, body, &mut self.appends)?);
-        Ok(())
+        decode::request(context, header, body, &mut self.requests, &mut self.appends)
     }
 
     /// Returns whether the producer's next requests may gather for `time`, to judge by those that have arrived `now`.

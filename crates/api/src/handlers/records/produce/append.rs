@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use foldhash::fast::FixedState;
 use partitions::error_codes::append_failure;
 use partitions::partition::{AckCondition, Partition, PartitionAppendError};
 use record::{Offset, ProduceRules, ProducedBatch, RecordErrorBudget, Timestamp};
@@ -25,7 +26,7 @@ pub struct BulkAppends<'f> {
     partitions: SmallVec<[PartitionProduceBatches<'f>; 1]>,
     /// The index in `partitions` of each partition, by the partition's address in memory; empty up to
     /// [`LINEAR_SEARCH_MAX`] partitions.
-    indexes: HashMap<usize, usize>,
+    indexes: HashMap<usize, usize, FixedState>,
     /// The limit on the work for finding the invalid records in rejected batches.
     pub faults: RecordErrorBudget,
     /// The work of decompressing batches that the event loop has already done in this turn. Beyond a
@@ -217,7 +218,9 @@ impl PartitionProduceBatches<'_> {
     fn append(&mut self) -> PartitionAppendResult {
         let refused = std::mem::take(&mut self.refused);
         // Rejected batches stayed until now, because each `BatchPosition` is an index into `batches`.
-        remove_all(&mut self.batches, refused.iter().map(|(index, _)| *index));
+        if !refused.is_empty() {
+            remove_all(&mut self.batches, refused.iter().map(|(index, _)| *index));
+        }
         let mut outcomes = AppendOutcomes::with_capacity(self.batches.len());
         // One call for all batches, so that the turn takes the partition's lock once.
         let ack_point = self.partition.append(&self.batches, self.now, &mut outcomes);

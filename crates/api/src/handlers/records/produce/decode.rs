@@ -10,6 +10,7 @@ use partitions::view::{HostedTopic, View};
 use record::{Attributes, Compression, PartitionIndex, ProduceRules, Timestamp};
 use security::authorization::ClientAuthorization;
 use security::quotas::ClientQuotaAllowances;
+use smallvec::SmallVec;
 use wire::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use wire::{DecodeError, ErrorCode, KafkaError, Reader, RequestHeader, Text};
 
@@ -17,7 +18,7 @@ use super::append::BulkAppends;
 use super::batch_error::BatchError;
 use super::batch_position::BatchPosition;
 use super::pending_verifications::TransactionalProducer;
-use super::requests::{PendingProducePartition, PendingProduceTopic, ProduceCall, ProducedBatchState};
+use super::requests::{PendingProducePartition, PendingProduceTopic, ProduceCall, ProduceRequests, ProducedBatchState};
 use super::required_acks::RequiredAcks;
 use super::transactional;
 use crate::call::Responder;
@@ -48,39 +49,56 @@ pub struct ProduceValidationContext<'t> {
     pub tracker: &'t ConnectionTracker,
 }
 
-/// Decodes a Produce request and adds its valid batches to `appends`. The result has the reason for each batch that was
-/// refused.
+/// Decodes a Produce request, adds it to `requests`, and adds its valid batches to `appends`. The added request has the
+/// reason for each batch that was refused.
 pub fn request<'f>(
     context: &ProduceValidationContext<'_>,
     header: &RequestHeader<'f>,
     body: Reader<'f>,
+    requests: &mut ProduceRequests<'f>,
     appends: &mut BulkAppends<'f>,
-) -> Result<ProduceCall<'f>, DecodeError> {
+) -> Result<(), DecodeError> {
     let version = header.api_version;
     let request: ProduceRequest<'f> = wire::decode_request(body, version)?;
     let transaction = transactional::check(&request, &context.authorization);
     let fields = ProduceRequestFields::new(&request, version, RequiredAcks::of(request.acks, context.node));
-    let topics = request.topic_data.iter().map(|data| {
+    // Each part is filled in its final place, because these values are too large to be moved cheaply.
+    let call = pushed(
+        requests,
+        ProduceCall {
+            responder: Responder::new(header).limited(context.limits.clone()),
+            listener: context.listener,
+            acks: request.acks,
+            required_acks: fields.required_acks,
+            timeout: fields.required_acks.timeout(Duration::from_millis(request.timeout_ms.try_into().unwrap_or(0))),
+            topics: SmallVec::with_capacity(request.topic_data.len()),
+        },
+    );
+    for data in request.topic_data.iter() {
         let topic = transaction.clone().and_then(|()| find_topic(context, &data, version));
         let topic = topic.and_then(|topic| check_acks(request.acks).map(|()| topic));
         let topic = topic.and_then(|topic| check_writable(topic, header.client_id, &context.authorization));
-        let mut written = WrittenBatches::default();
-        let partitions = data.partition_data.iter().map(|data| {
+        let partitions = SmallVec::with_capacity(data.partition_data.len());
+        let pending = PendingProduceTopic { name: Cow::Borrowed(data.name), id: data.topic_id, partitions };
+        let (pending, mut written) = (pushed(&mut call.topics, pending), WrittenBatches::default());
+        for data in data.partition_data.iter() {
             let gathered = gather(context, &fields, &topic, &data, appends, &mut written);
-            let batch = gathered.map_or_else(ProducedBatchState::Refused, ProducedBatchState::Gathered);
-            PendingProducePartition { index: data.index, batch }
-        });
-        let partitions = partitions.collect();
+            let batch = gathered.map_or_else(ProducedBatchState::refused, ProducedBatchState::Gathered);
+            pending.partitions.push(PendingProducePartition { index: data.index, batch });
+        }
         // Before the append, because the client may be gone when the response is due.
         if let (Ok(topic), 1..) = (&topic, written.bytes) {
             context.tracker.wrote(&topic.name, written);
         }
-        PendingProduceTopic { partitions, name: Cow::Borrowed(data.name), id: data.topic_id }
-    });
-    let topics = topics.collect();
-    let timeout = fields.required_acks.timeout(Duration::from_millis(u64::try_from(request.timeout_ms).unwrap_or(0)));
-    let (responder, listener) = (Responder::new(header).limited(context.limits.clone()), context.listener);
-    Ok(ProduceCall { responder, listener, acks: request.acks, required_acks: fields.required_acks, timeout, topics })
+    }
+    Ok(())
+}
+
+/// Adds `item` to the end of `items`, and returns it there.
+#[inline]
+fn pushed<A: smallvec::Array>(items: &mut SmallVec<A>, item: A::Item) -> &mut A::Item {
+    items.push(item);
+    items.last_mut().expect("an item was just added")
 }
 
 /// Checks the batch of one partition, and adds it to `appends` and to `written`.

@@ -72,7 +72,7 @@ pub enum ProducedBatchState {
         is_safe: bool,
     },
     /// The batch isn't in the log, or may not be there after a power failure. The producer gets an error.
-    Refused(BatchError),
+    Refused(Box<BatchError>),
 }
 
 /// Stores the results of the appends, one for each partition, in the state of each batch of `requests`. Returns the
@@ -207,11 +207,17 @@ impl PendingProduceTopic<'_> {
 }
 
 impl ProducedBatchState {
+    /// Returns the state of a batch that the producer gets this `error` for.
+    #[cold]
+    pub fn refused(error: BatchError) -> ProducedBatchState {
+        ProducedBatchState::Refused(Box::new(error))
+    }
+
     fn settle(&mut self, appended: &[PartitionAppendResult]) {
         if let ProducedBatchState::Gathered(position) = *self {
             *self = match appended[position.append].outcome(position) {
                 Ok(batch) => ProducedBatchState::Stored { batch, append: position.append, is_safe: false },
-                Err(refusal) => ProducedBatchState::Refused(refusal),
+                Err(refusal) => ProducedBatchState::refused(refusal),
             };
         }
     }
@@ -225,7 +231,7 @@ impl ProducedBatchState {
             Some(Err(failure)) => {
                 let refusal =
                     BatchError::unsafe_batch(&failure, &result.partition, batch.base_offset, batch.append_time);
-                *self = ProducedBatchState::Refused(refusal);
+                *self = ProducedBatchState::refused(refusal);
             }
         }
     }
