@@ -12,6 +12,7 @@ pub(crate) mod cold_reads;
 pub(crate) mod deadlines;
 mod joining;
 pub(crate) mod loop_context;
+mod postponed_reads;
 mod send_responses;
 mod transfer;
 
@@ -33,6 +34,7 @@ use crate::admission::connection_counts::{AcceptedConnection, ConnectionPermit};
 use crate::connection::cold_reads::ColdRead;
 use crate::connection::deadlines::{ConnectionMonitor, ConnectionPhase, EventLoopCloseCause};
 use crate::connection::loop_context::EventLoopContext;
+use crate::connection::postponed_reads::predictor::{PostponementEnd, PostponementPredictor};
 use crate::connection::send_responses::poll_send_outbox;
 use crate::connection::transfer::{MovingConnection, Placement};
 use crate::frames::{BadFrameSize, Frames, UnhandledRequestBytes, split};
@@ -46,8 +48,8 @@ use crate::socket::task_yield::yield_to_others;
 use crate::socket::tls_error::{HandshakeFailure, TlsError};
 use crate::socket::tls_stream::TlsStream;
 use crate::{
-    CloseReason, Config, ConnectedClient, ConnectionEnd, DeferredResponse, NewClient, Outbox, PendingResponse,
-    RequestHandlingResult, Service, Timer,
+    CloseReason, Config, ConnectedClient, ConnectionEnd, DeferredResponse, ExpectedRequest, NewClient, Outbox,
+    PendingResponse, RequestHandlingResult, Service, Timer,
 };
 
 /// The number of turns that a connection takes before the other tasks of its event loop run.
@@ -326,6 +328,11 @@ struct Connection<'r, S: Service> {
     cold_read: Option<ColdRead>,
     /// The time for which the client must pause now, because it has used up a quota; zero without a pause.
     pause: Duration,
+    /// The request that will probably follow the responses of this turn; `None` unless it would wait for an event.
+    expected: Option<ExpectedRequest>,
+    /// The end of the postponement before this turn; `None` without one.
+    postponement: Option<PostponementEnd>,
+    predictor: PostponementPredictor,
     turns_in_a_row: u32,
     placement: Placement,
 }
@@ -363,6 +370,9 @@ impl<'r, S: Service> Connection<'r, S> {
             unsent: None,
             cold_read: None,
             pause: Duration::ZERO,
+            expected: None,
+            postponement: None,
+            predictor: PostponementPredictor::default(),
             turns_in_a_row: 0,
             placement: Placement::default(),
         }
@@ -370,11 +380,12 @@ impl<'r, S: Service> Connection<'r, S> {
 
     async fn run(&mut self) -> Result<Infallible, ConnectionEndReason> {
         loop {
-            self.take_turn().await?;
+            let was_parked = self.take_turn().await?;
             // Here no response is pending, so the next event loop can't send one out of order.
             if self.service.lane(&self.session) != self.placement.lane() {
                 return Err(ConnectionEndReason::Moved);
             }
+            self.postpone_read(was_parked).await?;
         }
     }
 
@@ -397,8 +408,8 @@ impl<'r, S: Service> Connection<'r, S> {
         ConnectionEndReason::Moved
     }
 
-    /// Takes one turn, and waits for the response to a parked request if there is one.
-    async fn take_turn(&mut self) -> Result<(), ConnectionEndReason> {
+    /// Takes one turn, and waits for the response to a parked request if there is one. Returns whether there was one.
+    async fn take_turn(&mut self) -> Result<bool, ConnectionEndReason> {
         // The service does not report the end of a login, so each turn asks until the client is trusted.
         if !self.is_trusted {
             self.check_trust();
@@ -408,6 +419,7 @@ impl<'r, S: Service> Connection<'r, S> {
         let result = if is_ready { self.handle_frames(&[]) } else { poll_fn(|cx| self.poll_turn(cx)).await };
         // The responses to the valid frames before an invalid one leave before the connection ends.
         self.flush().await?;
+        let was_parked = result.as_ref().is_ok_and(RequestHandlingResult::is_parked);
         match result? {
             RequestHandlingResult::Done => self.yield_sometimes().await,
             RequestHandlingResult::Move => {}
@@ -427,7 +439,7 @@ impl<'r, S: Service> Connection<'r, S> {
             // Boxed, because the timer would take memory in each idle connection.
             Box::pin(self.let_client_pause(pause)).await?;
         }
-        Ok(())
+        Ok(was_parked)
     }
 
     /// Sends the response to a parked request when it comes, and reads nothing until `time` is over. Small requests
@@ -438,7 +450,8 @@ impl<'r, S: Service> Connection<'r, S> {
         self.wait_for_response(response).await?;
         self.flush().await?;
         timer.await;
-        Ok(self.socket.notice_all_arrivals()?)
+        self.socket.read_without_event();
+        Ok(())
     }
 
     /// Reads nothing for the time `pause`, because the client has used up a quota.
@@ -699,6 +712,7 @@ impl<'r, S: Service> Connection<'r, S> {
         // An idle connection owns no outbox. The pause is taken first, because giving the outbox back clears it.
         if let Some(mut outbox) = self.outbox.take() {
             self.pause = self.pause.max(outbox.take_pause());
+            self.expected = outbox.take_expected();
             self.registration.context.buffers.give_outbox(outbox);
         }
         Poll::Ready(Ok(()))

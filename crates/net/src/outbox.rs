@@ -11,9 +11,9 @@ use std::time::Duration;
 use host::FileSlice;
 use wire::RecordsHole;
 
-use crate::CloseReason;
 use crate::outbox::page_cache_probe::PageCacheProbe;
 use crate::outbox::response_notes::ResponseNotes;
+use crate::{CloseReason, ExpectedRequest};
 
 /// The size up to which the body of a response is copied from its file behind the header, in bytes; a larger one is
 /// sent by `sendfile`. Below about 32 KiB one `pread` and a single `send` cost less than `send` and `sendfile`.
@@ -54,6 +54,8 @@ pub struct Outbox {
     pause: Duration,
     /// The index in `encoded` of the field `throttle_time_ms` of the latest response; `None` if the response has none.
     throttle_time_at: Option<usize>,
+    /// The request that will probably follow the latest response; `None` unless it would wait for an event.
+    expected: Option<ExpectedRequest>,
     notes: ResponseNotes,
 }
 
@@ -89,6 +91,7 @@ impl Outbox {
     ) {
         // The index belongs to the previous response, which a later pause must not change.
         self.throttle_time_at = None;
+        self.expected = None;
         encode(&mut self.encoded, &mut self.new_cuts);
         self.pair(files);
         if !self.new_bodies.is_empty() {
@@ -136,6 +139,19 @@ impl Outbox {
         // The requests that have arrived already must wait, too.
         self.is_full.set(true);
         added
+    }
+
+    /// Announces the request that will probably follow the latest response. The connection may then postpone reading
+    /// it until its event has happened (ADR 33).
+    #[inline]
+    pub fn expect_request(&mut self, request: ExpectedRequest) {
+        self.expected = Some(request);
+    }
+
+    /// Takes the request that was announced after the latest response, if any.
+    #[inline]
+    pub(crate) fn take_expected(&mut self) -> Option<ExpectedRequest> {
+        self.expected.take()
     }
 
     /// Returns the facts about the latest responses, to which the writer of a response adds.
@@ -275,6 +291,7 @@ impl Outbox {
         self.failure = None;
         self.pause = Duration::ZERO;
         self.throttle_time_at = None;
+        self.expected = None;
     }
 
     /// Pairs the gaps of the response that is being added with their `files`, and moves them to `new_bodies`.

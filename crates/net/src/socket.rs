@@ -36,6 +36,8 @@ pub(crate) struct Socket {
     /// `true` if the last read took all bytes from the socket and no read was attempted since.
     is_drained: bool,
     predictor: SpeculativeReadPredictor,
+    /// `true` while the kernel reports no event for fewer than [`SMALL_ARRIVALS_BYTES`].
+    ignores_small_arrivals: bool,
     has_peer_finished_sending: bool,
 }
 
@@ -58,6 +60,7 @@ impl Socket {
             may_have_unread: false,
             is_drained: false,
             predictor: SpeculativeReadPredictor::default(),
+            ignores_small_arrivals: false,
             has_peer_finished_sending: false,
         }
     }
@@ -93,6 +96,9 @@ impl Socket {
     /// closed.
     pub fn poll_recv(&mut self, cx: &mut Context<'_>, first: &mut [u8], second: &mut [u8]) -> Poll<io::Result<usize>> {
         loop {
+            if self.ignores_small_arrivals && !self.may_have_unread {
+                self.notice_all_arrivals()?;
+            }
             let is_early =
                 std::mem::take(&mut self.is_drained) && !self.may_have_unread && self.predictor.should_read_early();
             if !self.may_have_unread && !is_early {
@@ -127,13 +133,34 @@ impl Socket {
         self.may_have_unread = true;
     }
 
-    /// Has the kernel report no event while only a few bytes have arrived. It still reports the connection's end.
-    pub fn ignore_small_arrivals(&self) -> io::Result<()> {
-        self.stream.tcp().set_receive_low_water_mark(SMALL_ARRIVALS_BYTES)
+    /// Returns whether the next read asks the kernel without waiting for an event.
+    pub fn may_have_unread(&self) -> bool {
+        self.may_have_unread
+    }
+
+    /// Waits until the kernel reports bytes, or the end of the connection.
+    pub fn poll_readable(&self, cx: &mut Context<'_>) -> Poll<()> {
+        // The next read reports an error.
+        self.stream.poll_readable(cx).map(drop)
+    }
+
+    /// Has the kernel report no event while only a few bytes have arrived. It still reports the connection's end. That
+    /// lasts until a read would have to wait for an event, so a call for each request costs no system call.
+    pub fn ignore_small_arrivals(&mut self) -> io::Result<()> {
+        match std::mem::replace(&mut self.ignores_small_arrivals, true) {
+            true => Ok(()),
+            false => self.stream.tcp().set_receive_low_water_mark(SMALL_ARRIVALS_BYTES),
+        }
+    }
+
+    /// Returns whether no read has had to wait since [`Socket::ignore_small_arrivals`].
+    pub fn ignores_small_arrivals(&self) -> bool {
+        self.ignores_small_arrivals
     }
 
     /// Undoes [`Socket::ignore_small_arrivals`]. The next read doesn't wait for an event.
-    pub fn notice_all_arrivals(&mut self) -> io::Result<()> {
+    fn notice_all_arrivals(&mut self) -> io::Result<()> {
+        self.ignores_small_arrivals = false;
         self.read_without_event();
         self.stream.tcp().set_receive_low_water_mark(1)
     }

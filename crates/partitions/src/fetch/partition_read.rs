@@ -135,6 +135,8 @@ pub struct FetchReadTotals {
     is_urgent: bool,
     /// `true` when a follower gets to know a higher high watermark or log start offset.
     has_offsets: bool,
+    /// `true` when a partition has records behind those in the response.
+    leaves_records: bool,
 }
 
 impl FetchedTopic {
@@ -584,6 +586,13 @@ impl FetchReadTotals {
         self.available = self.available.saturating_add(read.available(request, max_bytes));
         self.is_urgent |= read.is_urgent();
         self.has_offsets |= read.has_offsets;
+        self.leaves_records |= read.next_position(request.fetch_offset).is_none();
+    }
+
+    /// Returns whether the next fetch of `sender` has to wait for a change of its partitions, because it is a consumer
+    /// that gets all records with this response.
+    pub fn catches_up(&self, sender: &FetchRequester) -> bool {
+        !self.leaves_records && !self.is_urgent && sender.may_reuse_reads()
     }
 
     /// Returns whether the fetch responds before its deadline: at once, or soon with new offsets.

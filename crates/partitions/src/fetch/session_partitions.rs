@@ -129,6 +129,11 @@ impl FetchSessionRead {
     pub fn has_only_offsets(&self, limits: &FetchLimits) -> bool {
         self.totals.has_only_offsets(limits)
     }
+
+    /// Returns whether the next fetch of `sender` has to wait for a change; see [`FetchReadTotals::catches_up`].
+    pub fn catches_up(&self, sender: &FetchRequester) -> bool {
+        self.totals.catches_up(sender)
+    }
 }
 
 impl LastReportedOffsets {
@@ -362,6 +367,11 @@ impl SessionPartitions {
     /// [`ChangedPartitions::wake_on_change`].
     pub fn wake_on_change(&self, cx: &Context<'_>, responds_soon: bool) {
         self.changes.wake_on_change(cx, responds_soon);
+    }
+
+    /// Returns the partitions that have changed since the latest read attempt. Later changes are added.
+    pub fn changes(&self) -> &Arc<ChangedPartitions> {
+        &self.changes
     }
 }
 

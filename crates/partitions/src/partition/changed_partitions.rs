@@ -2,8 +2,9 @@
 //! waits for a change. The client is a fetch session (KIP-227), or a connection with full fetches.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::task::Context;
+use std::task::{Context, Poll};
 
+use net::AwaitedEvent;
 use net::wake::Wake;
 
 /// The partitions of one client that have changed, with the waiting fetch that the next change wakes.
@@ -50,13 +51,7 @@ impl ChangedPartitions {
         if state.changed.iter().any(|(_, change)| state.is_news(*change)) {
             cx.waker().wake_by_ref();
         }
-        if state.wake.as_ref().is_some_and(|wake| wake.will_wake(cx)) {
-            return;
-        }
-        let replaced = state.wake.replace(Wake::of(cx));
-        drop(state);
-        // The replaced fetch must not sleep until its deadline: it finds that a later request has advanced the session.
-        replaced.into_iter().for_each(Wake::wake);
+        register(state, cx);
     }
 
     /// Returns the number of a partition whose high watermark has risen, if all collected changes are of that kind.
@@ -76,6 +71,28 @@ impl ChangedPartitions {
         // No statement under this lock can panic half-way through a change.
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+impl AwaitedEvent for ChangedPartitions {
+    fn poll_happened(&self, cx: &Context<'_>) -> Poll<()> {
+        let state = self.lock();
+        if !state.changed.is_empty() {
+            return Poll::Ready(());
+        }
+        register(state, cx);
+        Poll::Pending
+    }
+}
+
+/// Makes the task of `cx` the one that the next change wakes. Wakes the task that it replaces.
+fn register(mut state: MutexGuard<'_, CollectedPartitionChanges>, cx: &Context<'_>) {
+    if state.wake.as_ref().is_some_and(|wake| wake.will_wake(cx)) {
+        return;
+    }
+    let replaced = state.wake.replace(Wake::of(cx));
+    drop(state);
+    // The replaced fetch must not sleep until its deadline: it finds that a later request has advanced the session.
+    replaced.into_iter().for_each(Wake::wake);
 }
 
 impl CollectedPartitionChanges {

@@ -128,6 +128,16 @@ pub const KEYS: &[ConfigKey<Config>] = &[
             "The largest number of pairs of a group and a topic whose lag the metrics of this node show. Those with the \
              worst lag are kept. 0 turns the metrics of lag off.",
         ),
+    long("ottla.fetch.postpone.ms")
+        .default("20")
+        .between(0, 1000)
+        .internal()
+        .obeyed(|c: &mut Config, v| put(&mut c.fetch_postponement, millis(v)))
+        .doc(
+            "The longest time for which the next request of a consumer that has all records stays unread. New records \
+             end that time at once. It applies only while they arrive at shorter intervals, and saves the node one \
+             wake-up for each fetch. 0 turns this off.",
+        ),
     long("ottla.produce.gather.ms")
         .default("2")
         .between(0, 1000)

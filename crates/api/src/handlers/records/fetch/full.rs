@@ -7,6 +7,7 @@ use net::Outbox;
 use partitions::fetch::{
     FetchLimits, FetchRequester, FetchSessionOwner, FullFetchPartitions, FullFetchRead, TOPIC_IDS_FROM,
 };
+use partitions::partition::ChangedPartitions;
 use smallvec::SmallVec;
 use storage::ReadMode;
 use wire::Array;
@@ -127,8 +128,16 @@ impl ParkableFetch for FullFetch {
         self.partitions().wake_on_change(cx, responds_soon);
     }
 
-    fn respond(&self, result: Option<FullFetchRead>, node: &Arc<Node>, outbox: &mut Outbox) {
-        let Some(result) = result else { return self.responder.respond_in_debt(0, outbox) };
+    fn respond(
+        &self,
+        result: Option<FullFetchRead>,
+        node: &Arc<Node>,
+        outbox: &mut Outbox,
+    ) -> Option<Arc<ChangedPartitions>> {
+        let Some(result) = result else {
+            self.responder.respond_in_debt(0, outbox);
+            return None;
+        };
         let mut partitions = self.partitions();
         // Only now, because a session remembers what this response tells the client about each partition.
         let session_id = if self.opens_session { self.open_session(node, &partitions, &result) } else { 0 };
@@ -137,7 +146,9 @@ impl ParkableFetch for FullFetch {
         if session_id != 0 {
             // The session watches the partitions from now on.
             *partitions = FullFetchPartitions::default();
+            return None;
         }
+        result.totals.catches_up(&self.sender).then(|| Arc::clone(partitions.changes()))
     }
 }
 

@@ -8,6 +8,7 @@ use net::Outbox;
 use partitions::fetch::{
     FetchLimits, FetchRequester, FetchSession, SessionPartitionChange, SessionPartitions, UpdatedFetchSession,
 };
+use partitions::partition::ChangedPartitions;
 use storage::ReadMode;
 use wire::messages::fetch::{FetchRequest, FetchResponse, FetchableTopicResponse, PartitionData};
 use wire::{Array, ErrorCode};
@@ -42,8 +43,13 @@ pub enum SessionFetchKind {
 
 /// The content of the response to an incremental fetch.
 pub enum IncrementalFetchResponse {
-    /// The partitions of the fetch session that have changed since the latest response.
-    Changes(Vec<SessionPartitionChange>),
+    /// The news of the fetch session.
+    Changes {
+        /// The partitions that have changed since the latest response.
+        changes: Vec<SessionPartitionChange>,
+        /// The later changes, for which the next fetch has to wait; `None` if it doesn't have to.
+        awaited: Option<Arc<ChangedPartitions>>,
+    },
     /// The error for a fetch that a later one of the same fetch session has overtaken.
     Overtaken,
     /// The pause for a client in debt. The session keeps its changes for a later fetch.
@@ -98,11 +104,40 @@ impl IncrementalFetch {
             _ if result.needs_disk => FetchAttemptResult::NeedsDisk,
             true if !is_expired && result.has_only_offsets(&self.limits) => FetchAttemptResult::OnlyOffsets,
             // Only a completing attempt takes the changes: the session counts them as sent from then on.
-            true => FetchAttemptResult::Complete(IncrementalFetchResponse::Changes(
-                partitions.take_changes(result, &self.sender),
-            )),
+            true => FetchAttemptResult::Complete(IncrementalFetchResponse::Changes {
+                awaited: result.catches_up(&self.sender).then(|| Arc::clone(partitions.changes())),
+                changes: partitions.take_changes(result, &self.sender),
+            }),
             false => FetchAttemptResult::Incomplete,
         }
+    }
+
+    fn write_changes(&self, changes: &[SessionPartitionChange], outbox: &mut Outbox) {
+        let responses = changes.iter().map(|one| one.read.response(one.index, self.limits.read_committed));
+        let mut partitions: Vec<PartitionData<'_>> = responses.collect();
+        let view;
+        let mut node_endpoints = Array::EMPTY;
+        if partitions
+            .iter()
+            .any(|partition| leader_hints::is_named_beside(self.responder.version(), partition.error_code))
+        {
+            view = self.node.view();
+            let named = changes.iter().map(|one| &one.topic).zip(&mut partitions);
+            node_endpoints = leader_hints::add(ListenerClusterView::new(&view, &self.node, self.listener), named);
+        }
+        let mut rest = &*partitions;
+        let by_topic = changes.chunk_by(|one, next| one.topic.key == next.topic.key);
+        let topics = by_topic.map(|changes| {
+            let (partitions, later) = rest.split_at(changes.len());
+            rest = later;
+            let topic = &changes[0].topic;
+            FetchableTopicResponse { topic: topic.name(), topic_id: topic.id(), partitions: Array::Slice(partitions) }
+        });
+        let session_id = self.session.id();
+        let response = FetchResponse { session_id, responses: topics.collect(), node_endpoints, ..Default::default() };
+        let files = changes.iter().filter_map(|partition| partition.read.records.clone());
+        self.responder.respond_with_files(outbox, &response, files);
+        topic_notes::add(&response, &self.sender, outbox);
     }
 }
 
@@ -139,40 +174,19 @@ impl ParkableFetch for IncrementalFetch {
         }
     }
 
-    fn respond(&self, reply: IncrementalFetchResponse, (): &(), outbox: &mut Outbox) {
+    fn respond(&self, reply: IncrementalFetchResponse, (): &(), outbox: &mut Outbox) -> Option<Arc<ChangedPartitions>> {
         let session_id = self.session.id();
-        let changes = match reply {
-            IncrementalFetchResponse::Changes(changes) => changes,
-            IncrementalFetchResponse::InDebt => return self.responder.respond_in_debt(session_id, outbox),
+        match reply {
+            IncrementalFetchResponse::Changes { changes, awaited } => {
+                self.write_changes(&changes, outbox);
+                return awaited;
+            }
+            IncrementalFetchResponse::InDebt => self.responder.respond_in_debt(session_id, outbox),
             IncrementalFetchResponse::Overtaken => {
                 let error_code = ErrorCode::INVALID_FETCH_SESSION_EPOCH;
-                let response = FetchResponse { error_code, session_id, ..Default::default() };
-                return self.responder.respond(outbox, &response);
+                self.responder.respond(outbox, &FetchResponse { error_code, session_id, ..Default::default() });
             }
-        };
-        let responses = changes.iter().map(|one| one.read.response(one.index, self.limits.read_committed));
-        let mut partitions: Vec<PartitionData<'_>> = responses.collect();
-        let view;
-        let mut node_endpoints = Array::EMPTY;
-        if partitions
-            .iter()
-            .any(|partition| leader_hints::is_named_beside(self.responder.version(), partition.error_code))
-        {
-            view = self.node.view();
-            let named = changes.iter().map(|one| &one.topic).zip(&mut partitions);
-            node_endpoints = leader_hints::add(ListenerClusterView::new(&view, &self.node, self.listener), named);
         }
-        let mut rest = &*partitions;
-        let by_topic = changes.chunk_by(|one, next| one.topic.key == next.topic.key);
-        let topics = by_topic.map(|changes| {
-            let (partitions, later) = rest.split_at(changes.len());
-            rest = later;
-            let topic = &changes[0].topic;
-            FetchableTopicResponse { topic: topic.name(), topic_id: topic.id(), partitions: Array::Slice(partitions) }
-        });
-        let response = FetchResponse { session_id, responses: topics.collect(), node_endpoints, ..Default::default() };
-        let files = changes.iter().filter_map(|partition| partition.read.records.clone());
-        self.responder.respond_with_files(outbox, &response, files);
-        topic_notes::add(&response, &self.sender, outbox);
+        None
     }
 }

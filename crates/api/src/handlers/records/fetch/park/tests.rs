@@ -83,7 +83,9 @@ impl ParkableFetch for ScriptedFetch {
         }
     }
 
-    fn respond(&self, _data: u32, _context: &(), _outbox: &mut Outbox) {}
+    fn respond(&self, _data: u32, _context: &(), _outbox: &mut Outbox) -> Option<Arc<ChangedPartitions>> {
+        None
+    }
 }
 
 struct Sender(mpsc::SyncSender<()>);
