@@ -400,6 +400,12 @@ impl Partition {
         self.advance_high_watermark();
     }
 
+    /// Writes the index entries that the log has collected, so that the indexes of an idle log become complete.
+    pub fn write_indexes(&self) {
+        // An error has failed the log directory, which reports it. A log that was taken away needs no entries.
+        let _ = self.log.with(Log::write_indexes);
+    }
+
     /// Removes the state of idempotent producers that appended nothing for `producer.id.expiration.ms`.
     pub fn expire_producers(&self, now: Timestamp) {
         // A log that was taken away has no producers here.

@@ -192,7 +192,7 @@ impl Log {
 
     /// Writes the batches of `group` to the active segment, and empties the group.
     fn write(&mut self, group: &mut PendingBatches<'_>, now: Timestamp) -> io::Result<()> {
-        self.active.write(group.headers(), &mut group.slices(), now)?;
+        self.active.write(group.headers(), &mut group.slices(), &self.config, now)?;
         group.clear();
         Ok(())
     }
@@ -211,6 +211,17 @@ impl Log {
         self.epoch_reader.publish(&self.epochs);
         self.unflushed.epochs = true;
         Ok(())
+    }
+
+    /// Writes the index entries that the log has collected. Appends do that only now and then, so an idle log needs
+    /// this call.
+    ///
+    /// # Errors
+    /// An I/O error, which has failed the log directory. A full disk is none: the entries are dropped.
+    pub fn write_indexes(&mut self) -> Result<(), AppendError> {
+        self.dir.check()?;
+        let written = self.active.write_indexes();
+        self.refusable(written)
     }
 
     /// Seals the active segment unless it is empty, so that a fork can share all records so far without a copy.

@@ -155,7 +155,7 @@ impl Log {
     /// Writes the first `len` bytes of `batches` to the active segment, and returns the rest.
     fn write_first<'b>(&mut self, batches: &'b [u8], len: usize, now: Timestamp) -> io::Result<&'b [u8]> {
         let (first, rest) = batches.split_at(len);
-        self.active.write(headers(first), &mut [IoSlice::new(first)], now)?;
+        self.active.write(headers(first), &mut [IoSlice::new(first)], &self.config, now)?;
         Ok(rest)
     }
 

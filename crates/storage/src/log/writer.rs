@@ -30,7 +30,7 @@ pub struct Log {
     pub(super) dir: Arc<LogDir>,
     pub(super) config: Arc<LogConfig>,
     pub(super) shared: Arc<SharedLog>,
-    pub(crate) active: ActiveSegment,
+    pub(super) active: ActiveSegment,
     pub(super) next_offset: Offset,
     pub(super) producers: ProducerStates,
     producer_ids: LogProducerIdCount,

@@ -147,6 +147,7 @@ impl ActiveSegment {
         &mut self,
         headers: impl Iterator<Item = BatchHeader> + Clone,
         slices: &mut [IoSlice<'_>],
+        config: &LogConfig,
         now: Timestamp,
     ) -> io::Result<()> {
         // Released before any return, so that an idle log keeps no descriptor.
@@ -160,7 +161,7 @@ impl ActiveSegment {
         // The batches come first: after the death of the process, recovery trusts every batch that has an index entry.
         self.write_batches(&file?, slices)?;
         self.segment.recent.note(first.base_offset - self.segment.base_offset, self.position);
-        self.position = self.index(headers)?;
+        self.position = self.index(headers, config)?;
         Ok(())
     }
 
@@ -176,7 +177,7 @@ impl ActiveSegment {
 
     /// Collects the index entries of the batches that were just written, and writes the entries if they are due.
     /// Returns the position at which these batches end.
-    fn index(&mut self, headers: impl Iterator<Item = BatchHeader>) -> io::Result<u32> {
+    fn index(&mut self, headers: impl Iterator<Item = BatchHeader>, config: &LogConfig) -> io::Result<u32> {
         let mut position = self.position;
         for header in headers {
             let (offset, time) = self.indexer.pass(&header, position);
@@ -184,7 +185,7 @@ impl ActiveSegment {
             self.unwritten.times.extend(time);
             position += header.total_len() as u32;
         }
-        if self.unwritten.are_due(position) {
+        if self.unwritten.are_due(position, config.segment_bytes) {
             self.write_indexes()?;
         }
         Ok(position)

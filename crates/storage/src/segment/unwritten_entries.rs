@@ -19,9 +19,11 @@ pub(super) struct UnwrittenIndexEntries {
 }
 
 impl UnwrittenIndexEntries {
-    /// Returns whether the entries must be written, now that the batches of the segment end at the position `end`.
-    pub(super) fn are_due(&self, end: u32) -> bool {
-        self.offsets.len() >= ENTRIES_MAX || self.offsets.first().is_some_and(|first| end - first.position >= BYTES_MAX)
+    /// Returns whether the entries must be written, now that the batches of the segment end at the position `end`. The
+    /// segment may have up to `segment_bytes`, of which at most a quarter lacks its entries.
+    pub(super) fn are_due(&self, end: u32, segment_bytes: u32) -> bool {
+        let bytes_max = BYTES_MAX.min(segment_bytes / 4);
+        self.offsets.len() >= ENTRIES_MAX || self.offsets.first().is_some_and(|first| end - first.position >= bytes_max)
     }
 
     /// Removes all entries. Keeps the memory for the usual number of them.

@@ -51,7 +51,7 @@ fn after_a_process_crash_only_what_follows_the_last_index_entry_is_verified() {
     let config = LogConfig { index_interval_bytes: 100, ..LogConfig::default() };
     let mut log = create(&sim, config.clone());
     append(&mut log, &batches());
-    write_indexes(&mut log);
+    log.write_indexes().unwrap();
     drop(log);
     let log_file = files(&sim, ".log").remove(0);
     let flip = |position: u64| {

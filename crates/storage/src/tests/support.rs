@@ -89,11 +89,6 @@ pub(crate) fn append(log: &mut Log, batches: &[Vec<u8>]) -> Offset {
     outcomes.iter().map(offset).min().unwrap()
 }
 
-/// Writes the index entries that the log has collected, as if they were due.
-pub(crate) fn write_indexes(log: &mut Log) {
-    log.active.write_indexes().unwrap();
-}
-
 /// The offsets and bytes of a batch, as readers of the log should get them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ExpectedBatch {

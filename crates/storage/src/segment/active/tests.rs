@@ -117,24 +117,37 @@ fn a_truncation_and_a_crash_leave_no_gap_in_the_indexes() {
 }
 
 #[test]
-fn index_entries_that_find_no_room_fail_no_append() {
+fn an_append_succeeds_although_its_index_entries_find_no_room() {
+    let sim = SimDisk::new();
+    let mut log = create(&sim, LogConfig { index_interval_bytes: 1, ..LogConfig::default() });
+    let batches: Vec<_> = (0..20).map(|time| batch(Compression::None, &[time], 50)).collect();
+    append(&mut log, &batches[..1]);
+    // The first write of an append is that of its batches.
+    sim.inject(DiskFault::next(DiskOperationKind::Write, InjectedDiskFailure::NoSpace).after(1).times(2));
+    append(&mut log, &batches[1..]);
+    assert_eq!(entries(&log), [(0, 0)]);
+    assert_eq!(read_all(&log.reader()).unwrap(), expected(&batches, 0));
+}
+
+#[test]
+fn index_entries_that_find_no_room_are_dropped() {
     let config = LogConfig { index_interval_bytes: 1, ..LogConfig::default() };
     for (failure, calls_left) in [(InjectedDiskFailure::NoSpace, 1), (InjectedDiskFailure::Short(5), 2)] {
         let sim = SimDisk::new();
         let mut log = create(&sim, config.clone());
         let batches: Vec<_> = (0..9).map(|time| batch(Compression::None, &[time], 50)).collect();
         append(&mut log, &batches[..3]);
-        write_indexes(&mut log);
+        log.write_indexes().unwrap();
         assert_eq!(entries(&log), [(2, 2)]);
         for bytes in &batches[3..5] {
             append(&mut log, std::slice::from_ref(bytes));
             sim.inject(DiskFault::next(DiskOperationKind::Write, failure));
             sim.inject(DiskFault::next(DiskOperationKind::Write, InjectedDiskFailure::NoSpace).times(calls_left));
-            write_indexes(&mut log);
+            log.write_indexes().unwrap();
         }
         assert_eq!(entries(&log), [(2, 2)], "{failure:?}");
         append(&mut log, &batches[5..]);
-        write_indexes(&mut log);
+        log.write_indexes().unwrap();
         assert_eq!(entries(&log), [(6, 6)]);
         assert_eq!(read_all(&log.reader()).unwrap(), expected(&batches, 0));
         log.close().unwrap();

@@ -117,8 +117,12 @@ fn run(case: &Case) -> Result<u64, TestCaseError> {
         Interruption::Nothing => log,
         Interruption::Reopen(stop) => reopen(log, stop, &|| ()),
         Interruption::LoseIndexes(stop) => reopen(log, stop, &|| indexes(&sim).iter().for_each(|path| remove(path))),
-        Interruption::Flip(stop, bit) => reopen(log, stop, &|| flip(&sim, bit)),
+        Interruption::Flip(stop, bit) => {
+            log.write_indexes().unwrap();
+            reopen(log, stop, &|| flip(&sim, bit))
+        }
         Interruption::FlipOpen(bit) => {
+            log.write_indexes().unwrap();
             flip(&sim, bit);
             log
         }
@@ -223,7 +227,7 @@ fn no_time_entry_is_trusted_alone() {
         let sim = SimDisk::new();
         let mut log = create(&sim, LogConfig { index_interval_bytes: 1, ..LogConfig::default() });
         append(&mut log, &batches);
-        write_indexes(&mut log);
+        log.write_indexes().unwrap();
         // The entries are those of offset 1 with timestamp 1 and of offset 2 with timestamp 5.
         let file = Disk::sim(sim.clone()).open(&files(&sim, ".timeindex")[0], OpenMode::ReadWrite).unwrap();
         let mut offset = [0; 4];

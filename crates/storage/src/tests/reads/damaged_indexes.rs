@@ -23,6 +23,7 @@ fn written(stop: LastShutdown) -> (SimDisk, Vec<ExpectedBatch>) {
     if stop == LastShutdown::Clean {
         log.close().unwrap()
     } else {
+        log.write_indexes().unwrap();
         drop(log)
     }
     assert!(files(&sim, ".log").len() >= 3);
