@@ -1,6 +1,7 @@
 //! Tests of the fetches of a consumer that has all records, which stay unread until there are new ones (ADR 33).
 
 use kafka_protocol::messages::FetchRequest;
+use kafka_protocol::messages::fetch_request::FetchPartition;
 
 use super::strace::{Call, Trace, Tracer, require_strace};
 use crate::batch::{self, Identity, Record};
@@ -19,6 +20,9 @@ struct Tail {
     topic: String,
     producer: Connection,
     consumer: Connection,
+    /// A response on this connection shows that the event loop has seen what the others sent before. The producer's
+    /// own connection might be read again before the consumer's.
+    bystander: Connection,
     /// The next fetch of the consumer.
     fetch: FetchRequest,
 }
@@ -28,10 +32,11 @@ impl Tail {
     fn start(setting: &str, session_epoch: i32) -> Tail {
         let settings = ["num.network.threads=1", "ottla.slow.disk.ms=3600000", setting];
         let (broker, topic) = (Broker::own(&settings.map(|one| ["--set", one]).concat()), unique("postponed"));
-        let (mut producer, consumer) = (Connection::open(&broker), Connection::open(&broker));
-        producer.create_topic(&topic, 1);
+        let [mut producer, consumer, bystander] = [(); 3].map(|()| Connection::open(&broker));
+        producer.create_topic(&topic, 2);
         let fetch = fetch_request(&topic, 0, 0, 1 << 20).with_min_bytes(1).with_max_wait_ms(600_000);
-        let mut tail = Tail { broker, topic, producer, consumer, fetch: fetch.with_session_epoch(session_epoch) };
+        let mut tail =
+            Tail { broker, topic, producer, consumer, bystander, fetch: fetch.with_session_epoch(session_epoch) };
         (0..RECORDS).for_each(|_| tail.pass_record());
         tail
     }
@@ -39,12 +44,13 @@ impl Tail {
     /// Sends the next fetch, produces a record, and checks that the consumer gets it.
     fn pass_record(&mut self) {
         self.consumer.send(&framed(FETCH, 1, &self.fetch)).unwrap();
-        // Unless it is postponed, the event loop has parked the fetch when it responds to a later request.
-        self.producer.api_versions();
-        let offset = self.producer.produce(&self.topic, 0, batch::encode(Identity::NONE, &[Record::of("x")])).unwrap();
+        self.bystander.api_versions();
+        self.producer.produce(&self.topic, 0, one_record()).unwrap();
         let (_, response) = self.consumer.answer::<FetchRequest>(FETCH).unwrap();
-        assert_eq!(batch::base_offset(response.responses[0].partitions[0].records.as_ref().unwrap()), offset);
-        self.fetch.topics[0].partitions[0].fetch_offset = offset + 1;
+        let (fetched, offset) =
+            (&response.responses[0].partitions[0], &mut self.fetch.topics[0].partitions[0].fetch_offset);
+        assert_eq!(batch::base_offset(fetched.records.as_ref().unwrap()), *offset);
+        *offset = fetched.high_watermark;
         if response.session_id != 0 {
             (self.fetch.session_id, self.fetch.session_epoch) = (response.session_id, self.fetch.session_epoch + 1);
         }
@@ -65,6 +71,10 @@ impl Tail {
     }
 }
 
+fn one_record() -> Vec<u8> {
+    batch::encode(Identity::NONE, &[Record::of("x")])
+}
+
 #[test(needs_tools)]
 fn the_fetch_of_a_consumer_that_keeps_up_is_read_when_its_records_are_there() {
     for session_epoch in [-1, 0] {
@@ -82,28 +92,47 @@ fn the_setting_0_postpones_nothing() {
 }
 
 #[test(needs_tools)]
-fn another_request_or_a_seek_is_served_without_new_records_and_ends_the_postponements() {
-    let another_request = |tail: &mut Tail| drop(tail.consumer.api_versions());
-    let seek = |tail: &mut Tail| {
-        let mut fetch = tail.fetch.clone();
-        fetch.topics[0].partitions[0].fetch_offset = 3;
-        let response = tail.consumer.call(FETCH, &fetch);
-        assert_eq!(batch::base_offset(response.responses[0].partitions[0].records.as_ref().unwrap()), 3);
-    };
-    for unexpected in [another_request, seek] {
-        let mut tail = Tail::start(POSTPONING, -1);
-        unexpected(&mut tail);
+fn another_request_is_served_without_new_records_and_ends_the_postponements() {
+    let mut tail = Tail::start(POSTPONING, -1);
+    tail.consumer.api_versions();
+    let (postponed, trace) = tail.postponed_fetches();
+    assert_eq!(postponed, 0, "{trace}");
+}
+
+#[test(needs_tools)]
+fn a_seek_that_a_new_record_wakes_ends_the_postponements() {
+    for session_epoch in [-1, 0] {
+        let mut tail = Tail::start(POSTPONING, session_epoch);
+        tail.fetch.topics[0].partitions[0].fetch_offset -= 3;
+        tail.pass_record();
         let (postponed, trace) = tail.postponed_fetches();
         assert_eq!(postponed, 0, "{trace}");
     }
 }
 
+#[test(needs_tools)]
+fn a_resumed_partition_with_older_records_ends_the_postponements() {
+    let mut tail = Tail::start(POSTPONING, -1);
+    let paused = FetchPartition::default().with_partition(1).with_partition_max_bytes(1 << 20);
+    let fetch_both = |tail: &mut Tail| {
+        tail.fetch.topics[0].partitions.push(paused.clone());
+        tail.pass_record();
+        tail.fetch.topics[0].partitions.pop();
+    };
+    fetch_both(&mut tail);
+    tail.pass_record();
+    tail.producer.produce(&tail.topic, 1, one_record()).unwrap();
+    (0..RECORDS).for_each(|_| tail.pass_record());
+    fetch_both(&mut tail);
+    let (postponed, trace) = tail.postponed_fetches();
+    assert_eq!(postponed, 0, "{trace}");
+}
+
 #[test]
 fn a_fetch_that_comes_after_its_records_is_served() {
     let mut tail = Tail::start(POSTPONING, -1);
-    let offset = tail.producer.produce(&tail.topic, 0, batch::encode(Identity::NONE, &[Record::of("x")])).unwrap();
-    // The consumer's connection has found no request when the event loop responds to a later one.
-    tail.producer.api_versions();
+    let offset = tail.producer.produce(&tail.topic, 0, one_record()).unwrap();
+    tail.bystander.api_versions();
     let response = tail.consumer.call(FETCH, &tail.fetch);
     assert_eq!(batch::base_offset(response.responses[0].partitions[0].records.as_ref().unwrap()), offset);
 }

@@ -43,6 +43,8 @@ pub struct FullFetchPartitions {
     changes: Arc<ChangedPartitions>,
     /// The isolation level with which the idle partitions were read.
     read_committed: bool,
+    /// The number of fetches before the present one. It may wrap around.
+    serial: u32,
 }
 
 struct FullFetchTopic {
@@ -71,7 +73,10 @@ struct WatchedFetchPartition {
     registration: Option<OffsetWaiterId>,
     /// The place of the partition in the last fetch that has named it.
     place: u32,
-    /// The position of the next record, if a read has reached the end of the partition. It saves a lookup.
+    /// The [`FullFetchPartitions::serial`] of that fetch.
+    named_in: u32,
+    /// The position of the next record, if a read has reached the end of the partition and each fetch since has named
+    /// it. It saves a lookup, and shows that the client keeps up.
     next_position: Option<LogPosition>,
     /// `true` until a read attempt has succeeded for `request`.
     is_first: bool,
@@ -140,7 +145,7 @@ impl FullFetchPartitions {
         };
         // A partition that a request names twice gets a second number, because the offsets may differ.
         if let Some(number) = known.filter(|&number| !is_named(&self.named, &self.watched[number as usize], number)) {
-            self.watched[number as usize].name_again(request, place);
+            self.watched[number as usize].name_again(request, place, self.serial);
             return number;
         }
         let number = u32::try_from(self.watched.len()).expect("a request has less than 2 GiB");
@@ -153,6 +158,7 @@ impl FullFetchPartitions {
             idle,
             registration,
             place,
+            named_in: self.serial,
             next_position,
             is_first: true,
         });
@@ -287,6 +293,7 @@ impl FullFetchPartitions {
         if self.watched.len().max(self.named.len()).max(self.topics.len()) > useful {
             *self = FullFetchPartitions::default();
         }
+        self.serial = self.serial.wrapping_add(1);
         self.topics.clear();
         self.named.clear();
         self.unsettled.clear();
@@ -307,8 +314,11 @@ impl FullFetchTopic {
 }
 
 impl WatchedFetchPartition {
-    fn name_again(&mut self, request: PartitionFetchRequest, place: u32) {
-        self.place = place;
+    fn name_again(&mut self, request: PartitionFetchRequest, place: u32, serial: u32) {
+        if self.named_in.wrapping_add(1) != serial {
+            self.next_position = None;
+        }
+        (self.place, self.named_in) = (place, serial);
         if request != self.request {
             self.next_position = self.next_position.filter(|known| request.continues_at(known, &self.request));
             (self.request, self.idle) = (request, None);

@@ -130,9 +130,9 @@ impl FetchSessionRead {
         self.totals.has_only_offsets(limits)
     }
 
-    /// Returns whether the next fetch of `sender` has to wait for a change; see [`FetchReadTotals::catches_up`].
-    pub fn catches_up(&self, sender: &FetchRequester) -> bool {
-        self.totals.catches_up(sender)
+    /// Returns whether the next fetch of `sender` will probably wait; see [`FetchReadTotals::keeps_up`].
+    pub fn keeps_up(&self, sender: &FetchRequester) -> bool {
+        self.totals.keeps_up(sender)
     }
 }
 

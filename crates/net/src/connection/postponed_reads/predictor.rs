@@ -46,7 +46,7 @@ impl PostponementPredictor {
         let interval = Duration::from_millis(now_ms - std::mem::replace(&mut self.latest_response_ms, now_ms));
         let has_waited = request.was_parked || request.postponement.is_some();
         self.credit = match request.postponement {
-            // Its response didn't depend on the event, as after a seek.
+            // Its response didn't depend on the event.
             Some(PostponementEnd::Expired) if !request.was_parked => CREDIT_AFTER_DELAY,
             _ if has_waited && interval < longest => CREDIT_MAX.min(self.credit + 1),
             _ => (self.credit - COST_OF_NO_GAIN).max(self.credit.min(0)),

@@ -148,7 +148,7 @@ impl ParkableFetch for FullFetch {
             *partitions = FullFetchPartitions::default();
             return None;
         }
-        result.totals.catches_up(&self.sender).then(|| Arc::clone(partitions.changes()))
+        result.totals.keeps_up(&self.sender).then(|| Arc::clone(partitions.changes()))
     }
 }
 

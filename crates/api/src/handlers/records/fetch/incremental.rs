@@ -105,7 +105,7 @@ impl IncrementalFetch {
             true if !is_expired && result.has_only_offsets(&self.limits) => FetchAttemptResult::OnlyOffsets,
             // Only a completing attempt takes the changes: the session counts them as sent from then on.
             true => FetchAttemptResult::Complete(IncrementalFetchResponse::Changes {
-                awaited: result.catches_up(&self.sender).then(|| Arc::clone(partitions.changes())),
+                awaited: result.keeps_up(&self.sender).then(|| Arc::clone(partitions.changes())),
                 changes: partitions.take_changes(result, &self.sender),
             }),
             false => FetchAttemptResult::Incomplete,

@@ -38,7 +38,7 @@ pub trait ParkableFetch: Send + 'static {
     fn wake_on_change(&self, cx: &Context<'_>, responds_soon: bool);
 
     /// Writes the response with the content `data` to the outbox. Returns the changes for which the client's next fetch
-    /// has to wait; `None` unless the client is a consumer that has all records now.
+    /// has to wait; `None` unless the client is a consumer that keeps up.
     fn respond(&self, data: Self::Data, context: &Self::Context, outbox: &mut Outbox)
     -> Option<Arc<ChangedPartitions>>;
 }
