@@ -64,8 +64,8 @@ pub const SECTIONS: &[Section] = &[
     Section {
         title: "Noisy neighbour",
         text: &["Clients of librdkafka send 1,000 records of 100 B a second through one node, with `linger.ms=0`. In \
-                 each of {rounds} rounds the load generator writes {neighbour GB} GB to another topic at full speed. \
-                 The latencies are those of the small records that were due meanwhile."],
+                 each of {neighbour rounds} rounds the load generator writes {neighbour GB} GB to another topic at \
+                 full speed. The latencies are those of the small records that were due meanwhile."],
         has_floor: false,
         rows: &[
             row("latency p50, ms", "neighbour", "p50 ms"),
@@ -77,7 +77,8 @@ pub const SECTIONS: &[Section] = &[
     Section {
         title: "One record at a time",
         text: &["The load generator sends 1,000 records of 100 B a second from a producer to a consumer, each in its \
-                 own request. There are {turns} rounds of {single seconds} s."],
+                 own request. There are {noisy turns} rounds of {single seconds} s. Ottla saves a wake-up for each \
+                 record, which the floor doesn't ([ADR 33](adr/0033-a-fetch-that-would-only-wait-is-read-later.md))."],
         has_floor: true,
         rows: &[
             row("CPU per record, us", "one-record", "CPU us"),
@@ -88,7 +89,7 @@ pub const SECTIONS: &[Section] = &[
     Section {
         title: "Three replicas",
         text: &["The load generator writes to one partition with three replicas at full speed, with `acks=all`. Each \
-                 of {turns} rounds has {replicated millions} million records of 100 B in batches of 150, or \
+                 of {noisy turns} rounds has {replicated millions} million records of 100 B in batches of 150, or \
                  {replicated GB} GB of records of 1 KiB in batches of 100."],
         has_floor: true,
         rows: &[

@@ -1,4 +1,4 @@
-//! The lengths of the cases: long enough to rise above their noise, and together about 17 minutes on two cores.
+//! The lengths of the cases: long enough to rise above their noise, and together about 20 minutes on two cores.
 
 /// The numbers of rounds, and their durations and sizes.
 #[derive(Clone, Copy, PartialEq)]
@@ -7,6 +7,11 @@ pub struct Lengths {
     pub rounds: usize,
     /// The number of rounds in the cases in which the servers take turns. Single rounds differ by a third or more.
     pub turns: usize,
+    /// The number of rounds in those of these cases that have one record at a time or three replicas. Their cost
+    /// depends on how the machine wakes threads, which varies most.
+    pub noisy_turns: usize,
+    /// The number of rounds of the neighbour. One stall of 15 ms decides the p99 of a round.
+    pub neighbour_rounds: usize,
     /// The number of rounds of the everyday load itself.
     pub everyday_rounds: usize,
     /// The duration in seconds of a round of the everyday load and of its parts.
@@ -42,6 +47,8 @@ impl Lengths {
     pub const FULL: Lengths = Lengths {
         rounds: 3,
         turns: 7,
+        noisy_turns: 15,
+        neighbour_rounds: 7,
         everyday_rounds: 5,
         everyday_seconds: 3,
         kafka_three_nodes_warm_up: 50,
@@ -62,6 +69,8 @@ impl Lengths {
     pub const QUICK: Lengths = Lengths {
         rounds: 2,
         turns: 2,
+        noisy_turns: 2,
+        neighbour_rounds: 2,
         everyday_rounds: 2,
         everyday_seconds: 1,
         kafka_three_nodes_warm_up: 3,
@@ -79,10 +88,12 @@ impl Lengths {
     };
 
     /// Returns the lengths that the page names, as facts of the run.
-    pub fn facts(&self) -> [(&'static str, String); 15] {
+    pub fn facts(&self) -> [(&'static str, String); 17] {
         [
             ("rounds", self.rounds.to_string()),
             ("turns", self.turns.to_string()),
+            ("noisy turns", self.noisy_turns.to_string()),
+            ("neighbour rounds", self.neighbour_rounds.to_string()),
             ("everyday rounds", self.everyday_rounds.to_string()),
             ("everyday seconds", self.everyday_seconds.to_string()),
             ("kafka three nodes warm-up", self.kafka_three_nodes_warm_up.to_string()),

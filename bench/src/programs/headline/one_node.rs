@@ -63,8 +63,8 @@ pub fn measure(plan: &Plan<'_>, recorder: &mut Recorder<'_>) -> Result<()> {
         let node = || MeasuredServer::of(running(&broker)?);
         loads.on_broker(recorder, server, || Ok(vec![node()?]))?;
         let warm_up = kafka.map_or(WARM_UP, |_| Duration::from_secs(plan.lengths.kafka_warm_up));
-        let load =
-            neighbour::Plan { python: plan.python, gigabytes: plan.lengths.neighbour_gigabytes, warm_up, rounds };
+        let (gigabytes, rounds) = (plan.lengths.neighbour_gigabytes, plan.lengths.neighbour_rounds);
+        let load = neighbour::Plan { python: plan.python, gigabytes, warm_up, rounds };
         recorder.record("neighbour", server, || neighbour::measure(&node()?, &load))?;
         anyhow::Ok(broker)
     };
@@ -78,7 +78,7 @@ fn on_one_partition(plan: &Plan<'_>, recorder: &mut Recorder<'_>, brokers: &Brok
     let (_process, floor) = start_floor(plan.setup)?;
     let target = |server| brokers.of(server)?.map_or_else(|| Ok(floor.clone()), MeasuredServer::of);
     let cores = SplitCores::new(servers.iter().filter_map(|&server| Some(target(server).ok()?.pid)))?;
-    recorder.in_turns("one-record", servers, lengths.turns, |server, round| {
+    recorder.in_turns("one-record", servers, lengths.noisy_turns, |server, round| {
         // A higher rate lets the JVM compile this path sooner.
         let (per_second, seconds) = match (round, server) {
             (0, Server::Kafka) => (5 * PER_SECOND, lengths.kafka_warm_up),

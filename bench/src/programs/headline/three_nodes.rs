@@ -35,7 +35,7 @@ pub fn measure(plan: &Plan<'_>, recorder: &mut Recorder<'_>) -> Result<()> {
     let large = LARGE.with_bytes(lengths.replicated_gigabytes * 1e9);
     let on = |nodes: &Result<Nodes>, workload: &Workload| replication_cost::round(running(nodes)?, workload);
     for (case, workload) in [("replicas-100", small), ("replicas-1k", large)] {
-        recorder.in_turns(case, plan.servers(), lengths.turns, |server, _| {
+        recorder.in_turns(case, plan.servers(), lengths.noisy_turns, |server, _| {
             let costs = match (server, &kafka) {
                 (Server::Floor, _) => replication_cost::floor_round(plan.setup, &workload)?,
                 (Server::Kafka, Some(kafka)) => on(kafka, &workload)?,
