@@ -69,14 +69,15 @@ pub use lanes::Lane;
 pub use listener::{Listener, bind, is_listening};
 pub use loop_stats::{Counter, EventLoopStats, HandshakeFailures};
 pub use outbox::Outbox;
+pub use outbox::expected_request::{AwaitedEvent, ExpectedRequest};
 pub use outbox::response_notes::{NotedError, ResponseNotes};
 pub use sd_notify::notify;
 pub use server::Server;
 pub use server::local_connections::LocalConnections;
 pub use server::loop_observer::{EventLoopObserver, LoopObservers};
 pub use service::{
-    AwaitedEvent, ConnectedClient, ConnectionEnd, DeferredResponse, ExpectedRequest, JoinedRequests, NewClient,
-    PendingResponse, RequestHandlingResult, Service,
+    ConnectedClient, ConnectionEnd, DeferredResponse, JoinedRequests, NewClient, PendingResponse,
+    RequestHandlingResult, Service,
 };
 pub use socket::tls_error::HandshakeFailure;
 pub use timer::Timer;

@@ -1,5 +1,6 @@
 //! The responses of one connection, in order: encoded bytes, and the file ranges that belong between them.
 
+pub(crate) mod expected_request;
 pub(crate) mod page_cache_probe;
 pub(crate) mod response_notes;
 
@@ -11,9 +12,10 @@ use std::time::Duration;
 use host::FileSlice;
 use wire::RecordsHole;
 
+use crate::CloseReason;
+use crate::outbox::expected_request::ExpectedRequest;
 use crate::outbox::page_cache_probe::PageCacheProbe;
 use crate::outbox::response_notes::ResponseNotes;
-use crate::{CloseReason, ExpectedRequest};
 
 /// The size up to which the body of a response is copied from its file behind the header, in bytes; a larger one is
 /// sent by `sendfile`. Below about 32 KiB one `pread` and a single `send` cost less than `send` and `sendfile`.
