@@ -77,8 +77,7 @@ pub const SECTIONS: &[Section] = &[
     Section {
         title: "One record at a time",
         text: &["The load generator sends 1,000 records of 100 B a second from a producer to a consumer, each in its \
-                 own request. There are {noisy turns} rounds of {single seconds} s. Ottla saves a wake-up for each \
-                 record, which the floor doesn't ([ADR 33](adr/0033-a-fetch-that-would-only-wait-is-read-later.md))."],
+                 own request. There are {noisy turns} rounds of {single seconds} s."],
         has_floor: true,
         rows: &[
             row("CPU per record, us", "one-record", "CPU us"),
