@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 /// The longest time for which a write is fresh, in milliseconds. Half of it covers a round of replication.
 const FRESH_MS: u64 = 20;
 
-/// The position and the time of the first of the last large writes at the end of a file.
+/// The position from which on the bytes of a file were just written, and the time at which they cease to be fresh.
 #[derive(Debug, Default)]
 pub(crate) struct FreshWrite {
     position: AtomicU64,

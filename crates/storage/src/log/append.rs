@@ -213,11 +213,11 @@ impl Log {
         Ok(())
     }
 
-    /// Writes the index entries that the log has collected. Appends do that only now and then, so an idle log needs
-    /// this call.
+    /// Writes the index entries that the active segment holds in memory to its `.index` and `.timeindex` files.
+    /// Appends write entries only in groups, so the files of an idle log lack the last entries until then.
     ///
     /// # Errors
-    /// An I/O error, which has failed the log directory. A full disk is none: the entries are dropped.
+    /// The log directory has failed, now or earlier. On a full disk the entries are dropped without an error.
     pub fn write_indexes(&mut self) -> Result<(), AppendError> {
         self.dir.check()?;
         let written = self.active.write_indexes();
