@@ -307,13 +307,6 @@ impl Segment {
         }
     }
 
-    /// Returns an offset behind the batches that end at or before `position`, and not far behind them. Returns `None`
-    /// if the index has no entry there.
-    pub(crate) fn offset_behind(&self, position: u32, mode: ReadMode) -> io::Result<Option<Offset>> {
-        let entry = self.offset_index.first_where_not(|entry| entry.position < position, mode)?;
-        Ok(entry.map(|entry| self.base_offset + i64::from(entry.relative_offset)))
-    }
-
     /// Fills `buffer` from `position` of the segment's file of batches.
     pub(crate) fn read_log(&self, buffer: &mut [u8], position: u64, mode: ReadMode) -> io::Result<()> {
         self.log.read_exact_at(buffer, position, mode)

@@ -235,9 +235,10 @@ impl LogReader {
         let Some((start, records)) = self.read_among(&list, from, options)? else { return Ok(None) };
         let segments = list.from(start.segment);
         // An end that is too high only lists more aborted transactions, which consumers ignore.
-        let (segment, end_position) = (&segments[0], start.position.saturating_add(records.len));
-        let behind = match end_position < segment.bytes_before(options.upper) {
-            true => segment.offset_behind(end_position, options.mode).map_err(|error| segment.read_error(error))?,
+        let (segment, bytes) = (&segments[0], start.position..start.position.saturating_add(records.len));
+        let readable = segment.bytes_before(options.upper);
+        let behind = match bytes.end < readable {
+            true => segment.offset_behind(bytes, readable, options.mode).map_err(|error| segment.read_error(error))?,
             // A consumer that keeps up needs no index.
             false => None,
         };

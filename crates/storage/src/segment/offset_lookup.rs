@@ -2,6 +2,7 @@
 //! headers from there on lead to it.
 
 use std::io;
+use std::ops::Range;
 
 use record::{Offset, Timestamp};
 
@@ -53,6 +54,26 @@ impl Segment {
             }
         }
         Ok(self.scan_with(0, end, mode))
+    }
+
+    /// Returns an offset behind the batches that lie whole within `bytes`, and not far behind them. `bytes` begin with
+    /// a batch. Returns `None` if no batch follows them before the position `end`, or if a header is damaged.
+    pub(crate) fn offset_behind(&self, bytes: Range<u32>, end: u32, mode: ReadMode) -> io::Result<Option<Offset>> {
+        if let Some(entry) = self.offset_index.first_where_not(|entry| entry.position < bytes.end, mode)? {
+            return Ok(Some(self.base_offset + i64::from(entry.relative_offset)));
+        }
+        // The index of the active segment lacks the latest batches.
+        let behind_index = self.scan_for(self.offset_limit(), end, mode)?;
+        let from = behind_index.position().max(bytes.start);
+        let mut scan = behind_index.again_from(from);
+        loop {
+            match scan.next() {
+                Ok(Some(batch)) if batch.end() <= bytes.end => {}
+                Ok(batch) => return Ok(batch.map(|batch| batch.header.base_offset)),
+                Err(BatchHeaderScanError::NoBatch { .. }) => return Ok(None),
+                Err(BatchHeaderScanError::Io(error)) => return Err(error),
+            }
+        }
     }
 
     /// Returns the largest timestamp of the segment's first batch, if there is a batch before the position `end` and it

@@ -12,7 +12,9 @@ use record::{ProducerEpoch, ProducerId, ReplicatedBatches, TransactionMarker, Tr
 
 use super::support::*;
 use crate::producers::SequenceError;
-use crate::{AppendOutcome, EndTransactionError, LastShutdown, Log, LogReader, StaleMarkerError, TransactionEnd};
+use crate::{
+    AppendOutcome, EndTransactionError, LastShutdown, Log, LogConfig, LogReader, StaleMarkerError, TransactionEnd,
+};
 
 pub(crate) fn transactional(id: i64, sequence: i32) -> Vec<u8> {
     let mut builder = record::BatchBuilder::new(record::Compression::None);
@@ -147,6 +149,23 @@ proptest! {
         prop_assert_eq!(committed(&recovered.reader()), model.expected());
         log.close().unwrap();
         prop_assert_eq!(committed(&open(&sim, small(), LastShutdown::Clean).reader()), model.expected());
+    }
+}
+
+/// The index has entries for the first batches of this log only.
+#[test]
+fn a_read_lists_no_aborted_transaction_far_behind_its_records() {
+    let mut log = create(&SimDisk::new(), LogConfig { index_interval_bytes: 1, ..LogConfig::default() });
+    let mut model = TransactionModel::default();
+    for _ in 0..14 {
+        model.run(&mut log, Action::Write(1));
+        model.run(&mut log, Action::End(1, TransactionResult::Abort));
+    }
+    let reader = log.reader();
+    for from in (0..28).step_by(2).map(record::Offset) {
+        let one_batch = ReadOptions { max_bytes: 1, ..ReadOptions::up_to(reader.last_stable(reader.end())) };
+        let (_, aborted) = reader.read_committed(from, one_batch).unwrap().unwrap();
+        assert_eq!(aborted.iter().map(|aborted| aborted.first_offset).collect::<Vec<_>>(), [from]);
     }
 }
 
