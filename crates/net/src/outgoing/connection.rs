@@ -492,7 +492,8 @@ fn refused_at_start(address: &Address, error: CallError, tls: Option<&Tls>) -> C
             ConnectError::NotABroker { address, reason }
         }
         (error @ CallError::Closed { .. }, None) => {
-            let reason = format!("{error}; if the port is encrypted, connect with TLS (`--tls`)");
+            let reason =
+                format!("{error}; it may have just stopped; if the port is encrypted, connect with TLS (`--tls`)");
             ConnectError::NotABroker { address, reason }
         }
         (error, _) => ConnectError::NotABroker { address, reason: error.to_string() },
