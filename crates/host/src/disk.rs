@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use crate::clock::coarse_monotonic_ms;
 use crate::filesystem_types::{DirEntry, OpenMode};
 use crate::fresh_write::FreshWrite;
-use crate::last_writes::{self, LastCachedWriteNumber};
+use crate::last_writes::{self, LastCachedWrite};
 use crate::os_filesystem::FilePermissions;
 use crate::sim::{SimDisk, SimFile, SimLock};
 use crate::{os_filesystem, page_cache};
@@ -324,7 +324,7 @@ impl Filesystem {
 pub struct File {
     kind: FileBackend,
     misses: Option<PageCacheMissCounter>,
-    last_write: LastCachedWriteNumber,
+    last_write: LastCachedWrite,
     fresh_write: FreshWrite,
 }
 
@@ -348,7 +348,7 @@ enum FileBackend {
 
 impl File {
     fn new(kind: FileBackend) -> File {
-        File { kind, misses: None, last_write: LastCachedWriteNumber::default(), fresh_write: FreshWrite::default() }
+        File { kind, misses: None, last_write: LastCachedWrite::default(), fresh_write: FreshWrite::default() }
     }
 
     /// Returns the file with `misses` as the counter to which [`File::count_cache_miss`] adds.

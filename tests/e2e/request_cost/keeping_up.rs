@@ -102,6 +102,13 @@ fn followers_cost_their_leader_no_read_of_a_file() {
     assert_no_file_is_read(&trace_of_leader(&ONE_LOOP, &small_batch()));
 }
 
+/// 16 KiB is the default `batch.size` of the Java client.
+#[test(needs_tools)]
+fn followers_get_a_full_batch_of_a_default_producer_without_a_read_of_a_file() {
+    let batch = batch::encode(Identity::NONE, &[Record::of(vec![b'x'; 16 << 10])]);
+    assert_no_file_is_read(&trace_of_leader(&ONE_LOOP, &batch));
+}
+
 #[test(needs_tools)]
 fn followers_on_another_event_loop_cost_no_read_of_a_file() {
     assert_no_file_is_read(&trace_of_leader(&TWO_LOOPS, &small_batch()));
