@@ -237,9 +237,10 @@ impl LogReader {
         // An end that is too high only lists more aborted transactions, which consumers ignore.
         let (segment, bytes) = (&segments[0], start.position..start.position.saturating_add(records.len));
         let readable = segment.bytes_before(options.upper);
-        let behind = match bytes.end < readable {
+        let may_have_aborted = || !segments.iter().all(|segment| segment.transactions.is_known_to_be_empty());
+        let behind = match bytes.end < readable && may_have_aborted() {
             true => segment.offset_behind(bytes, readable, options.mode).map_err(|error| segment.read_error(error))?,
-            // A consumer that keeps up needs no index.
+            // A consumer that keeps up needs no index, nor does a log without aborted transactions.
             false => None,
         };
         let behind = behind.or_else(|| segments.get(1).map(|next| next.base_offset));

@@ -9,7 +9,6 @@ use host::File;
 use record::Offset;
 
 use super::LogReader;
-use crate::files::open_files::ReadMode;
 use crate::segment::Segment;
 
 /// The size of a log, and the part of it that is in the page cache at one moment.
@@ -20,7 +19,7 @@ pub struct PageCacheResidency {
     /// The number of bytes in the log's segments that are in the page cache.
     pub cached_bytes: u64,
     /// The offset from which on the whole log is in the page cache, or the log end offset if the last bytes are not. It
-    /// is exact to one entry of the offset index, and too high rather than too low.
+    /// is exact to one written entry of the offset index, and too high rather than too low.
     pub hot_from: Offset,
 }
 
@@ -109,7 +108,7 @@ impl SegmentPageCacheBytes {
         let Some(file) = &self.file else { return Ok(None) };
         let from = tail_start(file, len);
         // The entry's batch begins after the last missing page, so its header is in the page cache.
-        let entry = segment.offset_index.first_where_not(|entry| entry.position < from, ReadMode::MayBlock)?;
+        let entry = segment.offset_index.first_where_not(|entry| entry.position < from)?;
         let Some(entry) = entry.filter(|entry| entry.position < len) else { return Ok(None) };
         if !segment.agrees(entry, len)? {
             return Ok(None);

@@ -264,11 +264,16 @@ impl<E: IndexEntry> SparseIndex<E> {
         unless_missing(last_two())
     }
 
+    /// Returns the last entry for which `is_before` is `true`. See [`SparseIndex::last_two_where`].
+    pub(crate) fn last_where(&self, is_before: impl Fn(&E) -> bool, mode: ReadMode) -> io::Result<Option<E>> {
+        unless_missing(self.locate_last(is_before, mode).map(|last| last.map(|(_, entry)| entry)))
+    }
+
     /// Returns the first entry for which `is_before` is `false`. See [`SparseIndex::last_two_where`].
-    pub(crate) fn first_where_not(&self, is_before: impl Fn(&E) -> bool, mode: ReadMode) -> io::Result<Option<E>> {
+    pub(crate) fn first_where_not(&self, is_before: impl Fn(&E) -> bool) -> io::Result<Option<E>> {
         let first = || {
-            let next = self.locate_last(is_before, mode)?.map_or(0, |(index, _)| index + 1);
-            if next < self.count() { self.entry(next, mode).map(Some) } else { Ok(None) }
+            let next = self.locate_last(is_before, ReadMode::MayBlock)?.map_or(0, |(index, _)| index + 1);
+            if next < self.count() { self.entry(next, ReadMode::MayBlock).map(Some) } else { Ok(None) }
         };
         unless_missing(first())
     }

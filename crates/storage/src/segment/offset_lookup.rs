@@ -56,16 +56,17 @@ impl Segment {
         Ok(self.scan_with(0, end, mode))
     }
 
-    /// Returns an offset behind the batches that lie whole within `bytes`, and not far behind them. `bytes` begin with
-    /// a batch. Returns `None` if no batch follows them before the position `end`, or if a header is damaged.
+    /// Returns the base offset of the batch behind those that lie whole within `bytes`, which begin with a batch.
+    /// Returns `None` if there is none before the position `end`, or if a header is damaged.
     pub(crate) fn offset_behind(&self, bytes: Range<u32>, end: u32, mode: ReadMode) -> io::Result<Option<Offset>> {
-        if let Some(entry) = self.offset_index.first_where_not(|entry| entry.position < bytes.end, mode)? {
-            return Ok(Some(self.base_offset + i64::from(entry.relative_offset)));
+        let mut scan = self.scan_with(bytes.start, end, mode);
+        let entry = self.offset_index.last_where(|entry| entry.position <= bytes.end, mode)?;
+        if let Some(entry) = entry.filter(|entry| entry.position > bytes.start) {
+            // The index is only a cache, and an offset that is too low would pass aborted records for committed ones.
+            scan = scan.again_from(entry.position);
+            let from = if self.batch_of(entry, &mut scan)?.is_some() { entry.position } else { bytes.start };
+            scan = scan.again_from(from);
         }
-        // The index of the active segment lacks the latest batches.
-        let behind_index = self.scan_for(self.offset_limit(), end, mode)?;
-        let from = behind_index.position().max(bytes.start);
-        let mut scan = behind_index.again_from(from);
         loop {
             match scan.next() {
                 Ok(Some(batch)) if batch.end() <= bytes.end => {}

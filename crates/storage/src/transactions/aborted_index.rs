@@ -136,6 +136,11 @@ impl TransactionIndex {
         }
     }
 
+    /// Returns whether somebody has looked at the file and found no entries, and none was added since.
+    pub(crate) fn is_known_to_be_empty(&self) -> bool {
+        self.count.load(Ordering::Relaxed) == 0
+    }
+
     /// Appends the entry of a transaction whose marker will be written next. Only the owner of the log may call this.
     pub(crate) fn append(&self, entry: AbortedTransaction) -> io::Result<()> {
         let count = self.count(ReadMode::MayBlock)?;

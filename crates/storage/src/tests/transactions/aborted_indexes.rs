@@ -9,7 +9,7 @@ use record::TransactionResult::{Abort, Commit};
 
 use super::{Action, TransactionModel, committed};
 use crate::tests::support::*;
-use crate::{LastShutdown, Log, NewLog, ReadError};
+use crate::{LastShutdown, Log, LogConfig, NewLog, ReadError};
 
 const STOPS: [LastShutdown; 3] = [LastShutdown::Clean, LastShutdown::ProcessCrash, LastShutdown::PowerFailure];
 
@@ -67,6 +67,26 @@ fn lose(sim: &SimDisk, path: &Path, loss: IndexDamage) {
     let file = disk.open(path, OpenMode::ReadWrite).unwrap();
     file.set_len(0).unwrap();
     file.write_all_at(&bytes, 0).unwrap();
+}
+
+/// The offset index leads to the end of a read, up to which the aborted transactions are listed.
+#[test]
+fn a_damaged_offset_index_hides_no_aborted_transaction() {
+    let config = LogConfig { index_interval_bytes: 1, ..LogConfig::default() };
+    let (sim, mut model) = (SimDisk::new(), TransactionModel::default());
+    let mut log = create(&sim, config);
+    write(&mut log, &mut model);
+    let path = &files(&sim, ".index")[0];
+    let index = Disk::sim(sim.clone()).open(path, OpenMode::ReadWrite).unwrap();
+    let intact = Disk::sim(sim.clone()).read(path).unwrap();
+    assert!(intact.len() >= 32 * 8);
+    for (at, byte) in (0..).zip(intact) {
+        for bit in 0..8 {
+            index.write_all_at(&[byte ^ (1 << bit)], at).unwrap();
+            assert_eq!(committed(&log.reader()), model.expected(), "bit {bit} of byte {at}");
+        }
+        index.write_all_at(&[byte], at).unwrap();
+    }
 }
 
 #[test]
