@@ -492,11 +492,14 @@ fn refused_at_start(address: &Address, error: CallError, tls: Option<&Tls>) -> C
             ConnectError::NotABroker { address, reason }
         }
         (error @ CallError::Closed { .. }, None) => {
-            let reason =
-                format!("{error}; it may have just stopped; if the port is encrypted, connect with TLS (`--tls`)");
+            let advice = "if the port is encrypted, connect with TLS (`--tls`)";
+            let reason = format!("{error}; it may have just stopped, or not be a Kafka broker; {advice}");
             ConnectError::NotABroker { address, reason }
         }
-        (error, _) => ConnectError::NotABroker { address, reason: error.to_string() },
+        (error, _) => {
+            let reason = format!("{error}; it is not a Kafka broker, or expects TLS or SASL");
+            ConnectError::NotABroker { address, reason }
+        }
     }
 }
 

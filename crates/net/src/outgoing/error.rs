@@ -35,8 +35,8 @@ pub enum ConnectError {
         /// The time after which the client gave up.
         after: Duration,
     },
-    /// The server does not speak Kafka's protocol, or expects TLS or SASL.
-    #[error("the server at {address} is not a Kafka broker, or expects TLS or SASL: {reason}")]
+    /// The server does not speak Kafka's protocol, expects TLS or SASL, or has stopped before its first response.
+    #[error("the server at {address} gave no valid first response: {reason}")]
     NotABroker {
         /// The address of the server that did not respond as a Kafka broker.
         address: Address,
