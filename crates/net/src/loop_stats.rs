@@ -1,6 +1,7 @@
 //! Counters of one event loop.
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::time::Duration;
 
 use crate::socket::tls_error::HandshakeFailure;
 
@@ -78,11 +79,15 @@ pub struct EventLoopStats {
     /// The number of batches of messages from other threads, such as wake-ups and new connections. Each costs at most
     /// one write to an eventfd.
     pub inbox_batches: Counter,
+    /// The time at which the connection that has the event loop now got it, by the coarse clock; 0 if none has it.
+    held_since_ms: AtomicU64,
 }
 
 /// The time that one connection must hold an event loop to count as blocking it. The coarse clock may advance by 10 ms
 /// in a moment.
 const BLOCKED_MS_MIN: u64 = 20;
+/// The time from which on such a stall is logged.
+const LOGGED_MS_MIN: u64 = 5_000;
 
 impl EventLoopStats {
     /// Returns the number of connections that the event loop has now.
@@ -92,15 +97,42 @@ impl EventLoopStats {
         (self.connections_opened.value() + self.connections_moved_in.value()).saturating_sub(gone)
     }
 
+    /// Returns the time for which one connection has kept the event loop from serving the others, up to now. Returns
+    /// zero if no connection does so.
+    pub fn blocked_for(&self) -> Duration {
+        match self.held_since_ms.load(Relaxed) {
+            0 => Duration::ZERO,
+            since_ms => Duration::from_millis(host::coarse_monotonic_ms().saturating_sub(since_ms)),
+        }
+    }
+
     /// Runs `work` for one connection, and counts its duration if it blocks the event loop.
     #[inline]
     pub(crate) fn timed<R>(&self, work: impl FnOnce() -> R) -> R {
-        let began_ms = host::coarse_monotonic_ms();
-        let result = work();
-        let took_ms = host::coarse_monotonic_ms() - began_ms;
-        if took_ms >= BLOCKED_MS_MIN {
-            self.blocked_ms.add(took_ms);
+        self.held_since_ms.store(host::coarse_monotonic_ms(), Relaxed);
+        let _hold = LoopHold(self);
+        work()
+    }
+
+    #[cold]
+    fn count_stall(&self, took_ms: u64) {
+        self.blocked_ms.add(took_ms);
+        if took_ms >= LOGGED_MS_MIN {
+            tracing::warn!(seconds = took_ms / 1000, "an event loop was blocked, probably by a disk that stalled");
         }
-        result
+    }
+}
+
+/// The time in which one connection has an event loop. It ends with the drop, so also with a panic.
+struct LoopHold<'a>(&'a EventLoopStats);
+
+impl Drop for LoopHold<'_> {
+    #[inline]
+    fn drop(&mut self) {
+        let took_ms = host::coarse_monotonic_ms() - self.0.held_since_ms.load(Relaxed);
+        self.0.held_since_ms.store(0, Relaxed);
+        if took_ms >= BLOCKED_MS_MIN {
+            self.0.count_stall(took_ms);
+        }
     }
 }

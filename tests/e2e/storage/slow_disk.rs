@@ -117,6 +117,24 @@ fn a_write_that_took_long_is_counted_and_the_next_one_runs_on_a_side_loop() {
 }
 
 #[test(needs_tools)]
+fn a_broker_is_not_ready_while_a_write_hangs_on_a_common_loop() {
+    let (broker, mut producer) = broker(&["ottla.slow.disk.ms=3600000"]);
+    let readiness = || get(&address_in(&broker.stderr()).unwrap(), "/ready");
+    let tracer = delay(&broker, "held-0", "pwritev", "600s");
+    producer.send(&framed(PRODUCE, 0, &produce_request("held", 0, small_batch()))).unwrap();
+    assert_eventually!(
+        matches!(readiness(), (503, reasons) if reasons.contains("event loop 0 has been blocked for")),
+        "the broker counts as ready"
+    );
+    assert_eq!(metric(&broker, "ottla_ready"), 0.0);
+
+    tracer.finish();
+    assert_eq!(base_offset(&producer.answer::<ProduceRequest>(PRODUCE).unwrap().1), Ok(1));
+    assert_eventually!(readiness().0 == 200, "the broker is not ready again");
+    assert_eventually!(broker.stderr().contains("an event loop was blocked"), "the stall is not logged");
+}
+
+#[test(needs_tools)]
 fn a_bulk_producer_leaves_the_loop_of_a_small_one_before_its_disk_is_slow() {
     let (broker, mut small) = broker(&["ottla.slow.disk.ms=3600000"]);
     let large = batch::encode(Identity::NONE, &[Record::of(vec![b'x'; 1_000_000])]);

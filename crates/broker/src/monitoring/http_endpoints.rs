@@ -85,6 +85,15 @@ impl MonitoredServices {
             || self.published.load().image().broker(self.broker).is_some_and(|broker| broker.fenced)
     }
 
+    /// Returns a message for each common event loop that one connection has blocked for longer than [`PATIENCE`]. It
+    /// sends no ping, so that a scrape doesn't wait.
+    fn blocked_loops(&self) -> impl Iterator<Item = String> {
+        let times = self.loops.common().iter().map(|observer| observer.stats().blocked_for());
+        times.enumerate().filter(|(_, time)| *time >= PATIENCE).map(|(index, time)| {
+            format!("event loop {index} has been blocked for {} s: look for a disk that hangs", time.as_secs())
+        })
+    }
+
     /// Returns whether all replicas of this broker are offline while clients can go to other brokers. The only broker
     /// stays ready, because operators need it to delete the topics.
     fn has_only_offline_replicas(&self) -> bool {
@@ -231,6 +240,7 @@ impl MonitoredNode {
             let recovery = self.metrics.recovery();
             reasons.push(format!("starting: {} of {} logs are open", recovery.logs_done, recovery.logs));
         }
+        reasons.extend(self.serving.get().into_iter().flat_map(MonitoredServices::blocked_loops));
         let now = self.metrics.clock.monotonic();
         reasons.extend(self.serving.get().and_then(|serving| serving.peers.foreign_calls().advice(now)));
         if self.serving.get().is_some_and(MonitoredServices::has_only_offline_replicas) {

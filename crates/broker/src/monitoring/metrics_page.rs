@@ -354,7 +354,7 @@ fn requests(text: &mut PrometheusText, metrics: &Metrics) {
     text.metric(
         "ottla_request_seconds",
         MetricType::Histogram,
-        "Time from the arrival of a request to its response, including the time that it waited.",
+        "Time from reading a request to its response, including the time that it waited.",
     );
     apis.iter().zip(TABLE).for_each(|(sum, api)| text.histogram(&[("api", &api.key)], &sum.seconds));
     text.metric("ottla_errors_total", Counter, "Errors in responses. One response may have several.");
